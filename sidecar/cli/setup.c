@@ -170,10 +170,8 @@ static int check_cluster(const struct cli_options *o, struct sync *sync)
 {
     char accepted[WORKER_CLUSTER_SIZE];
 
-    cluster_accepted(sync, accepted);
-    return o->accept_cluster || !accepted[0] || cluster_is_accepted(sync)
-               ? CLI_OK
-               : admin_refuse_cluster(sync, accepted);
+    return o->accept_cluster || !cluster_is_other(sync, accepted) ? CLI_OK
+                                                                  : admin_refuse_cluster(sync, accepted);
 }
 
 static void add_endpoint(struct setup *s, const char *text)

@@ -24,3 +24,11 @@ bool cluster_is_accepted(struct sync *sync)
     cluster_accepted(sync, accepted);
     return strcmp(accepted, facts->cluster) == 0;
 }
+
+bool cluster_is_other(struct sync *sync, char ret_accepted[static WORKER_CLUSTER_SIZE])
+{
+    cluster_accepted(sync, ret_accepted);
+    const struct worker_facts *facts = sync_facts(sync);
+
+    return facts->galera && ret_accepted[0] && strcmp(ret_accepted, facts->cluster) != 0;
+}

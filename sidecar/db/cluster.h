@@ -13,3 +13,6 @@ void cluster_accepted(struct sync *sync, char ret[static WORKER_CLUSTER_SIZE]);
 
 /* The accepted cluster is the one that the server is in, or the server is in none: init has nothing to do. */
 bool cluster_is_accepted(struct sync *sync);
+
+/* True if the leases belong to another cluster. Reads once: another init may write the row at any time. */
+bool cluster_is_other(struct sync *sync, char ret_accepted[static WORKER_CLUSTER_SIZE]);

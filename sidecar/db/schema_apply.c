@@ -169,10 +169,7 @@ static int refuse_cluster(struct schema_work *w)
 {
     char accepted[WORKER_CLUSTER_SIZE];
 
-    if (w->plan->accept_cluster || w->plan->standalone || cluster_is_accepted(w->sink->sync))
-        return 0;
-    cluster_accepted(w->sink->sync, accepted);
-    if (!accepted[0])
+    if (w->plan->accept_cluster || w->plan->standalone || !cluster_is_other(w->sink->sync, accepted))
         return 0;
     snprintf(w->sink->step, SCHEMA_STEP_SIZE, "%s", accepted);
     return SCHEMA_CLUSTER;

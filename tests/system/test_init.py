@@ -12,7 +12,7 @@ from sidecars import BINARY, wait_for
 
 HOSTS = 10
 ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))  # of each kind
-HELD_MAX = 1.0  # seconds that an ordinary INSERT may be held
+HELD_MAX = 4.0  # seconds that an ordinary INSERT may be held: a deadlock never ends, and one DDL on a busy disk can take a second
 DDL = "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(", ".join(
     f"'Com_{word}'" for word in ("create_db", "create_table", "create_user", "create_role", "create_view", "create_function", "create_procedure",
                                  "create_trigger", "alter_user", "grant", "grant_role")))
@@ -77,7 +77,7 @@ def together(hosts, lab):
     said = [process.communicate(timeout=90)[0] for process in inits]
     took = time.monotonic() - begun
     held = max(writer.end() for writer in writers)
-    assert [process.returncode for process in inits] == [0] * len(inits), said
+    assert [process.returncode for process in inits] == [0] * len(inits), "".join(said)
     return took, held
 
 
