@@ -296,6 +296,26 @@ static bool judge_one_component(const struct doctor_facts *facts, const struct d
     return one;
 }
 
+/* False: the nodes disagree, but one of them was changing or lagging. That proves neither one component nor
+ * two. */
+static bool judge_views_agree(const struct doctor_facts *facts, const struct doctor_node *first,
+                              struct findings *f)
+{
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct doctor_node *n = &facts->nodes[i];
+
+        if (!n->said.primary || !same_history(first, n) || n->view.size == 0 || first->view.size == 0 ||
+            same_view(&first->view, &n->view))
+            continue;
+        findings_add(f, FINDING_WARN, "cluster", n->endpoint, "check again in half a minute",
+                     "it sees %" PRIu64 " node(s) and %s sees %" PRIu64
+                     ": the membership is changing, or the cluster is split",
+                     n->view.size, first->endpoint, first->view.size);
+        return false;
+    }
+    return true;
+}
+
 static void judge_same_cluster(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_node *first = NULL;
@@ -323,7 +343,7 @@ static void judge_same_cluster(const struct doctor_facts *facts, struct findings
             differ = true;
         }
     }
-    if (first && !judge_one_component(facts, first, f))
+    if (first && (!judge_one_component(facts, first, f) || !judge_views_agree(facts, first, f)))
         return;
     if (first && !differ)
         findings_add(f, FINDING_OK, "cluster", NULL, NULL,

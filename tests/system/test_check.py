@@ -263,6 +263,7 @@ def test_bootstrapped_twice(group, lab):
     try:
         half.provide("pc.bootstrap=YES")
         wait_for("its own component", half.synced, 20)
+        wait_for("the other component", lambda: all(n.synced() and n.cluster_size() == 2 for n in lab.nodes[1:]), 20)
         checked = Checked(member)
     finally:
         half.stop()  # not killed: as one that was the last of its component it would come up as Primary again

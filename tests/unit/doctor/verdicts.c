@@ -45,6 +45,9 @@ static const struct {
      "take the endpoints"},
     {CASE(same_node), FINDING_WARN, "cluster", "the same server as 10.0.0.2:3306", "once"},
     {CASE(two_nodes), FINDING_WARN, "cluster", "has two nodes", "garbd"},
+    {CASE(half_is_behind), FINDING_WARN, "cluster", "the membership is changing", "check again"},
+    {CASE(looked_at_one_after_the_other), FINDING_WARN, "cluster", "the membership is changing",
+     "check again"},
     {CASE(bootstrapped_twice), FINDING_FAIL, "cluster",
      "Primary in a component of 3 node(s) (change 5), and unix:/s in another, of 1 (change 6): each may have "
      "a leader",
@@ -208,8 +211,7 @@ static const struct {
             {CASE(unit_disabled)},        {CASE(stopped_on_follower)},
             {CASE(runs_on_leader)},       {CASE(tuned_ttl)},
             {CASE(hook_while_promoting)}, {CASE(no_provider)},
-            {CASE(unit_runs_on_leader)},  {CASE(unit_stopped_on_follower)},
-            {CASE(half_is_behind)},       {CASE(looked_at_one_after_the_other)}};
+            {CASE(unit_runs_on_leader)},  {CASE(unit_stopped_on_follower)}};
 
 static bool found(size_t i)
 {
