@@ -369,6 +369,7 @@ static int start_client(struct node *n)
 {
     const struct config *c = n->config;
     struct client_config k = {.incarnation = n->incarnation,
+                              .hedge_ns = c->timing.poll_ns,
                               .silence_ns = lease_timing_endpoint_limit_ns(&c->timing)};
 
     strcpy(k.lease, c->name);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "db/book.h"
@@ -19,6 +20,7 @@ struct row_op {
     bool sent;   /* false: waits for its connection */
     bool failed; /* could not be handed over at all: answered by dispatch */
     bool is_write, causal;
+    enum { HEDGE_NONE, HEDGE_WAITS, HEDGE_SENT } hedge;
     uint32_t id;
     enum client_connection_role role;
     char sql[WORKER_SQL_MAX + 1];
@@ -28,7 +30,7 @@ struct client {
     struct client_config config;
     client_callback callback;
     void *userdata;
-    int epoll_fd, kick_fd;
+    int epoll_fd, kick_fd, hedge_fd;
     struct route route;
     struct reach reach;
     struct row_op op;
@@ -41,7 +43,55 @@ static void kick(struct client *client)
     eventfd_write(client->kick_fd, 1);
 }
 
+/* ------------------------------------------------------------------ hedged reads */
+
+static void hedge_timer(struct client *client, uint64_t ns)
+{
+    struct itimerspec time = {
+        .it_value = {.tv_sec = (time_t)(ns / LEASE_NS_PER_S), .tv_nsec = (long)(ns % LEASE_NS_PER_S)}};
+
+    timerfd_settime(client->hedge_fd, 0, &time, NULL);
+}
+
+/*
+ * A follower may read through the leader's host. If that host dies, the follower must see the last renewal
+ * elsewhere, and soon: it counts the ttl from then (R4). A plain read does not wait for the cluster, so a
+ * late one points at its endpoint.
+ */
+static void hedge_begin(struct client *client)
+{
+    struct row_op *op = &client->op;
+    size_t endpoint = client->route.connections[CLIENT_LEASE].endpoint;
+
+    if (op->is_write || op->causal || op->role != CLIENT_LEASE ||
+        client->config.endpoints[endpoint].socket[0])
+        return;
+    op->hedge = HEDGE_WAITS;
+    hedge_timer(client, client->config.hedge_ns);
+}
+
+static void hedge_send_if_due(struct client *client)
+{
+    struct row_op *op = &client->op;
+    uint64_t count;
+
+    if (op->hedge != HEDGE_WAITS || read(client->hedge_fd, &count, sizeof count) < 0)
+        return;
+    bool sent = route_connected(&client->route, CLIENT_SPARE) &&
+                route_submit(&client->route, CLIENT_SPARE, op->id, WORKER_READ, false, op->sql) == 0;
+
+    op->hedge = sent ? HEDGE_SENT : HEDGE_NONE;
+}
+
 /* ------------------------------------------------------------------ the lease statement */
+
+static void op_end(struct client *client)
+{
+    if (client->op.hedge == HEDGE_WAITS)
+        hedge_timer(client, 0);
+    client->op.hedge = HEDGE_NONE;
+    client->op.active = false;
+}
 
 static void answer_malformed(struct client_answer *answer)
 {
@@ -64,7 +114,7 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
         else if (!rows_lease_decode(result->table, 0, &answer.row))
             answer_malformed(&answer);
     }
-    client->op.active = false;
+    op_end(client);
     client->callback(&answer, client->userdata);
 }
 
@@ -83,6 +133,8 @@ static void lease_send(struct client *client)
         return; /* still connecting; sent when that is over */
     op->sent = ready && r == 0;
     op->failed = r < 0;
+    if (op->sent)
+        hedge_begin(client);
     if (op->failed)
         kick(client);
 }
@@ -128,6 +180,16 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         op_answer(client, endpoint, result);
 }
 
+static void on_spare_result(struct client *client, struct worker_result *result)
+{
+    if (client->op.hedge == HEDGE_SENT && result->id == client->op.id && !result->error) {
+        route_take_spare(&client->route);
+        on_lease_result(client, CLIENT_LEASE, result);
+    } else if (route_spare_result(&client->route, result)) {
+        lease_send(client);
+    }
+}
+
 /* Nothing of the lease's own is under way or in doubt. */
 static bool quiet(const struct client *client)
 {
@@ -163,12 +225,13 @@ int client_dispatch(struct client *client)
             route_home_result(&client->route, &result, quiet(client));
         else if (role != CLIENT_SPARE)
             on_lease_result(client, role, &result);
-        else if (route_spare_result(&client->route, &result))
-            lease_send(client);
+        else
+            on_spare_result(client, &result);
         worker_result_deinit(&result);
     }
     if (client->op.active && client->op.failed)
         op_failed(client);
+    hedge_send_if_due(client);
     book_send(&client->book);
     return 0;
 }
@@ -201,7 +264,9 @@ int client_new(const struct client_config *config, client_callback callback, voi
     client->userdata = userdata;
     client->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     client->kick_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (client->epoll_fd < 0 || client->kick_fd < 0 ||
+    client->hedge_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (client->epoll_fd < 0 || client->kick_fd < 0 || client->hedge_fd < 0 ||
+        epoll_ctl(client->epoll_fd, EPOLL_CTL_ADD, client->hedge_fd, &event) < 0 ||
         epoll_ctl(client->epoll_fd, EPOLL_CTL_ADD, client->kick_fd, &event) < 0) {
         int r = -errno;
         client_free(client);
@@ -223,6 +288,8 @@ struct client *client_free(struct client *client)
         close(client->epoll_fd);
     if (client->kick_fd >= 0)
         close(client->kick_fd);
+    if (client->hedge_fd >= 0)
+        close(client->hedge_fd);
     free(client);
     return NULL;
 }
@@ -275,7 +342,7 @@ const char *client_cancel(struct client *client, uint32_t id)
     if (!client->op.active || client->op.id != id)
         return NULL;
     size_t endpoint = client->route.connections[client->op.role].endpoint;
-    client->op.active = false;
+    op_end(client);
     client->doubt = true;
     client->route.status.endpoints[endpoint].failures++;
     if (client->op.role == CLIENT_LEASE)

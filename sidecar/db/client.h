@@ -6,7 +6,7 @@
  * (members, requests, events), and one to the controller's own endpoint (reach.h). Endpoints are in order of
  * preference. After an error that is the endpoint's, an UNKNOWN or a cancel, the next lease statement goes to
  * another endpoint at once: the spare's, if it is connected; else to whichever of two connects first. No
- * statement is ever repeated here. While things are quiet it goes back to the first endpoint once it is
+ * write is ever repeated here. While things are quiet it goes back to the first endpoint once it is
  * Primary, Synced and writable again; rarer and rarer if it does not stay so.
  *
  * It decides nothing about the lease and never logs. The caller's core has one lease statement under way at a
@@ -49,6 +49,7 @@ struct client_config {
     struct access_tls tls;
     uint64_t silence_ns; /* of one endpoint: limit of a connect and of bookkeeping; second line for lease
                             statements */
+    uint64_t hedge_ns;   /* a plain read over TCP goes to the spare, too, after this time; 0: never */
 };
 
 enum client_kind {

@@ -162,6 +162,15 @@ static size_t leave_endpoint(struct route *route)
     return failed;
 }
 
+void route_take_spare(struct route *route)
+{
+    size_t failed = leave_endpoint(route);
+
+    route->status.endpoints[failed].failures++;
+    exchange(route, CLIENT_LEASE, CLIENT_SPARE);
+    spare_open(route, route_next(route, failed));
+}
+
 void route_rest(struct route *route)
 {
     const struct route_connection *spare = &route->connections[CLIENT_SPARE];

@@ -70,6 +70,9 @@ void route_switch(struct route *route);
  */
 void route_rest(struct route *route);
 
+/* The spare has answered a read before the lease connection did: it takes its place. */
+void route_take_spare(struct route *route);
+
 /* Remembers what an endpoint answered. */
 void route_note(struct route *route, size_t endpoint, const struct worker_result *result);
 

@@ -107,6 +107,7 @@ ACCOUNTS = {
     # test_endpoints
     "test_leader_goes_on_through_the_next": NOTHING,
     "test_follower_from_the_start": DIED + EXPIRED,
+    "test_follower_does_not_wait_for_a_silent_endpoint": LED,
     "test_back_to_the_first_endpoint": LED,
     "test_leaders_node_refuses": LED + "; L demoting shutdown 1",
     "test_verbs_write_through_an_endpoint_that_takes_writes":

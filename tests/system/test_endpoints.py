@@ -87,6 +87,19 @@ def test_follower_from_the_start(crooked, group, mode):
     terminate_at_once(crooked, 4)
 
 
+def test_follower_does_not_wait_for_a_silent_endpoint(crooked, group):
+    """It counts the ttl from its first sight of the last renewal, so each second without a read delays a failover."""
+    leader = group.add(2).start()
+    group.wait_leader(10)
+    crooked.options |= {"ttl": "60s", "renew": "500ms", "poll": "500ms"}  # an endpoint may be silent for 24 s
+    crooked.start()
+    wait_for("a follower", lambda: crooked.status().get("holder") == leader.name and in_use(crooked) == crooked.endpoints[:1], 8)
+    crooked.turn("silent")
+    wait_for("another endpoint", lambda: elsewhere(crooked, crooked.endpoints[0]), 10, strict=True)
+    crooked.turn("pass")
+    crooked.terminate()
+
+
 def test_back_to_the_first_endpoint(crooked, group):
     """Not before about three ttl have passed, and without a new epoch."""
     crooked.options["ttl"] = "5s"
