@@ -1,11 +1,10 @@
 #include "app/glance.h"
 
 #include <errno.h>
-#include <pthread.h>
-#include <signal.h>
 #include <sys/eventfd.h>
 
 #include "hook/shipped.h"
+#include "util/thread.h"
 
 #define STACK_SIZE ((size_t)256 * 1024)
 
@@ -24,24 +23,6 @@ int glance_init(struct glance *g)
     return g->fd < 0 ? -errno : 0;
 }
 
-/* Signals are the loop's. */
-static int start_thread(struct glance *g)
-{
-    pthread_attr_t attr;
-    pthread_t thread;
-    sigset_t all, old;
-
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, STACK_SIZE);
-    pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    int r = pthread_create(&thread, &attr, look, g);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    pthread_attr_destroy(&attr);
-    return -r;
-}
-
 bool glance_begin(struct glance *g, uint32_t id, const char *path, const struct hook_facts *facts)
 {
     if (g->busy)
@@ -49,7 +30,7 @@ bool glance_begin(struct glance *g, uint32_t id, const char *path, const struct 
     g->id = id;
     g->path = path;
     g->facts = *facts;
-    g->busy = start_thread(g) == 0;
+    g->busy = thread_start_detached(look, g, STACK_SIZE) == 0;
     return g->busy;
 }
 

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +14,7 @@
 #include "app/options.h"
 #include "util/log.h"
 #include "util/parse.h"
+#include "util/thread.h"
 
 struct reload {
     struct node *node;
@@ -171,15 +171,9 @@ static void complain(struct reload *r)
 
 static void begin(struct reload *r)
 {
-    pthread_attr_t attr;
-    pthread_t thread;
-
     r->again = false;
-    pthread_attr_init(&attr);
-    pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
-    int error = pthread_create(&thread, &attr, read_file, r);
+    int error = -thread_start_detached(read_file, r, THREAD_DEFAULT_STACK);
 
-    pthread_attr_destroy(&attr);
     r->reading = error == 0;
     if (error != 0)
         log_error("reload", "lease=%s error=\"%s\" what=\"nothing is changed\"", r->config->name,

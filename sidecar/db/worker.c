@@ -14,6 +14,7 @@
 
 #include "db/link.h"
 #include "db/replication.h"
+#include "util/thread.h"
 
 #define STACK_SIZE    ((size_t)512 * 1024)
 #define ABANDONED_MAX 64 /* threads that are stuck in a call and will free themselves */
@@ -23,13 +24,10 @@ struct worker {
     struct worker_config config;
     struct link link;          /* the thread's, but for cancelling */
     uint64_t connected_raw_ns; /* ... since when it is connected */
-    pthread_t thread;
+    struct thread thread;
     int event_fd;
 
     /* shared, under lock; the link's own lock may be taken under it */
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool quit, abandoned;
     bool has_op, has_result;
     uint32_t op_id;
     enum worker_kind op_kind;
@@ -62,8 +60,6 @@ static struct worker *destroy(struct worker *worker)
     link_deinit(&worker->link);
     if (worker->event_fd >= 0)
         close(worker->event_fd);
-    pthread_cond_destroy(&worker->wake);
-    pthread_mutex_destroy(&worker->lock);
     explicit_bzero(worker->config.password, sizeof(worker->config.password));
     free(worker);
     return NULL;
@@ -132,68 +128,43 @@ static bool next_op(struct worker *worker, struct worker_result *result, bool *r
 {
     bool more;
 
-    pthread_mutex_lock(&worker->lock);
-    while (!worker->has_op && !worker->quit)
-        pthread_cond_wait(&worker->wake, &worker->lock);
-    more = !worker->quit;
+    thread_lock(&worker->thread);
+    while (!worker->has_op && !worker->thread.stopping)
+        thread_wait(&worker->thread);
+    more = !worker->thread.stopping;
     if (more) {
         *result = (struct worker_result){.id = worker->op_id, .kind = worker->op_kind};
         *ret_causal = worker->op_causal;
         strcpy(sql, worker->op_sql);
         worker->has_op = false;
     }
-    pthread_mutex_unlock(&worker->lock);
+    thread_unlock(&worker->thread);
     return more;
 }
 
-static void *worker_main(void *userdata)
+static void worker_main(void *userdata)
 {
     struct worker *worker = userdata;
     char sql[sizeof(worker->op_sql)];
     struct worker_result result;
-    bool causal, abandoned;
+    bool causal;
 
     mysql_thread_init();
     while (next_op(worker, &result, &causal, sql)) {
         perform(worker, result.kind, causal, sql, &result);
         result.facts = facts_by_now(worker);
         result.connected = worker->link.mysql != NULL;
-        pthread_mutex_lock(&worker->lock);
+        thread_lock(&worker->thread);
         worker->result = result;
         worker->has_result = true;
         eventfd_write(worker->event_fd, 1); /* under the lock: readable exactly while there is a result */
-        pthread_mutex_unlock(&worker->lock);
+        thread_unlock(&worker->thread);
     }
     link_close(&worker->link);
     mysql_thread_end();
-
-    pthread_mutex_lock(&worker->lock);
-    abandoned = worker->abandoned;
-    pthread_mutex_unlock(&worker->lock);
-    if (abandoned) {
-        destroy(worker);
-        atomic_fetch_sub(&abandoned_count, 1);
-    }
-    return NULL;
 }
 
 /* ------------------------------------------------------------------ the owner's side */
-
-static int start_thread(struct worker *worker)
-{
-    pthread_attr_t attr;
-    sigset_t all, old;
-
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, STACK_SIZE);
-    /* Signals are the loop's. */
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    int r = pthread_create(&worker->thread, &attr, worker_main, worker);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    pthread_attr_destroy(&attr);
-    return -r;
-}
 
 int worker_new(const struct worker_config *config, struct worker **ret_worker)
 {
@@ -210,10 +181,8 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
         return -ENOMEM;
     worker->config = *config;
     link_init(&worker->link, &worker->config);
-    pthread_mutex_init(&worker->lock, NULL);
-    pthread_cond_init(&worker->wake, NULL);
     worker->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    r = worker->event_fd < 0 ? -errno : start_thread(worker);
+    r = worker->event_fd < 0 ? -errno : thread_start(&worker->thread, worker_main, worker, STACK_SIZE);
     if (r < 0) {
         destroy(worker);
         return r;
@@ -222,22 +191,26 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
     return 0;
 }
 
-static void request_end(struct worker *worker, bool abandon)
+static void drop_op(struct worker *worker)
 {
-    pthread_mutex_lock(&worker->lock);
-    worker->quit = true;
-    worker->abandoned = abandon;
+    thread_lock(&worker->thread);
+    worker->has_op = false;
     link_cancel(&worker->link);
-    pthread_cond_signal(&worker->wake);
-    pthread_mutex_unlock(&worker->lock);
+    thread_unlock(&worker->thread);
+}
+
+static void release_abandoned(void *userdata)
+{
+    destroy(userdata);
+    atomic_fetch_sub(&abandoned_count, 1);
 }
 
 struct worker *worker_free(struct worker *worker)
 {
     if (!worker)
         return NULL;
-    request_end(worker, false);
-    pthread_join(worker->thread, NULL);
+    drop_op(worker);
+    thread_end(&worker->thread, THREAD_FOREVER);
     return destroy(worker);
 }
 
@@ -246,8 +219,8 @@ struct worker *worker_abandon(struct worker *worker)
     if (!worker)
         return NULL;
     atomic_fetch_add(&abandoned_count, 1);
-    pthread_detach(worker->thread);
-    request_end(worker, true); /* from here on it may be gone */
+    drop_op(worker);
+    thread_abandon(&worker->thread, release_abandoned); /* from here on it may be gone */
     return NULL;
 }
 
@@ -274,15 +247,15 @@ int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, boo
         return -EBUSY;
     if (sql && strlen(sql) > WORKER_SQL_MAX)
         return -E2BIG;
-    pthread_mutex_lock(&worker->lock);
+    thread_lock(&worker->thread);
     worker->op_id = id;
     worker->op_kind = kind;
     worker->op_causal = causal;
     strcpy(worker->op_sql, sql ? sql : "");
     worker->has_op = true;
     link_permit(&worker->link);
-    pthread_mutex_unlock(&worker->lock);
-    pthread_cond_signal(&worker->wake); /* not before: it would wake up only to wait for the lock */
+    thread_unlock(&worker->thread);
+    thread_wake(&worker->thread); /* not before: it would wake up only to wait for the lock */
     worker->busy = true;
     return 0;
 }
@@ -292,7 +265,7 @@ int worker_take(struct worker *worker, struct worker_result *ret_result)
     eventfd_t count;
     int taken = 0;
 
-    pthread_mutex_lock(&worker->lock);
+    thread_lock(&worker->thread);
     if (worker->has_result) {
         eventfd_read(worker->event_fd, &count);
         *ret_result = worker->result;
@@ -300,7 +273,7 @@ int worker_take(struct worker *worker, struct worker_result *ret_result)
         worker->has_result = false;
         taken = 1;
     }
-    pthread_mutex_unlock(&worker->lock);
+    thread_unlock(&worker->thread);
     if (taken) {
         worker->busy = false;
         worker->connected = ret_result->connected;
@@ -313,10 +286,10 @@ void worker_cancel(struct worker *worker)
 {
     if (!worker->busy)
         return;
-    pthread_mutex_lock(&worker->lock);
+    thread_lock(&worker->thread);
     if (!worker->has_result)
         link_cancel(&worker->link);
-    pthread_mutex_unlock(&worker->lock);
+    thread_unlock(&worker->thread);
 }
 
 enum worker_blame worker_error_blame(unsigned error)

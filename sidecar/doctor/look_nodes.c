@@ -1,6 +1,5 @@
 /* Every endpoint about itself: settings, state, and two looks at its clock and its component. */
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -10,6 +9,7 @@
 #include "db/advice.h"
 #include "doctor/look.h"
 #include "util/cleanup.h"
+#include "util/thread.h"
 
 #define CLOCK_PAUSE_NS                                                                                       \
     LEASE_NS_PER_S /* between two looks at a clock: at 1 ms there and back, good for 0.2 % */
@@ -17,7 +17,7 @@
 struct asking {
     const struct look_login *login;
     struct doctor_node *node;
-    pthread_t thread;
+    struct thread thread;
     bool started;
 };
 
@@ -165,7 +165,7 @@ static void ask_replication(const struct look_login *l, struct doctor_node *n)
     snprintf(n->kept_text, sizeof n->kept_text, "%s", error.text);
 }
 
-static void *ask_node(void *userdata)
+static void ask_node(void *userdata)
 {
     struct asking *a = userdata;
     struct doctor_node *n = a->node;
@@ -178,7 +178,7 @@ static void *ask_node(void *userdata)
     n->error = error.error;
     snprintf(n->error_text, sizeof n->error_text, "%s", error.text);
     if (r != SYNC_OK)
-        return NULL;
+        return;
     n->reached = true;
     n->said = *sync_facts(sync);
     ask_clock(sync, n);
@@ -202,7 +202,6 @@ static void *ask_node(void *userdata)
 
     n->view = between(&first, &second);
     ask_replication(a->login, n);
-    return NULL;
 }
 
 void look_nodes(const struct look_login *l, struct doctor_facts *facts)
@@ -213,11 +212,11 @@ void look_nodes(const struct look_login *l, struct doctor_facts *facts)
     for (size_t i = 0; i < facts->node_count; i++) {
         facts->nodes[i].endpoint = l->config->endpoints[i];
         asking[i] = (struct asking){.login = l, .node = &facts->nodes[i]};
-        asking[i].started = pthread_create(&asking[i].thread, NULL, ask_node, &asking[i]) == 0;
+        asking[i].started = thread_start(&asking[i].thread, ask_node, &asking[i], THREAD_DEFAULT_STACK) == 0;
         if (!asking[i].started)
             ask_node(&asking[i]);
     }
     for (size_t i = 0; i < facts->node_count; i++)
         if (asking[i].started)
-            pthread_join(asking[i].thread, NULL);
+            thread_end(&asking[i].thread, THREAD_FOREVER);
 }

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <microhttpd.h>
 #include <poll.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/parse.h"
+#include "util/thread.h"
 
 #define NEWCOMERS 8 /* accepted in one turn: all are answered before the next ones could close them */
 #define SLOTS     (HTTP_PLACES + NEWCOMERS) /* those that are being closed hold theirs for another turn */
@@ -46,7 +46,7 @@ struct http_server {
     uint64_t opened_ns;        /* the last try */
     int outcome;               /* ... as reported; above zero: nothing yet */
     atomic_bool serves;
-    pthread_t thread;
+    struct thread thread;
     struct slot slots[SLOTS];
     struct http_counts counts;
     char body[HTTP_BODY_MAX];
@@ -320,7 +320,7 @@ static int patience_ms(struct http_server *s)
     return TURN_MS;
 }
 
-static void *work(void *userdata)
+static void work(void *userdata)
 {
     struct http_server *s = userdata;
     struct pollfd fds[3] = {{.fd = s->stop_fd, .events = POLLIN}};
@@ -340,7 +340,6 @@ static void *work(void *userdata)
         close_idle(s);
         MHD_run(s->daemon);
     }
-    return NULL;
 }
 
 /* ---------------------------------------------------------------- begin and end */
@@ -367,7 +366,7 @@ int http_server_new(const struct http_config *config, struct http_server **ret)
     for (unsigned i = 0; i < SLOTS; i++)
         s->slots[i].fd = -1;
     s->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = s->stop_fd < 0 ? -errno : -pthread_create(&s->thread, NULL, work, s);
+    int r = s->stop_fd < 0 ? -errno : thread_start(&s->thread, work, s, THREAD_DEFAULT_STACK);
 
     if (r < 0) {
         dispose(s);
@@ -388,7 +387,7 @@ struct http_server *http_server_free(struct http_server *s)
 
     if (!s || write(s->stop_fd, &one, sizeof one) < 0)
         return NULL; /* the latter can't be: the thread would be waited for in vain */
-    pthread_join(s->thread, NULL);
+    thread_end(&s->thread, THREAD_FOREVER);
     if (s->daemon)
         MHD_stop_daemon(s->daemon);
     return dispose(s);

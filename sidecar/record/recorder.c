@@ -1,14 +1,13 @@
 #include "record/recorder.h"
 
 #include <errno.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "record/recording.h"
+#include "util/thread.h"
 
 static const char end_line[] = "end\n";
 
@@ -19,9 +18,7 @@ struct buffer {
 };
 
 struct recorder {
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t news, ended;
+    struct thread thread;
     char *path, *old_path, *lease;
     uint64_t bound;
 
@@ -31,7 +28,6 @@ struct recorder {
     bool wants_turn;  /* the file is full: the next segment begins a new one */
     uint64_t missing; /* steps lost since the last opening; the next one that finds room says so */
     struct recorder_counts counts;
-    bool ending, over;
 
     /* the thread's, once it runs */
     struct buffer *writing;
@@ -128,14 +124,14 @@ static void lose(struct recorder *r, const struct buffer *failed, struct record_
     r->filling->turn = SIZE_MAX;
 }
 
-static void *work(void *userdata)
+static void work(void *userdata)
 {
     struct recorder *r = userdata;
 
-    pthread_mutex_lock(&r->lock);
+    thread_lock(&r->thread);
     for (;;) {
-        while (r->filling->length == 0 && !r->ending)
-            pthread_cond_wait(&r->news, &r->lock);
+        while (r->filling->length == 0 && !r->thread.stopping)
+            thread_wait(&r->thread);
         if (r->filling->length == 0)
             break;
         struct buffer *b = r->filling;
@@ -143,10 +139,10 @@ static void *work(void *userdata)
 
         r->filling = r->writing;
         r->writing = b;
-        pthread_mutex_unlock(&r->lock);
+        thread_unlock(&r->thread);
         int s = write_buffer(r, b, &lost);
 
-        pthread_mutex_lock(&r->lock);
+        thread_lock(&r->thread);
         r->counts.error = s;
         if (s < 0)
             lose(r, b, &lost);
@@ -155,10 +151,7 @@ static void *work(void *userdata)
         b->length = 0;
         b->turn = SIZE_MAX;
     }
-    r->over = true;
-    pthread_cond_signal(&r->ended);
-    pthread_mutex_unlock(&r->lock);
-    return NULL;
+    thread_unlock(&r->thread);
 }
 
 /* ------------------------------------------------------------------ the loop's side */
@@ -185,7 +178,7 @@ static void open_segment(struct recorder *r, enum record_why why, const struct l
 
 void recorder_put(struct recorder *r, const char *text, size_t length, const struct lease *after)
 {
-    pthread_mutex_lock(&r->lock);
+    thread_lock(&r->thread);
     struct buffer *b = r->filling;
 
     r->counts.recorded++;
@@ -199,15 +192,15 @@ void recorder_put(struct recorder *r, const char *text, size_t length, const str
     }
     if (r->broken || r->wants_turn)
         open_segment(r, r->broken ? RECORD_GAP : RECORD_SIZE, after);
-    pthread_cond_signal(&r->news);
-    pthread_mutex_unlock(&r->lock);
+    thread_wake(&r->thread);
+    thread_unlock(&r->thread);
 }
 
 void recorder_counts(struct recorder *r, struct recorder_counts *ret)
 {
-    pthread_mutex_lock(&r->lock);
+    thread_lock(&r->thread);
     *ret = r->counts;
-    pthread_mutex_unlock(&r->lock);
+    thread_unlock(&r->thread);
 }
 
 /* ------------------------------------------------------------------ begin and end */
@@ -255,19 +248,6 @@ static int prepare(struct recorder *r, const char *path, uint64_t bound, const c
     return s == 0 && r->size > bound / 2 ? turn_file(r) : s;
 }
 
-static int start_thread(struct recorder *r)
-{
-    pthread_condattr_t monotonic;
-
-    pthread_mutex_init(&r->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&r->news, &monotonic);
-    pthread_cond_init(&r->ended, &monotonic);
-    pthread_condattr_destroy(&monotonic);
-    return -pthread_create(&r->thread, NULL, work, r);
-}
-
 int recorder_new(const char *path, uint64_t bound, const char *lease, const struct lease *state,
                  struct recorder **ret)
 {
@@ -279,7 +259,7 @@ int recorder_new(const char *path, uint64_t bound, const char *lease, const stru
 
     if (s == 0) {
         open_segment(r, RECORD_START, state);
-        s = start_thread(r);
+        s = thread_start(&r->thread, work, r, THREAD_DEFAULT_STACK);
     }
     if (s < 0) {
         let_go(r);
@@ -289,45 +269,16 @@ int recorder_new(const char *path, uint64_t bound, const char *lease, const stru
     return 0;
 }
 
-static struct timespec in_ns(uint64_t ns)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    t.tv_sec += (time_t)(ns / LEASE_NS_PER_S);
-    t.tv_nsec += (long)(ns % LEASE_NS_PER_S);
-    if (t.tv_nsec >= (long)LEASE_NS_PER_S) {
-        t.tv_sec++;
-        t.tv_nsec -= (long)LEASE_NS_PER_S;
-    }
-    return t;
-}
-
 void recorder_end(struct recorder *r, uint64_t patience_ns)
 {
-    struct timespec until = in_ns(patience_ns);
-
     if (!r)
         return;
-    pthread_mutex_lock(&r->lock);
+    thread_lock(&r->thread);
     if (!r->broken && sizeof r->filling->text - r->filling->length >= sizeof end_line) {
         memcpy(r->filling->text + r->filling->length, end_line, sizeof end_line - 1);
         r->filling->length += sizeof end_line - 1;
     }
-    r->ending = true;
-    pthread_cond_signal(&r->news);
-    while (!r->over && pthread_cond_timedwait(&r->ended, &r->lock, &until) != ETIMEDOUT)
-        ;
-    bool over = r->over;
-
-    pthread_mutex_unlock(&r->lock);
-    if (!over) {
-        pthread_detach(r->thread);
-        return;
-    }
-    pthread_join(r->thread, NULL);
-    pthread_mutex_destroy(&r->lock);
-    pthread_cond_destroy(&r->news);
-    pthread_cond_destroy(&r->ended);
-    let_go(r);
+    thread_unlock(&r->thread);
+    if (thread_end(&r->thread, patience_ns))
+        let_go(r);
 }

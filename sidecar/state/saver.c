@@ -1,5 +1,4 @@
 #include <errno.h>
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +6,7 @@
 #include <unistd.h>
 
 #include "state/state.h"
+#include "util/thread.h"
 
 #define QUEUE 8
 #define SYNC_EVERY                                                                                           \
@@ -20,12 +20,10 @@ struct job {
 };
 
 struct saver {
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t more;
+    struct thread thread;
     char *folder;
     int fd;
-    bool ending, busy;
+    bool busy;
     struct job waiting[QUEUE], done[QUEUE];
     unsigned waiting_count, done_count;
     struct state_record saved; /* the last one that was synced; the thread's */
@@ -58,28 +56,27 @@ static int save(struct saver *s, const struct job *job)
     return error;
 }
 
-static void *work(void *userdata)
+static void work(void *userdata)
 {
     struct saver *s = userdata;
 
-    pthread_mutex_lock(&s->lock);
+    thread_lock(&s->thread);
     for (;;) {
-        while (s->waiting_count == 0 && !s->ending)
-            pthread_cond_wait(&s->more, &s->lock);
+        while (s->waiting_count == 0 && !s->thread.stopping)
+            thread_wait(&s->thread);
         if (s->waiting_count == 0)
             break;
         struct job job = s->waiting[0];
 
         memmove(s->waiting, s->waiting + 1, --s->waiting_count * sizeof job);
         s->busy = true;
-        pthread_mutex_unlock(&s->lock);
+        thread_unlock(&s->thread);
         job.error = save(s, &job);
-        pthread_mutex_lock(&s->lock);
+        thread_lock(&s->thread);
         s->busy = false;
         report(s, &job);
     }
-    pthread_mutex_unlock(&s->lock);
-    return NULL;
+    thread_unlock(&s->thread);
 }
 
 int saver_new(const char *folder, struct saver **ret)
@@ -90,16 +87,14 @@ int saver_new(const char *folder, struct saver **ret)
         return -ENOMEM;
     s->folder = strdup(folder);
     s->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    pthread_mutex_init(&s->lock, NULL);
-    pthread_cond_init(&s->more, NULL);
-    int r = s->fd < 0 || !s->folder ? ENOMEM : pthread_create(&s->thread, NULL, work, s);
+    int r = s->fd < 0 || !s->folder ? -ENOMEM : thread_start(&s->thread, work, s, THREAD_DEFAULT_STACK);
 
-    if (r != 0) {
+    if (r < 0) {
         if (s->fd >= 0)
             close(s->fd);
         free(s->folder);
         free(s);
-        return -r;
+        return r;
     }
     *ret = s;
     return 0;
@@ -109,11 +104,7 @@ struct saver *saver_free(struct saver *s)
 {
     if (!s)
         return NULL;
-    pthread_mutex_lock(&s->lock);
-    s->ending = true;
-    pthread_cond_signal(&s->more);
-    pthread_mutex_unlock(&s->lock);
-    pthread_join(s->thread, NULL);
+    thread_end(&s->thread, THREAD_FOREVER);
     close(s->fd);
     free(s->folder);
     free(s);
@@ -130,7 +121,7 @@ int saver_submit(struct saver *s, uint32_t id, const struct state_record *record
     struct job job = {.id = id, .record = *record, .awaited = awaited};
     int r = 0;
 
-    pthread_mutex_lock(&s->lock);
+    thread_lock(&s->thread);
     if (s->waiting_count > 0 && !s->waiting[s->waiting_count - 1].awaited)
         s->waiting_count--; /* overtaken */
     /* So that there is room for every result. */
@@ -138,8 +129,8 @@ int saver_submit(struct saver *s, uint32_t id, const struct state_record *record
         r = -ENOBUFS;
     else
         s->waiting[s->waiting_count++] = job;
-    pthread_cond_signal(&s->more);
-    pthread_mutex_unlock(&s->lock);
+    thread_wake(&s->thread);
+    thread_unlock(&s->thread);
     return r;
 }
 
@@ -148,7 +139,7 @@ int saver_take(struct saver *s, uint32_t *ret_id, int *ret_error)
     uint64_t count;
     int found = 0;
 
-    pthread_mutex_lock(&s->lock);
+    thread_lock(&s->thread);
     if (read(s->fd, &count, sizeof count) < 0)
         errno = 0;
     if (s->done_count > 0) {
@@ -157,6 +148,6 @@ int saver_take(struct saver *s, uint32_t *ret_id, int *ret_error)
         memmove(s->done, s->done + 1, --s->done_count * sizeof s->done[0]);
         found = 1;
     }
-    pthread_mutex_unlock(&s->lock);
+    thread_unlock(&s->thread);
     return found;
 }

@@ -1,21 +1,20 @@
 #include "watch/watcher.h"
 
 #include <errno.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "util/thread.h"
+
 struct watcher {
     watcher_ask_fn ask;
     void *userdata;
     uint64_t interval_ns;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t change;
+    struct thread thread;
     int fd;
-    bool answered, ending, over;
+    bool answered;
     struct watcher_answer answer;
 };
 
@@ -27,51 +26,33 @@ static uint64_t now_ns(void)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-static struct timespec in_ns(uint64_t ns)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    ns += (uint64_t)t.tv_nsec;
-    t.tv_sec += (time_t)(ns / 1000000000u);
-    t.tv_nsec = (long)(ns % 1000000000u);
-    return t;
-}
-
-static void *work(void *userdata)
+static void work(void *userdata)
 {
     struct watcher *w = userdata;
     uint64_t one = 1;
 
-    pthread_mutex_lock(&w->lock);
-    while (!w->ending) {
+    thread_lock(&w->thread);
+    while (!w->thread.stopping) {
         struct watcher_answer answer = {0};
 
-        pthread_mutex_unlock(&w->lock);
+        thread_unlock(&w->thread);
         uint64_t begun_ns = now_ns();
 
         w->ask(w->userdata, &answer);
         answer.took_ns = now_ns() - begun_ns;
-        pthread_mutex_lock(&w->lock);
+        thread_lock(&w->thread);
         w->answer = answer;
         w->answered = true;
         if (write(w->fd, &one, sizeof one) < 0)
             errno = 0; /* already readable */
-        struct timespec next = in_ns(w->interval_ns);
-
-        while (!w->ending && pthread_cond_timedwait(&w->change, &w->lock, &next) != ETIMEDOUT)
-            ;
+        thread_sleep(&w->thread, w->interval_ns);
     }
-    w->over = true;
-    pthread_cond_broadcast(&w->change);
-    pthread_mutex_unlock(&w->lock);
-    return NULL;
+    thread_unlock(&w->thread);
 }
 
 int watcher_new(watcher_ask_fn ask, void *userdata, uint64_t interval_ns, struct watcher **ret)
 {
     struct watcher *w = calloc(1, sizeof *w);
-    pthread_condattr_t monotonic;
 
     if (!w)
         return -ENOMEM;
@@ -79,18 +60,13 @@ int watcher_new(watcher_ask_fn ask, void *userdata, uint64_t interval_ns, struct
     w->userdata = userdata;
     w->interval_ns = interval_ns;
     w->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    pthread_mutex_init(&w->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&w->change, &monotonic);
-    pthread_condattr_destroy(&monotonic);
-    int r = w->fd < 0 ? errno : pthread_create(&w->thread, NULL, work, w);
+    int r = w->fd < 0 ? -errno : thread_start(&w->thread, work, w, THREAD_DEFAULT_STACK);
 
-    if (r != 0) {
+    if (r < 0) {
         if (w->fd >= 0)
             close(w->fd);
         free(w);
-        return -r;
+        return r;
     }
     *ret = w;
     return 0;
@@ -106,37 +82,22 @@ bool watcher_take(struct watcher *w, struct watcher_answer *ret)
     uint64_t count;
     bool answered;
 
-    pthread_mutex_lock(&w->lock);
+    thread_lock(&w->thread);
     if (read(w->fd, &count, sizeof count) < 0)
         errno = 0; /* nothing new */
     answered = w->answered;
     w->answered = false;
     if (answered)
         *ret = w->answer;
-    pthread_mutex_unlock(&w->lock);
+    thread_unlock(&w->thread);
     return answered;
 }
 
 bool watcher_end(struct watcher *w, uint64_t patience_ns)
 {
-    struct timespec until = in_ns(patience_ns);
-    bool over;
-
-    pthread_mutex_lock(&w->lock);
-    w->ending = true;
-    pthread_cond_broadcast(&w->change);
-    while (!w->over && pthread_cond_timedwait(&w->change, &w->lock, &until) != ETIMEDOUT)
-        ;
-    over = w->over;
-    pthread_mutex_unlock(&w->lock);
-    if (!over) {
-        pthread_detach(w->thread);
+    if (!thread_end(&w->thread, patience_ns))
         return false;
-    }
-    pthread_join(w->thread, NULL);
     close(w->fd);
-    pthread_mutex_destroy(&w->lock);
-    pthread_cond_destroy(&w->change);
     free(w);
     return true;
 }

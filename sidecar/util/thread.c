@@ -1,0 +1,157 @@
+#include "util/thread.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <time.h>
+
+#define NS_PER_S 1000000000u
+
+static int create(pthread_t *ret_id, void *(*run)(void *), void *userdata, size_t stack_size,
+                  int detach_state)
+{
+    pthread_attr_t attr;
+    sigset_t all, old;
+
+    pthread_attr_init(&attr);
+    pthread_attr_setdetachstate(&attr, detach_state);
+    if (stack_size != THREAD_DEFAULT_STACK)
+        pthread_attr_setstacksize(&attr, stack_size);
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &old);
+    int r = pthread_create(ret_id, &attr, run, userdata);
+
+    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    pthread_attr_destroy(&attr);
+    return -r;
+}
+
+static void deinit(struct thread *t)
+{
+    pthread_cond_destroy(&t->change);
+    pthread_mutex_destroy(&t->lock);
+}
+
+static void *thread_main(void *userdata)
+{
+    struct thread *t = userdata;
+
+    t->run(t->userdata);
+    thread_lock(t);
+    thread_fn release = t->release;
+
+    t->returned = true;
+    thread_wake(t);
+    thread_unlock(t);
+    if (release) {
+        deinit(t);
+        release(t->userdata);
+    }
+    return NULL;
+}
+
+int thread_start(struct thread *t, thread_fn run, void *userdata, size_t stack_size)
+{
+    pthread_condattr_t monotonic;
+
+    *t = (struct thread){.run = run, .userdata = userdata};
+    pthread_mutex_init(&t->lock, NULL);
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&t->change, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    int r = create(&t->id, thread_main, t, stack_size, PTHREAD_CREATE_JOINABLE);
+
+    if (r < 0)
+        deinit(t);
+    return r;
+}
+
+int thread_start_detached(void *(*run)(void *userdata), void *userdata, size_t stack_size)
+{
+    pthread_t id;
+
+    return create(&id, run, userdata, stack_size, PTHREAD_CREATE_DETACHED);
+}
+
+void thread_lock(struct thread *t)
+{
+    pthread_mutex_lock(&t->lock);
+}
+
+void thread_unlock(struct thread *t)
+{
+    pthread_mutex_unlock(&t->lock);
+}
+
+void thread_wait(struct thread *t)
+{
+    pthread_cond_wait(&t->change, &t->lock);
+}
+
+/* The lock is held. */
+static void wait_for_flag(struct thread *t, const bool *flag, uint64_t ns)
+{
+    struct timespec until;
+
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    ns += (uint64_t)until.tv_nsec;
+    until.tv_sec += (time_t)(ns / NS_PER_S);
+    until.tv_nsec = (long)(ns % NS_PER_S);
+    while (!*flag && pthread_cond_timedwait(&t->change, &t->lock, &until) != ETIMEDOUT)
+        ;
+}
+
+void thread_sleep(struct thread *t, uint64_t ns)
+{
+    wait_for_flag(t, &t->stopping, ns);
+}
+
+void thread_wake(struct thread *t)
+{
+    pthread_cond_broadcast(&t->change);
+}
+
+static void stop(struct thread *t, thread_fn release)
+{
+    thread_lock(t);
+    t->stopping = true;
+    t->release = release;
+    thread_wake(t);
+    thread_unlock(t);
+}
+
+void thread_stop(struct thread *t)
+{
+    stop(t, NULL);
+}
+
+bool thread_await(struct thread *t, uint64_t timeout_ns)
+{
+    thread_lock(t);
+    while (timeout_ns == THREAD_FOREVER && !t->returned)
+        thread_wait(t);
+    if (!t->returned)
+        wait_for_flag(t, &t->returned, timeout_ns);
+    bool returned = t->returned;
+
+    thread_unlock(t);
+    return returned;
+}
+
+bool thread_end(struct thread *t, uint64_t timeout_ns)
+{
+    thread_stop(t);
+    if (!thread_await(t, timeout_ns)) {
+        pthread_detach(t->id);
+        return false;
+    }
+    pthread_join(t->id, NULL);
+    deinit(t);
+    return true;
+}
+
+void thread_abandon(struct thread *t, thread_fn release)
+{
+    pthread_detach(t->id);
+    stop(t, release);
+}

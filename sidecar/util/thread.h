@@ -1,0 +1,54 @@
+#pragma once
+/*
+ * The lifecycle of a worker thread: start, wake, stop, and an end with a time limit.
+ *
+ * The event loop must never wait, so disks, networks and other processes are left to worker threads. Each has
+ * one lock, which also protects the data that it shares with its owner. All signals are blocked in it: they
+ * belong to the loop.
+ */
+#include <pthread.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define THREAD_FOREVER       UINT64_MAX
+#define THREAD_DEFAULT_STACK 0
+
+typedef void (*thread_fn)(void *userdata);
+
+struct thread {
+    bool stopping; /* read it with the lock held: the thread's function should return */
+
+    /* private */
+    bool returned;
+    thread_fn run, release;
+    void *userdata;
+    pthread_t id;
+    pthread_mutex_t lock;
+    pthread_cond_t change;
+};
+
+/* Returns 0 or -errno. After a failure there is nothing to end. */
+int thread_start(struct thread *thread, thread_fn run, void *userdata, size_t stack_size);
+
+/* Starts a thread for one job that is never stopped or joined. Returns 0 or -errno. */
+int thread_start_detached(void *(*run)(void *userdata), void *userdata, size_t stack_size);
+
+void thread_lock(struct thread *thread);
+void thread_unlock(struct thread *thread);
+
+/* For the thread, with the lock held. */
+void thread_wait(struct thread *thread);               /* until it is woken or stopped; may return early */
+void thread_sleep(struct thread *thread, uint64_t ns); /* until the time is over or it is stopped */
+
+/* For the owner. Only thread_wake() may be called with the lock held. */
+void thread_wake(struct thread *thread);
+void thread_stop(struct thread *thread);                       /* does not wait */
+bool thread_await(struct thread *thread, uint64_t timeout_ns); /* true: its function has returned */
+
+/* Stops and joins it. False: it hangs and is detached, so its memory must not be freed. */
+bool thread_end(struct thread *thread, uint64_t timeout_ns);
+
+/* Stops it without waiting. The thread calls @release last. Its function must not return before it is
+ * stopped. */
+void thread_abandon(struct thread *thread, thread_fn release);
