@@ -50,6 +50,8 @@ class GaleraLease:
         """One leads, the others follow, and nobody backs off any more."""
         wait_for("a leader and two followers", lambda: sorted(str(m.role()) for m in self.group.members)
                  == ["follower", "follower", "leader"], 8 * TTL_S)
+        unable = "SELECT name FROM galera_lease.member WHERE lease = %s AND priority = 0"
+        wait_for("members that may lead", lambda: not any(n.causal(unable, (self.group.lease,)) for n in self.lab.nodes), 8 * TTL_S)
 
     def host(self, name):
         return self.members[name].node

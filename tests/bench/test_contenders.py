@@ -104,7 +104,7 @@ def test_cut(contender):
     fail_overs(contender, "host cut off", lambda name: contender.host(name).cut(), heal)
 
 
-def hand_overs(contender, act, pause_s=1):
+def hand_overs(contender, act):
     """Milliseconds from the last act of the old controller to the first of the next, and who they were."""
     for _ in range(FEWER_RUNS):
         before = contender.observer.spans()
@@ -113,7 +113,7 @@ def hand_overs(contender, act, pause_s=1):
         new = next_start(contender, before, 2 * TTL_S)
         yield (new[3] - acts_until(contender, before[-1])) / 1e6, name, new[0]
         contender.revive(name)
-        time.sleep(pause_s)
+        time.sleep(1)
 
 
 @pytest.mark.alone
@@ -135,7 +135,7 @@ def test_switchover(contender):
         done = members[name].cli("switchover", "--to", target, "--reason", "bench")
         assert done.returncode == 0, done.stderr
 
-    for gap, old, new in hand_overs(contender, switch, TTL_S * 0.6):  # who stepped down a moment ago cannot be named
+    for gap, old, new in hand_overs(contender, switch):
         gaps.append(gap)
         stopped = log_times(members[old].log_text(), "level=info event=stopped ")[-1]
         started = log_times(members[new].log_text(), "level=info event=hook-start .*hook=promote")[-1]

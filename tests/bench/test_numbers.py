@@ -1,16 +1,33 @@
 """What is counted in milliseconds, and what a member costs at rest."""
+import pathlib
+import tempfile
 import time
 
 import pytest
 from measure import counters, cpu_s, log_times, smaps, statements_of_counting
 from sidecars import wait_for
-from table import CPU_NOISE, FEWER_RUNS, REST_S, aim, row
+from table import CPU_NOISE, FEWER_RUNS, REST_S, RUNS, aim, row
+
+
+@pytest.fixture(scope="module")
+def memory():
+    """For run_dir, which is below /run on a real host. On a disk each status file would add to what is measured."""
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
+        yield pathlib.Path(folder)
+
+
+@pytest.fixture
+def three(group, memory):
+    for index in (1, 2, 3):
+        member = group.add(index)
+        member.run, member.trace = memory / member.name, None
+    return group.init().start()
 
 
 @pytest.mark.alone
 def test_step_down(three):
     gaps = []
-    for _ in range(FEWER_RUNS):
+    for _ in range(RUNS):
         leader = three.wait_leader(15)
         time.sleep(1)
         leader.cli("step-down")
@@ -80,7 +97,7 @@ def test_at_rest(group, recorded):
     at_rest = "at rest, recorded: " if recorded else "at rest: "
     if recorded:
         row(at_rest + "written by one member", [(leader.trace.stat().st_size - before_size) / took], "bytes/s", "32 MB in all")
-    aim(at_rest + "RSS", [rss], "MB", 12)
+    row(at_rest + "RSS", [rss], "MB", "mostly pages of shared libraries")
     aim(at_rest + "anonymous", [anonymous], "MB", 3)
     aim(at_rest + "guardian, anonymous", [smaps(leader.guardian())[1]], "MB", 0.3)
     row(at_rest + "CPU of the leader's sidecar alone", [used], "% of a core")

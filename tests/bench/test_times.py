@@ -80,8 +80,10 @@ def test_crash(members):
         killed = boottime_ns()
         os.kill(before[-1][1], signal.SIGKILL)
         found.append((next_span(members, before)[3] - killed) / 1e6)
-        leader.cli("step-down")  # the next restart in place would pause
+        leader.terminate()  # it counts its restarts, and would pause before the next one
         members.wait_leader(20, other_than=leader)
+        leader.start()
+        all_follow(members)
     aim("controller killed: next start in place after", found, "ms", 300)
 
 
