@@ -1,8 +1,8 @@
 /*
  * sim: the core, its guardian's page and a Galera cluster in simulated time.
  *
- *     sim [--seeds N] [--first S] [--profile P] [--judge RULE] [--verbose] [--edges] [--taken OUTPUT]
- *     sim --controls | --self-test | --profiles
+ *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges] [--taken
+ * OUTPUT] sim --controls | --self-test | --profiles
  *
  * --judge: what the other checkers see is no failure, but for the core's own.
  * Exit codes: 0 nothing found, 1 a rule was broken, 2 usage.
@@ -25,13 +25,14 @@ struct tally tally;
 static struct world world;
 static bool tell_all;
 static uint32_t not_judged;
+static uint64_t ttl_s; /* 0: each seed has its own */
 
 /* One world from beginning to end. */
 static void run_seed(uint64_t seed, const struct profile *profile, bool tracing, struct check *ret_check)
 {
     struct options options;
 
-    options_of_seed(seed, profile, &options);
+    options_of_seed(seed, profile, ttl_s, &options);
     check_init(ret_check, profile);
     ret_check->off |= not_judged;
     world_init(&world, &options, tracing || tell_all);
@@ -53,7 +54,7 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
     struct tally kept = tally;
     struct options options;
 
-    options_of_seed(seed, profile, &options);
+    options_of_seed(seed, profile, ttl_s, &options);
     retell_forget();
     run_seed(seed, profile, true, &again);
     tally = kept;
@@ -65,8 +66,9 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
            host_name((unsigned)again.host));
     printf("# Seed %" PRIu64 ", %s: %s\n", seed, rule_name(found->rule), found->text);
     retell_print((unsigned)again.host);
-    printf("  seed %" PRIu64 ", checker %s. Again: %s --seeds 1 --first %" PRIu64 " --profile %s --verbose\n",
-           seed, rule_name(found->rule), program, seed, profile->name);
+    printf("  seed %" PRIu64 ", checker %s. Again: %s --seeds 1 --first %" PRIu64
+           " --profile %s --ttl %" PRIu64 " --verbose\n",
+           seed, rule_name(found->rule), program, seed, profile->name, ttl_s);
     if (!again.failed)
         printf("  (it did not fail when run again: the simulator is not deterministic)\n");
 }
@@ -167,7 +169,7 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
         struct options options;
 
         if (verbose || seeds == 1) {
-            options_of_seed(seed, p, &options);
+            options_of_seed(seed, p, ttl_s, &options);
             options_print(&options);
         }
         run_seed(seed, p, false, &c);
@@ -187,9 +189,10 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
 
 static int usage(void)
 {
-    fprintf(stderr, "usage: sim [--seeds N] [--first S] [--profile P] [--judge RULE] [--verbose] [--edges] "
-                    "[--taken OUTPUT]\n"
-                    "       sim --controls | --self-test | --profiles\n");
+    fprintf(stderr,
+            "usage: sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges] "
+            "[--taken OUTPUT]\n"
+            "       sim --controls | --self-test | --profiles\n");
     return 2;
 }
 
@@ -244,6 +247,8 @@ int main(int argc, char *argv[])
         } else if (strcmp(argv[i], "--self-test") == 0) {
             return selftest() == 0 ? 0 : 1;
         } else if (strcmp(argv[i], "--seeds") == 0 && number(value, &seeds)) {
+            i++;
+        } else if (strcmp(argv[i], "--ttl") == 0 && number(value, &ttl_s)) {
             i++;
         } else if (strcmp(argv[i], "--first") == 0 && number(value, &first)) {
             i++;

@@ -25,5 +25,6 @@ extern const unsigned profile_count, profile_swarm, profile_controls;
 
 const struct profile *profile_find(const char *name);
 const struct profile *profile_of_seed(uint64_t seed);
-void options_of_seed(uint64_t seed, const struct profile *profile, struct options *ret);
+/* @ttl_s 0: the seed chooses the ttl. */
+void options_of_seed(uint64_t seed, const struct profile *profile, uint64_t ttl_s, struct options *ret);
 void options_print(const struct options *o);

@@ -13,7 +13,7 @@ static struct world *fresh(void)
 {
     struct options o;
 
-    options_of_seed(1, profile_find("calm"), &o);
+    options_of_seed(1, profile_find("calm"), 0, &o);
     o.members = 3;
     world_deinit(&world);
     world_init(&world, &o, false);
