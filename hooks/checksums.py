@@ -4,14 +4,14 @@ import pathlib
 import sys
 
 
-def fnv1a(data):
+def fnv1a(data: bytes) -> int:
     h = 14695981039346656037
     for byte in data:
         h = (h ^ byte) * 1099511628211 % 2**64
     return h
 
 
-def main(output, files):
+def main(output: str, files: list[str]) -> None:
     lines = ["/* Made at build time. */", "#pragma once", "static const struct { uint64_t size, sum; } shipped_hooks[] = {"]
     for data in (pathlib.Path(file).read_bytes() for file in files):
         lines.append(f"    {{{len(data)}, UINT64_C({fnv1a(data)})}},")

@@ -4,7 +4,7 @@ import os
 import sys
 
 
-def main(output, files):
+def main(output: str, files: list[str]) -> None:
     out = ["/* Made from sql/ at build time. */", "#pragma once",
            "static const struct { const char *name, *text; } schema_files[] = {"]
     for path in files:

@@ -101,7 +101,9 @@ static char *load(const char *path, const char **ret_wrong)
     size_t length = 0;
     int r = text ? fsio_read(path, text, CONFIG_FILE_MAX + 1, &length) : -ENOMEM;
 
-    *ret_wrong = r == 0 ? decode(text, length) : r == -EFBIG ? "is larger than 1 MB" : "cannot be read";
+    *ret_wrong = text && r == 0 ? decode(text, length)
+                 : r == -EFBIG  ? "is larger than 1 MB"
+                                : "cannot be read";
     if (!*ret_wrong)
         return text;
     free(text);

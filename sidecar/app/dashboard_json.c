@@ -272,7 +272,7 @@ static json_t *events_json(const struct scene *s)
     }
     if (list)
         qsort(list, count, sizeof *list, newest_first);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; list && i < count; i++)
         json_array_append_new(sorted, list[i].json);
     return sorted;
 }

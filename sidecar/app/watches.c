@@ -296,7 +296,7 @@ void watches_drifted(struct node *n, const char *drift)
 static void start_files(struct node *n)
 {
     const struct config *c = n->config;
-    const char *paths[CONFIG_LIST_MAX], *patterns[CONFIG_LIST_MAX];
+    const char *paths[CONFIG_LIST_MAX] = {0}, *patterns[CONFIG_LIST_MAX] = {0};
 
     for (size_t i = 0; i < c->files.count; i++)
         paths[i] = c->files.text[i];

@@ -279,6 +279,7 @@ static int parse(const struct cli_verb *v, int argc, char *argv[], struct cli_op
                 (struct option){options[i].name, options[i].argument ? required_argument : no_argument, NULL,
                                 options[i].letter};
     snprintf(name, sizeof name, "galera-lease %s", verb);
+    /* cppcheck-suppress autoVariables ; it is set back before the return */
     argv[0] = name; /* what getopt calls us */
     optind = 0;
     for (int letter; r == CLI_OK && (letter = getopt_long(argc, argv, "h", known, NULL)) != -1;)

@@ -45,8 +45,10 @@ int drift_new(const char *const *paths, size_t path_count, const char *const *pa
               struct drift **ret)
 {
     struct drift *d = calloc(1, sizeof *d);
-    int r = d ? 0 : -ENOMEM;
+    int r = 0;
 
+    if (!d)
+        return -ENOMEM;
     if (path_count > DRIFT_FILES_MAX || pattern_count > DRIFT_PATTERNS_MAX)
         r = -EINVAL;
     for (size_t i = 0; r == 0 && i < path_count; i++) {

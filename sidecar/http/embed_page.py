@@ -8,14 +8,14 @@ import pathlib
 import sys
 
 
-def inline(page, reference, tag, text):
+def inline(page: str, reference: str, tag: str, text: str) -> tuple[str, str]:
     assert page.count(reference) == 1, reference
     assert f"</{tag}" not in text
     digest = base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()
     return page.replace(reference, f"<{tag}>{text}</{tag}>"), f"'sha256-{digest}'"
 
 
-def main(output, html, css, js):
+def main(output: str, html: str, css: str, js: str) -> None:
     page = pathlib.Path(html).read_text("utf-8")
     page, style = inline(page, '<link rel="stylesheet" href="dashboard.css">', "style", pathlib.Path(css).read_text("utf-8"))
     # At the end, where all that it looks for is there: defer is for files of their own.

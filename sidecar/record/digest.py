@@ -4,7 +4,7 @@ import hashlib
 import sys
 
 
-def main(output, machine, files):
+def main(output: str, machine: str, files: list[str]) -> None:
     digest = hashlib.sha256(machine.encode())
     for path in files:
         with open(path, "rb") as file:

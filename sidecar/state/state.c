@@ -175,7 +175,7 @@ const char *state_result_text(int result)
 
 int state_save(const char *folder, const struct state_record *record)
 {
-    char path[PATH_MAX], text[STATE_TEXT_MAX], boot[CLOCKS_BOOT_ID_SIZE];
+    char path[PATH_MAX], text[STATE_TEXT_MAX] = "", boot[CLOCKS_BOOT_ID_SIZE];
     int r = path_in(folder, "state", path);
 
     if (r == 0)
@@ -187,7 +187,7 @@ int state_save(const char *folder, const struct state_record *record)
 
 int state_save_time(const char *folder, const struct state_record *saved, const struct state_record *r)
 {
-    char path[PATH_MAX], text[STATE_TEXT_MAX], boot[CLOCKS_BOOT_ID_SIZE];
+    char path[PATH_MAX], text[STATE_TEXT_MAX] = "", boot[CLOCKS_BOOT_ID_SIZE];
     bool more = r->epoch_seen != saved->epoch_seen || r->epoch != saved->epoch ||
                 memcmp(&r->nonce, &saved->nonce, sizeof r->nonce) != 0 ||
                 memcmp(&r->next, &saved->next, sizeof r->next) != 0;

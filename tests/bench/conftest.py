@@ -13,9 +13,9 @@ _spec.loader.exec_module(_module)
 lab, group, three, pytest_runtest_makereport = _module.lab, _module.group, _module.three, _module.pytest_runtest_makereport
 _module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # a bench measures speed, and asserts none
 
-import pytest  # noqa: E402
-import table  # noqa: E402
-from sidecars import BINARY  # noqa: E402
+import pytest
+import table
+from sidecars import BINARY
 
 if not table.SHORT:  # whose numbers nobody looks at
     room = _module.room

@@ -14,7 +14,7 @@ import time
 
 import pytest
 from measure import counters, cpu_s, log_times, smaps, statements_of_counting
-from sidecars import TICKER, boottime_ns, wait_for
+from sidecars import TICKER, boottime_ns
 from table import REST_S, RUNS, SHORT, TTL_S, row
 
 KILLS = max(1, RUNS // 4)

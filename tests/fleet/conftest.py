@@ -13,10 +13,10 @@ import pytest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "lib")]
 
-import acts  # noqa: E402
-import product  # noqa: E402
-from certificates import Authority  # noqa: E402
-from machines import Fleet  # noqa: E402
+import acts
+import product
+from certificates import Authority
+from machines import Fleet
 
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", HERE.parent.parent / "build")).resolve()
 UNIT = """[Unit]

@@ -215,7 +215,7 @@ class Group:
         return max(leading, key=lambda m: m.status().get("epoch", 0), default=None)
 
     def wait_leader(self, timeout=20, other_than=None):
-        return wait_for("a leader", lambda: (lambda l: l if l and l is not other_than else None)(self.leader()), timeout)
+        return wait_for("a leader", lambda: m if (m := self.leader()) is not other_than else None, timeout)
 
     def left(self):
         """Whatever still runs of this group: (pid, command line)."""

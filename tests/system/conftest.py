@@ -10,13 +10,13 @@ import pytest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "lib"), str(HERE)]  # the benches load this file, too: for them pytest adds another folder
 
-from account import account, contradictions, missing  # noqa: E402
-from accounts import ACCOUNTS, FAULTS  # noqa: E402
-from canary import Canary  # noqa: E402
-from lab import Lab  # noqa: E402
-from observer import Observer  # noqa: E402
-import taken  # noqa: E402
-from sidecars import Group, closest, wait_for  # noqa: E402
+from account import account, contradictions, missing
+from accounts import ACCOUNTS, FAULTS
+from canary import Canary
+from lab import Lab
+from observer import Observer
+import taken
+from sidecars import Group, closest, wait_for
 
 
 STALL_MAX = 0.05  # seconds that one callback may keep a sidecar's loop

@@ -38,6 +38,7 @@ def test_leaders_host_cut_off(three, lab):
     wait_for("the old leader to follow", lambda: leader.role() == "follower", 30)
     assert three.leader() is other
     # What it did while nobody heard of it is told afterwards, at the time when it happened.
+
     def told_late():
         done = other.cli("history", "--json")  # refused while the view changes
         events = json.loads(done.stdout) if done.returncode == 0 else []

@@ -16,7 +16,7 @@ TTL = 6.0
 
 def row(group, node=None):
     return (node or group.lab.nodes[0]).causal("SELECT state, holder, ttl_ms, hold_until IS NOT NULL, hold_reason"
-                                     " FROM galera_lease.lease WHERE name = %s", (group.lease,))[0]
+                                               " FROM galera_lease.lease WHERE name = %s", (group.lease,))[0]
 
 
 @pytest.mark.deep

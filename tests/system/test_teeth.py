@@ -26,12 +26,12 @@ import test_story
 from accounts import ACCOUNTS
 from mutant import Mutants
 from sidecars import wait_for
-from test_disk import small_disk  # noqa: F401 fixtures of the rows
-from test_endpoints import crooked, passwords  # noqa: F401
-from test_hands import schema  # noqa: F401
-from test_hold import pair  # noqa: F401
-from test_left_out import two  # noqa: F401
-from test_roles import slow_claims  # noqa: F401
+from test_disk import small_disk
+from test_endpoints import crooked, passwords
+from test_hands import schema
+from test_hold import pair
+from test_left_out import two
+from test_roles import slow_claims
 
 pytestmark = pytest.mark.deep
 

@@ -10,7 +10,7 @@ _spec.loader.exec_module(_module)
 lab, group, pytest_runtest_makereport = _module.lab, _module.group, _module.pytest_runtest_makereport
 _module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # a guest under emulation keeps a whole CPU busy
 
-from guest import Guest, fetch_kernel  # noqa: E402
+from guest import Guest, fetch_kernel
 
 
 @pytest.fixture(scope="session")
