@@ -172,11 +172,13 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
 BEGIN
     DECLARE request_id BIGINT UNSIGNED;
     DECLARE acknowledged INT UNSIGNED;
+    -- In the column's character set. With another one no index is used, and the UPDATE locks every event.
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     CALL galera_lease.ask('ack', lease_name, NULL, NULL, reason);
     -- Needs no sidecar: alarms are rows.
-    SET request_id = LAST_INSERT_ID();
+    SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
     UPDATE galera_lease.event SET acked_at = UTC_TIMESTAMP(3), acked_by = LEFT(USER(), 255), ack_reason = reason
-        WHERE lease = lease_name AND alarm = 1 AND acked_at IS NULL;
+        WHERE lease = lease_key AND alarm = 1 AND acked_at IS NULL;
     SET acknowledged = ROW_COUNT();
     UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
         outcome = IF(acknowledged > 0, CONCAT('done: ', acknowledged, ' alarm(s) acknowledged'), 'refused: there is no open alarm')

@@ -352,13 +352,14 @@ int statement_history(char *buffer, size_t size, const char *lease)
     if (!rows_name_ok(lease))
         return -EINVAL;
     statement_init(&s, buffer, size);
-    statement_add(&s,
-                  "SELECT 'lease' AS kind, acquired_at AS at, holder AS member, epoch, state AS what, "
-                  "hold_reason AS reason, COALESCE(hold_until, '') AS who, 0 AS alarm, 0 AS number "
-                  "FROM galera_lease.lease WHERE name = '%s' UNION ALL "
-                  "(SELECT 'alarm', at, member, epoch, what, reason, '', 1, 0 FROM galera_lease.event "
-                  "WHERE lease = '%s' AND alarm AND acked_at IS NULL ORDER BY at DESC LIMIT %d) UNION ALL ",
-                  lease, lease, CLIENT_ALARMS_MAX);
+    statement_add(
+        &s,
+        "SELECT 'lease' AS kind, acquired_at AS at, holder AS member, epoch, state AS what, "
+        "hold_reason AS reason, COALESCE(hold_until, '') AS who, 0 AS alarm, 0 AS number "
+        "FROM galera_lease.lease WHERE name = '%s' UNION ALL "
+        "(SELECT 'alarm', at, member, epoch, what, reason, '', 1, 0 FROM galera_lease.event "
+        "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at DESC LIMIT %d) UNION ALL ",
+        lease, lease, CLIENT_ALARMS_MAX);
     statement_add(
         &s,
         "(SELECT * FROM ((SELECT 'event', at, member, epoch, what, reason, '' AS who, alarm, "

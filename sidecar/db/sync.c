@@ -342,14 +342,15 @@ int sync_request_outcome(struct sync *sync, uint64_t request, uint64_t limit_ns,
 
 /*
  * The gap is -1 where the old epoch never led: its start was ended, so who acted before it is not looked for.
- * The history is read only once somebody leads.
+ * The history is read only once a member leads, and only its newest events: no index has the epoch.
  */
 #define SUCCESSOR_SQL                                                                                        \
     "SELECT l.holder, l.epoch, (SELECT IF(SUM(e.epoch = r.epoch AND e.what = 'promoting') > "                \
     "SUM(e.epoch = r.epoch AND e.what = 'leading'), -1, TIMESTAMPDIFF(MICROSECOND, "                         \
     "MAX(IF(e.epoch = r.epoch AND e.what = 'stopped', e.at, NULL)), "                                        \
     "MIN(IF(e.epoch > r.epoch AND e.what = 'leading', e.at, NULL))) DIV 1000) "                              \
-    "FROM galera_lease.event e WHERE e.lease = r.lease AND e.epoch >= r.epoch) "                             \
+    "FROM (SELECT epoch, what, at FROM galera_lease.event WHERE lease = "                                    \
+    "(SELECT lease FROM galera_lease.request WHERE id = %llu) ORDER BY at DESC LIMIT 1000) e) "              \
     "FROM galera_lease.request r "                                                                           \
     "JOIN galera_lease.lease l ON l.name = r.lease AND l.epoch > r.epoch AND l.state <> 'free' "             \
     "JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "            \
@@ -361,11 +362,11 @@ int sync_successor(struct sync *sync, uint64_t request, uint64_t limit_ns, struc
     uint64_t end_ns = monotonic_ns() + limit_ns;
     __attribute__((cleanup(table_freep))) struct table *table = NULL;
     struct statement s;
-    char sql[sizeof SUCCESSOR_SQL + 32];
+    char sql[sizeof SUCCESSOR_SQL + 64];
 
     *ret = (struct sync_successor){0};
     statement_init(&s, sql, sizeof sql);
-    statement_add(&s, SUCCESSOR_SQL, (unsigned long long)request);
+    statement_add(&s, SUCCESSOR_SQL, (unsigned long long)request, (unsigned long long)request);
     int r = query(sync, end_ns < sync->end_ns ? end_ns : sync->end_ns, WORKER_READ, false, sql, &table,
                   ret_error);
     if (r != SYNC_OK || table->rows == 0)

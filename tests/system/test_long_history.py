@@ -2,6 +2,8 @@
 import time
 
 from sidecars import wait_for
+from test_dashboard import whole
+from test_http import PORT
 from test_servers import cluster, done, made  # noqa: F401: fixtures
 
 EVENTS, REQUESTS = 100_000, 20_000
@@ -29,6 +31,7 @@ def reads(server):
 def test_a_long_history(made, group):  # noqa: F811
     server, member = made
     fill(server, group.lease)
+    member.options["http_listen"] = f"{member.node.address}:{PORT}"
     member.start()
     group.wait_leader(10)
     before = reads(server)
@@ -38,6 +41,25 @@ def test_a_long_history(made, group):  # noqa: F811
         before = reads(server)
         done(member, verb)
         assert reads(server) - before < most, verb
+
+    other = group.add(2, ttl="10s")
+    other.derived_times, other.endpoints = True, member.endpoints
+    other.start()
+    wait_for("a follower", lambda: "Accepting heartbeats." in done(member, "list"), 10)
+    server.query("UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'of somebody else' AND number = 100")
+    cost = {}
+    for name, works in (("page", lambda: whole(member)["alarms"]),
+                        ("ack", lambda: "1 alarm(s)" in done(member, "alarm ack", "--reason", "seen")),
+                        ("switchover", lambda: "leads now" in done(member, "switchover", "--to", other.name))):
+        before = reads(server)
+        assert works(), name
+        cost[name] = reads(server) - before
+    assert max(cost.values()) < EVENTS / 2, cost
+
+    # Hosts of all those years: more than a sidecar ranks.
+    server.query("INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
+                 "SELECT %s, CONCAT('gone-', seq), 'x', 1, 0, 'ended', UTC_TIMESTAMP(3) FROM seq_1_to_300", (group.lease,), database="galera_lease")
+    assert done(member, "list").count("gone-") == 300
 
 
 def test_old_history_goes_as_fast_as_it_came(made, group):  # noqa: F811
