@@ -281,6 +281,34 @@ def test_spoilt_on_the_leader(spoilt):
     assert code == 1 and STARTS_NOTHING in said and not spoilt.runs()
 
 
+QUOTES = 'the value has the quotes of a word processor: write "..."'
+SPACE = "it has a no-break or invisible space: type the line again"
+BLANKS = 'it sets nothing: remove the blanks around the "="'
+MISREAD = {  # the hook, a line behind its good file, what check-config says of that line
+    "quotes": ("process", "COMMAND=“/bin/sleep 600”", QUOTES),
+    "german_quotes": ("floating-ip", "INTERFACE=„eth0“", QUOTES),
+    "space_behind": ("process", 'LOG="DIR/log"\u00a0', SPACE),
+    "space_before": ("process", '\u00a0\u00a0LOG="DIR/log"', SPACE),
+    "space_between_words": ("process", 'COMMAND="/bin/sleep\u00a0600"', SPACE),
+    "blanks": ("process", 'LOG = "DIR/log"', BLANKS),
+    "blanks_and_a_login": ("event-scheduler", "DEFAULTS_FILE = DIR/my.cnf", BLANKS),
+    "log_empty": ("process", "LOG=", "LOG is empty: name a file, or /dev/null"),
+    "log_is_a_folder": ("process", "LOG=DIR", "LOG: DIR is a folder: name a file in it"),
+    "log_without_a_folder": ("process", "LOG=DIR/no/log", "LOG: the folder of DIR/no/log: No such file or directory"),
+    "in_a_comment": ("process", 'LOG="DIR/voilà" # “the”\u00a0LOG=', None),
+}
+
+
+@pytest.mark.parametrize("form", MISREAD)
+def test_what_the_shell_misreads(tmp_path, form):
+    hook, line, words = MISREAD[form]
+    for host in a_host(tmp_path, hook):
+        host.conf.write_bytes((host.good + line.replace("DIR", str(tmp_path))).encode())
+        code, said = host.run("check-config")
+        number = len(host.good.splitlines()) + 1
+        assert (code, said.splitlines()[-1:]) == ((1, [f"CONF: line {number}: {words}"]) if words else (0, []))
+
+
 COMMANDS = {
     "no_quotes": b"COMMAND=DIR/controller --in foreground\n",
     "some_quotes": b'COMMAND="DIR/controller" --in "foreground"\n',
