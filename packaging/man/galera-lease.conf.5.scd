@@ -18,7 +18,10 @@ Nothing is guessed over: an option that is not known, that is given twice or who
 them are named, with file and line, by *galera-lease run --check-config*; what every option comes to is shown by *galera-lease run
 \--print-config*.
 
-This file, passwords and secrets may have a byte-order mark and the line ends of Windows. UTF-16 is refused.
+This file, passwords, secrets, certificates and keys may have a byte-order mark and the line ends of Windows. UTF-16 is refused.
+
+Some values are taken as they stand, with a warning: a blank at either end, an IP address with a leading zero or fewer than four numbers, a password
+with quotes around it or with an invisible character. *galera-lease check* shows these warnings, too.
 
 A sidecar starts in spite of a few mistakes, because it can lead with them: a certificate or key that cannot be used, a backup in a hook folder, a
 comma that is missing in a list. It says so in its log, and \--check-config refuses them.

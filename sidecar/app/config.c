@@ -111,8 +111,10 @@ static void take_line(struct config_reader *r, const struct option_row *o, const
         config_complain(r, where, "%s: longer than %zu characters", o->name, o->size - 1);
     else if (o->type == OPTION_PATH && text[0] != '\0' && text[0] != '/')
         config_complain(r, where, "%s: \"%s\" must be an absolute path", o->name, text);
-    else
+    else {
         strcpy(config_field(r->base, o), text);
+        config_doubt_text(r, o, text, where);
+    }
 }
 
 static void take_url(struct config_reader *r, const struct option_row *o, const char *text,
@@ -230,8 +232,10 @@ static void take_endpoints(struct config_reader *r, const struct option_row *o, 
             config_complain(r, entry, "%s: \"%s\" %s", o->name, text, access_result_text(ACCESS_MALFORMED));
         else if (config_has_endpoint(c, text))
             config_complain(r, entry, "%s: \"%s\" is given twice", o->name, text);
-        else
+        else {
             strcpy(c->endpoints[c->endpoint_count++], text);
+            config_doubt_host(r, o, text, entry);
+        }
     }
 }
 

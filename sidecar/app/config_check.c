@@ -138,6 +138,8 @@ static void check_hook(struct config_reader *r, const struct option_row *o, cons
 
     if (result == HOOK_SPARE)
         config_flaw(r, given, "%s: %s", o->name, reason);
+    else if (result == HOOK_ODD)
+        config_warn(r, given, "%s: %s", o->name, reason);
     else if (result == HOOK_NO_PROGRAM && strcmp(o->name, "notify") == 0) /* nothing waits for it */
         config_flaw(r, given, "%s: hook refused: %s", o->name, reason);
     else if (result != 0)

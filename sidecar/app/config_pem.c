@@ -8,6 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#define MARK     "\xef\xbb\xbf"
+#define BEGIN    "-----BEGIN "
+#define LOOK_MAX (4L << 20) /* bytes; a bundle of all public authorities has 0.2 MB */
+
 /* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL says what it is given */
 static int no_phrase(char *buf, int size, int rwflag, void *userdata)
 {
@@ -57,15 +61,66 @@ static bool is_pkcs12(BIO *file)
     return store != NULL;
 }
 
-/* An editor's byte-order mark hides the first line, and with it the first certificate. */
-static bool is_marked(BIO *file)
+static bool is_utf16(BIO *file)
 {
-    unsigned char begin[3] = {0};
+    unsigned char begin[2] = {0};
 
     BIO_reset(file);
-    return BIO_read(file, begin, 3) >= 2 &&
-           (memcmp(begin, "\xef\xbb\xbf", 3) == 0 || memcmp(begin, "\xff\xfe", 2) == 0 ||
-            memcmp(begin, "\xfe\xff", 2) == 0);
+    return BIO_read(file, begin, 2) == 2 &&
+           (memcmp(begin, "\xff\xfe", 2) == 0 || memcmp(begin, "\xfe\xff", 2) == 0);
+}
+
+/* Of the block at offset @at. Only a certificate's length is checked: parsing a whole bundle is slow. */
+static bool is_whole(BIO *file, long at)
+{
+    char *name = NULL, *header = NULL;
+    unsigned char *data = NULL;
+    long length = 0, inner, back = BIO_tell(file);
+    int tag, class;
+    bool whole = BIO_seek(file, at) >= 0 && PEM_read_bio(file, &name, &header, &data, &length) == 1;
+    const unsigned char *der = data;
+
+    if (whole && strcmp(name, PEM_STRING_X509) == 0)
+        whole = ASN1_get_object(&der, &inner, &tag, &class, length) == V_ASN1_CONSTRUCTED;
+    OPENSSL_free(name);
+    OPENSSL_free(header);
+    OPENSSL_clear_free(data, (size_t)length);
+    return BIO_seek(file, back) >= 0 && whole;
+}
+
+/* OpenSSL skips a byte-order mark only where it begins to read: at the top, and right behind a block. */
+static bool begins_block(const char *line, bool first)
+{
+    const char *begin = line + (first && strncmp(line, MARK, strlen(MARK)) == 0 ? strlen(MARK) : 0);
+    const char *end =
+        strncmp(begin, BEGIN, strlen(BEGIN)) == 0 ? strstr(begin + strlen(BEGIN), "-----") : NULL;
+
+    return end && end[strspn(end, "- \t\r\n")] == '\0';
+}
+
+/* The libraries skip a damaged block in silence, or refuse the whole file. NULL: there is none. */
+static const char *find_damage(BIO *file, unsigned *ret_line)
+{
+    char line[1024];
+    const char *wrong = NULL;
+    bool first = true;
+
+    BIO_reset(file);
+    *ret_line = 1;
+    for (long at = 0; at < LOOK_MAX && BIO_gets(file, line, sizeof line) > 0; at = BIO_tell(file)) {
+        if (line[0] != '#' && strstr(line, BEGIN))
+            wrong = !begins_block(line, first)
+                        ? "-----BEGIN ...----- must stand alone on its line, with nothing before it"
+                    : !is_whole(file, at)
+                        ? "the block is incomplete, or its -----END ...----- is not alone on its line"
+                        : NULL;
+        if (wrong)
+            break;
+        first = strncmp(line, "-----END ", strlen("-----END ")) == 0;
+        *ret_line += strchr(line, '\n') != NULL;
+    }
+    explicit_bzero(line, sizeof line);
+    return wrong;
 }
 
 static bool has_cert(BIO *file)
@@ -89,8 +144,8 @@ static const char *judge(BIO *file, bool key)
 {
     bool locked = false;
 
-    if (is_marked(file))
-        return "begins with a byte-order mark or is UTF-16, which hides what is in it: save it as plain text";
+    if (is_utf16(file))
+        return "is UTF-16: save it as UTF-8";
     if (key ? has_key(file, &locked) : has_cert(file))
         return NULL;
     if (locked)
@@ -116,14 +171,18 @@ int pem_check(const char *path, bool key, char *reason, size_t size)
 {
     BIO *file = BIO_new_file(path, "rb");
     const char *wrong = file ? judge(file, key) : NULL;
+    unsigned line = 0;
+    const char *damage = file ? find_damage(file, &line) : NULL;
 
     if (!file)
         snprintf(reason, size, "cannot be read: %s", strerror(errno));
+    else if (damage)
+        snprintf(reason, size, "is damaged at line %u: %s", line, damage);
     else if (wrong)
         snprintf(reason, size, wrong, path);
     BIO_free(file);
     ERR_clear_error();
-    return !file || wrong;
+    return !file || damage || wrong;
 }
 
 bool pem_pair(const char *cert_path, const char *key_path)

@@ -59,6 +59,12 @@ const char *config_entry(struct config_reader *r, const struct option_row *o, co
 /* OPTION_PATHS, OPTION_PATTERNS */
 void config_take_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s);
 
+/* config_doubts.c: looks at a text that was taken, or at one that begins with a host. */
+void config_doubt_text(struct config_reader *r, const struct option_row *o, const char *text,
+                       const config_setting_t *where);
+void config_doubt_host(struct config_reader *r, const struct option_row *o, const char *text,
+                       const config_setting_t *where);
+
 /* config_webhooks.c */
 void config_take_webhooks(struct config_reader *r, const config_setting_t *s);
 void config_take_events(struct config_reader *r, const struct option_row *o, const config_setting_t *s);

@@ -197,6 +197,23 @@ static bool spare_comma(const struct source *s, const struct token *token, const
            (token_is(next, ',') || token_is(next, ')') || token_is(next, ']'));
 }
 
+static bool is_number(const struct token *token)
+{
+    size_t sign = *token->at == '-' || *token->at == '+';
+
+    return token->kind == TOKEN_WORD && token->length > sign &&
+           sign + strspn(token->at + sign, "0123456789") == token->length;
+}
+
+/* libconfig 1.5 cuts a number to 32 bits unless it ends with L. Leading zeros are dropped, so that no version
+ * can read it as octal. */
+static bool add_number(struct config_text *t, const char *text, size_t length)
+{
+    for (; length > 1 && *text == '0'; length--)
+        text++;
+    return add(t, text, length) && (length < strlen("2147483648") || add(t, "L", 1));
+}
+
 static bool take_token(struct config_text *t, struct source *s, const struct token *token,
                        const struct token *next)
 {
@@ -209,6 +226,8 @@ static bool take_token(struct config_text *t, struct source *s, const struct tok
     s->at = token->at + token->length;
     if (spare)
         return true;
+    if (is_number(token))
+        return add_number(t, token->at, token->length);
     return add(t, joined ? joint : token->at, joined ? 2 : 1) && add(t, token->at + 1, token->length - 1);
 }
 

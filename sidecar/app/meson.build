@@ -1,5 +1,5 @@
 # Options, configuration, and the node: the only caller of lease_step().
-libconf = static_library('conf', 'options.c', 'config.c', 'config_check.c', 'config_here.c', 'config_webhooks.c', 'config_lists.c', 'config_text.c', 'config_tokens.c', 'config_syntax.c', 'config_pem.c',
+libconf = static_library('conf', 'options.c', 'config.c', 'config_check.c', 'config_doubts.c', 'config_here.c', 'config_webhooks.c', 'config_lists.c', 'config_text.c', 'config_tokens.c', 'config_syntax.c', 'config_pem.c',
   'options_webhook.c', include_directories: inc_sidecar,
   dependencies: [core_dep, util_dep, db_dep, device_dep, pages_dep, web_dep, health_dep, dep_config, dep_crypto],
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])

@@ -150,6 +150,9 @@ static void check_files(const struct cli_options *o, const struct config *c, str
     for (size_t i = 0; i < errors.flaw_count; i++)
         findings_add(f, FINDING_WARN, "config", NULL, "mend it: the sidecar starts, but not with that", "%s",
                      errors.flaws[i]);
+    for (size_t i = 0; i < errors.warning_count; i++)
+        findings_add(f, FINDING_WARN, "config", NULL, "mend it, unless it is meant so", "%s",
+                     errors.warnings[i]);
     if (config_in_clear(c))
         findings_add(f, FINDING_WARN, "config", config_in_clear(c), "tls_ca instead of tls = false",
                      "what is said to this endpoint can be read and changed on the way");

@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "util/utf8.h"
+
 static bool host_ok(const char *host, size_t size, bool v6)
 {
     if (size == 0)
@@ -106,6 +108,31 @@ bool access_endpoint_remote(const struct access_endpoint *endpoint)
 #define MARK       "\xef\xbb\xbf" /* the byte-order mark that some editors put before UTF-8 */
 #define BUFFER_MAX (sizeof MARK - 1 + ACCESS_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
 
+/* A copy from a web page brings no-break spaces and marks of no width. Old editors save Latin-1. */
+static bool has_hidden(const char *text)
+{
+    for (size_t step; *text; text += step) {
+        step = utf8_printable(text);
+        if (step == 0 || strncmp(text, "\xc2\xa0", 2) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool in_quotes(const char *text, size_t length)
+{
+    static const char *const pairs[][2] = {{"\"", "\""}, {"'", "'"}, {"“", "”"}, {"„", "“"}, {"‘", "’"}};
+
+    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
+        size_t width = strlen(pairs[i][0]);
+
+        if (length > 2 * width && strncmp(text, pairs[i][0], width) == 0 &&
+            strcmp(text + length - width, pairs[i][1]) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* What is taken as it is, and yet may not be meant so. */
 static const char *doubt(const char *password, const char *rest)
 {
@@ -115,6 +142,10 @@ static const char *doubt(const char *password, const char *rest)
         return "has more than one line: only the first is taken";
     if (password[0] == ' ' || password[length - 1] == ' ')
         return "has a blank before or behind the word: it is taken as a part of it";
+    if (in_quotes(password, length))
+        return "has quotes around the word: they are taken as a part of it";
+    if (has_hidden(password))
+        return "has a character that is invisible or not UTF-8: it is taken as a part of the word";
     return NULL;
 }
 

@@ -110,6 +110,7 @@ enum hook_verdict {
     HOOK_REFUSED,    /* somebody else could change what runs; or it is no hook */
     HOOK_NO_PROGRAM, /* the kernel can't start it */
     HOOK_SPARE,      /* good, but something in the folder is a backup, which does not run */
+    HOOK_ODD,        /* it starts, but may not do what it seems to say */
 };
 
 /* Checks owner, mode and every parent of @path (a file or a folder of files). enum hook_verdict, with a

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -22,8 +23,15 @@ static bool is_text(const char *begin, size_t length)
 static int check_interpreter(const char *path, char *line, char *reason, unsigned size)
 {
     char *interpreter = line + strspn(line, " \t");
+    const char *cr = strchr(line, '\r');
 
-    if (strchr(line, '\r')) {
+    if (cr && cr[1]) {
+        snprintf(reason, size,
+                 "%s has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' %s mends it",
+                 path, path);
+        return 1;
+    }
+    if (cr) {
         snprintf(reason, size,
                  "%s has the line ends of Windows, so it cannot be started: sed -i 's/\\r$//' %s mends it",
                  path, path);
@@ -63,4 +71,29 @@ int program_check(const char *path, char *reason, unsigned size)
     if (wrong)
         snprintf(reason, size, "%s cannot be started: it %s", path, wrong);
     return wrong != NULL;
+}
+
+int program_doubt(const char *path, char *reason, unsigned size)
+{
+    FILE *f = fopen(path, "re");
+    char first[BEGIN_MAX], *line = NULL;
+    size_t room = 0;
+    unsigned found = 0;
+
+    if (!f)
+        return 0;
+    bool shell = fgets(first, sizeof first, f) && strncmp(first, "#!", 2) == 0 &&
+                 (strstr(first, "sh\n") || strstr(first, "sh "));
+
+    for (unsigned number = 2; shell && !found && getline(&line, &room, f) > 0; number++)
+        if (line[strspn(line, " \t")] != '#' && strstr(line, "\r\n"))
+            found = number;
+    free(line);
+    fclose(f);
+    if (found)
+        snprintf(reason, size,
+                 "line %u of %s has the line end of Windows, which the shell takes as a part of the last "
+                 "word: sed -i 's/\\r$//' %s mends it",
+                 found, path, path);
+    return found != 0;
 }

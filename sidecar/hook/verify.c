@@ -109,7 +109,9 @@ static int verify_file(const char *path, char *reason, unsigned size)
     }
     if (verify_way(path, reason, size) != 0)
         return HOOK_REFUSED;
-    return program_check(path, reason, size) == 0 ? HOOK_GOOD : HOOK_NO_PROGRAM;
+    if (program_check(path, reason, size) != 0)
+        return HOOK_NO_PROGRAM;
+    return program_doubt(path, reason, size) == 0 ? HOOK_GOOD : HOOK_ODD;
 }
 
 static int verify_part(const char *folder, const char *name, char *reason, unsigned size)
@@ -133,6 +135,18 @@ static int verify_part(const char *folder, const char *name, char *reason, unsig
     return spare ? HOOK_SPARE : HOOK_REFUSED;
 }
 
+enum gravity { FINE, ODD, SPARE, UNUSABLE };
+
+static enum gravity gravity_of(int verdict)
+{
+    switch (verdict) {
+    case HOOK_GOOD: return FINE;
+    case HOOK_ODD: return ODD;
+    case HOOK_SPARE: return SPARE;
+    default: return UNUSABLE;
+    }
+}
+
 /* In the order in which they run, so that the same one is named every time. */
 static int verify_parts(const char *folder, char *reason, unsigned size)
 {
@@ -145,12 +159,12 @@ static int verify_parts(const char *folder, char *reason, unsigned size)
         return 1;
     }
     for (int i = 0; i < count; i++) {
-        if ((r == HOOK_GOOD || r == HOOK_SPARE) && parts[i]->d_name[0] != '.') {
+        if (gravity_of(r) < UNUSABLE && parts[i]->d_name[0] != '.') {
             char own[REASON_MAX];
             int one = verify_part(folder, parts[i]->d_name, own, sizeof own);
 
-            if (one > HOOK_GOOD && (r == HOOK_GOOD || one != HOOK_SPARE)) {
-                snprintf(reason, size, "%s", own); /* the first backup, or what is worse */
+            if (gravity_of(one) > gravity_of(r)) {
+                snprintf(reason, size, "%s", own); /* the first of the worst */
                 r = one;
             }
             found += one != HOOK_SPARE;
@@ -158,7 +172,7 @@ static int verify_parts(const char *folder, char *reason, unsigned size)
         free(parts[i]);
     }
     free(parts);
-    if ((r == HOOK_GOOD || r == HOOK_SPARE) && (found == 0 || found > HOOK_STEPS_MAX)) {
+    if (gravity_of(r) < UNUSABLE && (found == 0 || found > HOOK_STEPS_MAX)) {
         snprintf(reason, size, "the folder %s holds %s", folder, found == 0 ? "no hook" : "too many hooks");
         return 1;
     }

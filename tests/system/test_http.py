@@ -187,6 +187,8 @@ def test_tls(group):
     cert, key = m.dir / "http.pem", m.dir / "http.key"
     authority = group.lab.authority
     authority.issue(cert, key, "http", address=m.node.address)
+    for file in cert, key:  # as Windows saves them
+        file.write_bytes(file.read_text().replace("\n", "\r\n").encode("utf-8-sig"))
     m.options |= {"http_listen": f"{m.node.address}:{PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
     group.init().start()
     group.wait_leader(10)

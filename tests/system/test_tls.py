@@ -117,6 +117,8 @@ def test_a_server_that_asks_for_our_certificate(certified, group):
     node = certified.nodes[1]
     cert, key = group.dir / "own.pem", group.dir / "own.key"
     certified.authority.issue(cert, key, "sidecar")
+    for file in cert, key:  # as Windows saves them
+        file.write_bytes(file.read_text().replace("\n", "\r\n").encode("utf-8-sig"))
     member = follow_n2_then_n3(group, tls_cert=str(cert), tls_key=str(key))
     node.query("ALTER USER sidecar@'%' REQUIRE X509")
     try:

@@ -83,6 +83,10 @@ REFUSED = {  # what is added to GOOD, or the whole file as bytes
     "comma_forgotten_between_patterns": ('files = ("/etc/passwd");\nignore_lines = ("^#" "^a");\n',
                                          'CONF:3: ignore_lines: a "," is missing between "^#" and "^a"'),
     "blank_behind_a_file": ('files = ("/etc/passwd ");\n', 'CONF:2: files: "/etc/passwd " ends with a blank: there is no such file'),
+    "more_than_32_bits": ("priority = 4294967346;\n", "CONF:2: priority: 4294967346 is not between 0 and 1000"),
+    "leading_zero_is_not_octal": ("priority = 01001;\n", "CONF:2: priority: 1001 is not between 0 and 1000"),
+    "a_dot_before_the_port": ('address = "10.0.0.1.9501";\n',
+                              "CONF:2: address: 10.0.0.1.9501 is no IP address: write four numbers up to 255 without leading zeros"),
     "a_url_for_an_address": ('address = "http://db-1:9501/";\n',
                              'CONF:2: address: "http://db-1:9501/" is a URL: write the host alone, and its port as controller_port'),
 }
@@ -108,7 +112,27 @@ def test_two_endpoints_in_one(folder):
             f'CONF:1: endpoints: "{two}" seems to be more than one: each has quotes of its own, and a comma between two'])
 
 
+FOUR = "write four numbers without leading zeros"
+BLANK = "begins or ends with a blank: it is taken as a part of the value"
+
+
+def test_an_endpoint_that_is_read_as_another(folder):
+    write(folder / "p", 0o600, text="secret\n")
+    code, said = check(folder, good(endpoints='("[2001:db8::1]:3306", "1.db", "10.0.0.070:3306")', password_file='"DIR/p"', tls="false"))
+    assert (code, said[:-1]) == (0, [f"CONF:1: warning: endpoints: 10.0.0.070 is read as 10.0.0.56: {FOUR}"])
+
+
+def test_addresses_that_are_fine(folder):
+    for address in "2001:db8::1", "2001:db8::/64", "10.0.0.1:9501", "10.0.0.0/24":
+        assert check(folder, good(address=f'"{address}"')) == (0, [])
+
+
 WARNINGS = {
+    "three_numbers": ('address = "10.0.2";\n', f"CONF:2: warning: address: 10.0.2 is read as 10.0.0.2: {FOUR}"),
+    "leading_zero": ('health_url = "http://010.0.0.1/";\n', f"CONF:2: warning: health_url: 010.0.0.1 is read as 8.0.0.1: {FOUR}"),
+    "two_addresses": ('address = "a,b";\n', 'CONF:2: warning: address: "a,b" is neither one host nor one network'),
+    "blank_behind_a_folder": ('run_dir = "/run/x ";\n', f'CONF:2: warning: run_dir: "/run/x " {BLANK}'),
+    "blank_before_a_unit": ('controller_unit = " a.service";\n', f'CONF:2: warning: controller_unit: " a.service" {BLANK}'),
     "comment_not_closed": ('/* ttl\npriority = 3;\n', "CONF:2: warning: a comment is not closed: nothing behind its \"/*\" is read"),
     "no_such_file": ('files = ("/nowhere/x");\n', 'CONF:2: warning: files: there is no "/nowhere/x" on this host'),
     "no_such_files": ('files = ("/nowhere/*.cnf");\n', 'CONF:2: warning: files: nothing matches "/nowhere/*.cnf" on this host'),
@@ -156,6 +180,8 @@ def test_includes(folder):
 
 # ---- a password, a webhook's secret: what is taken of each stands in unit/test_db.c
 
+QUOTED = "warning: {} has quotes around the word: they are taken as a part of it"
+HIDDEN = "warning: {} has a character that is invisible or not UTF-8: it is taken as a part of the word"
 SECRETS = {
     "clean": (b"secret\n", None),
     "no_newline": (b"secret", None),
@@ -163,6 +189,12 @@ SECRETS = {
     "byte_order_mark": (b"\xef\xbb\xbfsecret\n", None),
     "empty_lines_behind": (b"secret\n\r\n \n", None),
     "blank_behind": (b"secret \n", "warning: {} has a blank before or behind the word: it is taken as a part of it"),
+    "utf8": ("voilà\n".encode(), None),
+    "quotes": (b'"secret"\n', QUOTED),
+    "quotes_of_word_processors": ("“secret”\n".encode(), QUOTED),
+    "no_break_space": ("secret\u00a0\n".encode(), HIDDEN),
+    "space_of_no_width": ("\u200bsecret\n".encode(), HIDDEN),
+    "latin1": ("voilà\n".encode("latin-1"), HIDDEN),
     "two_lines": (b"c2VjcmV0\nIQ==\n", "warning: {} has more than one line: only the first is taken"),
     "utf16": ("secret\n".encode("utf-16"), "{} " + NO_TEXT),
     "only_a_newline": (b"\r\n", "{} holds no usable password: one line of at most 255 printable characters"),
@@ -182,6 +214,14 @@ def test_secrets(folder, form):
             kind, _, rest = said.rpartition("warning: ")
             expected = [f"CONF:2: {'warning: ' if 'warning: ' in said else ''}{name}: {rest.format('DIR/p')}"]
         assert check(folder, GOOD + text) == (2 if refused else 0, expected)
+
+
+def test_check_shows_warnings(folder):
+    """They explain an "Access denied"."""
+    write(folder / "p", 0o600, text="secret \n")
+    check(folder, good(password_file='"DIR/p"', endpoints='("unix:DIR/none",)', state_dir='"DIR"', run_dir='"DIR"'))
+    out = run("check", "--config", str(folder / "x.conf"), "--timeout", "1s")[1]
+    assert any(line.startswith("WARN") and "has a blank before or behind" in line for line in out.splitlines()), out
 
 
 # ---- certificates and keys
@@ -206,12 +246,12 @@ def pem(tmp_path_factory):
     (d / "crlf.key").write_bytes(key.replace(b"\n", b"\r\n"))
     (d / "both.pem").write_bytes(key + own)
     (d / "marked.pem").write_bytes(b"\xef\xbb\xbf" + own)
+    (d / "marked.key").write_bytes(b"\xef\xbb\xbf" + key)
     (d / "utf16.pem").write_bytes(own.decode().encode("utf-16"))
     (d / "text.pem").write_text("to be done\n")
     return d
 
 
-MARKED = "begins with a byte-order mark or is UTF-16, which hides what is in it: save it as plain text"
 LOCKED = "is encrypted, and nobody is there to type its pass phrase: openssl pkey -in {} -out NEW writes it without one"
 PEM = [  # tls_cert, tls_key, what is said of each
     ("own.pem", "own.key", None, None),
@@ -224,8 +264,8 @@ PEM = [  # tls_cert, tls_key, what is said of each
     ("own.pem", "locked.key", None, LOCKED),
     ("own.pem", "locked-old.key", None, LOCKED),
     ("own.key", "own.pem", "holds a key, and no certificate", "holds a certificate, and no key"),
-    ("marked.pem", "own.key", MARKED, None),
-    ("utf16.pem", "own.key", MARKED, None),
+    ("marked.pem", "marked.key", None, None),
+    ("utf16.pem", "own.key", "is UTF-16: save it as UTF-8", None),
     ("text.pem", "text.pem", "holds no certificate as PEM (-----BEGIN CERTIFICATE-----)",
      "holds no private key as PEM (-----BEGIN PRIVATE KEY-----)"),
     ("own.pem", "other.key", None, "is not the key of DIR/own.pem"),
@@ -241,6 +281,29 @@ def test_certificates(folder, pem, cert, key, of_cert, of_key):
     assert (code, [line.replace(str(pem), "DIR") for line in said]) == (2 if expected else 0, expected)
 
 
+ALONE = "-----BEGIN ...----- must stand alone on its line, with nothing before it"
+INCOMPLETE = "the block is incomplete, or its -----END ...----- is not alone on its line"
+BUNDLES = {  # what follows a good certificate, and what is said of its first line
+    "clean": (lambda t: "\n# the next\n" + t, None),
+    "byte_order_mark": (lambda t: "\ufeff" + t, None),
+    "commented_out": (lambda t: "# " + t.replace("\n", "\n# "), None),
+    "indented": (lambda t: "  " + t.replace("\n", "\n  "), ALONE),
+    "in_one_line": (lambda t: t.replace("\n", " "), ALONE),
+    "cut": (lambda t: t[:300], INCOMPLETE),
+    "a_line_lost": (lambda t: t.replace(t.splitlines(True)[5], ""), INCOMPLETE),
+    "joined_without_a_newline": (lambda t: t.rstrip() + t, INCOMPLETE),
+}
+
+
+@pytest.mark.parametrize("form", BUNDLES)
+def test_bundles(folder, pem, form):
+    spoil, said = BUNDLES[form]
+    own = (pem / "own.pem").read_text()
+    (folder / "ca").write_bytes((own + spoil(own)).encode())
+    expected = (2, [f"CONF:2: tls_ca: DIR/ca is damaged at line {len(own.splitlines()) + 1}: {said}"]) if said else (0, [])
+    assert check(folder, GOOD + 'tls_ca = "DIR/ca";\n') == expected
+
+
 # ---- hooks
 
 WINDOWS = "DIR/hook has the line ends of Windows, so it cannot be started: sed -i 's/\\r$//' DIR/hook mends it"
@@ -250,6 +313,9 @@ HOOKS = {
     "blanks_and_an_option": (b"#! /bin/sh -e \nexit 0\n", None),
     "crlf": (b"#!/bin/sh\r\nexit 0\r\n", WINDOWS),
     "crlf_and_env": (b"#!/usr/bin/env python3\r\n", WINDOWS),
+    "cr_alone": (b"#!/bin/sh\rexit 0\r",
+                 "DIR/hook has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' DIR/hook mends it"),
+    "crlf_where_it_does_no_harm": (b"#!/usr/bin/env python3\npass\r\n", None),
     "no_first_line": (b"exit 0\n", "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
     "comment_first": (b"# a hook\n#!/bin/sh\n",
                       "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
@@ -267,6 +333,17 @@ def test_hooks(folder, form):
     write(folder / "hook", 0o755)
     (folder / "hook").write_bytes(data)
     assert check(folder, good(promote='"DIR/hook"')) == ((2, [f"CONF:1: promote: hook refused: {said}"]) if said else (0, []))
+
+
+def test_lines_pasted_from_windows_into_a_hook(folder):
+    hooks = mkdir(folder / "h", 0o755)
+    write(hooks / "1", 0o755, text="#!/bin/sh\n# stop\r\nexit 0\r\n")
+    for hook in '"DIR/h/1"', '"DIR/h"':
+        assert check(folder, good(demote=hook)) == (0, [
+            "CONF:1: warning: demote: line 3 of DIR/h/1 has the line end of Windows, which the shell takes as a part of the last word: "
+            "sed -i 's/\\r$//' DIR/h/1 mends it"])
+    write(hooks / "2", 0o755, text="")  # the warning hides nothing worse
+    assert check(folder, good(demote='"DIR/h"')) == (2, ["CONF:1: demote: hook refused: DIR/h/2 cannot be started: it is empty"])
 
 
 # ---- the hooks' own files: every form stands in unit/test_hook_conf.py
