@@ -132,6 +132,8 @@ def starting(group):
 @pytest.mark.parametrize("verb", [("step-down",), ("switchover", "--to", "m2")], ids=lambda v: v[0])
 def test_a_start_that_hangs_is_ended_by_an_operator(starting, verb):
     leader, other = starting.members
+    able = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0", (starting.lease, other.name)
+    wait_for("a follower that can lead", lambda: other.node.query(*able), 10)
     hold = ask(starting, "hold(%s, %s, %s)", "60", "not while it starts")
     done = other.cli(*verb, "--timeout", "12s")
     assert done.returncode == 0 and "done: the controller is stopped and the lease is given back" in done.stdout, (done.stdout, done.stderr)
