@@ -120,7 +120,7 @@ static void judge_offset(const struct doctor_node *n, int64_t offset_us, int64_t
             (double)llabs(offset_us) / 1e3, (double)error_us / 1e3);
 }
 
-/* Two looks, a second or so apart: only what is certain is said. */
+/* Two readings, 0.6 s apart: only what is certain is said. */
 static void judge_rate(const struct doctor_node *n, struct findings *f)
 {
     const struct doctor_sample *a = &n->samples[0], *b = &n->samples[1];

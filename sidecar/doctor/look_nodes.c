@@ -11,8 +11,8 @@
 #include "util/cleanup.h"
 #include "util/thread.h"
 
-#define CLOCK_PAUSE_NS                                                                                       \
-    LEASE_NS_PER_S /* between two looks at a clock: at 1 ms there and back, good for 0.2 % */
+/* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
+#define CLOCK_PAUSE_NS (600 * LEASE_NS_PER_MS)
 
 struct asking {
     const struct look_login *login;
