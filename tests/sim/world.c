@@ -71,6 +71,7 @@ void schedule(struct world *w, uint64_t delay, enum event_kind kind, unsigned a,
 
     if (w->heap_count == w->heap_size) {
         w->heap_size = w->heap_size ? 2 * w->heap_size : 1024;
+        /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the program */
         w->heap = realloc(w->heap, w->heap_size * sizeof *w->heap);
         if (!w->heap)
             abort();
