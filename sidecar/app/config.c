@@ -106,7 +106,8 @@ static void take_line(struct config_reader *r, const struct option_row *o, const
     if (text[0] == '\0' && (o->flags & OPTION_REQUIRED))
         config_complain(r, where, "%s: must not be empty (%s)", o->name, o->help);
     else if (!printable(text))
-        config_complain(r, where, "%s: \"%s\" holds characters that are not printable ASCII", o->name, text);
+        config_complain(r, where, "%s: \"%s\" contains characters that are not printable ASCII", o->name,
+                        text);
     else if (strlen(text) >= o->size)
         config_complain(r, where, "%s: longer than %zu characters", o->name, o->size - 1);
     else if (o->type == OPTION_PATH && text[0] != '\0' && text[0] != '/')
@@ -134,11 +135,10 @@ static void take_name(struct config_reader *r, const struct option_row *o, const
     if (parse_name_valid(text))
         strcpy(config_field(r->base, o), text);
     else
-        config_complain(
-            r, where,
-            "%s: \"%s\" is no valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning with "
-            "'.' or '-'",
-            o->name, text);
+        config_complain(r, where,
+                        "%s: \"%s\" is not a valid name: 1 to 63 letters, digits, '.', '_' or '-', not "
+                        "beginning with '.' or '-'",
+                        o->name, text);
 }
 
 static void take_duration(struct config_reader *r, const struct option_row *o, const char *text,
@@ -150,7 +150,7 @@ static void take_duration(struct config_reader *r, const struct option_row *o, c
     if (parse_duration_ns(text, &ns) < 0) {
         const char *advice = parse_duration_advice(text, least, sizeof least);
 
-        config_complain(r, where, "%s: \"%s\" is no duration: write %s", o->name, text,
+        config_complain(r, where, "%s: \"%s\" is not a duration: write %s", o->name, text,
                         advice ? advice : "whole numbers with ms, s, m, h or d, like \"20s\" or \"1m30s\"");
         r->errors->timing_unread = r->errors->timing_unread || (o->flags & OPTION_TIMING);
     } else if (o->max != 0 && (ns < o->min * LEASE_NS_PER_MS || ns > o->max * LEASE_NS_PER_MS)) {
@@ -264,7 +264,7 @@ void config_take_value(struct config_reader *r, const struct option_row *o, cons
         else
             take_text(r, o, config_setting_get_bool(s) ? "true" : "false", s);
     } else if (type != CONFIG_TYPE_STRING) {
-        config_complain(r, s, "%s: must be a text in quotes%s", name,
+        config_complain(r, s, "%s: must be a string in quotes%s", name,
                         o->type == OPTION_DURATION ? " with its unit, like \"20s\"" : "");
         r->errors->timing_unread = r->errors->timing_unread || (o->flags & OPTION_TIMING);
     } else {

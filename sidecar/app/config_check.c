@@ -100,8 +100,8 @@ static void check_watchdog(struct config_reader *r, const config_t *file)
     format_duration(needed_ns, needed, sizeof needed);
     format_duration(FEED_EARLY_NS, early, sizeof early);
     config_complain(r, config_lookup(file, "margin"),
-                    "margin: %s is too short for a watchdog: its shortest time-out (%ds) and %s before the "
-                    "deadline take %s",
+                    "margin: %s is too short for a watchdog: its shortest timeout (%ds) and %s before the "
+                    "deadline add up to %s",
                     margin, WATCHDOG_LEAST_S, early, needed);
 }
 
@@ -173,7 +173,7 @@ static void take_shipped_hooks(struct config_reader *r, const config_t *file)
 
     if (c->controller_unit[0] && c->controller_command[0])
         config_complain(r, config_lookup(file, "controller_command"),
-                        "controller_command: there is a controller_unit, too: give one of them");
+                        "controller_command: controller_unit is also set: remove one of them");
     if ((c->controller_unit[0] == '\0' && c->controller_command[0] == '\0') ||
         config_lookup(file, "promote") || config_lookup(file, "demote") || config_lookup(file, "fence") ||
         config_lookup(file, "check"))
@@ -202,11 +202,10 @@ static void check_standalone(struct config_reader *r, const config_t *file)
     const struct config *c = r->config;
 
     if (c->standalone && c->endpoint_count > 1)
-        config_complain(
-            r, config_lookup(file, "standalone"),
-            "standalone: true is for a single endpoint, and there are %zu: servers without a cluster "
-            "between them would each have a leader",
-            c->endpoint_count);
+        config_complain(r, config_lookup(file, "standalone"),
+                        "standalone: true is for a single endpoint, but there are %zu: servers that are not "
+                        "in one cluster would each have a leader",
+                        c->endpoint_count);
 }
 
 static void check_words(struct config_reader *r, const config_t *file)
@@ -219,12 +218,12 @@ static void check_words(struct config_reader *r, const config_t *file)
     if (strcmp(c->log_level, "error") != 0 && strcmp(c->log_level, "warning") != 0 &&
         strcmp(c->log_level, "info") != 0 && strcmp(c->log_level, "debug") != 0)
         config_complain(r, config_lookup(file, "log_level"),
-                        "log_level: \"%s\" is none of \"error\", \"warning\", \"info\", \"debug\"",
+                        "log_level: \"%s\" is not one of \"error\", \"warning\", \"info\", \"debug\"",
                         c->log_level);
     if (strcmp(c->watchdog, "off") != 0 && strcmp(c->watchdog, "automatic") != 0 &&
         strcmp(c->watchdog, "required") != 0)
         config_complain(r, config_lookup(file, "watchdog"),
-                        "watchdog: \"%s\" is none of \"off\", \"automatic\", \"required\"", c->watchdog);
+                        "watchdog: \"%s\" is not one of \"off\", \"automatic\", \"required\"", c->watchdog);
     /* R9 reads the new epoch there: a misspelt one must not quietly mean another node. */
     if (c->controller_endpoint[0] && !config_has_endpoint(c, c->controller_endpoint))
         config_complain(r, config_lookup(file, "controller_endpoint"),
@@ -242,7 +241,7 @@ static void check_member(struct config_reader *r, const config_t *file)
     if (parse_name_valid(host))
         strcpy(r->config->member, host);
     else
-        config_complain(r, NULL, "member: is missing, and the host name \"%s\" cannot stand in for it", host);
+        config_complain(r, NULL, "member: is missing, and the host name \"%s\" cannot be used instead", host);
 }
 
 /* Options that say more about another one that is not there. */
@@ -256,7 +255,7 @@ static void check_lonely(struct config_reader *r, const config_t *file)
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (config_lookup(file, names[i][0]) && !config_lookup(file, names[i][1]))
-            config_complain(r, config_lookup(file, names[i][0]), "%s: is of no use without %s", names[i][0],
+            config_complain(r, config_lookup(file, names[i][0]), "%s: has no effect without %s", names[i][0],
                             names[i][1]);
 }
 
@@ -271,7 +270,7 @@ static void check_file(struct config_reader *r, const config_setting_t *given, c
     if (there)
         return;
     if (path[strlen(path) - 1] == ' ')
-        config_flaw(r, given, "files: \"%s\" ends with a blank: there is no such file", path);
+        config_flaw(r, given, "files: \"%s\" ends with a space: there is no such file", path);
     else
         config_warn(r, given, "files: %s \"%s\" on this host",
                     drift_is_pattern(path) ? "nothing matches" : "there is no", path);
@@ -290,7 +289,7 @@ static void check_files(struct config_reader *r, const config_t *file)
     }
     if (length > DRIFT_DIGEST_MAX)
         config_complain(r, config_lookup(file, "files"),
-                        "files: their paths are too long: %zu characters together, and %zu fit",
+                        "files: their paths are too long: %zu characters in total, but only %zu fit",
                         length - files->count * DRIFT_ENTRY_MORE,
                         DRIFT_DIGEST_MAX - files->count * DRIFT_ENTRY_MORE);
 }
@@ -352,11 +351,10 @@ static void check_sockets(struct config_reader *r, const config_t *file)
     for (size_t i = 0; i < c->endpoint_count && r->verify; i++)
         if (access_endpoint_parse(c->endpoints[i], &endpoint) == ACCESS_OK &&
             strpbrk(endpoint.socket, ",; ") && access(endpoint.socket, F_OK) < 0)
-            config_flaw(
-                r, config_lookup(file, "endpoints"),
-                "endpoints: \"%s\" seems to be more than one: each has quotes of its own, and a comma "
-                "between two",
-                c->endpoints[i]);
+            config_flaw(r, config_lookup(file, "endpoints"),
+                        "endpoints: \"%s\" seems to be more than one: put each in its own quotes, with "
+                        "commas between them",
+                        c->endpoints[i]);
 }
 
 /* Who an OS user is, only a socket of this host can prove. */
@@ -369,7 +367,7 @@ static void check_password(struct config_reader *r, const config_t *file)
         if (access_endpoint_parse(c->endpoints[i], &endpoint) != ACCESS_OK || endpoint.socket[0])
             continue;
         config_complain(r, config_lookup(file, "endpoints"),
-                        "endpoints: \"%s\" is reached over TCP, and there is no password_file: unix_socket "
+                        "endpoints: \"%s\" is reached over TCP, but there is no password_file: unix_socket "
                         "authentication works on a local socket only",
                         c->endpoints[i]);
         return;
@@ -383,18 +381,17 @@ static void check_tls(struct config_reader *r, const config_t *file)
 
     if (!c->tls && c->tls_ca[0])
         config_complain(r, config_lookup(file, "tls"),
-                        "tls: false, and yet there is a tls_ca: which of them?");
+                        "tls: is false although tls_ca is set: remove one of them");
     if (c->tls && remote && missing(file, "tls_ca"))
-        config_complain(
-            r, config_lookup(file, "endpoints"),
-            "endpoints: \"%s\" is on another host, and there is no tls_ca to know it by; to speak to it in "
-            "clear, write tls = false",
-            remote);
+        config_complain(r, config_lookup(file, "endpoints"),
+                        "endpoints: \"%s\" is on another host, but there is no tls_ca to verify it; to "
+                        "connect without encryption, write tls = false",
+                        remote);
     if ((c->tls_cert[0] != '\0') != (c->tls_key[0] != '\0'))
         config_complain(r, config_lookup(file, c->tls_cert[0] ? "tls_cert" : "tls_key"),
                         "tls_cert and tls_key: only one of them is given");
     if (c->tls_cert[0] && !c->tls_ca[0])
-        config_complain(r, config_lookup(file, "tls_cert"), "tls_cert: is of no use without tls_ca");
+        config_complain(r, config_lookup(file, "tls_cert"), "tls_cert: has no effect without tls_ca");
 }
 
 /* Each is fine alone: they are of two pairs, as after a renewal of only one. */
@@ -413,13 +410,14 @@ static void check_http(struct config_reader *r, const config_t *file)
 
     if (c->http_listen[0] && parse_socket_address(c->http_listen, &address, &size) < 0)
         config_complain(r, config_lookup(file, "http_listen"),
-                        "http_listen: \"%s\" is no numeric address with a port, like \"127.0.0.1:8008\" or "
-                        "\"[::1]:8008\"",
+                        "http_listen: \"%s\" is not a numeric address with a port, like \"127.0.0.1:8008\" "
+                        "or \"[::1]:8008\"",
                         c->http_listen);
     if (redirect_check(c->http_redirect) < 0)
-        config_complain(r, config_lookup(file, "http_redirect"),
-                        "http_redirect: \"%s\" is no http:// or https:// URL with {address} and {port} in it",
-                        c->http_redirect);
+        config_complain(
+            r, config_lookup(file, "http_redirect"),
+            "http_redirect: \"%s\" is not an http:// or https:// URL with {address} and {port} in it",
+            c->http_redirect);
     if (strstr(c->address, "//"))
         config_flaw(r, config_lookup(file, "address"),
                     "address: \"%s\" is a URL: write the host alone, and its port as controller_port",
@@ -429,7 +427,7 @@ static void check_http(struct config_reader *r, const config_t *file)
                         "http_tls_cert and http_tls_key: only one of them is given");
     if (c->http_tls_cert[0] && !c->http_listen[0])
         config_complain(r, config_lookup(file, "http_tls_cert"),
-                        "http_tls_cert: is of no use without http_listen");
+                        "http_tls_cert: has no effect without http_listen");
 }
 
 static void check_pairs(struct config_reader *r, const config_t *file)

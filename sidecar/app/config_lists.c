@@ -26,7 +26,7 @@ static const char *path_mistake(const char *text)
 {
     if (text[0] != '/')
         return "must be an absolute path";
-    return strpbrk(text, ",:") ? "must hold neither ',' nor ':'" : NULL;
+    return strpbrk(text, ",:") ? "must not contain ',' or ':'" : NULL;
 }
 
 static const char *mistake(const struct config_list *list, enum option_type type, const char *text,
@@ -35,7 +35,7 @@ static const char *mistake(const struct config_list *list, enum option_type type
     if (text[0] == '\0')
         return "is empty";
     if (!printable(text))
-        return "holds characters that are not printable ASCII";
+        return "contains characters that are not printable ASCII";
     if (strlen(text) >= CONFIG_TEXT_MAX)
         return "is too long";
     if (has(list, text))
@@ -73,7 +73,7 @@ const char *config_entry(struct config_reader *r, const struct option_row *o, co
     size_t length = 0;
 
     if (!text) {
-        config_complain(r, entry, "%s: entry %d is not a text in quotes", o->name, index + 1);
+        config_complain(r, entry, "%s: entry %d is not a string in quotes", o->name, index + 1);
         return NULL;
     }
     for (const char *at = text; *at && length + 1 < size; at++)
@@ -100,7 +100,7 @@ void config_take_list(struct config_reader *r, const struct option_row *o, const
     char reason[128];
 
     if (count < 0 || (unsigned)count > o->max) {
-        config_complain(r, s, "%s: must be a list of at most %u texts in quotes, like (\"%s\")", o->name,
+        config_complain(r, s, "%s: must be a list of at most %u strings in quotes, like (\"%s\")", o->name,
                         o->max, o->type == OPTION_PATHS ? "/etc/cmon.cnf" : "^#");
         return;
     }
@@ -114,7 +114,7 @@ void config_take_list(struct config_reader *r, const struct option_row *o, const
             continue;
         if (wrong)
             config_complain(r, entry, "%s: \"%.200s\" %s%s", o->name, text,
-                            wrong == reason ? "is no regular expression: " : "", wrong);
+                            wrong == reason ? "is not a regular expression: " : "", wrong);
         else
             strcpy(list->text[list->count++], text);
     }

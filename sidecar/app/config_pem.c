@@ -149,22 +149,21 @@ static const char *judge(BIO *file, bool key)
     if (key ? has_key(file, &locked) : has_cert(file))
         return NULL;
     if (locked)
-        return "is encrypted, and nobody is there to type its pass phrase: openssl pkey -in %s -out NEW "
-               "writes it "
-               "without one";
+        return "is encrypted, and the sidecar cannot ask for its pass phrase: openssl pkey -in %s -out NEW "
+               "writes it without one";
     if (is_pkcs12(file))
         return key ? "is PKCS #12, not PEM: openssl pkcs12 -in %s -nocerts -nodes -out NEW converts it"
                    : "is PKCS #12, not PEM: openssl pkcs12 -in %s -nokeys -out NEW converts it";
     if (is_der_cert(file))
-        return key ? "holds a certificate, and no key"
+        return key ? "contains a certificate, and no key"
                    : "is DER, not PEM: openssl x509 -inform DER -in %s -out NEW converts it";
     if (is_der_key(file))
         return key ? "is DER, not PEM: openssl pkey -inform DER -in %s -out NEW converts it"
-                   : "holds a key, and no certificate";
+                   : "contains a key, and no certificate";
     if (key ? has_cert(file) : has_key(file, &locked) || locked)
-        return key ? "holds a certificate, and no key" : "holds a key, and no certificate";
-    return key ? "holds no private key as PEM (-----BEGIN PRIVATE KEY-----)"
-               : "holds no certificate as PEM (-----BEGIN CERTIFICATE-----)";
+        return key ? "contains a certificate, and no key" : "contains a key, and no certificate";
+    return key ? "contains no private key as PEM (-----BEGIN PRIVATE KEY-----)"
+               : "contains no certificate as PEM (-----BEGIN CERTIFICATE-----)";
 }
 
 int pem_check(const char *path, bool key, char *reason, size_t size)

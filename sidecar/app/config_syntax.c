@@ -112,7 +112,7 @@ static void check_word(struct reading *p, const char *name)
         p->token = p->sign;
         say(p, "%s: its value is missing", name);
     } else if (quote > 0)
-        say(p, "%s: %.*s is a quote of another kind: write \"...\"", name, (int)quote, t->at);
+        say(p, "%s: %.*s is the wrong kind of quote: write \"...\"", name, (int)quote, t->at);
     else if (o && o->type == OPTION_SWITCH)
         say(p, "%s: %.*s is neither true nor false", name, shown(t), t->at);
     else
@@ -181,18 +181,18 @@ static void check_settings(struct reading *p, char end)
             return;
         }
         if (token_is(&p->token, ';') || token_is(&p->token, ',')) {
-            say(p, "there is a \"%c\" too many", *p->token.at);
+            say(p, "there is an extra \"%c\"", *p->token.at);
             return;
         }
         if (!is_name(&p->token)) {
-            say(p, "\"%.*s\" stands where the name of an option should be, as in: ttl = \"10s\";",
+            say(p, "\"%.*s\" is found where an option name is expected, as in: ttl = \"10s\";",
                 shown(&p->token), p->token.at);
             return;
         }
         snprintf(name, sizeof name, "%.*s", (int)p->token.length, p->token.at);
         next(p);
         if (!token_is(&p->token, '=') && !token_is(&p->token, ':')) {
-            say(p, "%s: a \"=\" is missing behind it", name);
+            say(p, "%s: a \"=\" is missing after it", name);
             return;
         }
         p->sign = p->token;

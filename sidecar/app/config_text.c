@@ -84,7 +84,7 @@ static const char *decode(char *text, size_t length)
 
     if ((length >= 2 && ((b[0] == 0xff && b[1] == 0xfe) || (b[0] == 0xfe && b[1] == 0xff))) ||
         memchr(text, '\0', length))
-        return "is no plain text, but UTF-16 or a binary file: save it as UTF-8";
+        return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
     for (; from < length; from++)
         if (text[from] != '\r')
             text[to++] = text[from];
@@ -137,7 +137,7 @@ static void find(struct config_reader *r, const struct source *s, const char *na
         return;
     config_warn_at(
         r, s->name, s->line,
-        "@include \"%s\": there is no %s, so the one in the working folder is read: write its whole path",
+        "@include \"%s\": there is no %s, so the one in the working folder is read: write its full path",
         name, ret);
     snprintf(ret, size, "%s", name);
 }
@@ -152,7 +152,7 @@ static int include(struct config_reader *r, struct config_text *t, struct source
     snprintf(name, sizeof name, "%.*s", (int)text->length - 2, text->at + 1);
     find(r, s, name, path, sizeof path);
     if (in.depth > CONFIG_DEPTH_MAX)
-        wrong = "is one file too many that is included by another: do they include one another?";
+        wrong = "exceeds the limit of included files: do the files include each other?";
     else
         in.text = load(path, &wrong);
     if (wrong) {
@@ -240,7 +240,7 @@ static int take_file(struct config_reader *r, struct config_text *t, struct sour
         struct token token = token_next(s->at), next;
 
         if (token.comment && pass(t, s, token.comment))
-            config_warn_at(r, s->name, s->line, "a comment is not closed: nothing behind its \"/*\" is read");
+            config_warn_at(r, s->name, s->line, "a comment is not closed: nothing after its \"/*\" is read");
         if (!pass(t, s, token.at))
             return -ENOMEM;
         if (token.kind == TOKEN_END)

@@ -61,7 +61,7 @@ static void take_webhook(struct config_reader *r, const config_setting_t *group,
         if (o)
             config_take_value(r, o, s);
         else
-            config_complain(r, s, "%s: there is no such option of a webhook", config_setting_name(s));
+            config_complain(r, s, "%s: there is no such webhook option", config_setting_name(s));
     }
     for (size_t i = 0; i < option_webhook_row_count; i++) {
         const struct option_row *o = &option_webhook_rows[i];
@@ -93,7 +93,8 @@ void config_take_webhooks(struct config_reader *r, const config_setting_t *s)
         if (config_setting_is_group(group))
             take_webhook(r, group, &all->list[all->count++]);
         else
-            config_complain(r, group, "entry %d is no group, like { url = \"https://host/path\"; }", i + 1);
+            config_complain(r, group, "entry %d is not a group, like { url = \"https://host/path\"; }",
+                            i + 1);
     }
     r->within = NULL;
     r->base = r->config;

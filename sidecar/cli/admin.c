@@ -73,10 +73,10 @@ int admin_refuse_cluster(const struct sync *sync, const char *accepted)
 {
     fprintf(
         stderr,
-        "galera-lease: the leases in this database belong to cluster %s, and %s is in another one, %s. "
+        "galera-lease: the leases in this database belong to cluster %s, but %s is in another one, %s. "
         "Nothing was changed. If nodes of the other cluster still run, a second controller may run there\n"
-        "      do: if this node should be in that cluster, let it join again. If this cluster replaces "
-        "that one (a restore, a new bootstrap), stop the nodes of that one, then repeat this with "
+        "      do: if this node should be in that cluster, let it join again. If this cluster replaces that "
+        "one (a restore, a new bootstrap), stop the old cluster's nodes, then repeat this with "
         "--accept-cluster\n",
         accepted, sync_endpoint(sync), sync_facts(sync)->cluster);
     return CLI_FAILED;

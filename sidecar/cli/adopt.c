@@ -17,8 +17,8 @@
 
 static bool not_adopted(const char *why)
 {
-    printf("the controller is not taken over as it is: %s. It is stopped now, and started by the member that "
-           "leads\n",
+    printf("the controller is not taken over while it runs: %s. It is stopped now, and the leader will start "
+           "it\n",
            why);
     return false;
 }

@@ -138,8 +138,8 @@ static void tell_successor(const struct outcome_wait *w, const char *before, str
     const char *to = w->options->to;
 
     if (!await_successor(w, ret)) {
-        fprintf(stderr, "galera-lease: the old controller is stopped, but who leads now cannot be read: "
-                        "galera-lease list tells it\n");
+        fprintf(stderr, "galera-lease: the old controller is stopped, but the new leader cannot be read: see "
+                        "galera-lease list\n");
         return;
     }
     if (!ret->member[0]) {
@@ -151,7 +151,7 @@ static void tell_successor(const struct outcome_wait *w, const char *before, str
     if (!w->options->json)
         successor_print(ret, before);
     if (to && strcmp(ret->member, to) != 0)
-        fprintf(stderr, "galera-lease: %s leads, not %s: galera-lease history tells what happened\n",
+        fprintf(stderr, "galera-lease: %s leads, not %s: galera-lease history shows what happened\n",
                 ret->member, to);
 }
 
@@ -192,15 +192,15 @@ int outcome_await(const struct outcome_wait *w)
             /* Another node may have to apply the request first: that one is not left for it. */
             if (r == SYNC_MALFORMED ? clocks_boot_ns() < w->until_ns : ask_elsewhere(w, error.endpoint))
                 continue;
-            session_failed("the request is written and stays; galera-lease history tells its outcome, "
-                           "which cannot be read now",
+            session_failed("the request is written and stays; galera-lease history will show its outcome. "
+                           "Cannot read the outcome now",
                            r, &error);
             return CLI_TIMEOUT; /* not a failure: it may happen yet */
         }
         if (outcome[0])
             return tell(w, claimed_by, outcome);
         fprintf(stderr, "galera-lease: %s within the time limit; the request stays\n",
-                claimed_by[0] ? "the leader has begun but not ended" : "no leader took the request");
+                claimed_by[0] ? "the leader has started but not finished" : "no leader took the request");
         return CLI_TIMEOUT;
     }
 }

@@ -137,7 +137,8 @@ static void put_times(FILE *out, const struct lease_timing *t)
 {
     char with[FORMULA_MAX], value[32];
 
-    fprintf(out, "\n# Times that follow:\n");
+    fprintf(out, "\n"
+                 "# Derived times:\n");
     for (size_t i = 0; i < times_row_count; i++) {
         const struct times_row *row = &times_rows[i];
 
@@ -152,7 +153,8 @@ static void put_rules(FILE *out, const struct lease_timing *t)
     bool sums = times_meaningful(t);
     char with[FORMULA_MAX];
 
-    fprintf(out, "\n# Rules that times must keep:\n");
+    fprintf(out, "\n"
+                 "# Rules for the times:\n");
     for (size_t i = 0; i < times_rule_count; i++) {
         const struct times_rule *rule = &times_rules[i];
         bool broken = lease_timing_breaks(t, rule->problem);

@@ -24,7 +24,8 @@ int service_config(const struct cli_options *o, bool verify, struct config *ret,
         return r;
     snprintf(path, sizeof path, SERVICE_FOLDER "%s.conf", ret->name);
     if (strcmp(path, o->config_path) != 0) {
-        fprintf(stderr, "galera-lease: the service of lease %s reads %s, and not %s: put it there\n",
+        fprintf(stderr,
+                "galera-lease: the service of lease %s reads %s, not %s: move the configuration there\n",
                 ret->name, path, o->config_path);
         return CLI_USAGE;
     }
@@ -195,7 +196,7 @@ int service_take(const struct cli_options *o, const struct config *c, const char
     drop_in_path(unit, path, sizeof path);
     drop_in_text(c, text, sizeof text);
     if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, text) == 0) {
-        printf("%s is as it should be\n", path);
+        printf("%s is up to date\n", path);
         return CLI_OK;
     }
     printf("write %s\n", path);

@@ -99,9 +99,8 @@ int session_lease(struct sync *sync, bool causal, const char *lease, struct leas
         return CLI_OK;
     fprintf(stderr,
             "galera-lease: there is no lease %s in this database: run galera-lease init. If galera-lease "
-            "disable took it "
-            "away, its controller runs on where that was said: begin on that host, or stop the controller "
-            "first\n",
+            "disable removed it, its controller still runs on the host where disable was run: start on that "
+            "host, or stop the controller first\n",
             lease);
     return CLI_NO_LEADER;
 }
@@ -110,7 +109,7 @@ static const char *result_text(int result)
 {
     switch (result) {
     case SYNC_TIMEOUT: return "the time limit passed";
-    case SYNC_MALFORMED: return "the answer makes no sense: was it edited by hand?";
+    case SYNC_MALFORMED: return "the answer is invalid: was the data edited by hand?";
     default: return "no answer";
     }
 }
@@ -121,8 +120,8 @@ static const char *hint(const struct sync_error *e)
     case 1049: /* no such database */
     case 1142: /* no right to the table */
     case 1146: /* no such table */
-        return "there is no schema galera_lease here (galera-lease init makes it), a table of it is gone, or "
-               "this account may not see it (is its role its default?): ";
+        return "there is no schema galera_lease here (galera-lease init creates it), one of its tables is "
+               "missing, or this account may not see it (check its default role): ";
     default: return "";
     }
 }
@@ -135,7 +134,7 @@ int session_failed(const char *what, int result, const struct sync_error *e)
     }
     fprintf(stderr, "galera-lease: %s: %s%s%s%s%s\n", what, e->endpoint, e->endpoint[0] ? ": " : "", hint(e),
             e->text[0] ? e->text : result_text(result),
-            e->non_primary ? " (this node has no quorum: nobody can lead until it has)" : "");
+            e->non_primary ? " (this node has no quorum: nobody can lead until the quorum is back)" : "");
     if (advice_for(e->error))
         fprintf(stderr, "      do: %s\n", advice_for(e->error));
     if (result == SYNC_TIMEOUT)

@@ -103,7 +103,7 @@ static int ask_text(struct sync *sync, const char *sql, size_t column, char *buf
 
     buf[0] = '\0';
     if (r != SYNC_OK)
-        return session_failed("cannot ask the database", r, &error);
+        return session_failed("cannot query the database", r, &error);
     if (t->rows > 0)
         table_sanitise(buf, size, table_text(t, 0, column));
     return CLI_OK;
@@ -144,9 +144,10 @@ static int say_copy(struct sync *sync)
 
     fprintf(stderr,
             "galera-lease: another host of this cluster has been enabled, and has the sidecars' password. "
-            "Copy its configuration and enable this host with it:\n  scp -rp %s:/etc/galera-lease /etc/\n  "
-            "galera-lease enable\n"
-            "If that is no longer so anywhere, say --change-password here\n",
+            "Copy its configuration and enable this host with it:\n"
+            "  scp -rp %s:/etc/galera-lease /etc/\n"
+            "  galera-lease enable\n"
+            "If no host uses that password any more, add --change-password here\n",
             r == CLI_OK && host[0] ? host : "HOST");
     return CLI_FAILED;
 }
@@ -388,9 +389,8 @@ static int keep_what_answers(struct setup *s, const struct cli_options *o, const
 static void say_reach(const struct setup *s)
 {
     if (s->endpoint_count == 1)
-        printf("Each host uses its own database server only: when that is stopped, the controller moves to "
-               "another host. "
-               "With TLS between the hosts (--tls-ca FILE) it need not.\n");
+        printf("Each host uses its own database server only: when that server is stopped, the controller "
+               "moves to another host. To avoid this, use TLS between the hosts (--tls-ca FILE).\n");
 }
 
 /* Two hosts were enabled at the same time, and the other one has made the account. */
@@ -468,11 +468,11 @@ int setup_first_host(const struct cli_options *o)
                                                           cluster[WORKER_CLUSTER_SIZE];
 
     if (!name_of(o, name, sizeof name)) {
-        fprintf(stderr, "galera-lease: \"%s\" is no name of a lease: give one with --lease NAME\n", name);
+        fprintf(stderr, "galera-lease: \"%s\" is not a valid lease name: give one with --lease NAME\n", name);
         return CLI_USAGE;
     }
     if (o->unit && !service_unit(o->unit, unit, sizeof unit)) {
-        fprintf(stderr, "galera-lease: --unit: \"%s\" is no name of a unit\n", o->unit);
+        fprintf(stderr, "galera-lease: --unit: \"%s\" is not a valid unit name\n", o->unit);
         return CLI_USAGE;
     }
     s = (struct setup){.name = name, .unit = o->unit ? unit : NULL, .command = o->command, .ttl_s = 20};
@@ -488,9 +488,9 @@ int setup_first_host(const struct cli_options *o)
         return r;
     if (!sync_facts(sync)->galera) {
         fprintf(stderr,
-                "galera-lease: %s is no member of a Galera cluster. Nothing was changed. The controller's "
-                "own database must "
-                "be in the cluster: name a node of that with --endpoint HOST:3306 --tls-ca FILE\n",
+                "galera-lease: %s is not a member of a Galera cluster. Nothing was changed. The controller's "
+                "own database must be in the cluster: name one of its nodes with --endpoint HOST:3306 "
+                "--tls-ca FILE\n",
                 sync_endpoint(sync));
         return CLI_FAILED;
     }

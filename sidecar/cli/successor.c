@@ -44,8 +44,8 @@ void successor_why_none(struct sync *sync, const struct config *c)
     size_t count = 0;
     char comment[2 * ROWS_TEXT_MAX + 128];
 
-    fprintf(stderr, "galera-lease: the old controller is stopped, and nobody leads yet: galera-lease list "
-                    "shows when somebody does\n");
+    fprintf(stderr, "galera-lease: the old controller is stopped, but nobody leads yet: galera-lease list "
+                    "will show the new leader\n");
     if (session_lease(sync, false, c->name, &row) != CLI_OK ||
         sync_members(sync, false, c->name, &members, &count, &error) != 0)
         return;

@@ -42,19 +42,19 @@ static uint64_t takeover(const struct lease_timing *t)
 
 const struct times_row times_rows[] = {
     {"deadline", "ttl - ttl/100", deadline,
-     "so long a leader counts on a renewal, from before it was sent, on its own clock"},
+     "how long a leader trusts a renewal, counted on its own clock from before it was sent"},
     {"demote_at", "deadline - (demote_budget + kill_budget + margin)", demote_at,
-     "without another renewal the demote hook runs then"},
+     "the demote hook runs at this time if there is no new renewal"},
     {"fence_at", "deadline - (kill_budget + margin)", fence_at,
-     "and the guardian runs the fence hook then, whether or not the sidecar lives"},
+     "the guardian runs the fence hook at this time, even if the sidecar is dead"},
     {"silence", "deadline - (demote_budget + kill_budget + margin) - renew", lease_timing_silent_ns,
-     "so long the database may be silent, and no controller is stopped"},
+     "how long the database may be silent before the controller is stopped"},
     {"endpoint_limit", "min(ttl*2/5, max(silence/2, silence - ttl*9/100))", lease_timing_endpoint_limit_ns,
-     "an endpoint that is silent for so long is left for the next one, at the latest"},
+     "the longest wait for a silent endpoint before the next one is used"},
     {"watch", "ttl + ttl/100", watch,
-     "so long the others see nothing change before they take the lease of a leader that is gone"},
+     "how long the lease must stay unchanged before another member takes it"},
     {"takeover", "watch + poll + 300ms", takeover,
-     "its controller starts elsewhere so long after its last renewal, at the latest"},
+     "the longest time from a dead leader's last renewal until the controller starts elsewhere"},
 };
 const size_t times_row_count = sizeof times_rows / sizeof times_rows[0];
 

@@ -108,7 +108,7 @@ static bool read_config(const struct cli_options *o, struct config *c, struct fi
     if (config_load(o->config_path, NULL, c, &errors) == 0)
         return true;
     for (size_t i = 0; i < errors.count; i++)
-        findings_add(f, FINDING_FAIL, "config", NULL, "mend it: the sidecar does not start with it", "%s",
+        findings_add(f, FINDING_FAIL, "config", NULL, "fix it: the sidecar does not start with it", "%s",
                      errors.list[i]);
     return false;
 }
@@ -145,20 +145,20 @@ static void check_files(const struct cli_options *o, const struct config *c, str
                      "no mistakes; hooks, password file and certificates can be used");
     check_hooks(c, f);
     for (size_t i = 0; i < errors.count; i++)
-        findings_add(f, FINDING_FAIL, "config", NULL, "mend it: the sidecar does not start like this", "%s",
+        findings_add(f, FINDING_FAIL, "config", NULL, "fix it: the sidecar does not start like this", "%s",
                      errors.list[i]);
     for (size_t i = 0; i < errors.flaw_count; i++)
-        findings_add(f, FINDING_WARN, "config", NULL, "mend it: the sidecar starts, but not with that", "%s",
+        findings_add(f, FINDING_WARN, "config", NULL, "fix it: the sidecar starts, but cannot use that", "%s",
                      errors.flaws[i]);
     for (size_t i = 0; i < errors.warning_count; i++)
-        findings_add(f, FINDING_WARN, "config", NULL, "mend it, unless it is meant so", "%s",
+        findings_add(f, FINDING_WARN, "config", NULL, "fix it, unless it is intended", "%s",
                      errors.warnings[i]);
     if (config_in_clear(c))
-        findings_add(f, FINDING_WARN, "config", config_in_clear(c), "tls_ca instead of tls = false",
-                     "what is said to this endpoint can be read and changed on the way");
+        findings_add(f, FINDING_WARN, "config", config_in_clear(c), "set tls_ca instead of tls = false",
+                     "traffic to this endpoint can be read and changed on the network");
     if (c->standalone)
-        findings_add(f, FINDING_WARN, "config", NULL, "a Galera cluster of three nodes",
-                     "standalone = true: one server without a quorum decides; when it is away nobody leads");
+        findings_add(f, FINDING_WARN, "config", NULL, "use a Galera cluster of three nodes",
+                     "standalone = true: one server without a quorum decides; when it is down, nobody leads");
 }
 
 static void look(const struct cli_options *o, const struct config *c, const char *password,

@@ -41,7 +41,7 @@ static int remove_lease(const struct cli_options *o, const struct config *c)
     struct sync_error error = {0};
     uint64_t changed = 0;
 
-    printf("remove the lease %s from the database; galera-lease init makes it again\n", c->name);
+    printf("remove the lease %s from the database; galera-lease init creates it again\n", c->name);
     if (o->dry_run)
         return CLI_OK;
     int r = admin_open(o, c, &sync);
@@ -54,7 +54,7 @@ static int remove_lease(const struct cli_options *o, const struct config *c)
         return session_failed("cannot remove the lease", r, &error);
     if (changed == 0)
         fprintf(stderr,
-                "galera-lease: the lease is held, by another member or because it could not be given back\n");
+                "galera-lease: the lease is held: another member has it, or it could not be released\n");
     return changed == 1 ? CLI_OK : CLI_FAILED;
 }
 
@@ -65,10 +65,9 @@ static int check_administrator(const struct cli_options *o, const struct config 
     int r = admin_open(o, c, &sync);
 
     if (r != CLI_OK)
-        fprintf(stderr, "galera-lease: no other member lives, so the controller is to run on here, without "
-                        "the lease. To take "
-                        "that out of the database needs its administrator: --user, --password-file. Nothing "
-                        "was changed\n");
+        fprintf(stderr, "galera-lease: no other member is alive, so the controller would keep running here "
+                        "without the lease. Only a database administrator can remove the lease: give --user "
+                        "and --password-file. Nothing was changed\n");
     return r;
 }
 
@@ -92,7 +91,7 @@ static int let_go(const struct cli_options *o, const struct config *c, const cha
     if (r != CLI_OK || o->dry_run)
         return r;
     if (keeps)
-        printf("%s runs on here, without a lease: no other member was there to take it\n", unit);
+        printf("%s keeps running here without a lease: no other member was there to take it\n", unit);
     else
         printf(
             "%s is stopped and disabled here. Start it without the lease only when no other host runs it\n",
@@ -123,6 +122,7 @@ int verb_disable(const struct cli_options *o)
     if (has_unit)
         return let_go(o, &config, unit, may_keep && is_last(o, &config));
     if (!o->dry_run)
-        printf("The controller of %s is stopped here, and this host stands for no election\n", config.name);
+        printf("The controller of %s is stopped here, and this host no longer competes for the lease\n",
+               config.name);
     return CLI_OK;
 }

@@ -56,10 +56,10 @@ static int choose_config(struct cli_options *o, bool *ret_first)
         return CLI_USAGE;
     }
     if (o->config_path[0] == '\0' && !o->unit && !o->command) {
-        fprintf(stderr, "galera-lease enable: /etc/galera-lease has no configuration, or several (then say "
+        fprintf(stderr, "galera-lease enable: /etc/galera-lease has no configuration, or several (then give "
                         "--lease NAME).\n"
                         "On the first host name the controller: galera-lease enable --unit NAME.service\n"
-                        "Where another host has been enabled, copy its configuration first: scp -rp "
+                        "If another host has been enabled, copy its configuration first: scp -rp "
                         "HOST:/etc/galera-lease /etc/\n");
         return CLI_USAGE;
     }
@@ -94,9 +94,8 @@ static int check_given(const struct cli_options *o, const struct config *c)
         strcmp(unit, other) == 0)
         return CLI_OK;
     fprintf(stderr,
-            "%s: controller_%s = \"%s\", and not \"%s\": change it there on every host, or leave out --%s. "
-            "Nothing was "
-            "changed\n",
+            "%s: controller_%s = \"%s\", not \"%s\": change it there on every host, or leave out --%s. "
+            "Nothing was changed\n",
             c->file, o->unit ? "unit" : "command", has, given, o->unit ? "unit" : "command");
     return CLI_USAGE;
 }
@@ -142,8 +141,8 @@ static int wait_until_it_takes_part(const struct config *c, const char *service)
     if (service_is_active(service))
         return CLI_OK;
     fprintf(stderr,
-            "galera-lease: the sidecar has ended again, so this host does not compete for the lease: "
-            "journalctl -u %s says why\n",
+            "galera-lease: the sidecar has exited, so this host does not compete for the lease: journalctl "
+            "-u %s says why\n",
             service);
     return CLI_FAILED;
 }
@@ -161,9 +160,9 @@ static int start_with(const struct cli_options *o, const struct config *c, const
     for (uint64_t ms = 0; ms < c->timing.ttl_ns / LEASE_NS_PER_MS && !leads(c); ms += LOOK_MS)
         poll(NULL, 0, LOOK_MS);
     if (leads(c))
-        printf("%s runs on as it is, and is the lease's now, with epoch %" PRIu64 "\n", unit, a->epoch);
+        printf("%s keeps running, and the lease controls it now, with epoch %" PRIu64 "\n", unit, a->epoch);
     else
-        printf("%s is not the lease's yet: galera-lease status says why\n", unit);
+        printf("%s is not controlled by the lease yet: galera-lease status says why\n", unit);
     return CLI_OK;
 }
 
@@ -173,7 +172,8 @@ static int enable_unit(const struct cli_options *o, const struct config *c, cons
     struct adoption adoption;
 
     if (!service_unit(c->controller_unit, unit, sizeof unit)) {
-        fprintf(stderr, "%s: controller_unit: \"%s\" is no name of a unit\n", c->file, c->controller_unit);
+        fprintf(stderr, "%s: controller_unit: \"%s\" is not a valid unit name\n", c->file,
+                c->controller_unit);
         return CLI_USAGE;
     }
     int r = service_take(o, c, unit);
@@ -214,9 +214,8 @@ static int check_command(const struct config *c, const char *service)
         if (!isdigit((unsigned char)e->d_name[0]) || !runs(e->d_name, program))
             continue;
         fprintf(stderr,
-                "galera-lease: %s runs already, as process %s. Stop it, and take it out of what starts it: "
-                "from now on "
-                "only the lease does. Then enable again\n",
+                "galera-lease: %s runs already, as process %s. Stop it, and disable its automatic start: "
+                "from now on only galera-lease starts it. Then enable again\n",
                 program, e->d_name);
         r = CLI_FAILED;
     }
@@ -242,9 +241,8 @@ static int check_sidecar(const struct config *c, const char *service)
         return CLI_OK;
     fprintf(
         stderr,
-        "galera-lease: the sidecar of this lease runs already, as process %lld, and not as %s. Nothing was "
-        "changed. Stop and disable what runs it (systemctl status %lld names its unit), then enable "
-        "again\n",
+        "galera-lease: the sidecar of this lease runs already, as process %lld, but not as %s. Nothing was "
+        "changed. Stop and disable what runs it (systemctl status %lld names its unit), then enable again\n",
         pid, service, pid);
     return CLI_FAILED;
 }
@@ -268,9 +266,10 @@ static void say_next(const struct config *c, bool first)
            "list --lease %s\n",
            c->name, c->name);
     if (first)
-        printf("\nNext, on each other host that may run the controller:\n"
+        printf("\n"
+               "Next, on each other host that may run the controller:\n"
                "  1. Stop it there, and switch off its own high availability, if it has one.\n"
-               "  2. Copy its files and keys, if it needs any: they are not galera-lease's.\n"
+               "  2. Copy its files and keys, if it needs any: galera-lease does not copy them.\n"
                "  3. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
                "  4. There: galera-lease enable\n");
 }

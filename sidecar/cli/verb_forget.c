@@ -12,12 +12,12 @@
 static int refused(const struct cli_options *o, int r, const struct sync_error *error)
 {
     if (r == SYNC_FAILED && (error->error == ERROR_NO_PROCEDURE || error->error == ERROR_NO_EXECUTE)) {
-        fprintf(stderr, "galera-lease forget: the schema in the database is of an earlier version, or this "
-                        "account is no operator's: run galera-lease init once, then repeat this\n");
+        fprintf(stderr, "galera-lease forget: the schema in the database is from an earlier version, or this "
+                        "account is not an operator: run galera-lease init once, then repeat this\n");
         return CLI_FAILED;
     }
     if (error->answer == LEASE_ANSWER_UNKNOWN) {
-        fprintf(stderr, "galera-lease forget: %s: %s: galera-lease list tells whether %s is still there\n",
+        fprintf(stderr, "galera-lease forget: %s: %s: galera-lease list shows whether %s is still there\n",
                 error->endpoint, error->text, o->member);
         return CLI_TIMEOUT;
     }

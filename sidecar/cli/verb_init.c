@@ -52,7 +52,7 @@ static int say_done(const struct cli_options *o, const struct schema_plan *plan)
     printf("lease %s is ready; account %s@%s%s", plan->lease, plan->sidecar.user, plan->sidecar.host,
            plan->sidecar_local.user ? " and the same @localhost" : "");
     if (strcmp(plan->sidecar.host, "%") == 0)
-        printf(" may log in from everywhere: --account-host narrows that");
+        printf(" may log in from everywhere: --account-host restricts that");
     printf("\n");
     return 0;
 }
@@ -63,16 +63,15 @@ static int check_server(const struct config *c, struct sync *sync)
     const struct worker_facts *facts = sync_facts(sync);
 
     if (!facts->galera && !c->standalone) {
-        fprintf(
-            stderr,
-            "galera-lease: %s is no member of a Galera cluster (or wsrep_on is off): nothing was changed; a "
-            "single server is taken with standalone = true only\n",
-            sync_endpoint(sync));
+        fprintf(stderr,
+                "galera-lease: %s is not a member of a Galera cluster (or wsrep_on is off): nothing was "
+                "changed; a single server needs standalone = true\n",
+                sync_endpoint(sync));
         return CLI_FAILED;
     }
     if (version_judge(facts->version) != VERSION_OK)
         fprintf(stderr,
-                "galera-lease: warning: %s has version %s: a lease wants MariaDB " VERSION_WANTED
+                "galera-lease: warning: %s has version %s: a lease needs MariaDB " VERSION_WANTED
                 " or later\n",
                 sync_endpoint(sync), facts->version);
     return CLI_OK;
@@ -86,29 +85,27 @@ static int failed(const struct cli_options *o, int r, bool late, bool password, 
         fprintf(stderr, "galera-lease: the database has a schema of a newer version: nothing was changed\n");
         return CLI_FAILED;
     case SCHEMA_FOREIGN:
-        fprintf(
-            stderr,
-            "galera-lease: account %s is there already, with rights that are not the sidecar's: its password "
-            "would become that of password_file. Nothing was changed; give the sidecar an account of its own "
-            "(user in the configuration)\n",
-            step);
+        fprintf(stderr,
+                "galera-lease: account %s already exists, with rights that are not the sidecar's: init would "
+                "change its password to the one in password_file. Nothing was changed; give the sidecar an "
+                "account of its own (user in the configuration)\n",
+                step);
         return CLI_FAILED;
     case SCHEMA_LOGIN:
         if (o->unit || o->command) { /* enable goes on with what to do */
-            fprintf(stderr, "galera-lease: account %s has another password than this host\n", step);
+            fprintf(stderr, "galera-lease: account %s has a password that differs from this host's\n", step);
             return CLI_FAILED;
         }
-        fprintf(
-            stderr,
-            "galera-lease: account %s is there already, and logs in with something else than %s: with that, "
-            "every sidecar that uses the account, of other leases, too, could not connect any more. "
-            "Nothing was changed; configure this lease as the others are, or all of them as this one, "
-            "and give --change-password\n",
-            step, password ? "the password in password_file" : "unix_socket (there is no password_file)");
+        fprintf(stderr,
+                "galera-lease: account %s already exists, and does not log in with %s. Changing that would "
+                "lock out every sidecar that uses the account, including those of other leases. Nothing was "
+                "changed. Configure this lease like the others; or configure them all like this one and give "
+                "--change-password\n",
+                step, password ? "the password in password_file" : "unix_socket (there is no password_file)");
         return CLI_FAILED;
     case SCHEMA_RIGHTS:
         fprintf(stderr,
-                "galera-lease: parts of the schema are missing, and account %s may not make them: it lacks "
+                "galera-lease: parts of the schema are missing, and account %s may not create them: it lacks "
                 "%s. Nothing was changed; run init as an administrator (--user)%s\n",
                 o->user ? o->user : "root", step,
                 strstr(step, "SUPER") ? ". SUPER is not needed while the server has "
@@ -116,26 +113,24 @@ static int failed(const struct cli_options *o, int r, bool late, bool password, 
                                       : "");
         return CLI_FAILED;
     case SCHEMA_ROLES:
-        fprintf(
-            stderr,
-            "galera-lease: nothing was changed: only who ran init first can give its roles to others, or let "
-            "you do it: as that account run\n  GRANT %s TO '%s'@'HOST' WITH ADMIN OPTION\n",
-            step, o->user ? o->user : "root");
+        fprintf(stderr,
+                "galera-lease: nothing was changed: only the account that first ran init can grant its "
+                "roles, or allow you to. As that account, run\n"
+                "  GRANT %s TO '%s'@'HOST' WITH ADMIN OPTION\n",
+                step, o->user ? o->user : "root");
         return CLI_FAILED;
     case SCHEMA_LOCAL:
         fprintf(stderr, "galera-lease: %s: %s. No lease and no account was changed\n", error->endpoint,
                 error->text);
         return CLI_FAILED;
     case SCHEMA_BAD_PLAN:
-        fprintf(
-            stderr,
-            "galera-lease: lease name, user, host or password hold what may not stand in SQL: nothing was "
-            "changed\n");
+        fprintf(stderr, "galera-lease: lease name, user, host or password contains characters that are not "
+                        "allowed in SQL: nothing was changed\n");
         return CLI_USAGE;
     default: break;
     }
     fprintf(stderr, "galera-lease: init stopped at %s: %s%s\n", step, r < 0 ? strerror(-r) : error->text,
-            "; what is done stays, and init may be repeated");
+            "; the completed steps stay, and init may be repeated");
     if (r == SCHEMA_FAILED && error->error == ERROR_WEAK_PASSWORD)
         fprintf(stderr, "      do: %s\n", advice_for(error->error));
     return late ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
@@ -199,9 +194,8 @@ int verb_init(const struct cli_options *o)
         plan.sidecar.password = password;
     }
     if (o->account_host && !plan.sidecar.password) {
-        fprintf(stderr,
-                "galera-lease init: --account-host: there is no password_file: the account is that of an OS "
-                "user, on unix sockets only\n");
+        fprintf(stderr, "galera-lease init: --account-host: there is no password_file: the account belongs "
+                        "to an OS user and works on unix sockets only\n");
         return CLI_USAGE;
     }
     account_hosts(o, &config, &plan);

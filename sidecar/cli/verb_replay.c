@@ -83,7 +83,7 @@ static enum outcome take_line(struct reading *r, char *line, size_t length)
         return unusable(r, "the recording is cut off in this line");
     line[length - 1] = '\0';
     if (strlen(line) != length - 1)
-        return unusable(r, "a zero byte stands in this line");
+        return unusable(r, "this line contains a zero byte");
     enum outcome outcome = outcome_of(replay_line(&r->replay, line, &r->error));
 
     if (outcome == AS_RECORDED && r->as_scenario)
@@ -158,7 +158,7 @@ static void print_as_recorded(const struct replay *p, const char *path)
     if (p->dropped > 0)
         printf("  %" PRIu64 " step%s could not be recorded\n", p->dropped, plural(p->dropped));
     if (p->cut_short > 0)
-        printf("  %" PRIu64 " run%s did not come to an end: killed, or still going on\n", p->cut_short,
+        printf("  %" PRIu64 " run%s did not finish: killed, or still running\n", p->cut_short,
                plural(p->cut_short));
     if (p->other_core > 0)
         printf("  %" PRIu64 " segment%s by another core: not replayed\n", p->other_core,
@@ -263,7 +263,7 @@ static void print_json(const struct reading *r, enum outcome outcome)
 static int print_scenario(struct reading *r, const char *path)
 {
     if (!r->scenario) {
-        fprintf(stderr, "%s: no run begins in it, and a scenario begins with a start\n", path);
+        fprintf(stderr, "%s: it does not contain the start of a run, which a scenario needs\n", path);
         return CLI_FAILED;
     }
     fclose(r->scenario);
@@ -278,7 +278,7 @@ int verb_replay(const struct cli_options *o)
     int code = CLI_OK;
 
     if (o->json && o->scenario) {
-        fprintf(stderr, "galera-lease replay: --scenario has no --json\n");
+        fprintf(stderr, "galera-lease replay: --scenario cannot be used with --json\n");
         return CLI_USAGE;
     }
     reading.as_scenario = o->scenario;

@@ -12,12 +12,12 @@
 static void warn(const struct config *c)
 {
     if (config_in_clear(c))
-        fprintf(stderr, "%s: warning: tls = false: what is said to %s can be read and changed on the way\n",
+        fprintf(stderr, "%s: warning: tls = false: traffic to %s can be read and changed on the network\n",
                 c->file, config_in_clear(c));
     if (c->standalone)
         fprintf(stderr,
-                "%s: warning: standalone = true: one server without a quorum decides; when it is away nobody "
-                "leads\n",
+                "%s: warning: standalone = true: one server without a quorum decides; when it is down, "
+                "nobody leads\n",
                 c->file);
 }
 

@@ -144,13 +144,13 @@ static void print_status(const json_t *s)
     line("member:", s, "member", "?");
     line("role:", s, "role", "?");
     if (json_is_true(json_object_get(s, "starting")))
-        printf("%-12s%s\n", "controller:", "starting: it has not answered well yet");
+        printf("%-12s%s\n", "controller:", "starting: no healthy answer yet");
     printf("%-12s%lld\n", "epoch:", number_of(s, "epoch"));
     /* Of a sidecar that does not answer, nobody knows what is left. */
     if (number_of(s, "time_left_ms") > 0 && json_is_true(json_object_get(s, "answers")))
         printf("%-12s%lld ms\n", "time left:", number_of(s, "time_left_ms"));
     if (number_of(s, "hold_left_ms") > 0)
-        printf("%-12sfor %lld s yet\n", "hold:", number_of(s, "hold_left_ms") / 1000);
+        printf("%-12sfor %lld s more\n", "hold:", number_of(s, "hold_left_ms") / 1000);
     line("not leader:", s, "why_not_leader", "");
     line("do:", s, "action", "");
     line("holder:", s, "holder", "nobody");
@@ -186,17 +186,15 @@ static void say_old(const struct config *c, const json_t *s, long long age_s)
 {
     if (status_file_no_room(c->run_dir))
         fprintf(stderr,
-                "galera-lease: this is %lld s old, for run_dir %s is full: the sidecar (pid %lld) can write "
-                "nothing, and may well lead or follow as it should. Make room there (is it controller.log "
-                "that grows?); a restart mends nothing\n",
+                "galera-lease: this is %lld s old because run_dir %s is full: the sidecar (pid %lld) cannot "
+                "write, but may still lead or follow correctly. Free some space there (check the size of "
+                "controller.log); a restart does not help\n",
                 age_s, c->run_dir, number_of(s, "pid"));
     else
-        fprintf(
-            stderr,
-            "galera-lease: this is %lld s old: the sidecar (pid %lld) could not write to run_dir (its log "
-            "says event=status then), hangs, is stopped, or died and left its number to another "
-            "process\n",
-            age_s, number_of(s, "pid"));
+        fprintf(stderr,
+                "galera-lease: this is %lld s old: the sidecar (pid %lld) could not write to run_dir (its "
+                "log then shows event=status), hangs, is stopped, or died and another process has its pid\n",
+                age_s, number_of(s, "pid"));
 }
 
 static int local_status(const struct cli_options *o, const struct config *c, json_t *s, long long age_s,

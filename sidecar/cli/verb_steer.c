@@ -33,8 +33,7 @@ static int watch_row(struct sync *sync, const char *lease, struct lease_row *row
         return r;
     fprintf(stderr,
             "galera-lease: %s is not seen among the members, but renewed the lease just now: its sidecar is "
-            "alive. "
-            "Ask it with step-down, or stop it first\n",
+            "alive. Use step-down, or stop it first\n",
             row->holder);
     return CLI_FAILED;
 }
@@ -65,9 +64,8 @@ static int may_release(struct sync *sync, struct sync_ask *wanted, struct lease_
         stops = stops || listing_stops(&listing, &members[i]);
         if (listing_acts(&listing, &members[i])) {
             fprintf(stderr,
-                    "galera-lease: %s holds the lease and its sidecar is alive: ask it with step-down, it "
-                    "stops the "
-                    "controller itself\n",
+                    "galera-lease: %s holds the lease and its sidecar is alive: use step-down, and the "
+                    "sidecar stops the controller itself\n",
                     members[i].member.name);
             return CLI_FAILED;
         }
@@ -89,9 +87,8 @@ static int look(struct sync *sync, struct sync_ask *wanted, const struct lease_t
     if (!release || (r != CLI_TIMEOUT && r != CLI_UNREACHABLE))
         return r;
     fprintf(stderr,
-            "galera-lease: refused: this node did not show in time what was committed through the others, so "
-            "nobody knows whether the leader is alive. Nothing was asked for; try again through another "
-            "endpoint\n");
+            "galera-lease: refused: this node did not catch up with the others in time, so it is unknown "
+            "whether the leader is alive. No request was written; try again through another endpoint\n");
     return r == CLI_TIMEOUT ? CLI_FAILED : r; /* unlike after other timeouts nothing may happen yet */
 }
 
@@ -106,7 +103,7 @@ static int ask(struct sync *sync, struct sync_ask *wanted, const struct lease_ti
     if (r != CLI_OK)
         return r;
     if (row.state == LEASE_ROW_FREE && wanted->action != ROWS_ACK) {
-        fprintf(stderr, "galera-lease: nobody holds the lease %s: there is nobody to ask for \"%s\"\n",
+        fprintf(stderr, "galera-lease: nobody holds the lease %s: there is no leader to ask for \"%s\"\n",
                 wanted->lease, rows_action_name(wanted->action));
         return CLI_NO_LEADER;
     }
@@ -115,8 +112,8 @@ static int ask(struct sync *sync, struct sync_ask *wanted, const struct lease_ti
         return CLI_OK;
     if (error.answer == LEASE_ANSWER_UNKNOWN) {
         fprintf(stderr,
-                "galera-lease: %s: %s: nobody knows whether the request was written: look for it with "
-                "galera-lease history before you ask again\n",
+                "galera-lease: %s: %s: it is unknown whether the request was written: check galera-lease "
+                "history before you ask again\n",
                 error.endpoint, error.text);
         return CLI_TIMEOUT;
     }
@@ -198,9 +195,9 @@ int verb_switchover(const struct cli_options *o)
 int verb_hold(const struct cli_options *o)
 {
     if (o->hold_ns == 0)
-        return missing("hold", "--for TIME", "for how long may the database be away, such as 10m?");
+        return missing("hold", "--for TIME", "how long the database may be down, such as 10m");
     if (!o->reason || !o->reason[0])
-        return missing("hold", "--reason TEXT", "those who look later see it beside your name");
+        return missing("hold", "--reason TEXT", "the history shows it next to your name");
     return steer(o, ROWS_HOLD);
 }
 
@@ -212,7 +209,7 @@ int verb_unhold(const struct cli_options *o)
 int verb_alarm_ack(const struct cli_options *o)
 {
     if (!o->reason || !o->reason[0])
-        return missing("alarm ack", "--reason TEXT", "what was found, for those who look later");
+        return missing("alarm ack", "--reason TEXT", "what you found, for the history");
     return steer(o, ROWS_ACK);
 }
 
@@ -221,9 +218,9 @@ int verb_release(const struct cli_options *o)
     if (!o->stopped_it)
         return missing(
             "release", "--i-stopped-it",
-            "another member starts its controller as soon as the lease is free; say so only when you have "
-            "stopped the old one yourself (host off, network off, process gone)");
+            "another member starts its controller as soon as the lease is free; give this option only after "
+            "you have stopped the old one yourself (host off, network off, process gone)");
     if (!o->reason || !o->reason[0])
-        return missing("release", "--reason TEXT", "how you made sure, for those who look later");
+        return missing("release", "--reason TEXT", "how you made sure, for the history");
     return steer(o, ROWS_RELEASE);
 }

@@ -8,27 +8,27 @@
 #include "util/parse.h"
 
 static const struct cli_verb verbs[] = {
-    {"list", "cltjLWi", 10, verb_list, "the members of the lease, and who leads", .group = "To look:"},
+    {"list", "cltjLWi", 10, verb_list, "the members of the lease, and who leads", .group = "To inspect:"},
     {"status", "cltj", 10, verb_status, "this host's sidecar: role, time left, why it does not lead"},
-    {"check", "cltjH", 10, verb_check, "the doctor: what is wrong, or will be, and what to do",
-     .exits = "0 all is well, 1 warnings, 2 failures, 3 it could not look", .usage = CHECK_UNKNOWN},
+    {"check", "cltjH", 10, verb_check, "find current and future problems, and show how to fix them",
+     .exits = "0 no problems, 1 warnings, 2 failures, 3 the check could not run", .usage = CHECK_UNKNOWN},
     {"history", "cltsj", 10, verb_history, "what happened to the lease, who asked for it and why"},
     {"step-down", "cltjrwn", 30, verb_step_down, "ask the leader to stop its controller and let another lead",
-     .stops = true, .group = "To steer:"},
+     .stops = true, .group = "To control:"},
     {"switchover", "cltjTrwn", 30, verb_switchover,
      "ask the leader to hand the lease to the member named by --to", .stops = true},
-    {"hold", "cltjFrwn", 10, verb_hold, "lengthen the lease: the database may be away so long"},
-    {"unhold", "cltjwn", 10, verb_unhold, "end a hold before its time"},
+    {"hold", "cltjFrwn", 10, verb_hold, "extend the lease, so that the database may be down for a time"},
+    {"unhold", "cltjwn", 10, verb_unhold, "end a hold early"},
     {"alarm ack", "cltjrwn", 10, verb_alarm_ack, "acknowledge the open alarms of the lease"},
     {"release", "cltjIrwn", 10, verb_release, "free the lease of a controller that you stopped yourself"},
-    {"forget", "cltjmr", 40, verb_forget, "take a member that is gone for good out of the list"},
+    {"forget", "cltjmr", 40, verb_forget, "remove a member that will not come back from the list"},
     {"init", "cltjSupPANK", 60, verb_init, "create schema, lease row and account; safe to repeat",
      .group = "To set up:"},
     {"enable", "clUMtSupANKeaxD", 30, verb_enable,
      "run the sidecar of this host as a service, also after a boot"},
-    {"disable", "clSupD", 10, verb_disable, "end that: the controller goes to another member"},
-    {"run", "clRCVj", 0, verb_run, "run the sidecar until SIGTERM; --check-config: look at its files"},
-    {"replay", "Ej", 0, verb_replay, "tell the core again what a recording says, and compare", "FILE"},
+    {"disable", "clSupD", 10, verb_disable, "undo enable: the controller moves to another member"},
+    {"run", "clRCVj", 0, verb_run, "run the sidecar until SIGTERM; --check-config: check its files"},
+    {"replay", "Ej", 0, verb_replay, "replay a recording through the core, and compare the results", "FILE"},
     {"version", "j", 0, verb_version, "the version of this program"},
 };
 
@@ -49,36 +49,35 @@ static const struct cli_option {
     {'c', "config", "FILE", "configuration of the lease"},
     {'l', "lease", "NAME", "short for --config /etc/galera-lease/NAME.conf"},
     {'t', "timeout", "TIME", "give up after this long, like 10s"},
-    {'j', "json", NULL, "for programs"},
+    {'j', "json", NULL, "print JSON, for programs"},
     {'s', "since", "TIME", "how far back, like 12h (24h if not given)"},
-    {'I', "i-stopped-it", NULL, "the old controller is stopped, and you made sure"},
-    {'T', "to", "MEMBER", "who is to lead; without it any other member"},
-    {'m', "member", "NAME", "which one; it must not live, nor hold the lease"},
+    {'I', "i-stopped-it", NULL, "confirm that the old controller is stopped"},
+    {'T', "to", "MEMBER", "the member that should lead; any other member if not given"},
+    {'m', "member", "NAME", "the member to remove; it must not be alive or hold the lease"},
     {'F', "for", "TIME", "how long, like 10m; at most 24h"},
     {'r', "reason", "TEXT", "why; kept in the history"},
     {'S', "socket", "PATH", "unix socket of the database; else the first endpoint"},
     {'u', "user", "NAME", "database account that may create schemas and accounts; root if not given"},
-    {'p', "password-file", "FILE", "its password; nobody else may read the file (chmod 600)"},
+    {'p', "password-file", "FILE", "its password; the file must be private (chmod 600)"},
     {'A', "account-host", "HOST",
-     "from where the sidecars log in over TCP, like 10.0.0.%; everywhere if not given"},
+     "hosts that the sidecars log in from over TCP, like 10.0.0.%; everywhere if not given"},
     {'U', "unit", "UNIT", "the controller's systemd unit: on the first host"},
     {'M', "command", "TEXT", "or the command that runs it in the foreground"},
-    {'e', "endpoint", "NODE", "a node of the cluster, like db1:3306, where this host has no database server"},
-    {'a', "tls-ca", "FILE",
-     "certificates of those who vouch for the database servers; else what the server has"},
-    {'x', "no-tls", NULL, "speak to the database servers of other hosts in clear text"},
+    {'e', "endpoint", "NODE", "a node of the cluster, like db1:3306, if this host has no database server"},
+    {'a', "tls-ca", "FILE", "CA certificates for the database servers; the server's own if not given"},
+    {'x', "no-tls", NULL, "connect to the database servers of other hosts without encryption"},
     {'N', "change-password", NULL,
-     "give an account that is there the password in password_file, which every host has by now"},
+     "set an existing account's password from password_file; copy that file to every host first"},
     {'K', "accept-cluster", NULL,
-     "this cluster replaces the one that the leases belong to, whose nodes are stopped"},
+     "this cluster replaces the one that the leases belong to; stop the old nodes first"},
     {'L', "long", NULL, "with the time since each member was seen"},
-    {'W', "watch", NULL, "again and again, until Ctrl-C; --timeout is for each look"},
-    {'i', "interval", "TIME", "how often to look, 100ms to 1h (1s if not given)"},
+    {'W', "watch", NULL, "repeat until Ctrl-C; --timeout applies to each refresh"},
+    {'i', "interval", "TIME", "how often to refresh, 100ms to 1h (1s if not given)"},
     {'H', "hooks", NULL, "run the check hook, too, and tell whether it agrees with this member's role"},
-    {'P', "print-sql", NULL, "print what would be done, for somebody else to run"},
+    {'P', "print-sql", NULL, "only print the SQL, for an administrator to run"},
     {'C', "check-config", NULL, "only say what is wrong with configuration, hooks and password file"},
     {'V', "print-config", NULL,
-     "only print what the configuration comes to, and why its times are allowed or not"},
+     "only print the effective configuration, and why its times are allowed or not"},
     {'R', "trace", "FILE", "record every decision in FILE and FILE.1, 32 MB at most, for replay"},
     {'D', "dry-run", NULL, "only say what would be done"},
     {'E', "scenario", NULL, "print the last run in FILE as a scenario instead"},
@@ -150,7 +149,7 @@ static int take_config(const struct cli_verb *v, struct cli_options *o, const ch
         return refuse(v, "", text, "is a second configuration: give one --config or --lease");
     if (text[0] == '\0' ||
         snprintf(o->config_path, sizeof o->config_path, format, text) >= (int)sizeof o->config_path)
-        return refuse(v, "", text, "is no usable path");
+        return refuse(v, "", text, "is not a usable path");
     return CLI_OK;
 }
 
@@ -161,13 +160,13 @@ static const struct {
     const char *option, *refusal;
 } times[] = {
     {'t', offsetof(struct cli_options, timeout_ns), LEASE_NS_PER_MS, 3600 * LEASE_NS_PER_S, "--timeout ",
-     "is no time: write a whole number and ms, s or m, up to an hour"},
+     "is not a valid time: write a whole number and ms, s or m, up to an hour"},
     {'i', offsetof(struct cli_options, interval_ns), 100 * LEASE_NS_PER_MS, 3600 * LEASE_NS_PER_S,
-     "--interval ", "is no time: write a whole number and ms, s or m, from 100ms to 1h"},
+     "--interval ", "is not a valid time: write a whole number and ms, s or m, from 100ms to 1h"},
     {'s', offsetof(struct cli_options, since_ns), LEASE_NS_PER_S, SINCE_MAX_NS, "--since ",
-     "is no time: write a whole number and s, m or h, up to 876000h"},
+     "is not a valid time: write a whole number and s, m or h, up to 876000h"},
     {'F', offsetof(struct cli_options, hold_ns), LEASE_NS_PER_S, LEASE_HOLD_MAX_NS, "--for ",
-     "is no time for a hold: write whole seconds, minutes or hours up to 24h"},
+     "is not a valid time for a hold: write whole seconds, minutes or hours up to 24h"},
 };
 
 static int take_time(const struct cli_verb *v, struct cli_options *o, int letter, const char *text)
@@ -183,7 +182,7 @@ static int take_time(const struct cli_verb *v, struct cli_options *o, int letter
     int r = parse_duration_ns(text, &ns);
 
     if (r < 0 && parse_duration_advice(text, spelt, sizeof spelt)) {
-        snprintf(refusal, sizeof refusal, "is no time: write %s", spelt);
+        snprintf(refusal, sizeof refusal, "is not a valid time: write %s", spelt);
         return refuse(v, times[i].option, text, refusal);
     }
     if (r < 0 || ns < times[i].least_ns || ns > times[i].most_ns || (whole && ns % LEASE_NS_PER_S != 0))
@@ -244,16 +243,16 @@ static int take(const struct cli_verb *v, struct cli_options *o, int letter, con
     case 'c': return take_config(v, o, "%s", text);
     case 'l':
         if (!parse_name_valid(text))
-            return refuse(v, "--lease ", text, "is no lease name");
+            return refuse(v, "--lease ", text, "is not a valid lease name");
         return take_config(v, o, "/etc/galera-lease/%s.conf", text);
     case 'T':
         if (!parse_name_valid(text))
-            return refuse(v, "--to ", text, "is no member name");
+            return refuse(v, "--to ", text, "is not a valid member name");
         o->to = text;
         return CLI_OK;
     case 'm':
         if (!parse_name_valid(text))
-            return refuse(v, "--member ", text, "is no member name");
+            return refuse(v, "--member ", text, "is not a valid member name");
         o->member = text;
         return CLI_OK;
     case 'r':
@@ -292,7 +291,7 @@ static int parse(const struct cli_verb *v, int argc, char *argv[], struct cli_op
     if (r == CLI_OK && optind < argc)
         return refuse(v, "", argv[optind],
                       o->config_path[0] == '\0' && strchr(v->options, 'l') && parse_name_valid(argv[optind])
-                          ? "is one argument too many: the name of a lease stands behind --lease"
+                          ? "is one argument too many: put the name of a lease after --lease"
                           : "is one argument too many");
     return r;
 }
@@ -355,10 +354,10 @@ static int refuse_verb(const char *word)
     if (word[0] == '-')
         fprintf(stderr, "galera-lease: the verb comes first, then \"%s\"; see galera-lease --help\n", word);
     else if (meant)
-        fprintf(stderr, "galera-lease: \"%s\" is no verb: do you mean %s? See galera-lease --help\n", word,
+        fprintf(stderr, "galera-lease: \"%s\" is not a verb: do you mean %s? See galera-lease --help\n", word,
                 meant);
     else
-        fprintf(stderr, "galera-lease: \"%s\" is no verb; see galera-lease --help\n", word);
+        fprintf(stderr, "galera-lease: \"%s\" is not a verb; see galera-lease --help\n", word);
     return CLI_USAGE;
 }
 

@@ -139,13 +139,13 @@ static const char *doubt(const char *password, const char *rest)
     size_t length = strlen(password);
 
     if (rest[strspn(rest, " \t\r\n")])
-        return "has more than one line: only the first is taken";
+        return "has more than one line: only the first is used";
     if (password[0] == ' ' || password[length - 1] == ' ')
-        return "has a blank before or behind the word: it is taken as a part of it";
+        return "begins or ends with a space: the space counts as part of the password";
     if (in_quotes(password, length))
-        return "has quotes around the word: they are taken as a part of it";
+        return "has quotes around the password: they count as part of it";
     if (has_hidden(password))
-        return "has a character that is invisible or not UTF-8: it is taken as a part of the word";
+        return "has a character that is invisible or not UTF-8: it counts as part of the password";
     return NULL;
 }
 
@@ -208,11 +208,11 @@ const char *access_result_text(int result)
     case ACCESS_MALFORMED: return "is not an endpoint: write unix:/path, host:port or [v6-address]:port";
     case ACCESS_MISSING: return "cannot be read: does it exist, and may this user read it?";
     case ACCESS_EXPOSED:
-        return "is not private: it must be a regular file of root or this user that group and others cannot "
-               "touch "
-               "(chmod 600)";
-    case ACCESS_NO_TEXT: return "is no plain text, but UTF-16 or a binary file: save it as UTF-8";
-    case ACCESS_UNSUITABLE: return "holds no usable password: one line of at most 255 printable characters";
+        return "is not private: it must be a regular file owned by root or this user, with no access for "
+               "group or others (chmod 600)";
+    case ACCESS_NO_TEXT: return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
+    case ACCESS_UNSUITABLE:
+        return "contains no usable password: one line of at most 255 printable characters";
     default: return "is unusable";
     }
 }

@@ -5,11 +5,11 @@
 #include "db/answer.h"
 #include "db/worker.h"
 
-#define MAKE_AGAIN "galera-lease init with this configuration: it makes again what is missing"
+#define MAKE_AGAIN "galera-lease init with this configuration: it recreates what is missing"
 #define GIVE_RIGHTS                                                                                          \
     "galera-lease init with this configuration: it gives the account its rights back. A person's own "       \
     "account "                                                                                               \
-    "needs the role galera_lease_operator, or galera_lease_reader to look only"
+    "needs the role galera_lease_operator, or galera_lease_reader for read-only access"
 
 static const struct {
     unsigned error;
@@ -17,35 +17,31 @@ static const struct {
 } advice[] = {
     {1040, "raise max_connections there, or find out who holds the connections"},
     {1044, GIVE_RIGHTS},
-    {1045, "look at user and password_file: galera-lease init makes the account of this configuration (with "
-           "--change-password, if that file is the new one). With tls = false a server with "
-           "require_secure_transport says the same, and on a unix socket one with an anonymous account, "
-           "''@localhost"},
-    {1047, "bring the other nodes back; a cluster that is down as a whole is bootstrapped by hand. If that "
-           "node is in "
-           "the cluster: SET GLOBAL wsrep_reject_queries = NONE there"},
+    {1045, "check user and password_file: galera-lease init creates the account of this configuration (add "
+           "--change-password if that file has a new password). Other causes: tls = false while the server "
+           "has require_secure_transport; or, on a unix socket, an anonymous account, ''@localhost"},
+    {1047, "bring the other nodes back; if the whole cluster is down, bootstrap it by hand. If that node is "
+           "in the cluster: SET GLOBAL wsrep_reject_queries = NONE there"},
     {1049, MAKE_AGAIN},
-    {1129, "mariadb-admin flush-hosts there, and look at max_connect_errors"},
+    {1129, "mariadb-admin flush-hosts there, and check max_connect_errors"},
     {1130, "galera-lease init with --account-host: the account may not log in from this host"},
     {1142, GIVE_RIGHTS},
     {1143, GIVE_RIGHTS},
     {1146, MAKE_AGAIN},
     {1153, "SET GLOBAL max_allowed_packet = 16777216, and in the server's configuration"},
-    {1184, "mend init_connect of that server: it fails for this account (the server's error log says why)"},
+    {1184, "fix init_connect of that server: it fails for this account (the server's error log says why)"},
     {1203, "raise max_user_connections there: a sidecar needs 5 connections"},
-    {1226,
-     "take the limits off the account: ALTER USER ... WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0"
-     " MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 0"},
+    {1226, "remove the account's limits: ALTER USER ... WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 "
+           "MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 0"},
     {1290, "SET GLOBAL read_only = 0, once it may be written to"},
     {1305, MAKE_AGAIN},  /* a procedure */
     {1356, MAKE_AGAIN},  /* what a view reads */
     {1370, GIVE_RIGHTS}, /* to a procedure */
     {ERROR_NO_OWNER, MAKE_AGAIN},
-    {1698, "without password_file the account is that of an OS user, on unix sockets only: run as that user, "
-           "or galera-lease init with a password_file"},
-    {1819,
-     "a password plugin of the server refuses the password in password_file: write another one there, on"
-     " every host: a long one with small and capital letters, digits and other characters"},
+    {1698, "without password_file the account belongs to an OS user and works on unix sockets only: run as "
+           "that user, or galera-lease init with a password_file"},
+    {1819, "a password plugin of the server refuses the password in password_file: replace it on every host "
+           "with a long one that has lowercase and uppercase letters, digits and other characters"},
     {1820,
      "the account's password has expired: ALTER USER ... IDENTIFIED BY the one in password_file PASSWORD"
      " EXPIRE NEVER"},
@@ -53,18 +49,16 @@ static const struct {
      "the account's password has expired: ALTER USER ... IDENTIFIED BY the one in password_file PASSWORD"
      " EXPIRE NEVER"},
     {ERROR_NO_ANSWER,
-     "look on every node for a full disk, and with SHOW PROCESSLIST for DDL: on one node it holds up "
-     "the writes of all. If "
-     "not even reads are answered, that server hangs, or something on the way drops packets"},
-    {2026, "look at the server's certificate and at tls_ca; the name must be the host's as written in "
-           "endpoints"},
+     "check every node for a full disk, and for DDL with SHOW PROCESSLIST: either on one node blocks writes "
+     "on all nodes. If reads get no answer either, that server hangs or the network drops packets"},
+    {2026,
+     "check the server's certificate and tls_ca; the certificate must name the host as written in endpoints"},
     {3159,
      "require_secure_transport is on there: give tls_ca instead of tls = false, or use its unix socket"},
     {4151, "ALTER USER ... ACCOUNT UNLOCK"},
     {WORKER_ERROR_PASSWORD, "password_file must belong to root or the sidecar's user, mode 600"},
     {WORKER_ERROR_TLS,
-     "look at the server's certificate and at tls_ca; the name must be the host's as written in "
-     "endpoints"},
+     "check the server's certificate and tls_ca; the certificate must name the host as written in endpoints"},
 };
 
 const char *advice_for(unsigned error)

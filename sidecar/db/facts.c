@@ -106,7 +106,7 @@ static bool learn_schema(struct link *link, struct worker_result *result)
     link->facts.schema = version > UINT32_MAX ? UINT32_MAX : (uint32_t)version;
     if (link->config->lease_rules && version == WORKER_SCHEMA_NONE) {
         link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_HALF_SCHEMA,
-                  "the database's schema is only half made: galera-lease init completes it");
+                  "the database's schema is incomplete: galera-lease init completes it");
         return false;
     }
     if (link->config->lease_rules && link->facts.schema != SCHEMA_VERSION) {
@@ -236,9 +236,8 @@ bool facts_learn(struct link *link, struct worker_result *result)
             link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF);
         else
             link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_GALERA,
-                      "this server is no member of a Galera cluster (or wsrep_on is off); a single server is "
-                      "taken with "
-                      "standalone = true only");
+                      "this server is not a member of a Galera cluster (or wsrep_on is off); a single server "
+                      "needs standalone = true");
         return false;
     }
     return learn_schema(link, result) && (!link->config->lease_rules || learn_revision(link, result)) &&

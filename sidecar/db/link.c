@@ -67,7 +67,7 @@ static bool fail_mysql(struct link *link, struct worker_result *result, enum ans
 
     if (error == 1045 && stage == ANSWER_STAGE_READ) { /* not of the login, which was accepted */
         link_fail(result, stage, ERROR_NO_OWNER,
-                  "the account galera_lease_owner@localhost, whose rights the views have, is gone");
+                  "the account galera_lease_owner@localhost is missing: the views run with its rights");
         return false;
     }
     link_fail(result, stage, error ? error : 2013, error ? mysql_error(link->mysql) : "connection lost");
@@ -180,7 +180,7 @@ bool link_run(struct link *link, enum answer_stage stage, const char *sql, struc
     }
     if (o.bad || (ret_table && !o.table)) {
         table_free(o.table);
-        link_fail(result, ANSWER_STAGE_READ, WORKER_ERROR_SHAPE, "the answer has not the expected shape");
+        link_fail(result, ANSWER_STAGE_READ, WORKER_ERROR_SHAPE, "the answer has an unexpected format");
         return false;
     }
     if (ret_table)
@@ -274,7 +274,7 @@ static bool fail_connect(struct link *link, bool secure, struct worker_result *r
 
     if (!secure || length < strlen(bare) || strcmp(said + length - strlen(bare), bare) != 0)
         return fail_mysql(link, result, ANSWER_STAGE_CONNECT);
-    snprintf(text, sizeof(text), "%s (is it made out for the host %s?)", said, link->config->endpoint.host);
+    snprintf(text, sizeof(text), "%s (is it issued for the host %s?)", said, link->config->endpoint.host);
     link_fail(result, ANSWER_STAGE_CONNECT, mysql_errno(link->mysql), text);
     return false;
 }
@@ -294,7 +294,7 @@ static bool shake_hands(struct link *link, const char *password, struct worker_r
     /* Enforcing alone accepts a server without TLS, in some versions of the connector. */
     if (secure && !mysql_get_ssl_cipher(link->mysql)) {
         link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_TLS,
-                  "the server speaks without TLS, and tls_ca asks for it: refused");
+                  "the server does not use TLS, but tls_ca requires it: refused");
         return false;
     }
     if (!link_socket(link)) {

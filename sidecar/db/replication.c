@@ -157,7 +157,7 @@ bool replication_confirm(struct link *link, struct worker_result *result)
     /* Also a write that Galera had to apply a second time (a replay) does not move what the session says. */
     if (answered && !blamed)
         link_fail(&asked, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED,
-                  "this node does not say that the write reached the cluster: it does not count");
+                  "this node does not confirm that the write reached the cluster: it does not count");
     asked.changed = result->changed;
     asked.answer = answered && result->changed == 0 ? LEASE_ANSWER_REFUSED : LEASE_ANSWER_UNKNOWN;
     *result = asked;

@@ -21,7 +21,7 @@
 /* For operators. */
 #define REPLICATION_OFF                                                                                      \
     "wsrep_on is OFF for sessions on this node: what is written here does not reach the cluster, so no "     \
-    "member leads through it. SET GLOBAL wsrep_on = ON, and look at init_connect"
+    "member leads through it. SET GLOBAL wsrep_on = ON, and check init_connect"
 #define REPLICATION_FILTERED                                                                                 \
     "binlog_ignore_db or binlog_do_db of this server leaves out galera_lease: what is written here does "    \
     "not reach the cluster, so no member leads through it. Change the option and restart the server"

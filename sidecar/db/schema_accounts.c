@@ -140,7 +140,8 @@ static int account(struct sink *sink, const struct schema_account *account, cons
 
     snprintf(step, sizeof(step), "account %s", account->user);
     if (sink->hide_passwords && account->password &&
-        fprintf(sink->file, "-- <password>: write that of password_file in its place, in quotes\n") < 0)
+        fprintf(sink->file, "-- <password>: replace it with the password from password_file, in quotes\n") <
+            0)
         return -EIO;
     for (size_t i = 0; i < 2 && r == 0; i++) {
         /* A new account has its password: a plugin against reuse would refuse the same one again. */

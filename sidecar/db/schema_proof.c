@@ -81,7 +81,7 @@ int schema_prove(struct sink *sink, const struct schema_plan *plan)
 
     if (plan->standalone || !sync_facts(sink->sync)->galera)
         return 0;
-    snprintf(sink->step, SCHEMA_STEP_SIZE, "the proof that rows reach the cluster");
+    snprintf(sink->step, SCHEMA_STEP_SIZE, "the test that rows reach the cluster");
     int r = ask(sink, &t);
 
     if (r == SCHEMA_FAILED && schema_denied(sink->error)) /* an administrator of accounts alone */

@@ -115,7 +115,7 @@ int schema_work_may(struct schema_work *w)
     struct sync_error error;
 
     if (!w->survey.known && w->leave)
-        tell_once(w, "not looked at: this account may not read ", "the database mysql");
+        tell_once(w, "not checked: this account may not read ", "the database mysql");
     if (w->role[0] && !w->leave && !schema_role_may_give(w->sink, w->role)) {
         snprintf(w->sink->step, SCHEMA_STEP_SIZE, "%s", w->role);
         return SCHEMA_ROLES;

@@ -57,7 +57,7 @@ static const char *remedy(const struct doctor_node *n)
     const char *advice = advice_for(n->error);
 
     return advice ? advice
-                  : "look whether mariadbd runs there, and whether this host may reach its port or socket";
+                  : "check that mariadbd runs there, and that this host can reach its port or socket";
 }
 
 static void judge_unreached(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
@@ -73,14 +73,13 @@ static void judge_version(const struct doctor_node *n, struct findings *f)
     case VERSION_OK: break;
     case VERSION_OLD:
         findings_add(f, FINDING_WARN, "version", n->endpoint, "upgrade it to " VERSION_WANTED " or later",
-                     "MariaDB %s: faults that concern a lease are mended up to " VERSION_WANTED,
+                     "MariaDB %s has known bugs that affect leases; they are fixed in " VERSION_WANTED,
                      n->said.version);
         break;
     case VERSION_FOREIGN:
-        findings_add(
-            f, FINDING_WARN, "version", n->endpoint, "use MariaDB " VERSION_WANTED " or later",
-            "\"%s\" is no MariaDB that is known here: the rules of a lease were tried with MariaDB only",
-            n->said.version);
+        findings_add(f, FINDING_WARN, "version", n->endpoint, "use MariaDB " VERSION_WANTED " or later",
+                     "\"%s\" is not a known MariaDB version: galera-lease is tested with MariaDB only",
+                     n->said.version);
         break;
     }
 }
@@ -92,35 +91,33 @@ static void judge_state(const struct doctor_facts *facts, const struct doctor_no
     if (n->said.wsrep_off && !facts->config->standalone) {
         findings_add(f, level(facts), "replication", n->endpoint,
                      "SET GLOBAL wsrep_on = ON, and look at init_connect",
-                     "wsrep_on is OFF for sessions: what is written there does not reach the cluster, so no "
+                     "wsrep_on is OFF for sessions: writes on this node do not reach the cluster, so no "
                      "member leads through it");
         return;
     }
     if (n->kept_error == WORKER_ERROR_OTHER_CLUSTER) {
-        findings_add(
-            f, level(facts), "cluster", n->endpoint,
-            "if this node should be in the old cluster: stop it, remove its grastate.dat and start it "
-            "as a joining node. If the new cluster replaces the old one, whose nodes are stopped: "
-            "galera-lease "
-            "init --accept-cluster",
-            "%s", n->kept_text);
+        findings_add(f, level(facts), "cluster", n->endpoint,
+                     "if this node should be in the old cluster: stop it, remove its grastate.dat and start "
+                     "it as a joining node. If the new cluster replaces the old one and the old nodes are "
+                     "stopped: galera-lease init --accept-cluster",
+                     "%s", n->kept_text);
         return;
     }
     if (!n->said.galera && !facts->config->standalone) {
         findings_add(f, FINDING_FAIL, "quorum", n->endpoint,
-                     "take it out of endpoints, or set wsrep_on=ON and a provider there",
-                     "this server is no member of a Galera cluster (or wsrep_on is off)");
+                     "remove it from endpoints, or set wsrep_on=ON and a provider there",
+                     "this server is not a member of a Galera cluster (or wsrep_on is off)");
         return;
     }
     if (n->said.galera && !n->said.primary)
         findings_add(f, level(facts), "quorum", n->endpoint,
-                     "bring the other nodes back; a cluster that is down as a whole is bootstrapped by hand",
-                     "it is in a component that is %s: without a quorum nobody can lead through it",
+                     "bring the other nodes back; if the whole cluster is down, bootstrap it by hand",
+                     "it is in a component that is %s: without a quorum no member can lead through it",
                      n->said.status[0] ? n->said.status : "not Primary");
     else if (n->said.galera && !n->said.synced)
         findings_add(f, level(facts), "quorum", n->endpoint,
-                     "wait until it has caught up (a donor, too), or take it out of endpoints",
-                     "it is %s, not Synced: what it answers may be old",
+                     "wait until it has caught up (a donor, too), or remove it from endpoints",
+                     "it is %s, not Synced: its data may be stale",
                      doctor_value(n, "wsrep_local_state_comment"));
     if (!n->said.writable)
         findings_add(f, level(facts), "quorum", n->endpoint,
@@ -129,7 +126,7 @@ static void judge_state(const struct doctor_facts *facts, const struct doctor_no
     if (n->said.galera && !is(n, "wsrep_reject_queries", "NONE") &&
         doctor_value(n, "wsrep_reject_queries")[0])
         findings_add(f, level(facts), "quorum", n->endpoint, "SET GLOBAL wsrep_reject_queries = NONE",
-                     "wsrep_reject_queries is %s: it takes no statements",
+                     "wsrep_reject_queries is %s: it rejects statements",
                      doctor_value(n, "wsrep_reject_queries"));
     if (f->counts[FINDING_WARN] + f->counts[FINDING_FAIL] == before)
         findings_add(f, FINDING_OK, "endpoint", n->endpoint, NULL, "%s%s%s, version %s", n->said.node_name,
@@ -167,8 +164,8 @@ void judge_endpoints(const struct doctor_facts *facts, struct findings *f)
     }
     judge_controller_endpoint(facts, f);
     if (facts->node_count == 1 && !facts->config->standalone)
-        findings_add(f, FINDING_WARN, "endpoint", NULL, "name all nodes of the cluster in endpoints",
-                     "there is one endpoint only: when that node ends, this host cannot lead");
+        findings_add(f, FINDING_WARN, "endpoint", NULL, "list all nodes of the cluster in endpoints",
+                     "there is one endpoint only: when that node goes down, this host cannot lead");
 }
 
 /* ---- where writes go ---- */
@@ -193,12 +190,12 @@ static void judge_refused(const struct doctor_node *n, bool any, struct findings
                      "SHOW PROCESSLIST on every node: DDL, flow control (wsrep_flow_control_paused) or a "
                      "full disk on one "
                      "of them holds up the writes of all",
-                     "it answers reads, and a write had no answer in time: nobody can take or keep the lease "
-                     "through it");
+                     "it answers reads, but a write had no answer in time: no member can take or keep the "
+                     "lease through it");
     else
         findings_add(
             f, any ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint, advice_for(n->kept_error),
-            "it answers reads, and refuses a write of the lease: %s (error %u)", n->kept_text, n->kept_error);
+            "it answers reads, but refuses a write of the lease: %s (error %u)", n->kept_text, n->kept_error);
 }
 
 void judge_replication(const struct doctor_facts *facts, struct findings *f)
@@ -213,11 +210,10 @@ void judge_replication(const struct doctor_facts *facts, struct findings *f)
             judge_refused(&facts->nodes[i], any, f);
     for (size_t i = 0; i < facts->node_count; i++)
         if (filtered(&facts->nodes[i]))
-            findings_add(
-                f, any ? FINDING_WARN : FINDING_FAIL, "replication", facts->nodes[i].endpoint,
-                "in that server's configuration take galera_lease out of binlog_ignore_db, or add it to "
-                "binlog_do_db; then restart the server",
-                "%s", facts->nodes[i].kept_text);
+            findings_add(f, any ? FINDING_WARN : FINDING_FAIL, "replication", facts->nodes[i].endpoint,
+                         "remove galera_lease from binlog_ignore_db in that server's configuration, or add "
+                         "it to binlog_do_db; then restart the server",
+                         "%s", facts->nodes[i].kept_text);
 }
 
 /* ---- the cluster ---- */
@@ -265,10 +261,10 @@ static bool judge_one_component(const struct doctor_facts *facts, const struct d
                                 struct findings *f)
 {
     static const char fix[] =
-        "check again in half a minute, with no DDL under way: a node that was frozen or cut off may not know "
-        "yet. If it stays so, the cluster was bootstrapped twice: stop mariadbd at once on the side whose "
-        "writes may be lost (no kill -9: it would come up as Primary again), remove grastate.dat there, and "
-        "start it: it takes over the other side's data";
+        "check again in half a minute, while no DDL runs: a node that was frozen or cut off may not know "
+        "yet. If the result is the same, the cluster was bootstrapped twice. Choose the side whose writes "
+        "may be lost, and stop mariadbd there at once (no kill -9: it would come up as Primary again). "
+        "Remove grastate.dat there and start mariadbd: it copies the other side's data";
     bool one = true;
 
     for (size_t i = 0; i < facts->node_count && !first->view.steady; i++)
@@ -330,14 +326,13 @@ static void judge_same_cluster(const struct doctor_facts *facts, struct findings
             continue;
         for (size_t j = 0; j < i; j++)
             if (facts->nodes[j].reached && facts->nodes[j].said.instance == n->said.instance)
-                findings_add(f, FINDING_WARN, "cluster", n->endpoint, "name every node once",
-                             "this is the same server as %s: it is no second way to the lease",
+                findings_add(f, FINDING_WARN, "cluster", n->endpoint, "list each node only once",
+                             "this is the same server as %s: it adds no redundancy",
                              facts->nodes[j].endpoint);
         if (!first) {
             first = n;
         } else if (!is(first, "wsrep_cluster_state_uuid", uuid)) {
-            findings_add(f, FINDING_FAIL, "cluster", n->endpoint,
-                         "take the endpoints of the wrong cluster out",
+            findings_add(f, FINDING_FAIL, "cluster", n->endpoint, "remove the endpoints of the wrong cluster",
                          "it belongs to another cluster (%s) than %s (%s): each would have a leader", uuid,
                          first->endpoint, doctor_value(first, "wsrep_cluster_state_uuid"));
             differ = true;
@@ -350,10 +345,10 @@ static void judge_same_cluster(const struct doctor_facts *facts, struct findings
                      "all endpoints that answer belong to one cluster of %s node(s)",
                      doctor_value(first, "wsrep_cluster_size"));
     if (first && is(first, "wsrep_cluster_size", "1"))
-        findings_add(f, FINDING_WARN, "cluster", NULL, "three nodes",
-                     "the cluster has one node: when it is away nobody leads");
+        findings_add(f, FINDING_WARN, "cluster", NULL, "use three nodes",
+                     "the cluster has one node: when it is down, nobody leads");
     if (first && is(first, "wsrep_cluster_size", "2"))
-        findings_add(f, FINDING_WARN, "cluster", NULL, "a third node, or an arbitrator (garbd)",
+        findings_add(f, FINDING_WARN, "cluster", NULL, "add a third node, or an arbitrator (garbd)",
                      "the cluster has two nodes: the loss of either can leave the other without a quorum");
 }
 
@@ -370,7 +365,7 @@ static void judge_versions_agree(const struct doctor_facts *facts, struct findin
         for (size_t k = 0; first && k < 2; k++)
             if (!is(first, names[k], doctor_value(n, names[k])))
                 findings_add(f, FINDING_WARN, "version", n->endpoint,
-                             "end the upgrade: the same on every node", "%s %s here, %s at %s",
+                             "finish the upgrade: run the same version on every node", "%s %s here, %s at %s",
                              k == 0 ? "MariaDB" : "the Galera provider is", doctor_value(n, names[k]),
                              doctor_value(first, names[k]), first->endpoint);
         first = first ? first : n;

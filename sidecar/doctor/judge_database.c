@@ -32,7 +32,7 @@ static size_t judge_tables_there(const struct doctor_database *d, struct finding
     size_t missing = 0;
 
     if (!d->tables_asked) {
-        findings_add(f, FINDING_SKIP, "schema", NULL, NULL, "the tables could not be asked for in time");
+        findings_add(f, FINDING_SKIP, "schema", NULL, NULL, "the query for the tables timed out");
         return 1;
     }
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
@@ -44,7 +44,7 @@ static size_t judge_tables_there(const struct doctor_database *d, struct finding
             continue;
         missing++;
         findings_add(f, FINDING_FAIL, "schema", names[i], INIT,
-                     "the table is not there, or the account may not see it");
+                     "the table is missing, or the account may not see it");
     }
     return missing;
 }
@@ -54,13 +54,13 @@ static size_t judge_parts(const struct schema_report *r, struct findings *f)
 {
     if (!r->known)
         findings_add(f, FINDING_LATER, "schema", NULL, INIT,
-                     "the schema is of an earlier version of galera-lease, or parts of it are missing");
+                     "the schema is from an earlier version of galera-lease, or parts of it are missing");
     if (r->missing_count > 0)
         findings_add(f, FINDING_FAIL, "schema", NULL, INIT, "%u part(s) are missing: %s", r->missing_count,
                      r->missing);
     if (r->outdated_count > 0)
         findings_add(f, r->behind ? FINDING_LATER : FINDING_WARN, "schema", NULL, INIT,
-                     "%u part(s) are of an earlier version of galera-lease: %s", r->outdated_count,
+                     "%u part(s) are from an earlier version of galera-lease: %s", r->outdated_count,
                      r->outdated);
     return !r->known + r->missing_count + r->outdated_count;
 }
@@ -87,8 +87,8 @@ static void judge_tables(const struct doctor_database *d, struct findings *f)
                          "the table's engine is %s: Galera replicates InnoDB only", d->tables[i].engine);
         else if (!d->tables[i].primary_key)
             findings_add(f, FINDING_FAIL, "schema", d->tables[i].name,
-                         "ALTER TABLE ... ADD PRIMARY KEY, as galera-lease init --print-sql has it; "
-                         "do not drop the table: the lease is in it",
+                         "ALTER TABLE ... ADD PRIMARY KEY, as galera-lease init --print-sql shows it; do not "
+                         "drop the table: it contains the lease",
                          "the table has no primary key: Galera certifies by primary key");
         else
             good++;
@@ -96,8 +96,7 @@ static void judge_tables(const struct doctor_database *d, struct findings *f)
     if (wrong == 0 && good == d->table_count)
         findings_add(f, FINDING_OK, "schema", NULL, NULL,
                      "version %u; the %zu tables that the account may see are InnoDB and have primary keys "
-                     "(epoch and guard it "
-                     "must not see: not looked at)",
+                     "(epoch and guard are not checked: the account must not see them)",
                      (unsigned)SCHEMA_VERSION, good);
 }
 
@@ -109,7 +108,7 @@ static void judge_lease(const struct doctor_facts *facts, struct findings *f)
     if (d->lease_error) {
         findings_add(f, FINDING_FAIL, "lease", NULL,
                      INIT " if a part of the schema was dropped (a view, or its owner "
-                          "galera_lease_owner@localhost): it makes that again",
+                          "galera_lease_owner@localhost): init creates it again",
                      "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
         return;
     }
@@ -121,19 +120,19 @@ static void judge_lease(const struct doctor_facts *facts, struct findings *f)
     if (d->row.epoch_table != d->row.version.epoch)
         findings_add(
             f, FINDING_FAIL, "lease", NULL,
-            "find out who edited it or which restore went back; the next start takes an epoch above both",
+            "find out who edited it, or which restore set it back; the next start uses an epoch above both",
             "the lease row has epoch %" PRIu64 ", the epoch table %" PRIu64
             ": guarded work is refused until the next start",
             d->row.version.epoch, d->row.epoch_table);
     if (d->row.state != LEASE_ROW_FREE && !d->held_longer && d->row.ttl_ms != ttl_ms)
-        findings_add(f, FINDING_WARN, "lease", NULL, "the same ttl on every host",
+        findings_add(f, FINDING_WARN, "lease", NULL, "set the same ttl on every host",
                      "the leader's ttl is %" PRIu32 " ms, this configuration's %" PRIu64 " ms", d->row.ttl_ms,
                      ttl_ms);
     if (d->open_alarms > 0)
         findings_add(
             f, FINDING_WARN, "lease", NULL,
-            "look at them with galera-lease list, then galera-lease alarm ack --lease NAME --reason TEXT",
-            "%" PRIu64 " alarm(s) that nobody has acknowledged", d->open_alarms);
+            "read them with galera-lease list, then run galera-lease alarm ack --lease NAME --reason TEXT",
+            "%" PRIu64 " alarm(s) are not acknowledged", d->open_alarms);
 }
 
 void judge_schema(const struct doctor_facts *facts, struct findings *f)
@@ -143,7 +142,7 @@ void judge_schema(const struct doctor_facts *facts, struct findings *f)
             judge_version(&facts->nodes[i], f);
     if (!facts->database.looked) {
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
-                     "no endpoint is of use: tables, lease, rights and members are not looked at");
+                     "no endpoint is usable: tables, lease, rights and members are not checked");
         return;
     }
     judge_tables(&facts->database, f);
@@ -283,7 +282,7 @@ static size_t judge_too_few(const struct doctor_database *d, struct findings *f)
     }
     if (count > 0)
         findings_add(f, FINDING_FAIL, "rights", NULL,
-                     INIT ": it gives the role galera_lease_sidecar, and the role what it lacks",
+                     INIT ": it grants the role galera_lease_sidecar, and adds the role's missing rights",
                      "the account lacks %zu right(s): %s", count, missing);
     return count;
 }
@@ -316,8 +315,7 @@ static size_t judge_too_many(const struct doctor_database *d, struct findings *f
             continue;
         count++;
         findings_add(f, FINDING_WARN, "rights", NULL, "REVOKE them; the role galera_lease_sidecar is enough",
-                     "the account has %s: whoever has its password could let a stale controller commit",
-                     what);
+                     "the account has %s: its password is enough to let a stale controller commit", what);
     }
     return count;
 }
@@ -353,13 +351,13 @@ void judge_grants(const struct doctor_facts *facts, struct findings *f)
     }
     judge_limits(d, f);
     if (has_role(d) && d->role[0] == '\0') {
-        findings_add(
-            f, FINDING_FAIL, "rights", NULL,
-            INIT ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account",
-            "the account has the role galera_lease_sidecar, but not as its default: it may do nothing");
+        findings_add(f, FINDING_FAIL, "rights", NULL,
+                     INIT ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account",
+                     "the account has the role galera_lease_sidecar, but not as its default: the role's "
+                     "rights do not apply");
         return;
     }
     if (judge_too_few(d, f) + judge_too_many(d, f) == 0)
         findings_add(f, FINDING_OK, "rights", NULL, NULL,
-                     "the account may do what a sidecar does, and no more");
+                     "the account has the rights that a sidecar needs, and no more");
 }

@@ -10,8 +10,8 @@ static void judge_files(const struct doctor_facts *facts, struct findings *f)
     const struct doctor_host *h = &facts->host;
 
     if (!h->guardian_file || !h->launcher_file)
-        findings_add(f, FINDING_FAIL, "guardian", h->libexec_dir, "install it again, or mend libexec_dir",
-                     "%s is not there, or may not be run: the sidecar does not start",
+        findings_add(f, FINDING_FAIL, "guardian", h->libexec_dir, "reinstall it, or fix libexec_dir",
+                     "%s is missing or not executable: the sidecar does not start",
                      h->guardian_file ? "galera-lease-launch" : "galera-lease-guardian");
 }
 
@@ -22,13 +22,12 @@ static void judge_state_dir(const struct doctor_facts *facts, struct findings *f
 
     if (!h->state_full && !h->state_read_only)
         return;
-    findings_add(
-        f, FINDING_FAIL, "sidecar", facts->config->state_dir,
-        h->state_read_only ? "look into the kernel's log for what made it so, then remount it"
-                           : "make room there",
-        "state_dir is %s: this member starts no controller, and a lease that it holds it does not give "
-        "back until something can be written there",
-        h->state_read_only ? "read-only" : "full");
+    findings_add(f, FINDING_FAIL, "sidecar", facts->config->state_dir,
+                 h->state_read_only ? "find the cause in the kernel log, then remount it"
+                                    : "free some space there",
+                 "state_dir is %s: until it is writable, this member starts no controller and does not "
+                 "release a lease that it holds",
+                 h->state_read_only ? "read-only" : "full");
 }
 
 /* It has written nothing for a while. Nobody shall restart one that leads only because it could not write. */
@@ -37,22 +36,19 @@ static void judge_silent(const struct doctor_facts *facts, struct findings *f)
     const struct doctor_host *h = &facts->host;
 
     if (h->no_room)
-        findings_add(
-            f, FINDING_FAIL, "sidecar", facts->config->run_dir,
-            "make room there (is it controller.log that grows? LOG of the process hook names another "
-            "file), then check again; a restart mends nothing",
-            "run_dir is full, so the sidecar (pid %lld) could write nothing for %lld s: it may well "
-            "lead or follow as it should",
-            h->pid, h->age_s);
+        findings_add(f, FINDING_FAIL, "sidecar", facts->config->run_dir,
+                     "free some space there, then check again; a restart does not help. If controller.log is "
+                     "growing, set LOG of the process hook to another file",
+                     "run_dir is full, so the sidecar (pid %lld) could not write for %lld s: it may still "
+                     "lead or follow correctly",
+                     h->pid, h->age_s);
     else
-        findings_add(
-            f, FINDING_FAIL, "sidecar", NULL,
-            "look at the process and its log (event=status: it could not write to run_dir, which may "
-            "have been full); if it hangs, restart it",
-            "the sidecar (pid %lld) has written nothing for %lld s: it hangs, is stopped, or died "
-            "and left its number "
-            "to another process; run_dir has room",
-            h->pid, h->age_s);
+        findings_add(f, FINDING_FAIL, "sidecar", NULL,
+                     "check the process and its log (event=status means that it could not write to run_dir, "
+                     "which may have been full); if it hangs, restart it",
+                     "the sidecar (pid %lld) has written nothing for %lld s: it hangs, is stopped, or died "
+                     "and another process has its pid; run_dir is not full",
+                     h->pid, h->age_s);
 }
 
 static void judge_watchdog(const struct doctor_facts *facts, struct findings *f)
@@ -62,7 +58,7 @@ static void judge_watchdog(const struct doctor_facts *facts, struct findings *f)
 
     if (facts->host.watchdog[0])
         findings_add(f, needed ? FINDING_FAIL : FINDING_WARN, "watchdog", c->watchdog_device,
-                     "mend that, name another watchdog_device, or write watchdog = \"off\"",
+                     "fix that, set another watchdog_device, or set watchdog = \"off\"",
                      "it cannot be used: %s. %s", facts->host.watchdog,
                      needed ? "This member does not lead"
                             : "This host is not reset if its controller cannot be stopped");
@@ -83,20 +79,20 @@ static void judge_sidecar(const struct doctor_facts *facts, struct findings *f)
         return;
     }
     if (h->regression)
-        findings_add(f, FINDING_WARN, "sidecar", NULL,
-                     "find out which commits were lost, then galera-lease alarm ack --lease NAME "
-                     "--reason TEXT",
-                     "the epoch in the database went back: commits were lost");
+        findings_add(
+            f, FINDING_WARN, "sidecar", NULL,
+            "find out which commits were lost, then run galera-lease alarm ack --lease NAME --reason TEXT",
+            "the epoch in the database went back: commits were lost");
     if (h->old_build)
         findings_add(f, FINDING_WARN, "sidecar", NULL,
-                     "start it again: on a follower at once, on the leader after galera-lease step-down",
-                     "another build is installed: this sidecar runs the old one until it is started again");
+                     "restart it: on a follower at once, on the leader after galera-lease step-down",
+                     "another build is installed: this sidecar runs the old one until it is restarted");
     judge_watchdog(facts, f);
     if (!h->guardian_up)
-        findings_add(f, FINDING_FAIL, "guardian", NULL, "look at the sidecar's log, then restart it",
+        findings_add(f, FINDING_FAIL, "guardian", NULL, "check the sidecar's log, then restart it",
                      "the sidecar runs without its guardian: it does not lead");
     else
-        findings_add(f, FINDING_OK, "sidecar", NULL, NULL, "it runs as %s, and so does its guardian%s%s",
+        findings_add(f, FINDING_OK, "sidecar", NULL, NULL, "it runs as %s, and its guardian runs%s%s",
                      h->role, said ? "" : ". Why it does not lead: ", said ? "" : h->why);
 }
 
@@ -133,10 +129,9 @@ static void judge_gate(const struct doctor_facts *facts, struct findings *f)
     const char *unit = facts->config->controller_unit;
 
     if (facts->host.unit_reload)
-        findings_add(
-            f, FINDING_FAIL, "unit", unit, "systemctl daemon-reload",
-            "systemd has not read the newest files of the controller's unit: whether it starts without the "
-            "lease is not known");
+        findings_add(f, FINDING_FAIL, "unit", unit, "systemctl daemon-reload",
+                     "systemd has not read the newest files of the controller's unit: the unit might start "
+                     "without the lease");
     else
         findings_add(f, FINDING_OK, "unit", unit, NULL, "only galera-lease starts the controller's unit");
 }
@@ -158,15 +153,15 @@ static void judge_unit(const struct doctor_facts *facts, struct findings *f)
     judge_unit_active(facts, f);
     snprintf(fix, sizeof fix, "systemctl disable %s", unit);
     if (unit[0] == '\0')
-        findings_add(f, FINDING_SKIP, "unit", NULL, NULL,
-                     "no controller_unit in the configuration: whether the controller starts at boot is not "
-                     "looked at");
+        findings_add(
+            f, FINDING_SKIP, "unit", NULL, NULL,
+            "no controller_unit in the configuration: cannot check whether the controller starts at boot");
     else if (state[0] == '\0')
-        findings_add(f, FINDING_SKIP, "unit", unit, NULL, "systemctl could not be asked: not looked at");
+        findings_add(f, FINDING_SKIP, "unit", unit, NULL, "cannot query systemctl: not checked");
     else if (facts->host.unit_gated)
         judge_gate(facts, f);
     else if (strcmp(state, "not-found") == 0 || strstr(state, "Failed") || strstr(state, "No such"))
-        findings_add(f, FINDING_WARN, "unit", unit, "give the controller's unit as controller_unit",
+        findings_add(f, FINDING_WARN, "unit", unit, "set controller_unit to the controller's unit",
                      "there is no such unit on this host (%s)", state);
     else if (needs_gate(facts))
         findings_add(f, FINDING_FAIL, "unit", unit, "galera-lease enable --lease NAME",
@@ -176,7 +171,7 @@ static void judge_unit(const struct doctor_facts *facts, struct findings *f)
     else if (strncmp(state, "enabled", 7) == 0 || strcmp(state, "alias") == 0 ||
              strcmp(state, "generated") == 0)
         findings_add(f, FINDING_FAIL, "unit", unit, fix,
-                     "the controller's unit is %s: it starts at boot, whoever leads", state);
+                     "the controller's unit is %s: it starts at boot, even if another member leads", state);
     else
         findings_add(f, FINDING_OK, "unit", unit, NULL,
                      "the controller's unit is %s: it does not start by itself", state);
@@ -192,26 +187,27 @@ static void judge_check(const struct doctor_facts *facts, struct findings *f)
 
     if (h->sidecar && !h->answers && (h->check == DOCTOR_CHECK_RUNS || h->check == DOCTOR_CHECK_STOPPED)) {
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
-                     "nobody knows what this member is now: what the check hook says is not judged");
+                     "this member's role is unknown: the check hook's result is not compared with it");
         return;
     }
     switch (h->check) {
     case DOCTOR_CHECK_NOT_ASKED: return;
     case DOCTOR_CHECK_UNHEALTHY:
-        findings_add(f, FINDING_FAIL, "hooks", hook,
-                     "run it by hand and mend what it says; 0 is running, 3 is stopped",
-                     "the check hook can tell neither \"running\" nor \"stopped\": %s", h->check_text);
+        findings_add(
+            f, FINDING_FAIL, "hooks", hook,
+            "run it by hand and fix the error that it prints; exit code 0 means running, 3 means stopped",
+            "the check hook reports neither \"running\" nor \"stopped\": %s", h->check_text);
         return;
     case DOCTOR_CHECK_RUNS:
         if (changing)
             break;
         if (!h->sidecar)
-            findings_add(f, FINDING_WARN, "hooks", hook, "know that the sidecar stops it when it starts",
-                         "the check hook says that a controller runs here, and no sidecar does");
+            findings_add(f, FINDING_WARN, "hooks", hook,
+                         "note that the sidecar will stop this controller when the sidecar starts",
+                         "the check hook says that a controller runs here, but no sidecar runs");
         else if (!leads(h))
-            findings_add(f, FINDING_FAIL, "hooks", hook,
-                         "stop that controller, or mend the hook if there is none",
-                         "the check hook says that the controller runs, and this member is %s", h->role);
+            findings_add(f, FINDING_FAIL, "hooks", hook, "stop that controller; if none runs, fix the hook",
+                         "the check hook says that the controller runs, but this member is %s", h->role);
         else
             findings_add(f, FINDING_OK, "hooks", hook, NULL,
                          "the check hook says that the controller runs, and this member leads");
@@ -221,8 +217,8 @@ static void judge_check(const struct doctor_facts *facts, struct findings *f)
             break;
         if (leads(h))
             findings_add(f, FINDING_FAIL, "hooks", hook,
-                         "look at the controller's own log, or mend the hook if it does run",
-                         "the check hook says that nothing runs, and this member leads");
+                         "check the controller's own log; if the controller does run, fix the hook",
+                         "the check hook says that nothing runs, but this member leads");
         else
             findings_add(f, FINDING_OK, "hooks", hook, NULL,
                          "the check hook says that nothing runs, and this member does not lead");
@@ -230,11 +226,12 @@ static void judge_check(const struct doctor_facts *facts, struct findings *f)
     }
     if (changing)
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
-                     "this member is %s just now: what the check hook says is not judged", h->role);
+                     "this member is %s right now: the check hook's result is not compared with its role",
+                     h->role);
     if (2 * h->check_took_ns > facts->config->timing.check_budget_ns) {
         format_duration(h->check_took_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS, took, sizeof took);
         format_duration(facts->config->timing.check_budget_ns, budget, sizeof budget);
-        findings_add(f, FINDING_WARN, "hooks", hook, "a quicker check, or a longer check_budget",
+        findings_add(f, FINDING_WARN, "hooks", hook, "make the check hook faster, or raise check_budget",
                      "the check hook took %s of its check_budget of %s", took, budget);
     }
 }
@@ -244,11 +241,11 @@ static void judge_health(const struct doctor_facts *facts, struct findings *f)
     const struct doctor_host *h = &facts->host;
 
     if (h->sidecar && h->answers && h->unhealthy[0])
-        findings_add(
-            f, h->starting ? FINDING_WARN : FINDING_FAIL, "health_url", facts->config->health_url,
-            "look at the controller's own log; if it is well, mend health_url, health_text or health_ca",
-            "the controller runs%s, and this says that it is not well: %s",
-            h->starting ? " since a short while" : "", h->unhealthy);
+        findings_add(f, h->starting ? FINDING_WARN : FINDING_FAIL, "health_url", facts->config->health_url,
+                     "check the controller's own log; if the controller is healthy, fix health_url, "
+                     "health_text or health_ca",
+                     "the controller runs%s, but this URL reports it as unhealthy: %s",
+                     h->starting ? " (it has just started)" : "", h->unhealthy);
 }
 
 void judge_host(const struct doctor_facts *facts, struct findings *f)

@@ -13,21 +13,20 @@ static bool seen(const struct doctor_facts *facts, const struct rows_member *m)
 /* Of two live sidecars with one name only one row can be seen: the other's address in it tells. */
 static void judge_own_name(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
 {
-    static const char fix[] = "member = \"...\": a name of its own for every host";
+    static const char fix[] = "give each host its own name: member = \"...\"";
     const struct config *c = facts->config;
 
     if (!seen(facts, m))
         return;
     if (strcmp(m->address, c->address) != 0)
         findings_add(f, FINDING_FAIL, "members", m->member.name, fix,
-                     "a live sidecar with another address bears this member's name (\"%s\", here \"%s\"): of "
-                     "two the one that "
-                     "comes later ends",
+                     "a live sidecar with another address uses this member's name (\"%s\", here \"%s\"): the "
+                     "sidecar that starts later exits",
                      m->address, c->address);
     else if (!facts->host.sidecar)
         findings_add(f, FINDING_WARN, "members", m->member.name, fix,
-                     "no sidecar runs here, and this member was seen %.1f s ago: it has just ended, or "
-                     "another host bears its name",
+                     "no sidecar runs here, but this member was seen %.1f s ago: its sidecar has just "
+                     "exited, or another host uses its name",
                      (double)m->seen_ms / 1e3);
 }
 
@@ -40,16 +39,17 @@ static void judge_member(const struct doctor_facts *facts, const struct rows_mem
         judge_own_name(facts, m, f);
     snprintf(
         fix, sizeof fix,
-        "start its sidecar, or look at that host; if it is gone for good: galera-lease forget --member %s",
+        "start its sidecar, or check that host; if it will not come back: galera-lease forget --member %s",
         m->member.name);
     if (strcmp(m->role, "ended") != 0 && !seen(facts, m))
         findings_add(f, FINDING_WARN, "members", m->member.name, fix, "not seen since %s (UTC)", m->seen_at);
     if (d->http_away && d->http_away[m - d->members] && seen(facts, m))
-        findings_add(
-            f, FINDING_WARN, "http", m->member.name,
-            "let this host reach that port, or look at http_listen there (loopback is for that host alone)",
-            "its HTTP port %s:%u cannot be reached from here: /redirect and balancers on this host go astray",
-            m->address, m->http_port);
+        findings_add(f, FINDING_WARN, "http", m->member.name,
+                     "let this host reach that port, or check http_listen there (a loopback address works "
+                     "only on that host)",
+                     "its HTTP port %s:%u cannot be reached from here: /redirect and load balancers on this "
+                     "host will not work correctly",
+                     m->address, m->http_port);
     if (m->member.drifted)
         findings_add(f, FINDING_WARN, "members", m->member.name,
                      "make the controller's files the same on every host",
@@ -58,8 +58,8 @@ static void judge_member(const struct doctor_facts *facts, const struct rows_mem
         if (m->address[0] && strcmp(m->address, d->members[i].address) == 0 && seen(facts, m) &&
             seen(facts, &d->members[i]))
             findings_add(f, FINDING_WARN, "members", m->member.name,
-                         "address: where this host's own controller is found",
-                         "it gives the same address as %s: %s", d->members[i].member.name, m->address);
+                         "on each host, set address to the address of its own controller",
+                         "it has the same address as %s: %s", d->members[i].member.name, m->address);
 }
 
 /* A takeover takes a ttl, and another one where commits may have been lost. */
@@ -86,12 +86,12 @@ static void judge_nobody(const struct doctor_facts *facts, size_t live, struct f
                  own && h->action[0] ? h->action
                  : own || live > 0   ? "galera-lease list says why each member does not lead"
                                      : "start the sidecars",
-                 "nobody leads; %zu member(s) live%s%s", live, own ? "; this one says: " : "",
+                 "nobody leads; %zu member(s) alive%s%s", live, own ? "; this one says: " : "",
                  own ? h->why : "");
-    snprintf(fix, sizeof fix, "look into %s, if it should run here", h->log);
+    snprintf(fix, sizeof fix, "read %s if the controller should run here", h->log);
     if (own && h->printed[0])
-        findings_add(f, FINDING_WARN, "members", NULL, fix,
-                     "the last that the controller of this host printed: %s", h->printed);
+        findings_add(f, FINDING_WARN, "members", NULL, fix, "the last output of this host's controller: %s",
+                     h->printed);
     for (size_t i = 0; i < d->member_count; i++) {
         const struct rows_member *m = &d->members[i];
         bool stopping = strcmp(m->role, "boot") == 0 || strcmp(m->role, "fenced") == 0,
@@ -99,7 +99,8 @@ static void judge_nobody(const struct doctor_facts *facts, size_t live, struct f
 
         if (!said && seen(facts, m) && (m->member.priority == 0 || stopping) && m->why_not[0])
             findings_add(f, FINDING_WARN, "members", m->member.name,
-                         "galera-lease status on that host tells more", "it cannot lead now: %s", m->why_not);
+                         "run galera-lease status on that host for details", "it cannot lead now: %s",
+                         m->why_not);
     }
 }
 
@@ -133,14 +134,13 @@ void judge_members(const struct doctor_facts *facts, struct findings *f)
     }
     if (leader)
         findings_add(f, FINDING_OK, "members", NULL, NULL,
-                     "%s leads with epoch %" PRIu64 "; %zu member(s) live", leader->member.name,
+                     "%s leads with epoch %" PRIu64 "; %zu member(s) alive", leader->member.name,
                      d->row.version.epoch, live);
     else
         judge_nobody(facts, live, f);
     if (leader && able == 0)
-        findings_add(
-            f, FINDING_WARN, "members", NULL,
-            "start another member's sidecar; of one that lives, galera-lease list says why it could not "
-            "(priority 0, files that differ, backing off)",
-            "nobody else could lead if %s ended", leader->member.name);
+        findings_add(f, FINDING_WARN, "members", NULL,
+                     "start another member's sidecar; if one runs already, galera-lease list says why it "
+                     "cannot lead (priority 0, files that differ, backing off)",
+                     "no other member could lead if %s failed", leader->member.name);
 }

@@ -13,12 +13,12 @@ static const struct {
     enum finding_level level;
     const char *means, *fix; /* NULL: that of a provider option that can be set at run time */
 } settings[] = {
-    {"pc.ignore_sb", "false", FINDING_FAIL, "both halves of a split cluster go on, and each has a leader",
-     NULL},
+    {"pc.ignore_sb", "false", FINDING_FAIL,
+     "both halves of a split cluster keep running, and each has a leader", NULL},
     {"pc.ignore_quorum", "false", FINDING_FAIL,
-     "a node that is cut off goes on, and both sides have a leader", NULL},
+     "a node that is cut off keeps running, and both sides have a leader", NULL},
     {"repl.commit_order", "3", FINDING_FAIL, "commits may be seen out of order",
-     "repl.commit_order=3 in wsrep_provider_options, on every node"},
+     "set repl.commit_order=3 in wsrep_provider_options, on every node"},
     {"slave_run_triggers_for_rbr", "NO", FINDING_FAIL,
      "the applier would run the triggers of the lease again, and the node would leave the cluster",
      "SET GLOBAL slave_run_triggers_for_rbr = NO, and in the server's configuration"},
@@ -77,8 +77,7 @@ static void judge_wait_timeout(const struct doctor_facts *facts, const struct do
     if (parse_u64(doctor_value(n, "wait_timeout"), &seconds) == 0 && seconds < wanted)
         findings_add(f, FINDING_WARN, "setting", n->endpoint,
                      "SET GLOBAL wait_timeout = 28800, and in the server's configuration",
-                     "wait_timeout is %" PRIu64
-                     " s, less than 3 ttl: the server closes the connection that waits in reserve",
+                     "wait_timeout is %" PRIu64 " s, less than 3 ttl: the server closes the spare connection",
                      seconds);
 }
 
@@ -95,10 +94,9 @@ void judge_settings(const struct doctor_facts *facts, struct findings *f)
         looked += facts->nodes[n].said.galera;
     }
     if (looked > 0 && f->count == before)
-        findings_add(
-            f, FINDING_OK, "setting", NULL, NULL,
-            "quorum rules, commit order, log flushing and wait_timeout are as they should be on %zu node(s)",
-            looked);
+        findings_add(f, FINDING_OK, "setting", NULL, NULL,
+                     "quorum rules, commit order, log flushing and wait_timeout are correct on %zu node(s)",
+                     looked);
 }
 
 /* ---- clocks ---- */
@@ -108,15 +106,14 @@ void judge_settings(const struct doctor_facts *facts, struct findings *f)
 static void judge_offset(const struct doctor_node *n, int64_t offset_us, int64_t error_us, struct findings *f)
 {
     if (llabs(offset_us) - error_us > OFFSET_MAX_US)
-        findings_add(f, FINDING_WARN, "clock", n->endpoint, "a time service (chrony) on every host",
-                     "its wall clock differs from this host's by %.1f s: times in the history mislead (who "
-                     "leads does not "
-                     "depend on it)",
+        findings_add(f, FINDING_WARN, "clock", n->endpoint, "run a time service (chrony) on every host",
+                     "its wall clock differs from this host's by %.1f s: times in the history are misleading "
+                     "(the election is not affected)",
                      (double)offset_us / 1e6);
     else
         findings_add(
             f, FINDING_OK, "clock", n->endpoint, NULL,
-            "its wall clock is within %.1f ms of this host's (known to %.1f ms, half the round trip)",
+            "its wall clock is within %.1f ms of this host's (accurate to %.1f ms, half the round trip)",
             (double)llabs(offset_us) / 1e3, (double)error_us / 1e3);
 }
 
@@ -131,11 +128,11 @@ static void judge_rate(const struct doctor_node *n, struct findings *f)
     most = moved / (double)(b->before_ns - a->after_ns);
     least = moved / (double)(b->after_ns - a->before_ns);
     if (least > 1.0 + 1.0 / LEASE_EPSILON_DIVISOR || most < 1.0 - 1.0 / LEASE_EPSILON_DIVISOR)
-        findings_add(
-            f, FINDING_WARN, "clock", n->endpoint,
-            "look whether that host's clock was just set, or is being slewed; see its time service",
-            "its clock ran at %.2f to %.2f times the rate of this host's while we looked: a lease bears 1 %%",
-            least, most);
+        findings_add(f, FINDING_WARN, "clock", n->endpoint,
+                     "check that host's time service: its clock may have just been set, or is being slewed",
+                     "its clock ran at %.2f to %.2f times the rate of this host's during the check: a lease "
+                     "tolerates 1 %%",
+                     least, most);
 }
 
 void judge_clocks(const struct doctor_facts *facts, struct findings *f)

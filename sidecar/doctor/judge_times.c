@@ -103,19 +103,18 @@ static void judge_trap(const struct doctor_node *n, const struct evs *e, struct 
     format_duration(e->ns[RETRANS], retrans, sizeof retrans);
     format_duration(e->ns[SUSPECT], suspect, sizeof suspect);
     if (e->ns[INSTALL] < 3 * e->ns[RETRANS])
-        findings_add(
-            f, FINDING_FAIL, TOPIC, n->endpoint,
-            "evs.join_retrans_period at most a third of evs.install_timeout, better a tenth, on every node",
-            "evs.install_timeout %s leaves no time to ask again after evs.join_retrans_period %s: "
-            "when one node dies the whole cluster can lose its quorum",
-            install, retrans);
+        findings_add(f, FINDING_FAIL, TOPIC, n->endpoint,
+                     "set evs.join_retrans_period to at most a third of evs.install_timeout, better a tenth, "
+                     "on every node",
+                     "evs.install_timeout %s leaves no time to retry after evs.join_retrans_period %s: when "
+                     "one node dies the whole cluster can lose its quorum",
+                     install, retrans);
     else if (2 * e->ns[RETRANS] > e->ns[SUSPECT])
-        findings_add(
-            f, FINDING_WARN, TOPIC, n->endpoint,
-            "evs.join_retrans_period at most half of evs.suspect_timeout, on every node",
-            "evs.join_retrans_period %s is long beside evs.suspect_timeout %s: one lost message of the "
-            "nodes that agree on who is left is asked for again late",
-            retrans, suspect);
+        findings_add(f, FINDING_WARN, TOPIC, n->endpoint,
+                     "set evs.join_retrans_period to at most half of evs.suspect_timeout, on every node",
+                     "evs.join_retrans_period %s is too long for evs.suspect_timeout %s: a message that is "
+                     "lost during a membership change is resent late",
+                     retrans, suspect);
 }
 
 static void judge_order(const struct doctor_node *n, const struct evs *e, struct findings *f)
@@ -127,7 +126,7 @@ static void judge_order(const struct doctor_node *n, const struct evs *e, struct
     } rules[] = {
         {KEEPALIVE, SUSPECT, 3, "a node is suspected after a single lost message"},
         {INACTIVE_CHECK, SUSPECT, 1, "a silent node is noticed late"},
-        {SUSPECT, INACTIVE, 1, "a silent node is thrown out before it is suspected"},
+        {SUSPECT, INACTIVE, 1, "a silent node is evicted before it is suspected"},
     };
     char less[32], more[32];
 
@@ -136,7 +135,8 @@ static void judge_order(const struct doctor_node *n, const struct evs *e, struct
             continue;
         format_duration(e->ns[rules[i].less], less, sizeof less);
         format_duration(e->ns[rules[i].more], more, sizeof more);
-        findings_add(f, FINDING_WARN, TOPIC, n->endpoint, "give the evs.* times Galera's own proportions",
+        findings_add(f, FINDING_WARN, TOPIC, n->endpoint,
+                     "keep the evs.* times in the same proportions as Galera's defaults",
                      "%s %s does not fit %s %s: %s", keys[rules[i].less], less, keys[rules[i].more], more,
                      rules[i].means);
     }
@@ -151,17 +151,16 @@ static void remedy(const struct config *c, uint64_t stall_ns, uint64_t silent_ns
 
     format_duration(c->timing.ttl_ns, ttl, sizeof ttl);
     if (ttl_s > 0)
-        snprintf(buf, size, "ttl = \"%" PRIu64 "s\" or more on every host", ttl_s);
+        snprintf(buf, size, "set ttl = \"%" PRIu64 "s\" or more on every host", ttl_s);
     else
-        snprintf(buf, size, "shorter budgets: with these no ttl is long enough");
+        snprintf(buf, size, "shorten the budgets: no ttl is long enough for them");
     if (judge_evs_needed(silent_ns, evs, sizeof evs))
         snprintf(buf + strlen(buf), size - strlen(buf),
-                 "; or, for ttl %s, wsrep_provider_options=\"%s\" in every node's configuration and a "
-                 "restart of one "
-                 "node after the other (evs.inactive_check_period changes at a node's start only)",
+                 "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
+                 "restart the nodes one by one (evs.inactive_check_period changes only when a node starts)",
                  ttl, evs);
     else
-        snprintf(buf + strlen(buf), size - strlen(buf), "; no evs.* times are sound for ttl %s", ttl);
+        snprintf(buf + strlen(buf), size - strlen(buf), "; no evs.* times are safe for ttl %s", ttl);
 }
 
 static void judge_silence(const struct config *c, const char *endpoint, const struct evs *e,
@@ -185,15 +184,15 @@ static void judge_silence(const struct config *c, const char *endpoint, const st
     if (silent < stops) {
         remedy(c, stops, silent, fix, sizeof fix);
         findings_add(f, FINDING_FAIL, TOPIC, endpoint, fix,
-                     "%s, and ttl %s bears a silence of %s only: each time the controller is stopped", sum,
-                     ns[5], ns[4]);
+                     "%s, but ttl %s tolerates a silence of only %s: the controller is stopped each time",
+                     sum, ns[5], ns[4]);
         return;
     }
     uint64_t ttl_s = judge_ttl_needed_s(c, stops);
 
     findings_add(f, FINDING_OK, TOPIC, endpoint, NULL,
-                 "%s, and ttl %s bears a silence of %s; these values allow a ttl of %" PRIu64 "s", sum, ns[5],
-                 ns[4], ttl_s);
+                 "%s, and ttl %s tolerates a silence of %s; these values allow a ttl of %" PRIu64 "s", sum,
+                 ns[5], ns[4], ttl_s);
 }
 
 static void judge_others(const struct config *c, const char *endpoint, const struct evs *e,
@@ -206,16 +205,16 @@ static void judge_others(const struct config *c, const char *endpoint, const str
     /* Galera's default of 3s is good for a ttl of 6s: the clocks' difference is not held against it. */
     if (e->ns[PEER] > silent + c->timing.ttl_ns / LEASE_EPSILON_DIVISOR) {
         format_duration(e->ns[PEER], given, sizeof given);
-        findings_add(
-            f, FINDING_WARN, TOPIC, endpoint, "a shorter gmcast.peer_timeout on every node, or a longer ttl",
-            "gmcast.peer_timeout %s is longer than the %s that the database may be silent: two nodes that "
-            "lose sight of each other stop writes for longer",
-            given, wanted);
+        findings_add(f, FINDING_WARN, TOPIC, endpoint,
+                     "lower gmcast.peer_timeout on every node, or raise ttl",
+                     "gmcast.peer_timeout %s is longer than the %s that the database may be silent: two "
+                     "nodes that lose contact with each other stop writes for longer",
+                     given, wanted);
     }
     if (e->ns[CAUSAL] < LEASE_NS_PER_S) {
         format_duration(e->ns[CAUSAL], given, sizeof given);
         findings_add(
-            f, FINDING_WARN, TOPIC, endpoint, "repl.causal_read_timeout=PT30S, as Galera has it",
+            f, FINDING_WARN, TOPIC, endpoint, "set repl.causal_read_timeout=PT30S, Galera's default",
             "repl.causal_read_timeout %s: a read that must be up to date fails on a node that lags a little",
             given);
     }
@@ -237,7 +236,7 @@ static void judge_differences(const struct doctor_node *a, const struct evs *ea,
     if (text[0])
         findings_add(
             f, FINDING_WARN, TOPIC, b->endpoint,
-            "the same wsrep_provider_options on every node (evs.inactive_check_period needs a restart)",
+            "set the same wsrep_provider_options on every node (evs.inactive_check_period needs a restart)",
             "its times differ from those of %s: %s", a->endpoint, text);
 }
 
@@ -253,7 +252,7 @@ void judge_times(const struct doctor_facts *facts, struct findings *f)
             continue;
         if (!read_evs(n->provider, &e)) {
             findings_add(f, FINDING_SKIP, TOPIC, n->endpoint, NULL,
-                         "wsrep_provider_options could not be read: its times are not looked at");
+                         "wsrep_provider_options could not be read: its times are not checked");
             continue;
         }
         judge_trap(n, &e, f);

@@ -90,7 +90,7 @@ static void ask_lease(struct sync *sync, const char *lease, struct doctor_databa
                                                : ERROR_NO_ANSWER;
         snprintf(d->lease_error_text, sizeof d->lease_error_text, "%s",
                  error.error           ? error.text
-                 : r == SYNC_MALFORMED ? "its row holds what no lease has"
+                 : r == SYNC_MALFORMED ? "its row contains invalid values"
                                        : "no answer in time");
     }
 }

@@ -258,5 +258,5 @@ void look_check_hook(struct doctor_facts *facts)
     else if (outcome == HOOK_NOT_RUN)
         snprintf(h->check_text, sizeof h->check_text, "it cannot be run");
     else if (h->check == DOCTOR_CHECK_UNHEALTHY)
-        snprintf(h->check_text, sizeof h->check_text, "%s", line[0] ? line : "it failed and said nothing");
+        snprintf(h->check_text, sizeof h->check_text, "%s", line[0] ? line : "it failed without output");
 }

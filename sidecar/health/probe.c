@@ -17,7 +17,7 @@ static enum probe_result judge(const struct probe *p, const struct web_answer *a
     if (answer->status < 200 || answer->status > 299)
         snprintf(ret_why, size, "it answered %d", answer->status);
     else if (!holds(answer, p->text))
-        snprintf(ret_why, size, "it answered %d, without the text that it should hold", answer->status);
+        snprintf(ret_why, size, "it answered %d, without the expected text", answer->status);
     else
         return PROBE_HEALTHY;
     return PROBE_UNHEALTHY;

@@ -135,10 +135,9 @@ static int ask_room(struct hook_run *run)
         return 0;
     }
     if (run->output.line_fn && atomic_fetch_add(&refused, 1) % HOOK_SAY_EVERY == 0) {
-        snprintf(
-            line, sizeof line,
-            "%s not started: %u killed hooks do not end, they hang in the kernel: is a file system away?",
-            hook_kind_name(run->kind), stuck);
+        snprintf(line, sizeof line,
+                 "%s not started: %u killed hooks hang in the kernel: is a file system unavailable?",
+                 hook_kind_name(run->kind), stuck);
         run->output.line_fn(run->output.userdata, line);
     }
     return -EBUSY;

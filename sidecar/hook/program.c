@@ -27,14 +27,14 @@ static int check_interpreter(const char *path, char *line, char *reason, unsigne
 
     if (cr && cr[1]) {
         snprintf(reason, size,
-                 "%s has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' %s mends it",
+                 "%s has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' %s fixes it",
                  path, path);
         return 1;
     }
     if (cr) {
         snprintf(reason, size,
-                 "%s has the line ends of Windows, so it cannot be started: sed -i 's/\\r$//' %s mends it",
-                 path, path);
+                 "%s has Windows line endings, so it cannot be started: sed -i 's/\\r$//' %s fixes it", path,
+                 path);
         return 1;
     }
     interpreter[strcspn(interpreter, " \t")] = '\0';
@@ -62,7 +62,7 @@ int program_check(const char *path, char *reason, unsigned size)
     }
     const char *wrong =
         length == 0                              ? "is empty"
-        : strncmp(begin, "\xef\xbb\xbf", 3) == 0 ? "begins with a byte-order mark: save it without"
+        : strncmp(begin, "\xef\xbb\xbf", 3) == 0 ? "begins with a byte-order mark: save it without one"
         : strncmp(begin, "\xff\xfe#", 3) == 0 || strncmp(begin, "\xfe\xff", 2) == 0
             ? "is UTF-16: save it as UTF-8"
         : is_text(begin, (size_t)length) ? "does not begin with the program that runs it, like #!/bin/sh"
@@ -93,7 +93,7 @@ int program_doubt(const char *path, char *reason, unsigned size)
     if (found)
         snprintf(reason, size,
                  "line %u of %s has the line end of Windows, which the shell takes as a part of the last "
-                 "word: sed -i 's/\\r$//' %s mends it",
+                 "word: sed -i 's/\\r$//' %s fixes it",
                  found, path, path);
     return found != 0;
 }

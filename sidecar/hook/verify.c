@@ -44,7 +44,7 @@ static int follow(const char *path, char *todo, char *reason, unsigned size)
         return 1;
     }
     if (!trusted_owner(&st)) {
-        snprintf(reason, size, "the link %s belongs to somebody else", path);
+        snprintf(reason, size, "the link %s belongs to another user", path);
         return 1;
     }
     target[length] = '\0';
@@ -103,7 +103,7 @@ static int verify_file(const char *path, char *reason, unsigned size)
         return 1;
     }
     if (!trusted_owner(&st) || (st.st_mode & (S_IWGRP | S_IWOTH))) {
-        snprintf(reason, size, "%s must belong to root or the running user and be writable by nobody else",
+        snprintf(reason, size, "%s must belong to root or the running user and be writable only by its owner",
                  path);
         return 1;
     }

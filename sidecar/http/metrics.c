@@ -109,12 +109,13 @@ static uint64_t left(uint64_t until_ns, uint64_t now_ns)
 /* Without a health URL, and where nothing leads, there is no sample: neither 0 nor 1 would be true. */
 static void controller(struct metrics *m, const struct view *v)
 {
-    family(m, "controller_healthy", "gauge", "What health_url said last of the controller that leads here.");
+    family(m, "controller_healthy", "gauge",
+           "The last result of health_url for the controller that leads here.");
     if (v->health != VIEW_HEALTH_NOT_ASKED) {
         sample(m, "", NULL, NULL, NULL, NULL);
         text_add(m->out, "%d\n", v->health == VIEW_HEALTHY);
     }
-    family(m, "health_answers_total", "counter", "Answers of health_url by what they said.");
+    family(m, "health_answers_total", "counter", "Answers of health_url by result.");
     labelled(m, "outcome", "healthy", v->counters.healthy);
     labelled(m, "outcome", "unhealthy", v->counters.unhealthy);
 }
@@ -127,30 +128,33 @@ static void lease(struct metrics *m, const struct view *v, const struct answer_n
     for (unsigned i = 0; i < LEASE_ROLES; i++)
         labelled(m, "role", lease_role_name((enum lease_role)i), v->role == i);
     number(m, "leader", "gauge", answer_leads(v, now), "1: this member leads, as /leader says.");
-    number(m, "healthy", "gauge", answer_unwell(v, now) == NULL, "1: the sidecar is well, as /health says.");
+    number(m, "healthy", "gauge", answer_unwell(v, now) == NULL,
+           "1: the sidecar is healthy, as /health says.");
     number(m, "unstopped", "gauge", v->unstopped,
-           "1: the controller must be stopped, and its check hook does not confirm it.");
-    number(m, "epoch", "gauge", v->epoch, "The epoch it acts under, or the highest it has seen.");
+           "1: the controller must be stopped, but its check hook does not confirm it.");
+    number(m, "epoch", "gauge", v->epoch,
+           "The epoch that this member leads with, or the highest it has seen.");
     number(m, "epoch_seen", "gauge", v->epoch_seen, "The highest epoch that any member remembers.");
     number(m, "regression", "gauge", v->regression, "Alarm: the epoch in the database went back.");
     number(m, "drifted", "gauge", v->drifted, "1: the controller's files differ from the leader's.");
     duration(m, "ttl_seconds", v->timing.ttl_ns, "How long one renewal lasts.");
-    duration(m, "remaining_seconds", left(v->deadline_fast_ns, fast), "What is left of the lease held here.");
+    duration(m, "remaining_seconds", left(v->deadline_fast_ns, fast),
+             "Remaining time of the lease held here.");
     duration(m, "hold_remaining_seconds", v->hold_left_ns,
-             "What is left of a hold that an operator asked for.");
+             "Remaining time of a hold that an operator asked for.");
 }
 
 static void renewals(struct metrics *m, const struct view *v)
 {
     const struct counters *c = &v->counters;
 
-    family(m, "renewals_total", "counter", "Renewals of the lease by how they ended.");
+    family(m, "renewals_total", "counter", "Renewals of the lease by outcome.");
     for (unsigned i = 0; i < COUNTERS_OUTCOMES; i++)
         labelled(m, "outcome", counters_outcome_name((enum counters_outcome)i), c->renewals[i]);
     family(m, "renewal_duration_seconds", "histogram", "Confirmed renewals: from sending to the answer.");
     histogram(m, &c->renewal, NULL, NULL);
     number(m, "elections_total", "counter", c->elections, "Times that this member won the lease.");
-    family(m, "role_changes_total", "counter", "Changes of role by the new one.");
+    family(m, "role_changes_total", "counter", "Role changes by new role.");
     for (unsigned i = 0; i < LEASE_ROLES; i++)
         labelled(m, "role", lease_role_name((enum lease_role)i), c->roles[i]);
 }
@@ -188,16 +192,18 @@ static void safety_net(struct metrics *m, const struct view *v, const struct ans
     number(m, "guardian_fences_total", "counter", counters_fences(c),
            "Times that the guardian stopped the controller.");
     duration(m, "clock_seconds", now->clocks.fast_ns,
-             "The clock on which leases are held: must go as fast as any other.");
+             "The clock that times leases. It must run at the same rate as other clocks.");
     number(m, "watchdog_armed", "gauge", v->watchdog_armed, "1: a kernel watchdog is armed.");
-    duration(m, "loop_stall_max_seconds", v->stall_max_ns, "The longest that one callback kept the loop.");
+    duration(m, "loop_stall_max_seconds", v->stall_max_ns,
+             "The longest time that one callback blocked the event loop.");
     family(m, "loop_lateness_seconds", "histogram", "How late the loop's timers were.");
     histogram(m, &v->lateness, NULL, NULL);
 }
 
 static void database(struct metrics *m, const struct view *v, const struct answer_now *now)
 {
-    family(m, "database_heard_age_seconds", "gauge", "Since the database last answered about the lease.");
+    family(m, "database_heard_age_seconds", "gauge",
+           "Time since the database last answered about the lease.");
     sample(m, "", NULL, NULL, NULL, NULL);
     if (v->heard_fast_ns == 0)
         text_add(m->out, "+Inf\n");
@@ -210,15 +216,15 @@ static void database(struct metrics *m, const struct view *v, const struct answe
     for (size_t i = 0; i < v->endpoint_count; i++)
         labelled(m, "endpoint", v->endpoints[i].text, v->endpoints[i].failures);
     number(m, "endpoint_switches_total", "counter", v->switches,
-           "Times that the lease went on through another.");
+           "Times that the lease switched to another endpoint.");
     number(m, "statements_total", "counter", v->statements, "Statements sent to the database.");
     number(m, "bookkeeping_dropped_total", "counter", v->dropped,
-           "Heartbeats, history and the like that found no room or no answer.");
+           "Heartbeats, history and similar writes that were dropped: queue full or no answer.");
 }
 
 static void notices(struct metrics *m, const struct view *v)
 {
-    family(m, "notices_total", "counter", "Notices by receiver and how they ended.");
+    family(m, "notices_total", "counter", "Notices by receiver and outcome.");
     for (size_t i = 0; i < v->receiver_count; i++) {
         const char *const outcomes[] = {"delivered", "failed", "dropped"};
         const uint64_t counts[] = {v->receivers[i].delivered, v->receivers[i].failed,
@@ -254,7 +260,7 @@ void metrics_render(const struct answer_site *site, const struct view *v, const 
     sample(&m, "", "version", site->version, "member", site->member);
     text_add(out, "1\n");
     number(&m, "old_build", "gauge", now->old_build,
-           "1: another build was installed; the old one runs until the sidecar is started again.");
+           "1: another build was installed; the old one runs until the sidecar is restarted.");
     lease(&m, v, now);
     renewals(&m, v);
     alarms(&m, v);

@@ -57,7 +57,8 @@ int record_header_parse(const char *line, struct record_header *ret, struct trac
     int r = fields_parse(line, &text, header, NULL, ret, ret_error);
 
     if (r == 0 && ret->format != FORMAT)
-        return fields_fail(line, line + sizeof first - 1, "this is another format of recordings", ret_error);
+        return fields_fail(line, line + sizeof first - 1, "this recording has an unsupported format",
+                           ret_error);
     return r;
 }
 

@@ -59,7 +59,7 @@ static enum replay_result finish_step(struct replay *r, bool killed, struct repl
         return differs("the core stops on an assertion", "", r->assertion, e);
     if (r->compared < r->commands.count) {
         print_command(r, now, sizeof now);
-        return differs("the core now wants more", "", now, e);
+        return differs("the core now issues more commands", "", now, e);
     }
     return REPLAY_OK;
 }
@@ -154,10 +154,10 @@ static enum replay_result take_command(struct replay *r, const char *line, struc
     if (r->assertion[0])
         return differs("the core stops on an assertion", line, r->assertion, e);
     if (r->compared == r->commands.count)
-        return differs("the core no longer wants this", line, "", e);
+        return differs("the core no longer issues this command", line, "", e);
     print_command(r, now, sizeof now);
     if (strcmp(line, now) != 0)
-        return differs("the core answers otherwise", line, now, e);
+        return differs("the core answers differently", line, now, e);
     r->compared++;
     return REPLAY_OK;
 }
@@ -186,7 +186,7 @@ enum replay_result replay_line(struct replay *r, const char *line, struct replay
     if (record_is_header(line))
         return take_header(r, line, e);
     switch (r->expects) {
-    case REPLAY_HEADER: return damaged("this is no recording: it does not begin with a segment", 0, e);
+    case REPLAY_HEADER: return damaged("this is not a recording: it does not begin with a segment", 0, e);
     case REPLAY_STATE: return take_state(r, line, e);
     case REPLAY_OTHER: return REPLAY_OK;
     case REPLAY_OVER: return damaged("a line after the end", 0, e);
@@ -207,7 +207,7 @@ enum replay_result replay_line(struct replay *r, const char *line, struct replay
 enum replay_result replay_end(struct replay *r, struct replay_error *e)
 {
     switch (r->expects) {
-    case REPLAY_HEADER: return damaged("this is no recording: it is empty", 0, e);
+    case REPLAY_HEADER: return damaged("this is not a recording: it is empty", 0, e);
     case REPLAY_STATE: return damaged("the recording is cut off: a segment has no state", 0, e);
     case REPLAY_STEPS: r->cut_short++; return finish_step(r, true, e);
     case REPLAY_OTHER:

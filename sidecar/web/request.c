@@ -188,14 +188,14 @@ int web_url_check(const char *url, char *ret_reason, size_t size)
     const char *reason = NULL;
 
     if (!u)
-        reason = "cannot be looked at: no memory";
+        reason = "cannot be checked: out of memory";
     else if (curl_url_set(u, CURLUPART_URL, url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
              !has_part(u, CURLUPART_HOST))
-        reason = "is no address: write http://host/path or https://host/path";
+        reason = "is not an address: write http://host/path or https://host/path";
     else if (!scheme_ok(u))
         reason = "is neither http nor https";
     else if (has_part(u, CURLUPART_USER) || has_part(u, CURLUPART_PASSWORD))
-        reason = "holds a user name or password, and would be shown with it";
+        reason = "contains a user name or password, which would be shown with the URL";
     curl_url_cleanup(u);
     if (!reason)
         return 0;

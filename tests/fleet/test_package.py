@@ -58,7 +58,7 @@ def test_removed_host_by_host(hosts):
     is_stopped_and_free(leader)
     assert hosts.wait_leader() is last
     wait_controller(last)
-    assert "runs on here, without a lease" in apt(last, "remove galera-lease")
+    assert "keeps running here without a lease" in apt(last, "remove galera-lease")
     is_free(last)
     assert last.run("systemctl is-active cmon; systemctl is-enabled cmon").stdout == "active\nenabled\n"
     last.run("systemctl disable --now cmon")
@@ -78,7 +78,7 @@ def test_removed_host_by_host(hosts):
     is_free(first)
 
     enable = "galera-lease enable --unit cmon.service"
-    assert "say --change-password here" in first.run(enable, check=False).stderr  # the purge has left the account in the database
+    assert "add --change-password here" in first.run(enable, check=False).stderr  # the purge has left the account in the database
     first.run(enable + " --change-password")
     assert controller(first) == runs
     for machine in hosts.machines[1:]:

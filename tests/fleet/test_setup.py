@@ -78,12 +78,12 @@ def test_last_member_keeps_its_controller(hosts):
     for machine in hosts.followers():
         machine.run("galera-lease disable")
     wait_for("the end of the others", lambda: "remove the lease" in leader.run("galera-lease disable --dry-run").stdout, 30)
-    assert "runs on here, without a lease" in leader.run("galera-lease disable").stdout
+    assert "keeps running here without a lease" in leader.run("galera-lease disable").stdout
     assert leader.run("systemctl is-active cmon").stdout == "active\n"
     follower = next(m for m in hosts.machines if m is not leader)
     assert "there is no lease" in follower.run("galera-lease enable", check=False).stderr
     leader.run("galera-lease init --socket /run/mysqld/mysqld.sock")
-    assert "runs on as it is" in leader.run("galera-lease enable").stdout
+    assert "keeps running" in leader.run("galera-lease enable").stdout
     for machine in hosts.machines:
         machine.run("galera-lease enable")
     hosts.wait_whole()

@@ -73,7 +73,7 @@ def test_nothing_to_say(well):
     for member, what in ((leader, "the controller runs"), (follower, "nothing runs")):
         checked = settled(member, "--hooks")
         assert (checked.code, checked.bad()) == (OK, []), checked.text
-        assert checked.says("OK", "times", "ttl 6s bears a silence of 2940ms")
+        assert checked.says("OK", "times", "ttl 6s tolerates a silence of 2940ms")
         assert checked.says("OK", "hooks", f"the check hook says that {what}")
     done = other.cli("check")
     lines = done.stdout.splitlines()
@@ -95,7 +95,7 @@ WRONG = [
       "rights", "rights on epoch", "REVOKE"),
      ("REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
       "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator", "FAIL", "rights", "EXECUTE on hold", "init")],
-    [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times", "leaves no time to ask again",
+    [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times", "leaves no time to retry",
       "evs.join_retrans_period"),
      ("SET GLOBAL wsrep_desync = ON", "SET GLOBAL wsrep_desync = OFF", "WARN", "setting", "wsrep_desync is ON", "wsrep_desync = OFF")],
 ]
@@ -130,8 +130,8 @@ def test_values_that_are_wrong_are_named(well):
 def test_check_hook_that_lies(well):
     leader = well.leader()
     follower = next(m for m in well.members if m is not leader)
-    for member, answer, text in ((follower, "exit 0", "the controller runs, and this member is follower"),
-                                 (leader, "exit 3", "nothing runs, and this member leads"),
+    for member, answer, text in ((follower, "exit 0", "the controller runs, but this member is follower"),
+                                 (leader, "exit 3", "nothing runs, but this member leads"),
                                  (leader, "echo odd; exit 9", "odd"), (follower, "sleep 60", "no answer within check_budget")):
         member.hook["check"] = hook_script(member, answer + "\n")  # of the file that check reads; the sidecar has read its own
         member.write_config()
@@ -149,7 +149,7 @@ def test_configuration_of_a_hook(group):
     conf = member.state / "process.conf"
     assert Checked(member).says("OK", "config", "no mistakes") and not Checked(member).says("FAIL", "hooks", "")
     conf.write_text("COMAND=/usr/sbin/cmon\n")
-    assert Checked(member).says("FAIL", "hooks", f"{conf} does not set COMMAND, which line 1 seems to mean", fix="does not start on this host")
+    assert Checked(member).says("FAIL", "hooks", f"{conf} does not set COMMAND, although line 1 seems to try", fix="does not start on this host")
     conf.unlink()
     assert Checked(member).says("FAIL", "hooks", f"{conf} cannot be read: No such file", fix="write that file")
 
@@ -161,7 +161,7 @@ def test_last_words_of_the_controller(group):
     group.init()
     for log in member.run / "controller.log", member.dir / "cmon.log":
         member.start()
-        wait_for("what it printed", lambda log=log: Checked(member).says("WARN", "members", "printed: no licence", fix=f"look into {log}"), 30)
+        wait_for("what it printed", lambda log=log: Checked(member).says("WARN", "members", "controller: no licence", fix=f"read {log}"), 30)
         member.terminate()
         member.command += f'"\nLOG="{member.dir}/cmon.log'
 
@@ -183,7 +183,7 @@ def test_another_with_this_name(well):
     one.options["member"] = other.name
     by_sockets(one)
     checked = Checked(one)
-    assert checked.says("FAIL", "members", "bears this member's name", where=other.name)
+    assert checked.says("FAIL", "members", "uses this member's name", where=other.name)
 
 
 def test_database_away(group):
@@ -196,7 +196,7 @@ def test_database_away(group):
     assert checked.code == FAIL
     for endpoint in member.endpoints:
         assert checked.says("FAIL", "endpoint", "(error 20", where=endpoint, fix="mariadbd")
-    assert checked.says("SKIP", "schema", "no endpoint is of use")
+    assert checked.says("SKIP", "schema", "no endpoint is usable")
 
 
 @pytest.mark.deep
@@ -245,7 +245,7 @@ def test_without_a_quorum(well):
         for node in well.lab.nodes:
             node.heal()
     assert checked.code == FAIL
-    assert all(checked.says("FAIL", "quorum", "without a quorum nobody can lead", where=e, fix="bring the other nodes back")
+    assert all(checked.says("FAIL", "quorum", "without a quorum no member can lead", where=e, fix="bring the other nodes back")
                for e in member.endpoints)
     assert checked.says("OK", "times", "ttl 6s")  # what can be seen without a quorum is looked at
 
@@ -361,7 +361,7 @@ def test_configuration_with_mistakes(group):
     member = group.add(1, ttl="6")
     member.write_config()
     checked = Checked(member)
-    assert checked.code == FAIL and checked.says("FAIL", "config", 'ttl: "6" is no duration')
+    assert checked.code == FAIL and checked.says("FAIL", "config", 'ttl: "6" is not a duration')
     for args in (("--config", str(group.dir / "none")), ("--timeout", "1"), ("--nonsense",)):
         assert member.cli("check", *args).returncode == UNKNOWN
 

@@ -166,8 +166,8 @@ def test_a_leading_zero(net):
 
 
 @pytest.mark.parametrize("address, interface, words", [
-    ("", "eth0", "no IPv4 address"), ("fd00::1", "eth0", "no IPv4 address"), ("10.9.8.100/24/1", "eth0", "no IPv4 address"),
-    ("10.9.8", "eth0", "no IPv4 address"), ("10.9.8.100", "", "no interface"), ("10.9.8.100", "-all", "no interface"),
+    ("", "eth0", "not an IPv4 address"), ("fd00::1", "eth0", "not an IPv4 address"), ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
+    ("10.9.8", "eth0", "not an IPv4 address"), ("10.9.8.100", "", "not a valid interface"), ("10.9.8.100", "-all", "not a valid interface"),
     ("10.9.8.300", "eth0", "10.9.8.300"), ("10.9.8.100", "eth7", "cannot be added to eth7")])
 def test_a_wrong_configuration_starts_nothing(net, address, interface, words):
     net.a.configure(address, interface)

@@ -30,7 +30,7 @@ def test_hold_survives_a_cluster_that_is_away(three):
     assert (state, holder, until) == ("held", leader.name, 1)
     assert 105000 < ttl_ms <= 110000 and reason.endswith(": upgrade of the database")
     assert leader.status()["hold_left_ms"] > 100000
-    assert re.search(r"^hold: +for 1[01]\d s yet$", leader.cli("status").stdout, re.M)
+    assert re.search(r"^hold: +for 1[01]\d s more$", leader.cli("status").stdout, re.M)
     assert json.loads(leader.cli("list", "--json").stdout)["hold"]["reason"] == reason
     assert re.search(r"^Held until \d{4}-\S+ \S+ \(UTC\), .*upgrade of the database$", leader.cli("list").stdout, re.M)
     for node in three.lab.nodes:

@@ -99,7 +99,7 @@ def test_an_upgrade_member_by_member(group, lab, released, current):
     def check():
         return subprocess.run([new.binary, "check", "--config", new.config], stdout=subprocess.PIPE, text=True, timeout=60)
     wait_for("a check without an alarm", lambda: check().returncode == 0, 30)  # the other one stands back for a while
-    assert "WARN  schema: the schema is of an earlier version" in check().stdout
+    assert "WARN  schema: the schema is from an earlier version" in check().stdout
     leader = group.wait_leader(10)
     said = init(new)
     assert "schema: replaced TRIGGER lease_moves_epoch\n" in said and "schema: added FUNCTION schema_objects\n" in said, said

@@ -116,7 +116,7 @@ OBSTACLES = {  # what is done; what undoes it; the reason; what to do
     "locked": ("ALTER USER sidecar@localhost ACCOUNT LOCK", "ALTER USER sidecar@localhost ACCOUNT UNLOCK", "this account is locked", "ACCOUNT UNLOCK"),
     "expired": ("ALTER USER sidecar@localhost PASSWORD EXPIRE", f"ALTER USER sidecar@localhost IDENTIFIED BY '{PASSWORD}' PASSWORD EXPIRE NEVER",
                 "You must SET PASSWORD", "PASSWORD EXPIRE NEVER"),
-    "init_connect": ("SET GLOBAL init_connect = 'SET nonsense = 1'", "SET GLOBAL init_connect = ''", "init_connect command failed", "mend init_connect"),
+    "init_connect": ("SET GLOBAL init_connect = 'SET nonsense = 1'", "SET GLOBAL init_connect = ''", "init_connect command failed", "fix init_connect"),
     "read_only": ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "read-only", "read_only = 0"),
     "reject": ("SET GLOBAL wsrep_reject_queries = 'ALL'", "SET GLOBAL wsrep_reject_queries = 'NONE'", "WSREP has not yet prepared node",
                "wsrep_reject_queries = NONE"),

@@ -400,7 +400,7 @@ def test_init_makes_accounts_as_narrow_as_the_endpoints(group, lab):
     socket, tcp = f'"unix:{member.node.socket}"', f'"{member.node.address}:3306"'
     assert init(socket) == (f"lease {group.lease} is ready; account narrow@localhost\n", ["localhost"])
     said, made = init(f"{socket}, {tcp}")
-    assert made == ["%"] and "--account-host narrows" in said
+    assert made == ["%"] and "--account-host restricts" in said
     assert init(f"{socket}, {tcp}", "--account-host", "10.77.%")[1] == ["10.77.%", "localhost"]
     assert init(tcp, "--account-host", "10.77.%")[1] == ["10.77.%"]
 
@@ -420,9 +420,9 @@ def test_init_leaves_the_accounts_of_others_alone(group, lab):
         return done, before == answer(root, "SHOW CREATE USER other@localhost")
     member.config.write_text("\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n")
     done, same = init("GRANT SELECT ON app.* TO other@localhost")
-    assert done.returncode == 1 and same and "account 'other'@'localhost' is there already" in done.stderr
+    assert done.returncode == 1 and same and "account 'other'@'localhost' already exists" in done.stderr
     done, same = init("REVOKE SELECT ON app.* FROM other@localhost")  # made for us, by hand: with another password
-    assert done.returncode == 1 and same and "logs in with something else" in done.stderr
+    assert done.returncode == 1 and same and "does not log in with" in done.stderr
     answer(root, "ALTER USER other@localhost IDENTIFIED BY 'secret'")
     done, same = init()
     assert done.returncode == 0 and same, done.stderr
@@ -453,7 +453,7 @@ def test_init_changes_no_password_in_passing(group, lab):
     (group.dir / "password").write_text("another's\n")
     done, same = init()
     assert done.returncode == 1 and same, done.stderr
-    assert "account 'shared'@'localhost' is there already, and logs in with something else" in done.stderr, done.stderr
+    assert "account 'shared'@'localhost' already exists, and does not log in with" in done.stderr, done.stderr
     assert "Nothing was changed" in done.stderr and "--change-password" in done.stderr
     done, same = init("--change-password")
     assert done.returncode == 0 and not same, done.stderr
@@ -461,7 +461,7 @@ def test_init_changes_no_password_in_passing(group, lab):
     assert done.returncode == 0 and same, done.stderr
     member.config.write_text("\n".join(t for t in member.config.read_text().splitlines() if not t.startswith("password_file")) + "\n")
     done, same = init()
-    assert done.returncode == 1 and same and "something else than unix_socket" in done.stderr, done.stderr
+    assert done.returncode == 1 and same and "does not log in with unix_socket" in done.stderr, done.stderr
     answer(root, "DROP USER shared@localhost")
 
 

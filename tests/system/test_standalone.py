@@ -8,8 +8,8 @@ import pytest
 from lab import sh
 from sidecars import wait_for
 
-NOT_GALERA = ("this server is no member of a Galera cluster (or wsrep_on is off); a single server is taken with "
-              "standalone = true only")
+NOT_GALERA = ("this server is not a member of a Galera cluster (or wsrep_on is off); a single server needs "
+              "standalone = true")
 
 
 class Plain:
@@ -63,8 +63,8 @@ def test_refused_unless_it_is_meant(group, plain):
     member = on(group, plain)
     refused = member.cli("init")
     assert refused.returncode == 1
-    assert refused.stderr == (f"galera-lease: unix:{plain.socket} is no member of a Galera cluster (or wsrep_on is off): "
-                              "nothing was changed; a single server is taken with standalone = true only\n")
+    assert refused.stderr == (f"galera-lease: unix:{plain.socket} is not a member of a Galera cluster (or wsrep_on is off): "
+                              "nothing was changed; a single server needs standalone = true\n")
     # Somebody says so, makes the schema, and takes it back.
     member.options["standalone"] = True
     member.write_config()
@@ -86,8 +86,8 @@ def test_alone_it_leads(group, plain):
     member = on(group, plain, standalone=True)
     checked = member.cli("run", "--check-config")
     assert checked.returncode == 0
-    assert checked.stderr == (f"{member.config}: warning: standalone = true: one server without a quorum decides; when it is "
-                              "away nobody leads\n")
+    assert checked.stderr == (f"{member.config}: warning: standalone = true: one server without a quorum decides; when it is down, "
+                              "nobody leads\n")
     assert member.cli("init").returncode == 0
     member.start()
     group.wait_leader(15)
@@ -111,5 +111,5 @@ def test_not_beside_others(group, plain):
     refused = member.cli("run", "--check-config")
     line = member.config.read_text().splitlines().index("standalone = true;") + 1
     assert refused.returncode == 2
-    assert refused.stderr == (f"{member.config}:{line}: standalone: true is for a single endpoint, and there are 2: servers "
-                              "without a cluster between them would each have a leader\n")
+    assert refused.stderr == (f"{member.config}:{line}: standalone: true is for a single endpoint, but there are 2: servers that are not in one "
+                              "cluster would each have a leader\n")

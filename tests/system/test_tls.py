@@ -110,7 +110,7 @@ def test_a_connector_that_goes_on_in_clear(certified, group):
     group.wait_leader(12)
     assert in_use(member) == [f"{good.address}:3306"]
     said = complaints(member, bad)
-    assert said and all("speaks without TLS" in text for _, text in said), said
+    assert said and all("does not use TLS" in text for _, text in said), said
 
 
 def test_a_server_that_asks_for_our_certificate(certified, group):

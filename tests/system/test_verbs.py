@@ -78,7 +78,7 @@ def test_every_verb_answers_in_json(three):
     code, answer, said, _ = call(other, "alarm ack")
     assert code == FAILED and not answer["done"] and "no open alarm" in answer["outcome"]
     code, answer, said, _ = call(other, "release")
-    assert code == FAILED and answer is None and "ask it with step-down" in said
+    assert code == FAILED and answer is None and "use step-down" in said
     code, answer, said, _ = call(other, "switchover", "--to", follower.name)
     assert code == OK and answer["done"], said
     wait_for("the member that was named", lambda: three.leader() is follower, 10)
@@ -112,7 +112,7 @@ def test_without_a_quorum_every_verb_says_so_at_once(group):
         wait_for("the loss of quorum", lambda: not any(n.synced() for n in group.lab.nodes), 30)
         for verb in without_configuration():
             more = ["--socket", str(member.node.socket)] if verb == "init" else []
-            expect_quick(member, verb, 5, UNREACHABLE, "has no quorum: nobody can lead until it has" if verb != "init" else "", *more)
+            expect_quick(member, verb, 5, UNREACHABLE, "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "", *more)
     finally:
         for node in group.lab.nodes:
             node.heal()
@@ -152,7 +152,7 @@ def test_nobody_knows_whether_the_request_was_written(three):
         member.node.signal(signal.SIGSTOP)
         _, said = asking.communicate(timeout=10)
         member.node.signal(signal.SIGCONT)
-    assert asking.returncode == TIMEOUT and "nobody knows whether the request was written" in said, said
+    assert asking.returncode == TIMEOUT and "it is unknown whether the request was written" in said, said
 
 
 @pytest.mark.deep
@@ -229,7 +229,7 @@ def test_release_through_a_node_that_lags(group, lab, catches_up):
     finally:
         other.node.provide("gcs.fc_limit=16")
     assert asking.returncode == FAILED, (out, said)
-    assert ("its sidecar is alive" if catches_up else "nobody knows whether the leader is alive") in said, (out, said)
+    assert ("its sidecar is alive" if catches_up else "it is unknown whether the leader is alive") in said, (out, said)
     assert other.node.causal("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s", group.lease) == ((0,),)
     time.sleep(1)
     assert leader.role() == "leader" and [span[2] for span in group.observer.spans()] == [1]

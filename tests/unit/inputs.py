@@ -7,10 +7,10 @@ import os
 from program import ROOT, run
 
 HOOK = str(ROOT / "hooks/process")
-NAME_RULE = "is no valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or '-'"
-DURATION_RULE = 'is no duration: write whole numbers with ms, s, m, h or d, like "20s" or "1m30s"'
-PRIVATE_RULE = "is not private: it must be a regular file of root or this user that group and others cannot touch (chmod 600)"
-MINE_RULE = "must belong to root or the running user and be writable by nobody else"
+NAME_RULE = "is not a valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or '-'"
+DURATION_RULE = 'is not a duration: write whole numbers with ms, s, m, h or d, like "20s" or "1m30s"'
+PRIVATE_RULE = "is not private: it must be a regular file owned by root or this user, with no access for group or others (chmod 600)"
+MINE_RULE = "must belong to root or the running user and be writable only by its owner"
 NOBODY = 65534
 
 

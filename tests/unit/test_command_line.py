@@ -48,7 +48,7 @@ def test_every_verb(folder, verb):
         none = run(*words, "--config", str(folder / "none"), *VERBS[verb])
         assert none == (2, "", f"{folder}/none: cannot be read\n")
         odd = run(*words, "--lease", "../x", *VERBS[verb])
-        assert odd == (2, "", f'galera-lease {verb}: --lease "../x" is no lease name; {see}')
+        assert odd == (2, "", f'galera-lease {verb}: --lease "../x" is not a valid lease name; {see}')
     for extra, said in bad.items():
         assert run(*whole, *extra) == (2, "", said)
     code, out, err = run(*words, "--help")
@@ -59,21 +59,21 @@ def test_every_verb(folder, verb):
 @pytest.mark.parametrize("time", ["", "0s", "-1s", "1.5s", "61m", "2h", "10x", " 1s", "99999999999999999999s"])
 def test_timeouts(verb, time):
     assert run(*verb.split(), "--lease", "a", "--timeout", time) == (
-        2, "", f'galera-lease {verb}: --timeout "{time}" is no time: write a whole number and ms, s or m, up to an hour; '
+        2, "", f'galera-lease {verb}: --timeout "{time}" is not a valid time: write a whole number and ms, s or m, up to an hour; '
         f"see galera-lease {verb} --help\n")
 
 
 @pytest.mark.parametrize("time", ["", "0s", "-1s", "1.5s", "500ms", "1500ms", "25h", "86401s", "1d1s", "forever"])
 def test_hold_for(time):
     assert run("hold", "--lease", "a", "--reason", "x", "--for", time) == (
-        2, "", f'galera-lease hold: --for "{time}" is no time for a hold: write whole seconds, minutes or hours up to 24h; '
+        2, "", f'galera-lease hold: --for "{time}" is not a valid time for a hold: write whole seconds, minutes or hours up to 24h; '
         "see galera-lease hold --help\n")
 
 
 @pytest.mark.parametrize("time", ["", "0s", "999ms", "-1h", "yesterday", "2026-01-01", "876001h", "9999999999999h"])
 def test_since(time):
     assert run("history", "--lease", "a", "--since", time) == (
-        2, "", f'galera-lease history: --since "{time}" is no time: write a whole number and s, m or h, up to 876000h; '
+        2, "", f'galera-lease history: --since "{time}" is not a valid time: write a whole number and s, m or h, up to 876000h; '
         "see galera-lease history --help\n")
 
 
@@ -84,7 +84,7 @@ SPELT = [("hold", "--for", "90", '"90s" or "90m"'), ("hold", "--for", "10 min", 
 @pytest.mark.parametrize("verb, option, time, right", SPELT)
 def test_times_without_a_unit_that_is_known(verb, option, time, right):
     assert run(verb, "--lease", "a", option, time) == (
-        2, "", f'galera-lease {verb}: {option} "{time}" is no time: write {right}; see galera-lease {verb} --help\n')
+        2, "", f'galera-lease {verb}: {option} "{time}" is not a valid time: write {right}; see galera-lease {verb} --help\n')
 
 
 @pytest.mark.parametrize("verb, option, time", [("hold", "--for", "1h30m"), ("hold", "--for", "1d"), ("history", "--since", "7d12h"),
@@ -104,7 +104,7 @@ MEANT = {"stepdown": "step-down", "step": "step-down", "switch": "switchover", "
 @pytest.mark.parametrize("word", MEANT)
 def test_a_verb_that_is_nearly_one(word):
     meant = f": do you mean {MEANT[word]}? See" if MEANT[word] else "; see"
-    assert run(word) == (2, "", f'galera-lease: "{word}" is no verb{meant} galera-lease --help\n')
+    assert run(word) == (2, "", f'galera-lease: "{word}" is not a verb{meant} galera-lease --help\n')
 
 
 def test_help_fits_a_screen():
@@ -115,33 +115,33 @@ def test_help_fits_a_screen():
 
 
 LINES = [
-    (("elect",), 'galera-lease: "elect" is no verb; see galera-lease --help\n'),
+    (("elect",), 'galera-lease: "elect" is not a verb; see galera-lease --help\n'),
     (("--lease", "a", "list"), 'galera-lease: the verb comes first, then "--lease"; see galera-lease --help\n'),
-    (("list", "cmon"), 'galera-lease list: "cmon" is one argument too many: the name of a lease stands behind --lease; '
+    (("list", "cmon"), 'galera-lease list: "cmon" is one argument too many: put the name of a lease after --lease; '
      "see galera-lease list --help\n"),
-    (("alarm",), 'galera-lease: "alarm" is no verb: do you mean alarm ack? See galera-lease --help\n'),
-    (("alarm", "off"), 'galera-lease: "alarm" is no verb: do you mean alarm ack? See galera-lease --help\n'),
+    (("alarm",), 'galera-lease: "alarm" is not a verb: do you mean alarm ack? See galera-lease --help\n'),
+    (("alarm", "off"), 'galera-lease: "alarm" is not a verb: do you mean alarm ack? See galera-lease --help\n'),
     (("hold", "--lease", "a", "--reason", "x"),
-     "galera-lease hold: give --for TIME: for how long may the database be away, such as 10m?\n"),
+     "galera-lease hold: give --for TIME: how long the database may be down, such as 10m\n"),
     (("hold", "--lease", "a", "--for", "10m"),
-     "galera-lease hold: give --reason TEXT: those who look later see it beside your name\n"),
+     "galera-lease hold: give --reason TEXT: the history shows it next to your name\n"),
     (("hold", "--lease", "a", "--for", "10m", "--reason", ""),
-     "galera-lease hold: give --reason TEXT: those who look later see it beside your name\n"),
+     "galera-lease hold: give --reason TEXT: the history shows it next to your name\n"),
     (("alarm", "ack", "--lease", "a"),
-     "galera-lease alarm ack: give --reason TEXT: what was found, for those who look later\n"),
+     "galera-lease alarm ack: give --reason TEXT: what you found, for the history\n"),
     (("release", "--lease", "a", "--i-stopped-it"),
-     "galera-lease release: give --reason TEXT: how you made sure, for those who look later\n"),
+     "galera-lease release: give --reason TEXT: how you made sure, for the history\n"),
     (("switchover", "--lease", "a", "--to"), "galera-lease switchover: option '--to' requires an argument\n"),
     (("switchover", "--lease", "a", "--to", "../m"),
-     'galera-lease switchover: --to "../m" is no member name; see galera-lease switchover --help\n'),
+     'galera-lease switchover: --to "../m" is not a valid member name; see galera-lease switchover --help\n'),
     (("run", "--lease", "a", "--json"), "galera-lease run: --json is for --print-config and --check-config\n"),
     (("run", "--lease", "a", "--trace"), "galera-lease run: option '--trace' requires an argument\n"),
     (("replay",), 'galera-lease replay: "FILE" is missing; see galera-lease replay --help\n'),
-    (("replay", "a", "--json", "--scenario"), "galera-lease replay: --scenario has no --json\n"),
+    (("replay", "a", "--json", "--scenario"), "galera-lease replay: --scenario cannot be used with --json\n"),
     (("replay", "/nowhere"), "/nowhere: No such file or directory\n"),
     (("replay", "/"), "/: Is a directory\n"),
-    (("replay", "/dev/null"), "/dev/null: this is no recording: it is empty\n"),
-    (("replay", "/etc/passwd"), "/etc/passwd:1: this is no recording: it does not begin with a segment\n"),
+    (("replay", "/dev/null"), "/dev/null: this is not a recording: it is empty\n"),
+    (("replay", "/etc/passwd"), "/etc/passwd:1: this is not a recording: it does not begin with a segment\n"),
     (("init", "--lease", "a", "--socket"), "galera-lease init: option '--socket' requires an argument\n"),
 ]
 
@@ -161,7 +161,7 @@ def test_account_host_without_a_password(folder):
     path = folder / "x.conf"
     path.write_text(GOOD)
     assert run("init", "--config", str(path), "--account-host", "10.0.0.%", "--print-sql") == (
-        2, "", "galera-lease init: --account-host: there is no password_file: the account is that of an OS user, on unix sockets only\n")
+        2, "", "galera-lease init: --account-host: there is no password_file: the account belongs to an OS user and works on unix sockets only\n")
 
 
 def test_a_reason_is_not_cut(folder):

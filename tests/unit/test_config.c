@@ -42,8 +42,10 @@ struct mistake {
     const char *messages[6]; /* each after "path" */
 };
 
-#define NAME_RULE     " is no valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or '-'"
-#define DURATION_RULE " is no duration: write whole numbers with ms, s, m, h or d, like \"20s\" or \"1m30s\""
+#define NAME_RULE                                                                                            \
+    " is not a valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or '-'"
+#define DURATION_RULE                                                                                        \
+    " is not a duration: write whole numbers with ms, s, m, h or d, like \"20s\" or \"1m30s\""
 #define ENDPOINT_RULE " is not an endpoint: write unix:/path, host:port or [v6-address]:port"
 #define LIST_RULE                                                                                            \
     "endpoints: must be a list of 1 to 16 endpoints, like (\"unix:/run/mysqld/mysqld.sock\", "               \
@@ -61,9 +63,9 @@ static const struct mistake mistakes[] = {
     {GOOD "tll = \"6s\";\nhold = true;\n",
      {":2: tll: there is no such option", ":3: hold: there is no such option"}},
     {GOOD "ttl = 6;\npoll = \"5\";\nrenew = \"-1s\";\nmargin = \"1.5s\";\nkill_budget = \"1 s\";\n",
-     {":2: ttl: must be a text in quotes with its unit, like \"20s\"",
-      ":3: poll: \"5\" is no duration: write \"5s\" or \"5m\"", ":4: renew: \"-1s\"" DURATION_RULE,
-      ":5: margin: \"1.5s\"" DURATION_RULE, ":6: kill_budget: \"1 s\" is no duration: write \"1s\""}},
+     {":2: ttl: must be a string in quotes with its unit, like \"20s\"",
+      ":3: poll: \"5\" is not a duration: write \"5s\" or \"5m\"", ":4: renew: \"-1s\"" DURATION_RULE,
+      ":5: margin: \"1.5s\"" DURATION_RULE, ":6: kill_budget: \"1 s\" is not a duration: write \"1s\""}},
     {GOOD "ttl = \"500ms\";\n",
      {":2: ttl: ttl must lie between 1s and 1h (ttl 500ms - ttl/100 - (demote_budget 25ms + kill_budget "
       "93ms + margin "
@@ -88,10 +90,12 @@ static const struct mistake mistakes[] = {
       ":3: margin: margin must be at least ttl/50: it covers scheduling delay before the deadline (ttl 20s - "
       "ttl/100 - "
       "(demote_budget 5s + kill_budget 2s + margin 100ms) - renew 2s leaves 10700ms)"}},
-    {GOOD "watchdog = \"on\";\n", {":2: watchdog: \"on\" is none of \"off\", \"automatic\", \"required\""}},
+    {GOOD "watchdog = \"on\";\n",
+     {":2: watchdog: \"on\" is not one of \"off\", \"automatic\", \"required\""}},
     {GOOD "watchdog = \"required\";\nmargin = \"1s\";\n",
-     {":3: margin: 1s is too short for a watchdog: its shortest time-out (1s) and 300ms before the deadline "
-      "take 1300ms"}},
+     {":3: margin: 1s is too short for a watchdog: its shortest timeout (1s) and 300ms before the deadline "
+      "add up to"
+      " 1300ms"}},
     /* Each fits alone, together they do not: the first is blamed, once. */
     {GOOD "demote_budget = \"9s\";\nkill_budget = \"7s\";\n",
      {":2: demote_budget: ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least "
@@ -100,7 +104,8 @@ static const struct mistake mistakes[] = {
       "kill_budget 7s + "
       "margin 1s) - renew 2s leaves 800ms)"}},
     /* Good for the ttl that was meant; what was read instead of it accuses nobody else. */
-    {GOOD "ttl = \"6\";\nmargin = \"200ms\";\n", {":2: ttl: \"6\" is no duration: write \"6s\" or \"6m\""}},
+    {GOOD "ttl = \"6\";\nmargin = \"200ms\";\n",
+     {":2: ttl: \"6\" is not a duration: write \"6s\" or \"6m\""}},
     {GOOD "renew = \"8s\";\npoll = \"6s\";\ncheck_budget = \"5s\";\n",
      {":2: renew: renew must be at most ttl/3: otherwise one lost renewal is too many (ttl 20s - ttl/100 - "
       "(demote_budget 5s + kill_budget 2s + margin 1s) - renew 8s leaves 3800ms)",
@@ -119,37 +124,39 @@ static const struct mistake mistakes[] = {
       ":3: restarts: must be a whole number without quotes"}},
     {GOOD "restart_window = \"999ms\";\n", {":2: restart_window: 999ms is not between 1s and 168h"}},
     {GOOD "state_dir = \"var\";\nrun_dir = 5;\naddress = \"a\\x1bb\";\n",
-     {":2: state_dir: \"var\" must be an absolute path", ":3: run_dir: must be a text in quotes",
-      ":4: address: \"a?b\" holds characters that are not printable ASCII"}},
+     {":2: state_dir: \"var\" must be an absolute path", ":3: run_dir: must be a string in quotes",
+      ":4: address: \"a?b\" contains characters that are not printable ASCII"}},
     {GOOD "cgroup = \"on\";\nlog_level = \"loud\";\ncontroller_endpoint = \"h:2\";\n",
      {":2: cgroup: \"on\" is neither \"auto\" nor \"off\"",
-      ":3: log_level: \"loud\" is none of \"error\", \"warning\", \"info\", \"debug\"",
+      ":3: log_level: \"loud\" is not one of \"error\", \"warning\", \"info\", \"debug\"",
       ":4: controller_endpoint: \"h:2\" is not among the endpoints"}},
     {GOOD "tls_cert = \"/x\";\n",
-     {":2: tls_cert and tls_key: only one of them is given", ":2: tls_cert: is of no use without tls_ca"}},
+     {":2: tls_cert and tls_key: only one of them is given", ":2: tls_cert: has no effect without tls_ca"}},
     {GOOD "http_listen = \"localhost:80\";\nhttp_redirect = \"ftp://{address}/\";\nhttp_tls_key = \"/x\";\n",
-     {":2: http_listen: \"localhost:80\" is no numeric address with a port, like \"127.0.0.1:8008\" or "
+     {":2: http_listen: \"localhost:80\" is not a numeric address with a port, like \"127.0.0.1:8008\" or "
       "\"[::1]:8008\"",
-      ":3: http_redirect: \"ftp://{address}/\" is no http:// or https:// URL with {address} and {port} in it",
+      ":3: http_redirect: \"ftp://{address}/\" is not an http:// or https:// URL with {address} and {port} "
+      "in it",
       ":4: http_tls_cert and http_tls_key: only one of them is given"}},
     {GOOD "http_tls_cert = \"/x\"; http_tls_key = \"/x\";\n",
-     {":2: http_tls_cert: is of no use without http_listen"}},
-    {GOOD "tls_ca = \"/x\";\n", {":1: tls: false, and yet there is a tls_ca: which of them?"}},
+     {":2: http_tls_cert: has no effect without http_listen"}},
+    {GOOD "tls_ca = \"/x\";\n", {":1: tls: is false although tls_ca is set: remove one of them"}},
     {"name = \"a\"; user = \"u\"; promote = \"/p\"; demote = \"/d\"; fence = \"/f\"; check = \"/c\"; member "
      "= \"m\";\n"
      "endpoints = (\"unix:/s\", \"127.0.0.1\", \"[::1]:1\", \"localhost:2\",\n\"10.0.0.2:3306\", "
      "\"h\");\ntls = 1;\n",
      {":4: tls: must be true or false, without quotes",
-      ":2: endpoints: \"127.0.0.1\" is reached over TCP, and there is no password_file: unix_socket "
+      ":2: endpoints: \"127.0.0.1\" is reached over TCP, but there is no password_file: unix_socket "
       "authentication works on a local socket only",
-      ":2: endpoints: \"10.0.0.2:3306\" is on another host, and there is no tls_ca to know it by; to speak "
-      "to it in "
-      "clear, write tls = false"}},
+      ":2: endpoints: \"10.0.0.2:3306\" is on another host, but there is no tls_ca to verify it; to connect "
+      "without encryption"
+      ", write tls = false"}},
     /* An empty tls_ca is none. */
     {"name = \"a\"; user = \"u\"; promote = \"/p\"; demote = \"/d\"; fence = \"/f\"; check = \"/c\"; member "
      "= \"m\"; endpoints = (\"h:1\");\ntls_ca = \"\"; password_file = \"/w\";\n",
-     {":1: endpoints: \"h:1\" is on another host, and there is no tls_ca to know it by; to speak to it in "
-      "clear, write tls = false"}},
+     {":1: endpoints: \"h:1\" is on another host, but there is no tls_ca to verify it; to connect without "
+      "encryption"
+      ", write tls = false"}},
     {"name = \"a b\";\nmember = \".x\";\nendpoints = ();\nuser = \"\";\npromote = \"p\";\n"
      "demote = \"/d\"; fence = \"/f\"; check = \"/c\";\n",
      {":1: name: \"a b\"" NAME_RULE, ":2: member: \".x\"" NAME_RULE, ":3: " LIST_RULE,
@@ -159,7 +166,7 @@ static const struct mistake mistakes[] = {
      "endpoints = (\"unix:s\",\n\"h:0\",\n7,\n\"h:1\",\n\"h:1\");\nmember = \"m\"; tls = false; "
      "password_file = \"/w\";\n",
      {":2: endpoints: \"unix:s\"" ENDPOINT_RULE, ":3: endpoints: \"h:0\"" ENDPOINT_RULE,
-      ":4: endpoints: entry 3 is not a text in quotes", ":6: endpoints: \"h:1\" is given twice"}},
+      ":4: endpoints: entry 3 is not a string in quotes", ":6: endpoints: \"h:1\" is given twice"}},
     {"name = \"a\"; user = \"u\"; promote = \"/p\"; demote = \"/d\"; fence = \"/f\"; check = \"/c\";\n"
      "endpoints = \"h:1\"; member = \"m\";\n",
      {":2: " LIST_RULE}},

@@ -116,7 +116,7 @@ HOOKS = [
     (hook_link_in_open_folder, "DIR/open/hook", "the folder DIR/open can be written by others"),
     (hook_link_through_open_folder, "DIR/hook", "the folder DIR/open can be written by others"),
     (hook_folder_link_in_open_folder, "DIR/open/way/hook", "the folder DIR/open can be written by others"),
-    (hook_link_of_another_in_sticky_folder, "DIR/sticky/hook", "the link DIR/sticky/hook belongs to somebody else"),
+    (hook_link_of_another_in_sticky_folder, "DIR/sticky/hook", "the link DIR/sticky/hook belongs to another user"),
     (hook_dangling, "DIR/hook", "DIR/hook: No such file or directory"),
     (hook_loop, "DIR/hook", "DIR/hook: Too many levels of symbolic links"),
     (hook_fifo, "DIR/hook", "DIR/hook is not an executable file"),
@@ -207,7 +207,7 @@ def password_odd(d):
     write(d / "password", 0o600, text="a\tb\n")
 
 
-UNUSABLE = "holds no usable password: one line of at most 255 printable characters"
+UNUSABLE = "contains no usable password: one line of at most 255 printable characters"
 PASSWORDS = [(password_missing, "cannot be read: does it exist, and may this user read it?"),
              (password_read_by_group, PRIVATE_RULE), (password_read_by_others, PRIVATE_RULE), (password_of_another, PRIVATE_RULE),
              (password_link_to_open, PRIVATE_RULE), (password_folder, PRIVATE_RULE), (password_fifo, PRIVATE_RULE),

@@ -19,23 +19,23 @@ TEXTS = {
     "duplicate_of_the_first_line": (GOOD + 'name = "b";\n', ["CONF:2: duplicate setting name"]),
     "syntax": (GOOD + "ttl = ;\n", ["CONF:2: ttl: its value is missing"]),
     "not_closed": (GOOD + 'address = "x;\n', ["CONF:2: a quote is opened and not closed on this line"]),
-    "binary": ("\x01\x02\x7f\n", ['CONF:1: "???" stands where the name of an option should be, as in: ttl = "10s";']),
+    "binary": ("\x01\x02\x7f\n", ['CONF:1: "???" is found where an option name is expected, as in: ttl = "10s";']),
     "missing_key": (good(user=None), ["CONF: user: is missing (database account of the sidecar)"]),
-    "group_for_a_value": (GOOD + "ttl = { a = 1; };\n", ['CONF:2: ttl: must be a text in quotes with its unit, like "20s"']),
-    "list_for_a_value": (GOOD + 'address = ("a", "b");\n', ["CONF:2: address: must be a text in quotes"]),
-    "bare_number": (GOOD + "ttl = 6;\n", ['CONF:2: ttl: must be a text in quotes with its unit, like "20s"']),
+    "group_for_a_value": (GOOD + "ttl = { a = 1; };\n", ['CONF:2: ttl: must be a string in quotes with its unit, like "20s"']),
+    "list_for_a_value": (GOOD + 'address = ("a", "b");\n', ["CONF:2: address: must be a string in quotes"]),
+    "bare_number": (GOOD + "ttl = 6;\n", ['CONF:2: ttl: must be a string in quotes with its unit, like "20s"']),
     "negative": (GOOD + 'ttl = "-6s";\n', [f'CONF:2: ttl: "-6s" {DURATION_RULE}']),
-    "no_unit": (GOOD + 'poll = "6";\n', ['CONF:2: poll: "6" is no duration: write "6s" or "6m"']),
-    "words": (GOOD + 'restart_window = "10 minutes";\n', ['CONF:2: restart_window: "10 minutes" is no duration: write "10m"']),
+    "no_unit": (GOOD + 'poll = "6";\n', ['CONF:2: poll: "6" is not a duration: write "6s" or "6m"']),
+    "words": (GOOD + 'restart_window = "10 minutes";\n', ['CONF:2: restart_window: "10 minutes" is not a duration: write "10m"']),
     "too_many_digits": (GOOD + 'ttl = "99999999999999999999s";\n', [f'CONF:2: ttl: "99999999999999999999s" {DURATION_RULE}']),
     "count_too_big": (GOOD + "priority = 99999999999999999999;\n", None),  # what libconfig makes of it is refused, whatever it is
     "hexadecimal_is_a_number": (GOOD + "priority = 0x400;\n", ["CONF:2: priority: 1024 is not between 0 and 1000"]),
     "switch_as_text": (GOOD + 'standalone = "yes";\n', ["CONF:2: standalone: must be true or false, without quotes"]),
     "standalone_of_two": (good(endpoints='("unix:/s", "unix:/t")') + "standalone = true;\n", [
-        "CONF:2: standalone: true is for a single endpoint, and there are 2: servers without a cluster between them would each "
+        "CONF:2: standalone: true is for a single endpoint, but there are 2: servers that are not in one cluster would each "
         "have a leader"]),
     "tcp_without_a_password": (good(endpoints='("unix:/s", "127.0.0.1:3306")'), [
-        'CONF:1: endpoints: "127.0.0.1:3306" is reached over TCP, and there is no password_file: unix_socket authentication works '
+        'CONF:1: endpoints: "127.0.0.1:3306" is reached over TCP, but there is no password_file: unix_socket authentication works '
         "on a local socket only"]),
     "impossible_ttl": (GOOD + 'ttl = "999ms";\n', [
         "CONF:2: ttl: ttl must lie between 1s and 1h (ttl 999ms - ttl/100 - (demote_budget 49ms + kill_budget 187ms + margin "
@@ -51,50 +51,50 @@ TEXTS = {
         "CONF:3: health_timeout: 10ms is not between 100ms and 1m",
         "CONF:4: health_ca: DIR/none cannot be read: No such file or directory"]),
     "health_without_url": (GOOD + 'health_text = "well";\nhealth_timeout = "1s";\n', [
-        "CONF:2: health_text: is of no use without health_url", "CONF:3: health_timeout: is of no use without health_url"]),
+        "CONF:2: health_text: has no effect without health_url", "CONF:3: health_timeout: has no effect without health_url"]),
     "files_no_list": (GOOD + 'files = "/etc/x";\nignore_lines = { a = "b"; };\n', [
-        'CONF:2: files: must be a list of at most 8 texts in quotes, like ("/etc/cmon.cnf")',
-        'CONF:3: ignore_lines: must be a list of at most 16 texts in quotes, like ("^#")']),
+        'CONF:2: files: must be a list of at most 8 strings in quotes, like ("/etc/cmon.cnf")',
+        'CONF:3: ignore_lines: must be a list of at most 16 strings in quotes, like ("^#")']),
     "files": (GOOD + 'files = ("/etc/x",\n"etc/y", "/a,b",\n"/a:b", 7, "/etc/x", "");\nignore_lines = ("a(", "^#", "^#");\n', [
         'CONF:3: files: "etc/y" must be an absolute path',
-        "CONF:3: files: \"/a,b\" must hold neither ',' nor ':'",
-        "CONF:4: files: \"/a:b\" must hold neither ',' nor ':'",
-        "CONF:4: files: entry 5 is not a text in quotes",
+        "CONF:3: files: \"/a,b\" must not contain ',' or ':'",
+        "CONF:4: files: \"/a:b\" must not contain ',' or ':'",
+        "CONF:4: files: entry 5 is not a string in quotes",
         'CONF:4: files: "/etc/x" is given twice',
         'CONF:4: files: "" is empty',
-        'CONF:5: ignore_lines: "a(" is no regular expression: Unmatched ( or \\(',
+        'CONF:5: ignore_lines: "a(" is not a regular expression: Unmatched ( or \\(',
         'CONF:5: ignore_lines: "^#" is given twice']),
     "files_too_long": (GOOD + "files = (" + ", ".join(f'"/{i}{"x" * 200}"' for i in range(5)) + ");\n", [
-        "CONF:2: files: their paths are too long: 1010 characters together, and 953 fit"]),
+        "CONF:2: files: their paths are too long: 1010 characters in total, but only 953 fit"]),
     "files_too_many": (GOOD + "files = (" + ", ".join(f'"/{i}"' for i in range(9)) + ");\n", [
-        'CONF:2: files: must be a list of at most 8 texts in quotes, like ("/etc/cmon.cnf")']),
+        'CONF:2: files: must be a list of at most 8 strings in quotes, like ("/etc/cmon.cnf")']),
     "no_files": (GOOD + 'require_match = true;\nignore_lines = ("^#");\n', [
-        "CONF:3: ignore_lines: is of no use without files", "CONF:2: require_match: is of no use without files"]),
+        "CONF:3: ignore_lines: has no effect without files", "CONF:2: require_match: has no effect without files"]),
     "webhooks_no_list": (GOOD + 'webhooks = { url = "http://h"; };\n', [
         'CONF:2: webhooks: must be a list of at most 8 groups, like ( { url = "https://host/path"; } )']),
     "webhooks_no_group": (GOOD + 'webhooks = ("http://h");\n', [
-        'CONF:2: webhooks: entry 1 is no group, like { url = "https://host/path"; }']),
+        'CONF:2: webhooks: entry 1 is not a group, like { url = "https://host/path"; }']),
     "webhooks_too_many": (GOOD + "webhooks = (" + ", ".join(['{ url = "http://h"; }'] * 9) + ");\n", [
         'CONF:2: webhooks: must be a list of at most 8 groups, like ( { url = "https://host/path"; } )']),
     "webhooks": (
         GOOD + 'webhooks = ( { url = "http://h";\ncolour = "red"; },\n{ tries = 0; timeout = "2m";\nevents = ("role",\n"roles", 7);\n},\n'
         '{ url = "ftp://h/";\nsecret_file = "DIR/none"; ca_file = "ca.pem"; },\n{ url = "http://me:pw@h/"; events = ();\n'
         'ca_file = "DIR/none"; tries = "1"; },\n{ url = "h"; }, { url = ""; } );\n', [
-            "CONF:3: webhooks: colour: there is no such option of a webhook",
+            "CONF:3: webhooks: colour: there is no such webhook option",
             "CONF:4: webhooks: tries: 0 is not between 1 and 20",
             "CONF:4: webhooks: timeout: 2m is not between 100ms and 1m",
             'CONF:6: webhooks: events: there is no event "roles": "role", "alarm" (any of them), or one of acquired, released, lost, '
             "stopped, unstopped, hold, unhold, rogue, regression, no-row, double",
-            "CONF:6: webhooks: events: entry 3 is not a text in quotes",
+            "CONF:6: webhooks: events: entry 3 is not a string in quotes",
             "CONF:4: webhooks: url: is missing (where notices are posted to: http or https)",
             'CONF:8: webhooks: url: "ftp://h/" is neither http nor https',
             'CONF:9: webhooks: ca_file: "ca.pem" must be an absolute path',
             "CONF:9: webhooks: secret_file: DIR/none cannot be read: does it exist, and may this user read it?",
-            'CONF:10: webhooks: url: "http://me:pw@h/" holds a user name or password, and would be shown with it',
+            'CONF:10: webhooks: url: "http://me:pw@h/" contains a user name or password, which would be shown with the URL',
             'CONF:10: webhooks: events: must be a list, like ("role", "alarm")',
             "CONF:11: webhooks: tries: must be a whole number without quotes",
             "CONF:11: webhooks: ca_file: DIR/none cannot be read: No such file or directory",
-            'CONF:12: webhooks: url: "h" is no address: write http://host/path or https://host/path',
+            'CONF:12: webhooks: url: "h" is not an address: write http://host/path or https://host/path',
             "CONF:12: webhooks: url: must not be empty (where notices are posted to: http or https)"]),
     "missing_include": (GOOD + '@include "DIR/none"\n', None),
     # Every kind of mistake at once: each is said, with its own line, and none twice.
@@ -108,7 +108,7 @@ TEXTS = {
             'CONF:1: promote: "hooks/promote" must be an absolute path',
             f'CONF:1: member: "-m" {NAME_RULE}',
             "CONF:2: colour: there is no such option",
-            'CONF:3: ttl: "6" is no duration: write "6s" or "6m"',
+            'CONF:3: ttl: "6" is not a duration: write "6s" or "6m"',
             "CONF:4: priority: 2000 is not between 0 and 1000",
             "CONF:6: tls: must be true or false, without quotes",
             'CONF:7: state_dir: "var" must be an absolute path',
@@ -116,7 +116,7 @@ TEXTS = {
             "CONF:9: password_file: DIR/none cannot be read: does it exist, and may this user read it?",
             "CONF: fence: is missing (hook: stop it by force)",
             'CONF:5: cgroup: "on" is neither "auto" nor "off"',
-            'CONF:10: log_level: "all" is none of "error", "warning", "info", "debug"',
+            'CONF:10: log_level: "all" is not one of "error", "warning", "info", "debug"',
             'CONF:8: controller_endpoint: "unix:/t" is not among the endpoints']),
 }
 

@@ -434,8 +434,8 @@ static void test_print(void **state)
     fclose(file);
     assert_non_null(strstr(text, "CREATE TABLE IF NOT EXISTS galera_lease.lease"));
     /* Pasted as it is, it is refused: in quotes that would be the password. */
-    assert_non_null(
-        strstr(text, "\n-- <password>: write that of password_file in its place, in quotes\nCREATE USER"));
+    assert_non_null(strstr(
+        text, "\n-- <password>: replace it with the password from password_file, in quotes\nCREATE USER"));
     assert_non_null(strstr(
         text, "CREATE USER IF NOT EXISTS 'gl'@'10.0.0.%' IDENTIFIED BY <password> PASSWORD EXPIRE NEVER;"));
     assert_null(strstr(text, "ALTER USER")); /* run again it changes nobody's password */

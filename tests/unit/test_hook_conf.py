@@ -14,7 +14,7 @@ from program import ROOT
 RUNNING, STOPPED = 0, 3
 DASH, BASH = "dash", "bash --posix"  # what /bin/sh is on most hosts
 STARTS_NOTHING = "Nothing is started"
-CANNOT_TELL = "So it cannot be told whether"
+CANNOT_TELL = "So the hook cannot tell whether"
 
 IP = r"""#!/bin/sh
 here=$TOOLS/addresses
@@ -185,9 +185,9 @@ def test_taken_as_the_clean_file(plain):
 
 UNREADABLE = {  # how it is spoilt, and what is said of it in the last line
     "a_folder": ("a folder", "CONF cannot be read: Is a directory"),
-    "utf16": (lambda t: t.encode("utf-16"), "CONF cannot be read: it is no plain text, but maybe UTF-16: save it as UTF-8"),
+    "utf16": (lambda t: t.encode("utf-16"), "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8"),
     "utf16_without_mark": (lambda t: t.encode("utf-16-be"),
-                           "CONF cannot be read: it is no plain text, but maybe UTF-16: save it as UTF-8"),
+                           "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8"),
     "quote_not_closed": (b'GOODX="a\n', "CONF cannot be understood: line "),
     "if_not_closed": (b"GOODif true; then\n", "CONF cannot be understood: line "),
     "typographic_quotes": (b"GOOD(\n", "CONF cannot be understood: line "),
@@ -197,22 +197,22 @@ UNREADABLE = {  # how it is spoilt, and what is said of it in the last line
     "exits": (b"GOODexit 3\n", "CONF cannot be understood: it ends the shell that reads it"),
 }
 NOT_SET = ' (is its name misspelt, or is there a blank beside the "="?). '
-NO_ADDRESS = f'CONF: ADDRESS "" is no IPv4 address with a length, like 10.0.0.100/24{NOT_SET}'
+NO_ADDRESS = f'CONF: ADDRESS "" is not an IPv4 address with a prefix length, like 10.0.0.100/24{NOT_SET}'
 UNCLEAR = {
     "floating-ip": {
         "missing": (None, "CONF cannot be read: No such file or directory"),
         "empty": (b"", NO_ADDRESS),
         "misspelt": (b'ADRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS),
         "blanks": (b'ADDRESS = "10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS),
-        "no_interface": (b'ADDRESS="10.0.0.100/24"\nINTERFACE=""\n', f'CONF: INTERFACE "" is no interface\'s name{NOT_SET}'),
-        "an_option_for_a_name": (b'ADDRESS="10.0.0.100/24"\nINTERFACE="-all"\n', 'CONF: INTERFACE "-all" is no interface\'s name'),
+        "no_interface": (b'ADDRESS="10.0.0.100/24"\nINTERFACE=""\n', f'CONF: INTERFACE "" is not a valid interface name{NOT_SET}'),
+        "an_option_for_a_name": (b'ADDRESS="10.0.0.100/24"\nINTERFACE="-all"\n', 'CONF: INTERFACE "-all" is not a valid interface name'),
     },
     "event-scheduler": {
-        "misspelt": (b'SOKET="DIR/mysqld.sock"\n', "CONF: line 1 seems to mean SOCKET, and does not set it"),
+        "misspelt": (b'SOKET="DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
         "misspelt_after_another": (b'DEFAULTS_FILE=/dev/null\nMYSQL_SOCK="DIR/mysqld.sock"\n',
-                                   "CONF: line 2 seems to mean SOCKET, and does not set it"),
-        "blanks": (b'SOCKET = "DIR/mysqld.sock"\n', "CONF: line 1 seems to mean SOCKET, and does not set it"),
-        "small_letters": (b'socket="DIR/mysqld.sock"\n', "CONF: line 1 seems to mean SOCKET, and does not set it"),
+                                   "CONF: line 2 seems meant for SOCKET, but does not set it"),
+        "blanks": (b'SOCKET = "DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
+        "small_letters": (b'socket="DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
         "empty": (b'SOCKET=""\n', "CONF: SOCKET is empty"),
         "nothing_there": (b'SOCKET="/nowhere/mysqld.sok"\n', "CONF: no server has ever answered at SOCKET /nowhere/mysqld.sok: "
                                                             "it is misspelt, or its server has not run yet"),
@@ -220,9 +220,9 @@ UNCLEAR = {
     "process": {
         "missing": (None, "CONF cannot be read: No such file or directory"),
         "empty": (b"", "CONF does not set COMMAND. "),
-        "empty_value": (b'\nCOMMAND=""\n', "CONF does not set COMMAND, which line 2 seems to mean. "),
-        "misspelt": (b'# one\nCOMAND="/bin/sleep 600"\n', "CONF does not set COMMAND, which line 2 seems to mean. "),
-        "blanks": (b'COMMAND = "/bin/sleep 600"\n', "CONF does not set COMMAND, which line 1 seems to mean. "),
+        "empty_value": (b'\nCOMMAND=""\n', "CONF does not set COMMAND, although line 2 seems to try. "),
+        "misspelt": (b'# one\nCOMAND="/bin/sleep 600"\n', "CONF does not set COMMAND, although line 2 seems to try. "),
+        "blanks": (b'COMMAND = "/bin/sleep 600"\n', "CONF does not set COMMAND, although line 1 seems to try. "),
         "no_such_program": (b'\nCOMMAND="/usr/sbin/cmmon --nodaemon"\n',
                             "CONF: line 2: COMMAND: there is no program /usr/sbin/cmmon, or it is not executable. "),
         "no_such_name": (b"COMMAND=cmmon\n", "CONF: line 1: COMMAND: there is no program cmmon, or it is not executable. "),
@@ -233,7 +233,7 @@ UNCLEAR = {
         "no_quotes_and_a_substitution": (b"COMMAND=/bin/sleep $(echo 600)\n",
                                          "CONF cannot be understood: line 1: COMMAND: a value with blanks needs quotes around it. "),
         "cr_from_another_file": (b"\nX=$(printf '600\\r')\nCOMMAND=\"/bin/sleep $X\"\n",
-                                 "CONF: line 3: COMMAND holds a carriage return: a file that CONF reads has the line ends of Windows. "),
+                                 "CONF: line 3: COMMAND contains a carriage return: a file that CONF reads has Windows line endings. "),
     }}
 SPOILT = cases_of(UNREADABLE, ["a_folder", "exits"]) + [(hook, form) for hook in GOOD for form in UNCLEAR[hook]]
 
@@ -361,7 +361,7 @@ def test_addresses(tmp_path, address):
     host.conf.write_text(f'ADDRESS="{address}"\nINTERFACE=eth0\n')
     zero = ": a number may not begin with 0" if address in ADDRESSES[:4] else ""
     shown = address if "/" in address else f"{address}/32"
-    said = f'CONF: ADDRESS "{shown}" is no IPv4 address with a length, like 10.0.0.100/24{zero}. '
+    said = f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24{zero}. '
     assert host.run("promote") == (1, f"{said}{STARTS_NOTHING}\n")
     assert host.run("check") == (1, f"{said}{CANNOT_TELL} this host has the address\n")
 
@@ -425,4 +425,4 @@ def test_another_server_that_does_not_let_us_in(events):
     (events.dir / "second.sock").write_text("ERROR 1045 (28000): Access denied\n")
     events.conf.write_text(f'SOCKET="{events.dir}/second.sock"\n')
     assert events.run("check") == (1, "the server at DIR/second.sock says: ERROR 1045 (28000): Access denied. "
-                                      "So it cannot be told whether events run here (CONF)\n")
+                                      "So the hook cannot tell whether events run here (CONF)\n")

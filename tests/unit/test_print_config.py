@@ -37,7 +37,7 @@ def test_text(config):
                  'endpoints = ("unix:/s");                             # PATH:1',
                  '# state_dir = "/var/lib/galera-lease/a";             # default: /var/lib/galera-lease/NAME',
                  '#   silence = deadline - (demote_budget + kill_budget + margin) - renew',
-                 '#     = 5940ms - (300ms + 833ms + 400ms) - 300ms = 4107ms: so long the database may be silent, and no '
+                 '#     = 5940ms - (300ms + 833ms + 400ms) - 300ms = 4107ms: how long the database may be silent before the '
                  'controller is stopped',
                  '#   holds  renew <= ttl/3: 300ms <= 6s/3',
                  '#   holds  silence >= renew: 4107ms >= 300ms'):

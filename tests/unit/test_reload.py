@@ -92,7 +92,7 @@ def test_priority_reaches_the_core(running):
 
 def test_mistakes_change_nothing(running):
     lines = running.reload('priority = 7;\nttl = "20";\nnonsense = 1;\nhistory_days = 0;\n')
-    assert lines == ['level=error event=reload mistake="FILE:4: ttl: \\"20\\" is no duration: write \\"20s\\" or \\"20m\\""',
+    assert lines == ['level=error event=reload mistake="FILE:4: ttl: \\"20\\" is not a duration: write \\"20s\\" or \\"20m\\""',
                      'level=error event=reload mistake="FILE:5: nonsense: there is no such option"',
                      'level=error event=reload mistake="FILE:6: history_days: 0 is not between 1 and 36500"',
                      'level=error event=reload file=FILE mistakes=3 what="nothing is changed" action="mend it and reload"']

@@ -79,13 +79,13 @@ def test_goes_on_after_a_kill(recording):
     assert re.fullmatch(rf"{recording.trace}:{line}: the recording is cut off in this line; the \d+ steps before it: all as recorded\n", err)
     recording.start().stop()
     code, out, err = run("replay", str(recording.trace))
-    assert code == 0 and "3 segments, 0 gaps: all as recorded\n  1 run did not come to an end: killed, or still going on\n" in out, out + err
+    assert code == 0 and "3 segments, 0 gaps: all as recorded\n  1 run did not finish: killed, or still running\n" in out, out + err
 
 
 def test_a_difference(recording):
     line = edit(recording, "  READ op=1\n", "  READ op=7 causal\n")
     assert run("replay", str(recording.trace)) == (
-        1, "", f"{recording.trace}:{line}: the core answers otherwise (step 1)\n  recorded: READ op=7 causal\n  now:      READ op=1\n")
+        1, "", f"{recording.trace}:{line}: the core answers differently (step 1)\n  recorded: READ op=7 causal\n  now:      READ op=1\n")
 
 
 def test_damage(recording):

@@ -50,8 +50,8 @@ def test_configurations_that_are_taken(folder, form):
     assert run("run", "--check-config", "--config", str(path))[::2] == (0, "")
 
 
-NO_TEXT = "is no plain text, but UTF-16 or a binary file: save it as UTF-8"
-OTHER_QUOTE = 'is a quote of another kind: write "..."'
+NO_TEXT = "is not plain text, but UTF-16 or a binary file: save it as UTF-8"
+OTHER_QUOTE = 'is the wrong kind of quote: write "..."'
 REFUSED = {  # what is added to GOOD, or the whole file as bytes
     "utf16": (CLEAN.encode("utf-16"), f"CONF: {NO_TEXT}"),
     "utf16_without_mark": (CLEAN.encode("utf-16-be"), f"CONF: {NO_TEXT}"),
@@ -59,7 +59,7 @@ REFUSED = {  # what is added to GOOD, or the whole file as bytes
     "german_quotes": ("ttl = „20s“;\n", f"CONF:2: ttl: „ {OTHER_QUOTE}"),
     "french_quotes": ("ttl = «20s»;\n", f"CONF:2: ttl: « {OTHER_QUOTE}"),
     "single_quotes": ("ttl = '20s';\n", f"CONF:2: ttl: ' {OTHER_QUOTE}"),
-    "quotes_within_quotes": ('address = "“db”";\n', 'CONF:2: address: "“db”" holds characters that are not printable ASCII'),
+    "quotes_within_quotes": ('address = "“db”";\n', 'CONF:2: address: "“db”" contains characters that are not printable ASCII'),
     "no": ("tls = no;\n", "CONF:2: tls: no is neither true nor false"),
     "yes": ("standalone = Yes\n", "CONF:2: standalone: Yes is neither true nor false"),
     "on": ("require_match = on;\n", "CONF:2: require_match: on is neither true nor false"),
@@ -71,18 +71,18 @@ REFUSED = {  # what is added to GOOD, or the whole file as bytes
                            'CONF:3: files: a "," or the ")" that ends its list is missing before "ttl"'),
     "bracket_not_closed_at_the_end": ('files = ("/etc/passwd"\n', 'CONF:3: files: the ")" that ends its list is missing'),
     "brace_not_closed": ('webhooks = ( { url = "http://h"; );\n', 'CONF:2: a "}" is missing before the ")"'),
-    "a_semicolon_too_many": ('ttl = "20s";;\n', 'CONF:2: there is a ";" too many'),
+    "a_semicolon_too_many": ('ttl = "20s";;\n', 'CONF:2: there is an extra ";"'),
     "value_forgotten": ('ttl =\npriority = 5;\n', "CONF:2: ttl: its value is missing"),
-    "no_equals_sign": ('ttl "20s";\n', 'CONF:2: ttl: a "=" is missing behind it'),
+    "no_equals_sign": ('ttl "20s";\n', 'CONF:2: ttl: a "=" is missing after it'),
     "a_section": ('[galera-lease]\nttl = "20s";\n',
-                  'CONF:2: "[" stands where the name of an option should be, as in: ttl = "10s";'),
+                  'CONF:2: "[" is found where an option name is expected, as in: ttl = "10s";'),
     "a_spreadsheet": ('"ttl = ""20s"";"\n',
-                      'CONF:2: ""ttl = "" stands where the name of an option should be, as in: ttl = "10s";'),
+                      'CONF:2: ""ttl = "" is found where an option name is expected, as in: ttl = "10s";'),
     "comma_forgotten_between_files": ('files = ("/etc/passwd"\n"/etc/group");\n',
                                       'CONF:3: files: a "," is missing between "/etc/passwd" and "/etc/group"'),
     "comma_forgotten_between_patterns": ('files = ("/etc/passwd");\nignore_lines = ("^#" "^a");\n',
                                          'CONF:3: ignore_lines: a "," is missing between "^#" and "^a"'),
-    "blank_behind_a_file": ('files = ("/etc/passwd ");\n', 'CONF:2: files: "/etc/passwd " ends with a blank: there is no such file'),
+    "blank_behind_a_file": ('files = ("/etc/passwd ");\n', 'CONF:2: files: "/etc/passwd " ends with a space: there is no such file'),
     "more_than_32_bits": ("priority = 4294967346;\n", "CONF:2: priority: 4294967346 is not between 0 and 1000"),
     "leading_zero_is_not_octal": ("priority = 01001;\n", "CONF:2: priority: 1001 is not between 0 and 1000"),
     "a_dot_before_the_port": ('address = "10.0.0.1.9501";\n',
@@ -109,7 +109,7 @@ def test_a_comma_forgotten_between_endpoints(folder):
 def test_two_endpoints_in_one(folder):
     for two in ("unix:/run/no.sock,10.0.0.2:3306", "unix:/run/no.sock 10.0.0.2:3306"):
         assert check(folder, good(endpoints=f'("{two}")')) == (2, [
-            f'CONF:1: endpoints: "{two}" seems to be more than one: each has quotes of its own, and a comma between two'])
+            f'CONF:1: endpoints: "{two}" seems to be more than one: put each in its own quotes, with commas between them'])
 
 
 FOUR = "write four numbers without leading zeros"
@@ -133,7 +133,7 @@ WARNINGS = {
     "two_addresses": ('address = "a,b";\n', 'CONF:2: warning: address: "a,b" is neither one host nor one network'),
     "blank_behind_a_folder": ('run_dir = "/run/x ";\n', f'CONF:2: warning: run_dir: "/run/x " {BLANK}'),
     "blank_before_a_unit": ('controller_unit = " a.service";\n', f'CONF:2: warning: controller_unit: " a.service" {BLANK}'),
-    "comment_not_closed": ('/* ttl\npriority = 3;\n', "CONF:2: warning: a comment is not closed: nothing behind its \"/*\" is read"),
+    "comment_not_closed": ('/* ttl\npriority = 3;\n', "CONF:2: warning: a comment is not closed: nothing after its \"/*\" is read"),
     "no_such_file": ('files = ("/nowhere/x");\n', 'CONF:2: warning: files: there is no "/nowhere/x" on this host'),
     "no_such_files": ('files = ("/nowhere/*.cnf");\n', 'CONF:2: warning: files: nothing matches "/nowhere/*.cnf" on this host'),
 }
@@ -170,34 +170,34 @@ def test_includes(folder):
     assert shown.endswith("# conf/inner/b.conf:1")
     (inner / "b.conf").unlink()
     assert look() == (0, ['conf/inner/a.conf:2: warning: @include "b.conf": there is no conf/inner/b.conf, so the one in the working '
-                          "folder is read: write its whole path"])
+                          "folder is read: write its full path"])
     (folder / "b.conf").unlink()
     assert look() == (2, ["conf/inner/a.conf:2: @include: conf/inner/b.conf cannot be read"])
     (inner / "b.conf").write_text('@include "a.conf"\n')
     code, said = look()
-    assert code == 2 and "do they include one another?" in said[0]
+    assert code == 2 and "do the files include each other?" in said[0]
 
 
 # ---- a password, a webhook's secret: what is taken of each stands in unit/test_db.c
 
-QUOTED = "warning: {} has quotes around the word: they are taken as a part of it"
-HIDDEN = "warning: {} has a character that is invisible or not UTF-8: it is taken as a part of the word"
+QUOTED = "warning: {} has quotes around the password: they count as part of it"
+HIDDEN = "warning: {} has a character that is invisible or not UTF-8: it counts as part of the password"
 SECRETS = {
     "clean": (b"secret\n", None),
     "no_newline": (b"secret", None),
     "crlf": (b"secret\r\n", None),
     "byte_order_mark": (b"\xef\xbb\xbfsecret\n", None),
     "empty_lines_behind": (b"secret\n\r\n \n", None),
-    "blank_behind": (b"secret \n", "warning: {} has a blank before or behind the word: it is taken as a part of it"),
+    "blank_behind": (b"secret \n", "warning: {} begins or ends with a space: the space counts as part of the password"),
     "utf8": ("voilà\n".encode(), None),
     "quotes": (b'"secret"\n', QUOTED),
     "quotes_of_word_processors": ("“secret”\n".encode(), QUOTED),
     "no_break_space": ("secret\u00a0\n".encode(), HIDDEN),
     "space_of_no_width": ("\u200bsecret\n".encode(), HIDDEN),
     "latin1": ("voilà\n".encode("latin-1"), HIDDEN),
-    "two_lines": (b"c2VjcmV0\nIQ==\n", "warning: {} has more than one line: only the first is taken"),
+    "two_lines": (b"c2VjcmV0\nIQ==\n", "warning: {} has more than one line: only the first is used"),
     "utf16": ("secret\n".encode("utf-16"), "{} " + NO_TEXT),
-    "only_a_newline": (b"\r\n", "{} holds no usable password: one line of at most 255 printable characters"),
+    "only_a_newline": (b"\r\n", "{} contains no usable password: one line of at most 255 printable characters"),
 }
 
 
@@ -221,7 +221,7 @@ def test_check_shows_warnings(folder):
     write(folder / "p", 0o600, text="secret \n")
     check(folder, good(password_file='"DIR/p"', endpoints='("unix:DIR/none",)', state_dir='"DIR"', run_dir='"DIR"'))
     out = run("check", "--config", str(folder / "x.conf"), "--timeout", "1s")[1]
-    assert any(line.startswith("WARN") and "has a blank before or behind" in line for line in out.splitlines()), out
+    assert any(line.startswith("WARN") and "begins or ends with a space" in line for line in out.splitlines()), out
 
 
 # ---- certificates and keys
@@ -252,7 +252,7 @@ def pem(tmp_path_factory):
     return d
 
 
-LOCKED = "is encrypted, and nobody is there to type its pass phrase: openssl pkey -in {} -out NEW writes it without one"
+LOCKED = "is encrypted, and the sidecar cannot ask for its pass phrase: openssl pkey -in {} -out NEW writes it without one"
 PEM = [  # tls_cert, tls_key, what is said of each
     ("own.pem", "own.key", None, None),
     ("crlf.pem", "crlf.key", None, None),
@@ -263,11 +263,11 @@ PEM = [  # tls_cert, tls_key, what is said of each
      "is PKCS #12, not PEM: openssl pkcs12 -in {} -nocerts -nodes -out NEW converts it"),
     ("own.pem", "locked.key", None, LOCKED),
     ("own.pem", "locked-old.key", None, LOCKED),
-    ("own.key", "own.pem", "holds a key, and no certificate", "holds a certificate, and no key"),
+    ("own.key", "own.pem", "contains a key, and no certificate", "contains a certificate, and no key"),
     ("marked.pem", "marked.key", None, None),
     ("utf16.pem", "own.key", "is UTF-16: save it as UTF-8", None),
-    ("text.pem", "text.pem", "holds no certificate as PEM (-----BEGIN CERTIFICATE-----)",
-     "holds no private key as PEM (-----BEGIN PRIVATE KEY-----)"),
+    ("text.pem", "text.pem", "contains no certificate as PEM (-----BEGIN CERTIFICATE-----)",
+     "contains no private key as PEM (-----BEGIN PRIVATE KEY-----)"),
     ("own.pem", "other.key", None, "is not the key of DIR/own.pem"),
 ]
 
@@ -306,7 +306,7 @@ def test_bundles(folder, pem, form):
 
 # ---- hooks
 
-WINDOWS = "DIR/hook has the line ends of Windows, so it cannot be started: sed -i 's/\\r$//' DIR/hook mends it"
+WINDOWS = "DIR/hook has Windows line endings, so it cannot be started: sed -i 's/\\r$//' DIR/hook fixes it"
 HOOKS = {
     "clean": (b"#!/bin/sh\nexit 0\n", None),
     "no_last_newline": (b"#!/bin/sh", None),
@@ -314,13 +314,13 @@ HOOKS = {
     "crlf": (b"#!/bin/sh\r\nexit 0\r\n", WINDOWS),
     "crlf_and_env": (b"#!/usr/bin/env python3\r\n", WINDOWS),
     "cr_alone": (b"#!/bin/sh\rexit 0\r",
-                 "DIR/hook has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' DIR/hook mends it"),
+                 "DIR/hook has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' DIR/hook fixes it"),
     "crlf_where_it_does_no_harm": (b"#!/usr/bin/env python3\npass\r\n", None),
     "no_first_line": (b"exit 0\n", "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
     "comment_first": (b"# a hook\n#!/bin/sh\n",
                       "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
     "no_such_program": (b"#!/usr/bin/bsh\n", 'DIR/hook cannot be started: its first line names "/usr/bin/bsh": No such file or directory'),
-    "byte_order_mark": (b"\xef\xbb\xbf#!/bin/sh\n", "DIR/hook cannot be started: it begins with a byte-order mark: save it without"),
+    "byte_order_mark": (b"\xef\xbb\xbf#!/bin/sh\n", "DIR/hook cannot be started: it begins with a byte-order mark: save it without one"),
     "utf16": ("#!/bin/sh\n".encode("utf-16"), "DIR/hook cannot be started: it is UTF-16: save it as UTF-8"),
     "empty": (b"", "DIR/hook cannot be started: it is empty"),
     "a_program": (pathlib.Path("/bin/true").read_bytes(), None),
@@ -341,7 +341,7 @@ def test_lines_pasted_from_windows_into_a_hook(folder):
     for hook in '"DIR/h/1"', '"DIR/h"':
         assert check(folder, good(demote=hook)) == (0, [
             "CONF:1: warning: demote: line 3 of DIR/h/1 has the line end of Windows, which the shell takes as a part of the last word: "
-            "sed -i 's/\\r$//' DIR/h/1 mends it"])
+            "sed -i 's/\\r$//' DIR/h/1 fixes it"])
     write(hooks / "2", 0o755, text="")  # the warning hides nothing worse
     assert check(folder, good(demote='"DIR/h"')) == (2, ["CONF:1: demote: hook refused: DIR/h/2 cannot be started: it is empty"])
 
@@ -351,7 +351,7 @@ def test_lines_pasted_from_windows_into_a_hook(folder):
 CONFS = {
     "crlf": (b'COMMAND="/bin/sleep 600"\r\n', 0, None),
     "another_file_and_a_limit": (b'. /etc/os-release\nulimit -n 100\nCOMMAND="/bin/sleep $(echo 600)"\n', 0, None),
-    "misspelt": (b'\nCOMAND="/bin/sleep 600"\n', 2, "DIR/process.conf does not set COMMAND, which line 2 seems to mean"),
+    "misspelt": (b'\nCOMAND="/bin/sleep 600"\n', 2, "DIR/process.conf does not set COMMAND, although line 2 seems to try"),
     "no_such_program": (b'COMMAND="/usr/sbin/cmmon --nodaemon"\n', 2,
                         "DIR/process.conf: line 1: COMMAND: there is no program /usr/sbin/cmmon, or it is not executable"),
     "missing": (None, 0, "warning: DIR/process.conf cannot be read: No such file or directory"),

@@ -95,7 +95,7 @@ def test_a_full_run_dir_is_no_hanging_sidecar(sidecar, small_run_dir):
         code, _, said = run("status", "--config", str(config))
         assert code == 1 and f"run_dir {folder} is full" in said and "hangs" not in said, said
         checked = run("check", "--json", "--config", str(config))[1]
-        assert "run_dir is full" in checked and "make room there" in checked and "restart it" not in checked, checked
+        assert "run_dir is full" in checked and "free some space there" in checked and "restart it" not in checked, checked
         (folder / "controller.log").write_bytes(b"")
         time.sleep(2)
         assert run("status", "--config", str(config))[0] == 0

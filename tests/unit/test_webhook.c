@@ -109,14 +109,14 @@ static void test_addresses(void **state)
         {"http://h", NULL},
         {"https://h:8443/a/b?c=d", NULL},
         {"HTTPS://[::1]/", NULL},
-        {"file:///etc/passwd", "is no address: write http://host/path or https://host/path"},
+        {"file:///etc/passwd", "is not an address: write http://host/path or https://host/path"},
         {"ftp://h/", "is neither http nor https"},
         {"gopher://h/", "is neither http nor https"},
-        {"h/path", "is no address: write http://host/path or https://host/path"},
-        {"http://", "is no address: write http://host/path or https://host/path"},
-        {"http://h:99999/", "is no address: write http://host/path or https://host/path"},
-        {"http://me@h/", "holds a user name or password, and would be shown with it"},
-        {"http://me:secret@h/", "holds a user name or password, and would be shown with it"},
+        {"h/path", "is not an address: write http://host/path or https://host/path"},
+        {"http://", "is not an address: write http://host/path or https://host/path"},
+        {"http://h:99999/", "is not an address: write http://host/path or https://host/path"},
+        {"http://me@h/", "contains a user name or password, which would be shown with the URL"},
+        {"http://me:secret@h/", "contains a user name or password, which would be shown with the URL"},
     };
     char reason[128];
 

@@ -24,30 +24,30 @@ static const struct {
     {{"list", "--help"}, CLI_OK, "--long "},
     {{"status", "--help"}, CLI_OK, "--json "},
     {{"step-down", "--help"}, CLI_OK, "--reason TEXT "},
-    {{"hold", "--for", "1500ms"}, CLI_USAGE, "--for \"1500ms\" is no time for a hold"},
-    {{"hold", "--for", "25h"}, CLI_USAGE, "--for \"25h\" is no time for a hold"},
+    {{"hold", "--for", "1500ms"}, CLI_USAGE, "--for \"1500ms\" is not a valid time for a hold"},
+    {{"hold", "--for", "25h"}, CLI_USAGE, "--for \"25h\" is not a valid time for a hold"},
     {{"hold", "--reason", "x"}, CLI_USAGE, "give --for TIME"},
     {{"hold", "--for", "10m"}, CLI_USAGE, "give --reason TEXT"},
-    {{"switchover", "--to", "-x"}, CLI_USAGE, "--to \"-x\" is no member name"},
+    {{"switchover", "--to", "-x"}, CLI_USAGE, "--to \"-x\" is not a valid member name"},
     {{"--dump-fsm"}, CLI_OK, "\n    demoting -> fenced;\n"},
     {{"--dump-fsm", "now"}, CLI_USAGE, "the verb comes first"},
     {{"version", "--help"}, CLI_OK, "--json "},
     {{"version"}, CLI_OK, "galera-lease " GALERA_LEASE_VERSION "\n"},
     {{"--version"}, CLI_OK, "galera-lease " GALERA_LEASE_VERSION "\n"},
     {{"version", "--json"}, CLI_OK, "{\"version\": \"" GALERA_LEASE_VERSION "\"}\n"},
-    {{"elect"}, CLI_USAGE, "\"elect\" is no verb"},
+    {{"elect"}, CLI_USAGE, "\"elect\" is not a verb"},
     {{"history", "--since", "1d12h"}, CLI_USAGE, "which lease?"},
-    {{""}, CLI_USAGE, "\"\" is no verb"},
+    {{""}, CLI_USAGE, "\"\" is not a verb"},
     {{"list"}, CLI_USAGE, "which lease? give --config FILE or --lease NAME"},
     {{"list", "--config"}, CLI_USAGE, "requires an argument"},
-    {{"list", "--config", ""}, CLI_USAGE, "is no usable path"},
-    {{"list", "--lease", "../etc"}, CLI_USAGE, "--lease \"../etc\" is no lease name"},
+    {{"list", "--config", ""}, CLI_USAGE, "is not a usable path"},
+    {{"list", "--lease", "../etc"}, CLI_USAGE, "--lease \"../etc\" is not a valid lease name"},
     {{"list", "--lease", "a", "--config", "b"}, CLI_USAGE, "\"b\" is a second configuration"},
     {{"list", "--lease", "no-such-lease"}, CLI_USAGE, "/etc/galera-lease/no-such-lease.conf: cannot be read"},
     {{"list", "--config", "CONFIG", "rest"}, CLI_USAGE, "\"rest\" is one argument too many"},
-    {{"list", "--config", "CONFIG", "--timeout", "10"}, CLI_USAGE, "--timeout \"10\" is no time"},
-    {{"list", "--config", "CONFIG", "--timeout", "0s"}, CLI_USAGE, "--timeout \"0s\" is no time"},
-    {{"list", "--config", "CONFIG", "--timeout", "2h"}, CLI_USAGE, "--timeout \"2h\" is no time"},
+    {{"list", "--config", "CONFIG", "--timeout", "10"}, CLI_USAGE, "--timeout \"10\" is not a valid time"},
+    {{"list", "--config", "CONFIG", "--timeout", "0s"}, CLI_USAGE, "--timeout \"0s\" is not a valid time"},
+    {{"list", "--config", "CONFIG", "--timeout", "2h"}, CLI_USAGE, "--timeout \"2h\" is not a valid time"},
     /* An option of another verb is a mistake, not ignored. */
     {{"list", "--config", "CONFIG", "--print-sql"}, CLI_USAGE, "unrecognized option"},
     {{"run", "--config", "CONFIG", "--timeout", "1s"}, CLI_USAGE, "unrecognized option"},
@@ -59,11 +59,11 @@ static const struct {
     {{"list", "--config", "CONFIG", "--interval", "1s"}, CLI_USAGE, "--interval is for --watch"},
     {{"list", "--config", "CONFIG", "--watch", "--interval", "99ms"},
      CLI_USAGE,
-     "--interval \"99ms\" is no time"},
+     "--interval \"99ms\" is not a valid time"},
     {{"list", "--config", "CONFIG", "--watch", "--interval", "2h"},
      CLI_USAGE,
-     "--interval \"2h\" is no time"},
-    {{"check", "--help"}, CLI_OK, "exit: 0 all is well, 1 warnings, 2 failures, 3 it could not look\n"},
+     "--interval \"2h\" is not a valid time"},
+    {{"check", "--help"}, CLI_OK, "exit: 0 no problems, 1 warnings, 2 failures, 3 the check could not run\n"},
     {{"check"}, CHECK_UNKNOWN, "which lease?"},
     {{"check", "--config", "/nonexistent"}, CHECK_UNKNOWN, "/nonexistent: No such file"},
     {{"check", "--nonsense"}, CHECK_UNKNOWN, "unrecognized option"},
@@ -151,8 +151,8 @@ static void test_hint_at_the_schema(void **state)
         slurp(fd, err, sizeof err);
         static const char said[] =
             "galera-lease: cannot read the lease: h:1: there is no schema galera_lease here "
-            "(galera-lease init makes it), a table of it is gone, or this account may not "
-            "see it (is its role its default?): no such thing\n      do: galera-lease init with this "
+            "(galera-lease init creates it), one of its tables is missing, or this account may not "
+            "see it (check its default role): no such thing\n      do: galera-lease init with this "
             "configuration";
         assert_memory_equal(err, said, strlen(said));
     }
@@ -165,7 +165,7 @@ static void test_dead_or_unwilling(void **state)
         const char *says, *advice; /* NULL: none */
     } rows[] = {{0, "cannot reach the database: ", NULL},
                 {2002, "cannot reach the database: ", NULL},
-                {1045, "cannot use the database: ", "look at user and password_file"},
+                {1045, "cannot use the database: ", "check user and password_file"},
                 {1047, "cannot use the database: ", "bring the other nodes back"},
                 {3159, "cannot use the database: ", "give tls_ca"},
                 {65001, "cannot use the database: ", NULL},

@@ -185,7 +185,7 @@ static void test_notices(void **state)
         assert_memory_equal(text + sizeof first - 1 + i * (sizeof alarm - 1), alarm, sizeof alarm - 1);
     assert_string_equal(text + sizeof first - 1 + LISTING_ALARMS * (sizeof alarm - 1),
                         "... and more alarms: SELECT * FROM galera_lease.alarms\n"
-                        "When you have looked into it: galera-lease alarm ack --lease cmon --reason ...\n");
+                        "After you have investigated: galera-lease alarm ack --lease cmon --reason ...\n");
     free(text);
     f = open_memstream(&text, &size);
     listing_print_notices(&quiet, f);

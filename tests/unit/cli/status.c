@@ -38,7 +38,7 @@ static void test_status_of_a_leader(void **state)
                              "role:       leader\n"
                              "epoch:      42\n"
                              "time left:  17000 ms\n"
-                             "hold:       for 59 s yet\n"
+                             "hold:       for 59 s more\n"
                              "holder:     m\n"
                              "guardian:   running\n"
                              "contained:  cgroup\n"

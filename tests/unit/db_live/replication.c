@@ -81,11 +81,11 @@ static void test_wsrep_off_for_the_session(void **state)
     } steps[] = {
         {WORKER_LEASE, ADD_ONE, LEASE_ANSWER_ROW, ""},
         {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_ANSWER_UNKNOWN,
-         "this node does not say"},
+         "this node does not confirm"},
         {WORKER_LEASE, ADD_ONE, LEASE_ANSWER_ROW, ""},
         {WORKER_WRITE, ADD_ONE, LEASE_ANSWER_ROW, ""}, /* vouches for no other */
         {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_ANSWER_UNKNOWN,
-         "this node does not say"},
+         "this node does not confirm"},
         {WORKER_WRITE, "SET SESSION wsrep_on = OFF", LEASE_ANSWER_MISMATCH, ""},
         {WORKER_LEASE, ADD_ONE, LEASE_ANSWER_REFUSED, "wsrep_on is OFF"},
     };

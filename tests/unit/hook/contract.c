@@ -168,7 +168,7 @@ static void test_verify(void **state)
     assert_int_equal(hook_verify(folder, reason, sizeof reason), 0);
     chmod(path, 0775);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 1);
-    assert_non_null(strstr(reason, "writable by nobody else"));
+    assert_non_null(strstr(reason, "writable only by its owner"));
     assert_int_equal(hook_verify(folder, reason, sizeof reason), 1);
     chmod(path, 0644);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 1);

@@ -13,14 +13,14 @@ static void test_changes(void **state)
         enum replay_result result;
         const char *what;
     } changes[] = {
-        {"  READ op=1", "  READ op=9", REPLAY_DIFFERS, "the core answers otherwise"},
+        {"  READ op=1", "  READ op=9", REPLAY_DIFFERS, "the core answers differently"},
         {"read at=1s entropy=03 op=", "read at=1s entropy=04 op=", REPLAY_OK, NULL},
         {"answer=row", "answer=maybe", REPLAY_DAMAGED, "this is no value for the field"},
         {"tick at=", "tock at=", REPLAY_DAMAGED, "there is no such event"},
         {"state build=", "state of=", REPLAY_DAMAGED, "this state is of another build"},
-        {"segment format=1", "segment format=2", REPLAY_DAMAGED, "this is another format of recordings"},
+        {"segment format=1", "segment format=2", REPLAY_DAMAGED, "this recording has an unsupported format"},
         {"segment format=1", "sediment format=1", REPLAY_DAMAGED,
-         "this is no recording: it does not begin with a segment"},
+         "this is not a recording: it does not begin with a segment"},
         {"\nend\n", "\nend\nend\n", REPLAY_DAMAGED, "a line after the end"},
         {"start at=1s", "  READ op=1\nstart at=1s", REPLAY_DAMAGED, "a command without an event"},
         {"result=stopped", "result=failed", REPLAY_DIFFERS, NULL},
