@@ -157,7 +157,8 @@ static int make_page(struct node *n)
     snprintf(p.watchdog_device, sizeof p.watchdog_device, "%s", c->watchdog_device);
     if (config_wants_watchdog(c))
         p.watchdog = config_needs_watchdog(c) ? PAGE_WATCHDOG_REQUIRED : PAGE_WATCHDOG_AUTOMATIC;
-    p.watchdog_least_s = (uint32_t)((c->timing.margin_ns - FEED_EARLY_NS) / LEASE_NS_PER_S);
+    p.watchdog_least_s =
+        feed_least_s(c->timing.margin_ns, c->timing.ttl_ns - c->timing.ttl_ns / 100 - c->timing.renew_ns);
     return page_create(&p, &n->page, &n->page_fd);
 }
 

@@ -17,6 +17,8 @@
 
 #define MARK       "watchdog" /* in run_dir: the path of the device that was started */
 #define MISC_MAJOR 10         /* /dev/watchdog is another name of /dev/watchdog0 */
+#define MISC_MINOR 130
+#define MOST_S     60 /* some devices count longer times in minutes */
 
 /* ---------------------------------------------------------------- the mark */
 
@@ -71,39 +73,69 @@ static enum device_state judge(unsigned number, uint32_t least_s, const struct d
     return facts->least_s > least_s ? DEVICE_TOO_LONG : DEVICE_USABLE;
 }
 
+/* Any other device must not be opened and written to. */
+static bool find_number(dev_t device, unsigned *ret)
+{
+    char wanted[32], text[32];
+
+    *ret = 0;
+    if (device == makedev(MISC_MAJOR, MISC_MINOR))
+        return true;
+    *ret = minor(device);
+    snprintf(wanted, sizeof wanted, "%u:%u", major(device), minor(device));
+    attribute(*ret, "dev", text, sizeof text);
+    return strcmp(text, wanted) == 0;
+}
+
 enum device_state device_look(const char *device, const char *run_dir, uint32_t least_s,
                               struct device_facts *ret)
 {
     struct stat st;
+    unsigned number;
 
-    *ret = (struct device_facts){.least_s = 1, .most_s = 60};
-    if (stat(device, &st) < 0 || !S_ISCHR(st.st_mode))
+    *ret = (struct device_facts){.least_s = 1, .most_s = MOST_S};
+    if (stat(device, &st) < 0 || !S_ISCHR(st.st_mode) || !find_number(st.st_rdev, &number))
         return DEVICE_MISSING;
-    unsigned number = major(st.st_rdev) == MISC_MAJOR ? 0 : minor(st.st_rdev);
-
+    if (access(device, W_OK) < 0)
+        return DEVICE_DENIED;
     attribute(number, "identity", ret->name, sizeof ret->name);
     ret->least_s = count(number, "min_timeout", ret->least_s);
     ret->most_s = count(number, "max_timeout", ret->most_s);
+    if (ret->most_s > MOST_S && ret->least_s <= MOST_S)
+        ret->most_s = MOST_S;
     return judge(number, least_s, ret, is_marked(run_dir, device));
 }
 
+static const struct {
+    const char *name, *text;
+} states[DEVICE_STATES] = {
+    [DEVICE_UNTRIED] = {"untried", "the guardian has not looked at it yet"},
+    [DEVICE_USABLE] = {"usable", ""},
+    [DEVICE_ARMED] = {"armed", ""},
+    [DEVICE_MISSING] = {"missing", "there is no watchdog there"},
+    [DEVICE_BUSY] =
+        {"busy",
+         "another program uses it, like systemd (RuntimeWatchdogSec), sbd or the sidecar of another lease"},
+    [DEVICE_STAYS_ON] =
+        {"nowayout",
+         "it cannot be stopped again (nowayout), so each stop of galera-lease would reset the host"},
+    [DEVICE_STOPS_ALONE] =
+        {"no-magic-close",
+         "it stops when its program is killed (no magic close), so it protects from nothing"},
+    [DEVICE_TOO_LONG] = {"too-slow", "its shortest time-out is too long for margin and ttl"},
+    [DEVICE_FAILED] = {"failed", "it does not take its time-out"},
+    [DEVICE_DENIED] = {"denied", "this user may not open it"},
+    [DEVICE_UNMARKED] = {"run-dir", "its mark cannot be written in run_dir"},
+};
+
 const char *device_state_text(enum device_state state)
 {
-    static const char *const texts[DEVICE_STATES] = {
-        [DEVICE_UNTRIED] = "it was not needed yet",
-        [DEVICE_USABLE] = "",
-        [DEVICE_ARMED] = "",
-        [DEVICE_MISSING] = "there is no watchdog there",
-        [DEVICE_BUSY] = "another program uses it, like systemd (RuntimeWatchdogSec) or sbd",
-        [DEVICE_STAYS_ON] =
-            "it cannot be stopped again (nowayout), so each stop of galera-lease would reset the host",
-        [DEVICE_STOPS_ALONE] =
-            "it stops when its program is killed (no magic close), so it protects from nothing",
-        [DEVICE_TOO_LONG] = "its shortest time-out is too long for margin",
-        [DEVICE_FAILED] = "it does not take its time-out",
-    };
+    return (unsigned)state < DEVICE_STATES ? states[state].text : "";
+}
 
-    return (unsigned)state < DEVICE_STATES ? texts[state] : "";
+const char *device_state_name(enum device_state state)
+{
+    return (unsigned)state < DEVICE_STATES ? states[state].name : "";
 }
 
 /* ---------------------------------------------------------------- the device */
@@ -117,26 +149,39 @@ bool device_feed(int fd, uint32_t timeout_s)
            ioctl(fd, WDIOC_KEEPALIVE, 0) == 0;
 }
 
-int device_open(const char *device, const char *run_dir, uint32_t timeout_s, enum device_state *ret_state)
+/* Not every driver tells sysfs its shortest time-out. It must not be found out only when the lease ends. */
+static enum device_state try_out(int fd, uint32_t least_s, struct device_facts *facts)
+{
+    struct watchdog_info info = {0};
+
+    if (ioctl(fd, WDIOC_GETSUPPORT, &info) < 0 || !(info.options & WDIOF_MAGICCLOSE))
+        return DEVICE_STOPS_ALONE;
+    for (; facts->least_s <= least_s; facts->least_s++)
+        if (device_feed(fd, facts->least_s))
+            return DEVICE_ARMED;
+    return DEVICE_TOO_LONG;
+}
+
+int device_open(const char *device, const char *run_dir, uint32_t least_s, struct device_facts *facts,
+                enum device_state *ret_state)
 {
     char mark[PATH_MAX];
+    bool inherited = is_marked(run_dir, device); /* it runs: without the mark it would never be fed again */
 
     mark_path(run_dir, mark);
-    if (fsio_replace(mark, device, strlen(device), 0600, false) < 0) {
-        *ret_state = DEVICE_FAILED;
+    if (!inherited && fsio_replace(mark, device, strlen(device), 0600, false) < 0) {
+        *ret_state = DEVICE_UNMARKED;
         return -1;
     }
     int fd = open(device, O_WRONLY | O_CLOEXEC);
 
     if (fd < 0) {
         *ret_state = errno == EBUSY ? DEVICE_BUSY : DEVICE_MISSING;
-        unlink(mark);
+        if (!inherited)
+            unlink(mark);
         return -1;
     }
-    struct watchdog_info info = {0};
-    bool magic = ioctl(fd, WDIOC_GETSUPPORT, &info) == 0 && (info.options & WDIOF_MAGICCLOSE);
-
-    *ret_state = !magic ? DEVICE_STOPS_ALONE : device_feed(fd, timeout_s) ? DEVICE_ARMED : DEVICE_FAILED;
+    *ret_state = try_out(fd, least_s, facts);
     if (*ret_state == DEVICE_ARMED)
         return fd;
     device_stop(fd, run_dir);

@@ -24,6 +24,8 @@ enum device_state {
     DEVICE_STOPS_ALONE, /* no magic close */
     DEVICE_TOO_LONG,    /* its shortest time-out */
     DEVICE_FAILED,
+    DEVICE_DENIED,
+    DEVICE_UNMARKED, /* run_dir takes no file */
     DEVICE_STATES
 };
 
@@ -40,8 +42,13 @@ enum device_state device_look(const char *device, const char *run_dir, uint32_t 
 /* What is wrong with it, in a few words; "" when nothing is. */
 const char *device_state_text(enum device_state state);
 
-/* Starts it. The file descriptor, or -1 with the reason in @ret_state. */
-int device_open(const char *device, const char *run_dir, uint32_t timeout_s, enum device_state *ret_state);
+/* One word, for metrics. */
+const char *device_state_name(enum device_state state);
+
+/* Starts it with its shortest time-out, at most @least_s, and corrects that in @facts. Feed it at once. The
+ * file descriptor, or -1 with the reason in @ret_state. */
+int device_open(const char *device, const char *run_dir, uint32_t least_s, struct device_facts *facts,
+                enum device_state *ret_state);
 
 /* False: it takes another time-out, or none. */
 bool device_feed(int fd, uint32_t timeout_s);

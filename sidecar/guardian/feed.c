@@ -31,3 +31,11 @@ uint64_t feed_margin_ns(uint32_t least_s)
 {
     return least_s * S_NS + FEED_EARLY_NS;
 }
+
+uint32_t feed_least_s(uint64_t margin_ns, uint64_t healthy_ns)
+{
+    if (margin_ns < FEED_EARLY_NS || healthy_ns < FEED_EARLY_NS)
+        return 0;
+    return within((healthy_ns - FEED_EARLY_NS) / (2 * S_NS), 0,
+                  (uint32_t)((margin_ns - FEED_EARLY_NS) / S_NS));
+}

@@ -28,3 +28,7 @@ struct feed feed_plan(uint64_t left_ns, uint32_t least_s, uint32_t most_s);
 
 /* The margin M with which a fence has K to itself before the host is reset. */
 uint64_t feed_margin_ns(uint32_t least_s);
+
+/* How long the shortest time-out of a device may be. It fits into the margin, and is still fed with
+ * @healthy_ns, the least that a healthy leader has left. 0: no device will do. */
+uint32_t feed_least_s(uint64_t margin_ns, uint64_t healthy_ns);

@@ -16,6 +16,7 @@
 
 #define STACK_SIZE ((size_t)64 * 1024)   /* locked in memory */
 #define LOOK_NS    UINT64_C(10000000000) /* a device may come and go */
+#define RETRY_NS   UINT64_C(500000000)   /* while it cannot be used */
 
 struct watchdog {
     struct page *page;
@@ -26,6 +27,7 @@ struct watchdog {
     int device_fd; /* -1: not open */
     struct device_facts facts;
     enum device_state said;
+    enum device_state flaw; /* seen only while it was open; DEVICE_UNTRIED: none */
 };
 
 /* The sidecar writes the log: this thread must not wait for a disk. */
@@ -37,43 +39,58 @@ static void tell(struct watchdog *w, const struct page_view *view, enum device_s
     w->said = state;
 }
 
+/* A flaw is remembered until the device goes away. Else this member would be elected again and again. */
 static enum device_state look(struct watchdog *w)
 {
     const struct page_config *c = &w->page->config;
+    enum device_state state = device_look(c->watchdog_device, c->run_dir, c->watchdog_least_s, &w->facts);
 
-    return device_look(c->watchdog_device, c->run_dir, c->watchdog_least_s, &w->facts);
+    if (state == DEVICE_MISSING)
+        w->flaw = DEVICE_UNTRIED;
+    return state == DEVICE_USABLE && w->flaw != DEVICE_UNTRIED ? w->flaw : state;
 }
 
-/* Opened for the first start of a controller, and again after each confirmed stop. */
-static enum device_state arm(struct watchdog *w, uint32_t timeout_s)
+/* For each start of a controller, and after the death of a guardian. Returns the time until the next look. */
+static uint64_t arm(struct watchdog *w, const struct page_view *view)
 {
     const struct page_config *c = &w->page->config;
-    enum device_state state = DEVICE_ARMED;
+    enum device_state state = look(w);
 
-    if (w->device_fd >= 0) {
-        if (device_feed(w->device_fd, timeout_s))
-            return DEVICE_ARMED;
-        device_stop(w->device_fd, c->run_dir);
-        w->device_fd = -1;
-        return DEVICE_FAILED;
+    if (state == DEVICE_USABLE) {
+        /* To open it may feed it for that long. */
+        struct feed plan = feed_plan(view->left_ns, c->watchdog_least_s, c->watchdog_least_s);
+
+        if (plan.timeout_s == 0)
+            return plan.next_ns;
+        w->device_fd = device_open(c->watchdog_device, c->run_dir, c->watchdog_least_s, &w->facts, &state);
+        if (w->device_fd >= 0)
+            return 0; /* that took time: the first feeding needs a new look at the page */
+        if (state == DEVICE_STOPS_ALONE || state == DEVICE_TOO_LONG)
+            w->flaw = state;
     }
-    state = look(w);
-    if (state == DEVICE_USABLE)
-        w->device_fd = device_open(c->watchdog_device, c->run_dir, timeout_s, &state);
-    return state;
+    tell(w, view, state);
+    return RETRY_NS;
 }
 
-/* Until when it may be left alone. */
+/* Returns the time until the next look. */
 static uint64_t feed(struct watchdog *w, const struct page_view *view)
 {
     struct feed plan = feed_plan(view->left_ns, w->facts.least_s, w->facts.most_s);
 
     if (plan.timeout_s == 0)
         return plan.next_ns;
-    enum device_state state = arm(w, plan.timeout_s);
-
-    tell(w, view, state);
-    return state == DEVICE_ARMED ? plan.next_ns : LOOK_NS;
+    if (device_feed(w->device_fd, plan.timeout_s)) {
+        tell(w, view, DEVICE_ARMED);
+        return plan.next_ns;
+    }
+    /* A broken device must not reset a healthy host. During a fence it is left to run out. */
+    if (view->state == PAGE_STATE_FENCING)
+        return plan.next_ns;
+    device_stop(w->device_fd, w->page->config.run_dir);
+    w->device_fd = -1;
+    w->flaw = DEVICE_FAILED;
+    tell(w, view, look(w));
+    return RETRY_NS;
 }
 
 /* Also one that runs since the death of an earlier guardian. */
@@ -109,7 +126,7 @@ static void *keep(void *userdata)
                       (view.state == PAGE_STATE_ARMED || view.state == PAGE_STATE_FENCING);
 
         if (needed) {
-            wait_for_news(w, feed(w, &view));
+            wait_for_news(w, w->device_fd < 0 ? arm(w, &view) : feed(w, &view));
             continue;
         }
         /* After the deadline nothing may feed it, and only a confirmed stop ends it. */
@@ -119,7 +136,7 @@ static void *keep(void *userdata)
         }
         if (ending)
             return NULL;
-        wait_for_news(w, LOOK_NS);
+        wait_for_news(w, w->said == DEVICE_USABLE ? LOOK_NS : RETRY_NS);
     }
 }
 
@@ -133,7 +150,6 @@ struct watchdog *watchdog_start(struct page *page, int notify_fd)
     w->page = page;
     w->notify_fd = notify_fd;
     w->device_fd = -1;
-    w->facts = (struct device_facts){.least_s = page->config.watchdog_least_s, .most_s = 60};
     w->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_SIZE);
@@ -161,4 +177,6 @@ void watchdog_end(struct watchdog *w)
     atomic_store(&w->ending, true);
     watchdog_wake(w);
     pthread_join(w->thread, NULL);
+    close(w->wake_fd);
+    free(w);
 }

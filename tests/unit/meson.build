@@ -34,6 +34,8 @@ test('dashboard', executable('test_dashboard', 'test_dashboard.c', dependencies:
 test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]), suite: 'unit', timeout: 60, priority: long)
 test('page', executable('test_page', 'test_page.c', dependencies: [page_dep, dep_threads, dep_cmocka]), suite: 'unit')
 test('feed', executable('test_feed', 'test_feed.c', dependencies: [device_dep, dep_cmocka]), suite: 'unit')
+test('watchdog', executable('test_watchdog', 'test_watchdog.c', '../../sidecar/guardian/watchdog.c', dependencies: [device_dep, page_dep, dep_threads, dep_cmocka],
+  link_args: ['-Wl,--wrap=stat64', '-Wl,--wrap=ioctl', '-Wl,--wrap=fsio_read']), suite: 'unit', timeout: 120)
 test('guardian', executable('test_guardian', files('guardian/main.c', 'guardian/kit.c', 'guardian/due.c', 'guardian/sidecar.c',
   'guardian/kill.c', 'guardian/obstacle.c'), dependencies: [keeper_dep, page_dep, hook_dep, dep_cmocka]),
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'GUARDIAN': exe_guardian.full_path()},

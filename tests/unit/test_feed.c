@@ -72,12 +72,30 @@ static void test_renewed_every_half_second(void **state)
     }
 }
 
+/* A device that is accepted is fed on a healthy leader. */
+static void test_slow_devices(void **state)
+{
+    (void)state;
+    assert_int_equal(feed_least_s(1300 * MS_NS, 9400 * MS_NS), 1);
+    assert_int_equal(feed_least_s(0, 9400 * MS_NS), 0);
+    for (uint64_t healthy = S_NS; healthy < 30 * S_NS; healthy += 70 * MS_NS)
+        for (uint64_t margin = 0; margin < healthy; margin += 110 * MS_NS) {
+            uint32_t least_s = feed_least_s(margin, healthy);
+
+            if (least_s == 0)
+                continue;
+            assert_true(feed_margin_ns(least_s) <= margin);
+            assert_true(feed_plan(healthy, least_s, MOST_S).timeout_s > 0);
+        }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_left_alone),
         cmocka_unit_test(test_killed_at_any_time),
         cmocka_unit_test(test_renewed_every_half_second),
+        cmocka_unit_test(test_slow_devices),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

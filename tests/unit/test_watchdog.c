@@ -1,0 +1,344 @@
+/* The guardian's thread for the watchdog, on a real page, with drivers that no emulator has. The device is a
+ * plain file: a "V" in it is the magic close. */
+#include <errno.h>
+#include <limits.h>
+#include <linux/watchdog.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "guardian/device.h"
+#include "guardian/watchdog.h"
+#include "util/fsio.h"
+
+#define MS_NS UINT64_C(1000000)
+#define SYSFS "/sys/class/watchdog/watchdog0/"
+
+#define SOON(condition)                                                                                      \
+    for (unsigned waited_ms = 0; !(condition); waited_ms++) {                                                \
+        assert_true(waited_ms < 5000);                                                                       \
+        usleep(1000);                                                                                        \
+    }
+
+static struct driver {
+    atomic_int least_s, most_s, timeout_s, feedings, refusals;
+    atomic_bool magic, nowayout, active;
+    dev_t number;
+} driver;
+static struct page_config config;
+static struct page *page;
+static struct watchdog *watchdog;
+static struct clocks clocks;
+static char mark[PATH_MAX];
+
+/* ---------------------------------------------------------------- the kernel */
+
+int __wrap_stat64(const char *path, struct stat *st);
+int __wrap_ioctl(int fd, unsigned long request, void *argument);
+int __wrap_fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
+int __real_fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
+
+int __wrap_stat64(const char *path, struct stat *st)
+{
+    int r = lstat(path, st);
+
+    if (strcmp(path, config.watchdog_device) == 0)
+        *st = (struct stat){.st_mode = S_IFCHR, .st_rdev = driver.number};
+    return r;
+}
+
+int __wrap_ioctl(int fd, unsigned long request, void *argument)
+{
+    (void)fd;
+    if (request == WDIOC_GETSUPPORT)
+        ((struct watchdog_info *)argument)->options = driver.magic ? WDIOF_MAGICCLOSE : 0;
+    if (request != WDIOC_SETTIMEOUT)
+        return 0;
+    int timeout_s = *(int *)argument;
+
+    if (timeout_s < driver.least_s || timeout_s > driver.most_s) {
+        driver.refusals++;
+        return -1;
+    }
+    driver.timeout_s = timeout_s;
+    driver.feedings++;
+    return 0;
+}
+
+/* It does not tell its shortest time-out. */
+int __wrap_fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
+{
+    if (strcmp(path, SYSFS "nowayout") == 0)
+        snprintf(buf, size, "%d\n", driver.nowayout);
+    else if (strcmp(path, SYSFS "state") == 0)
+        snprintf(buf, size, "%s\n", driver.active ? "active" : "inactive");
+    else if (strcmp(path, SYSFS "max_timeout") == 0)
+        snprintf(buf, size, "%d\n", driver.most_s);
+    else if (strcmp(path, SYSFS "dev") == 0)
+        snprintf(buf, size, "247:0\n");
+    else
+        return strncmp(path, "/sys/", 5) == 0 ? -ENOENT : __real_fsio_read(path, buf, size, ret_length);
+    return 0;
+}
+
+/* ---------------------------------------------------------------- the sidecar */
+
+static void put(const char *path, const char *text)
+{
+    assert_int_equal(fsio_replace(path, text, strlen(text), 0600, false), 0);
+}
+
+static int set_up(void **state)
+{
+    char dir[] = "/tmp/test_watchdog.XXXXXX";
+    int fd;
+
+    (void)state;
+    assert_non_null(mkdtemp(dir));
+    driver = (struct driver){.least_s = 1, .most_s = 2046, .magic = true, .number = makedev(247, 0)};
+    config = (struct page_config){.watchdog = PAGE_WATCHDOG_REQUIRED, .watchdog_least_s = 1};
+    snprintf(config.run_dir, sizeof config.run_dir, "%s", dir);
+    snprintf(config.watchdog_device, sizeof config.watchdog_device, "%s/device", dir);
+    snprintf(mark, sizeof mark, "%s/watchdog", dir);
+    put(config.watchdog_device, "");
+    clocks_init(&clocks);
+    assert_int_equal(page_create(&config, &page, &fd), 0);
+    return close(fd);
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    watchdog_end(watchdog);
+    watchdog = NULL;
+    page = page_unmap(page);
+    unlink(mark);
+    return remove(config.watchdog_device) | rmdir(config.run_dir);
+}
+
+static void wake(void)
+{
+    if (!watchdog)
+        watchdog = watchdog_start(page, -1);
+    watchdog_wake(watchdog);
+}
+
+/* Before a look at what must not happen. */
+static void settle(void)
+{
+    wake();
+    usleep(150000);
+}
+
+static void lease_left(uint64_t ms)
+{
+    clocks_sample(&clocks);
+    if (page_extend(page, clocks.fast_ns + ms * MS_NS, &clocks) == PAGE_DISARMED)
+        page_arm(page, 1, clocks.fast_ns + ms * MS_NS, &clocks);
+    wake();
+}
+
+static bool says(enum device_state state)
+{
+    bool current;
+
+    return page_watchdog(page, &current) == state && current;
+}
+
+static void lead(void)
+{
+    lease_left(3600000);
+    SOON(says(DEVICE_ARMED));
+}
+
+static bool disarmed(void)
+{
+    char text[8];
+
+    return fsio_read(config.watchdog_device, text, sizeof text, NULL) >= 0 && text[0] == 'V';
+}
+
+static void left_by_a_killed_guardian(void)
+{
+    driver.active = true;
+    put(mark, config.watchdog_device);
+}
+
+/* ---------------------------------------------------------------- the rules */
+
+static void test_fed_only_within_the_deadline(void **state)
+{
+    (void)state;
+    lead();
+    assert_int_equal(driver.timeout_s, 60);
+    lease_left(10000);
+    SOON(driver.timeout_s < 10);
+    lease_left(2000);
+    settle();
+    int feedings = driver.feedings;
+
+    settle();
+    settle();
+    assert_in_range(driver.feedings, feedings, feedings + 1); /* one may have been under way */
+    lease_left(30000);
+    SOON(driver.timeout_s > 10);
+}
+
+static void test_disarmed_only_after_the_stop(void **state)
+{
+    struct page_clock clock = {0};
+
+    (void)state;
+    lead();
+    lease_left(0);
+    settle();
+    page_order_fence(page, 1);
+    settle();
+    assert_false(disarmed());
+    struct page_view view = page_look(page, &clock);
+
+    assert_true(page_set_stopped(page, &view));
+    wake();
+    SOON(disarmed());
+}
+
+static void test_left_running_until_nothing_is_left(void **state)
+{
+    (void)state;
+    left_by_a_killed_guardian();
+    wake();
+    SOON(atomic_load(&page->watchdog) != 0);
+    assert_false(disarmed());
+    assert_int_equal(driver.feedings, 0);
+    atomic_store(&page->nothing_left, true);
+    wake();
+    SOON(disarmed());
+}
+
+static void test_taken_over_at_the_second_try(void **state)
+{
+    (void)state;
+    left_by_a_killed_guardian();
+    assert_int_equal(unlink(config.watchdog_device), 0);
+    assert_int_equal(mkdir(config.watchdog_device, 0700), 0); /* open() fails */
+    lease_left(30000);
+    SOON(says(DEVICE_MISSING));
+    assert_int_equal(rmdir(config.watchdog_device), 0);
+    put(config.watchdog_device, "");
+    SOON(says(DEVICE_ARMED));
+    assert_false(disarmed());
+}
+
+/* ---------------------------------------------------------------- the devices */
+
+static void assert_refused(enum device_state fault)
+{
+    lease_left(30000);
+    SOON(says(fault));
+    page_disarm(page);
+    settle();
+    assert_true(says(fault));
+    assert_int_equal(driver.feedings, 0);
+}
+
+static void test_nowayout(void **state)
+{
+    (void)state;
+    driver.nowayout = true;
+    assert_refused(DEVICE_STAYS_ON);
+}
+
+static void test_no_magic_close(void **state)
+{
+    (void)state;
+    driver.magic = false;
+    assert_refused(DEVICE_STOPS_ALONE);
+}
+
+static void test_another_kind_of_device(void **state)
+{
+    (void)state;
+    driver.number = makedev(10, 200);
+    assert_refused(DEVICE_MISSING);
+}
+
+static void test_untold_least_too_long(void **state)
+{
+    (void)state;
+    driver.least_s = 3;
+    assert_refused(DEVICE_TOO_LONG);
+    assert_true(disarmed());
+}
+
+static void test_untold_least_fits(void **state)
+{
+    (void)state;
+    driver.least_s = 3;
+    page->config.watchdog_least_s = 4;
+    lead();
+    lease_left(3000);
+    settle();
+    assert_false(disarmed());
+}
+
+static void test_short_longest_time_out(void **state)
+{
+    (void)state;
+    driver.most_s = 15;
+    lead();
+    assert_int_equal(driver.timeout_s, 15);
+}
+
+static void test_broken_on_a_healthy_host(void **state)
+{
+    (void)state;
+    lead();
+    driver.least_s = INT_MAX;
+    wake();
+    SOON(says(DEVICE_FAILED));
+    assert_true(disarmed());
+}
+
+static void test_broken_during_a_fence(void **state)
+{
+    (void)state;
+    lead();
+    page_order_fence(page, 1);
+    wake();
+    SOON(says(DEVICE_ARMED));
+    driver.least_s = INT_MAX;
+    settle();
+    SOON(driver.refusals > 0);
+    assert_false(disarmed());
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_fed_only_within_the_deadline),
+        TEST(test_disarmed_only_after_the_stop),
+        TEST(test_left_running_until_nothing_is_left),
+        TEST(test_taken_over_at_the_second_try),
+        TEST(test_nowayout),
+        TEST(test_no_magic_close),
+        TEST(test_another_kind_of_device),
+        TEST(test_untold_least_too_long),
+        TEST(test_untold_least_fits),
+        TEST(test_short_longest_time_out),
+        TEST(test_broken_on_a_healthy_host),
+        TEST(test_broken_during_a_fence),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
