@@ -47,10 +47,9 @@ int orphan_end(const char *lease, const char *run_dir, const char *state_dir)
 
     if (somebody_looks_after_it(state_dir))
         return 0;
-    if (state != TREE_RUNNING && state != TREE_LOST && !unit_lives(run_dir)) {
-        device_stop_left(run_dir);
+    /* The watchdog runs on: hooks may have started a controller that only their check can see. */
+    if (state != TREE_RUNNING && state != TREE_LOST && !unit_lives(run_dir))
         return 0;
-    }
     log_warning(
         "fence",
         "lease=%s what=\"sidecar and guardian have ended, and the controller may still run\" action=\"it is "
