@@ -179,6 +179,8 @@ What _/metrics_ has, each with the prefix *galera_lease_* and the label lease; o
 :  the clock on which leases are held; if it gains or loses 1 % against Prometheus' own, two controllers may run
 |  *watchdog_armed*
 :  1: the kernel's watchdog runs: it resets this host if the controller cannot be stopped
+|  *watchdog_fault*
+:  1 while the configured watchdog cannot be used, by _fault_: missing, denied, busy, nowayout, no-magic-close, too-slow, failed, run-dir, untried
 |  *loop_stall_max_seconds*
 :  the longest that one callback kept the event loop
 |  *loop_lateness_seconds*
@@ -564,13 +566,17 @@ Any other answer is final; redirects are not followed. *galera-lease status* cou
 *watchdog* (default "off")
 	The kernel's watchdog resets this host if its controller cannot be stopped before the lease ends: when sidecar and guardian were both killed or
 	hang, or when the kernel does not let the controller end. "automatic": it is used where there is one; else the log and *check* warn.
-	"required": this member leads only with it.
+	"required": this member leads only with it, and steps down when the device is lost.
 
-	The guardian starts the device before each start of the controller, and stops it when the stop is confirmed. The reset comes between *margin*
-	and 0.1s before the end of the lease, so *margin* is at least 1.3s: the shortest time-out of a device, 1s, and 300ms.
+	The guardian starts the device before each start of the controller, and stops it when the stop is confirmed. If a fence fails, the reset comes between *margin*
+	and 0.1s before the end of the lease, so *margin* is at least 1.3s: the shortest time-out of a device, 1s, and 300ms. A slower device needs a longer
+	*margin*, and twice its shortest time-out and 300ms must fit into *ttl* less 1 % and *renew*. If the guardian is dead or frozen, the reset can come earlier: at most 60s after the last feeding, also in a hold.
 
 	A device is not used if it cannot be stopped again (nowayout), if another program has it (systemd's _RuntimeWatchdogSec_, sbd, the sidecar of
-	another lease), or if it stops when its program is killed. *status* and *check* say so. A hypervisor that stops a guest stops its watchdog, too. A guardian
+	another lease), or if it stops when its program is killed. The log, *status*, *check* and the metric _watchdog_fault_ say so. The kernel must describe
+	the device in _/sys/class/watchdog_. A device that failed while it was open is tried again after a restart of the sidecar.
+
+	A hypervisor that stops a guest stops its watchdog, too. A guardian
 	that stands still for seconds, as in a debugger, also ends in a reset.
 
 *watchdog_device* (default "/dev/watchdog")

@@ -102,6 +102,22 @@ void guardian_heard(void *userdata)
     }
 }
 
+/* Fitness counts in elections only. A leader that has lost a required watchdog steps down. */
+static void leave_without_watchdog(struct node *n)
+{
+    struct lease_event e = {.type = LEASE_EVENT_REQUEST,
+                            .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
+
+    if (!n->watches.unguarded || n->watchdog_said == DEVICE_UNTRIED || n->lease.role != LEASE_LEADER ||
+        n->lease.handover)
+        return;
+    log_warning(
+        "watchdog",
+        "lease=%s device=%s means=\"the watchdog is required and cannot be used: this member steps down\"",
+        n->config->name, n->config->watchdog_device);
+    node_feed(n, &e);
+}
+
 /* A second each: how long it may give no sign of life, with some for a crowded machine. */
 static uint64_t quiet_limit(const struct lease_timing *t)
 {
@@ -117,6 +133,7 @@ void guardian_watch(struct node *n)
 {
     uint64_t attempts = atomic_load(&n->page->attempts), epoch;
 
+    leave_without_watchdog(n);
     if (!page_fencing(n->page) || page_stopped(n->page, &epoch) || n->keeper.pid == 0 ||
         attempts != n->guardian_attempts) {
         n->guardian_attempts = attempts;
@@ -155,6 +172,11 @@ const char *guardian_watchdog_fault(const struct node *n)
     return config_wants_watchdog(n->config) && state != DEVICE_USABLE && state != DEVICE_ARMED
                ? device_state_text(state)
                : NULL;
+}
+
+const char *guardian_watchdog_fault_name(const struct node *n)
+{
+    return guardian_watchdog_fault(n) ? device_state_name(watchdog_state(n)) : "";
 }
 
 void guardian_nothing_left(struct node *n)

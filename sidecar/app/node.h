@@ -147,12 +147,14 @@ void node_silent(struct node *node, const char *endpoint);  /* it did not answer
 /* guardian.c: for the loop; the first start cannot fail, it is tried again. */
 void guardian_start(void *node);
 void guardian_heard(void *node);
-/* Every second: one that was told to fence and does nothing is killed, so that another one does it. */
+/* Every second: one that was told to fence and does nothing is killed, so that another one does it. A leader
+ * without its required watchdog steps down. */
 void guardian_watch(struct node *node);
 
 bool guardian_watchdog_armed(const struct node *node);
 /* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
 const char *guardian_watchdog_fault(const struct node *node);
+const char *guardian_watchdog_fault_name(const struct node *node); /* one word; empty: no fault */
 /* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
 void guardian_nothing_left(struct node *node);
 

@@ -84,6 +84,7 @@ static void fill_leadership(const struct node *n, struct view *v)
     v->epoch_seen = l->epoch_seen;
     v->guardian_up = l->guardian_up;
     v->watchdog_armed = guardian_watchdog_armed(n);
+    snprintf(v->watchdog_fault, sizeof v->watchdog_fault, "%s", guardian_watchdog_fault_name(n));
     v->regression = l->regression;
     v->unstopped = l->stop == LEASE_STOP_FENCE;
     v->drifted = l->drifted;

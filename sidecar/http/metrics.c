@@ -194,6 +194,9 @@ static void safety_net(struct metrics *m, const struct view *v, const struct ans
     duration(m, "clock_seconds", now->clocks.fast_ns,
              "The clock that times leases. It must run at the same rate as other clocks.");
     number(m, "watchdog_armed", "gauge", v->watchdog_armed, "1: a kernel watchdog is armed.");
+    family(m, "watchdog_fault", "gauge", "1: the configured watchdog cannot be used.");
+    if (v->watchdog_fault[0])
+        labelled(m, "fault", v->watchdog_fault, 1);
     duration(m, "loop_stall_max_seconds", v->stall_max_ns,
              "The longest time that one callback blocked the event loop.");
     family(m, "loop_lateness_seconds", "histogram", "How late the loop's timers were.");

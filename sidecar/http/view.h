@@ -33,7 +33,8 @@ struct view {
     uint64_t deadline_fast_ns, hold_left_ns; /* 0: none */
     uint64_t epoch, epoch_seen;
     bool guardian_up, watchdog_armed, regression, drifted;
-    bool unstopped; /* the controller must be stopped, and its check hook does not confirm it */
+    bool unstopped;          /* the controller must be stopped, and its check hook does not confirm it */
+    char watchdog_fault[16]; /* one word; empty: none */
     enum view_health health;
     uint64_t heard_fast_ns; /* when the database last answered; 0: never */
 
