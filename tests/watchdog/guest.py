@@ -4,7 +4,6 @@ Its system is this host's: Debian's kernel, busybox, and the programs under test
 network of a node of the lab, and reaches the database by its address. What is typed at its serial console runs there as root.
 """
 import fcntl
-import gzip
 import json
 import os
 import pathlib
@@ -31,7 +30,8 @@ ip addr add 10.0.2.15/24 dev eth0
 ip link set eth0 up
 ip route add default via 10.0.2.2
 stty -echo -F /dev/ttyS0
-while :; do sh </dev/ttyS0 >/dev/ttyS0 2>&1; done
+echo the-guest-is-up >/dev/ttyS0
+while :; do ash </dev/ttyS0 >/dev/ttyS0 2>&1; done
 """
 
 
@@ -67,10 +67,10 @@ def libraries(program):
 
 
 def pack(folder):
-    """What is in @folder as the guest's root."""
+    """What is in @folder as the guest's root. Not compressed: the guest would need seconds to unpack it."""
     names = subprocess.run(["find", ".", "-print0"], cwd=folder, check=True, capture_output=True).stdout
-    return gzip.compress(subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=folder, input=names, check=True,
-                                        capture_output=True).stdout, 1)
+    return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=folder, input=names, check=True,
+                          capture_output=True).stdout
 
 
 class Guest:
@@ -86,7 +86,8 @@ class Guest:
         self.put("/bin/busybox", "/bin/busybox")
         for program in (BINARY, LIBEXEC / "galera-lease-guardian", LIBEXEC / "galera-lease-launch", TICKER):
             self.put_program(program, f"/opt/{program.name}")
-        self.put_program("/bin/grep", "/bin/grep")  # hooks/process needs GNU's
+        for program in ("/bin/sh", "/bin/grep", "/bin/sed"):  # hooks/process needs GNU's, and busybox's shell prefers its own
+            self.put_program(program, program)
         self.put(ROOT / "hooks/process", "/opt/hooks/process")
         for module in MODULES:
             self.put(KERNEL / f"{module}.ko", f"/modules/{module}.ko")
@@ -117,11 +118,13 @@ class Guest:
         self.process = subprocess.Popen(
             [*self.node.inside(), "qemu-system-x86_64", "-accel", "tcg", "-m", "512", "-display", "none", "-serial", "stdio",
              "-nic", "user,model=e1000", "-device", "i6300esb", "-action", "watchdog=reset", "-no-reboot", "-kernel", str(KERNEL / "vmlinuz"),
-             "-initrd", str(self.dir / "initrd"), "-append", "console=ttyS0 quiet panic=-1", "-chardev", f"pipe,id=qmp,path={self.dir}/qmp",
+             "-initrd", str(self.dir / "initrd"), "-append", "console=ttyS0 quiet panic=-1 cryptomgr.notests no_timer_check",
+             "-chardev", f"pipe,id=qmp,path={self.dir}/qmp",
              "-mon", "chardev=qmp,mode=control"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         threading.Thread(target=self._listen, daemon=True).start()
         threading.Thread(target=self._note_events, daemon=True).start()
-        self.run("true", 60)
+        wait_for("the guest", lambda: "the-guest-is-up" in self.console or self.process.poll() is not None, 60)
+        self.run("true")
 
     def _listen(self):
         while data := os.read(self.process.stdout.fileno(), 65536):
@@ -132,7 +135,10 @@ class Guest:
         os.write(os.open(self.dir / "qmp.in", os.O_RDWR), b'{"execute": "qmp_capabilities"}\n')
         with open(out, "rb") as lines:
             for line in lines:
-                self.events.setdefault(json.loads(line).get("event"), time.monotonic())
+                said = json.loads(line)
+                if "event" in said:  # by QEMU's own time stamp: this thread may be late
+                    age = time.time() - said["timestamp"]["seconds"] - said["timestamp"]["microseconds"] / 1e6
+                    self.events.setdefault(said["event"], time.monotonic() - age)
 
     def type(self, command):
         self.process.stdin.write(command.encode() + b"\n")
