@@ -263,8 +263,8 @@ SIGHUP
 
 # LOG
 
-*run* and its guardian write to standard error, a line for each event: ts=, level=, event=, lease= and what belongs to it; _means_ says what it
-means for who leads, _action_ what to do. What hooks print comes as event=hook-output. Under systemd the lines go to the journal, with
+*run* and its guardian write to standard error, a line for each event: ts=, level=, event=, lease= and the event's own fields. Then msg= says what
+happened, and hint= what you can do. What hooks print comes as event=hook-output. Under systemd the lines go to the journal, with
 their priority and the fields GALERA_LEASE_NAME and GALERA_LEASE_EVENT:
 
 ```

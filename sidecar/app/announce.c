@@ -52,8 +52,8 @@ static void on_line(void *userdata, const char *line)
     const struct receiver *r = userdata;
     char quoted[HOOK_LINE_MAX * 2];
 
-    log_info("hook-output", "lease=%s hook=notify step=%s line=%s", r->lease, hook_step(&r->run),
-             log_quote(line, quoted, sizeof quoted));
+    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=notify step=%s line=%s", r->lease,
+             hook_step(&r->run), log_quote(line, quoted, sizeof quoted));
 }
 
 static enum courier_result run_hook(void *userdata, const struct notice *notice)
@@ -128,11 +128,10 @@ static void on_failed(void *userdata, const struct notice *notice, unsigned trie
 
     get_error(r, error);
 
-    log_warning("notice-lost",
-                "lease=%s receiver=%s number=%" PRIu64 " what=%s role=%s tries=%u error=%s "
-                "means=\"nothing for the lease\"",
-                r->lease, r->name, notice->number, notice->what, notice->role, tries,
-                log_quote(error, quoted, sizeof quoted));
+    log_warning(
+        "notice-lost", "A notice could not be delivered. The lease is not affected", "Check the receiver",
+        "lease=%s receiver=%s number=%" PRIu64 " what=%s role=%s tries=%u error=%s", r->lease, r->name,
+        notice->number, notice->what, notice->role, tries, log_quote(error, quoted, sizeof quoted));
 }
 
 /* ---------------------------------------------------------------- all of them */
@@ -143,8 +142,9 @@ static void add(struct node *n, struct receiver *r, const struct courier_config 
     int error = courier_new(courier, &c);
 
     if (error < 0) {
-        log_error("notice", "lease=%s receiver=%s error=\"%s\" means=\"it hears of nothing\"", r->lease,
-                  r->name, strerror(-error));
+        log_error("notice", "Cannot start the delivery thread. This receiver gets no notices",
+                  "Check the limit on processes, then restart the sidecar",
+                  "lease=%s receiver=%s error=\"%s\"", r->lease, r->name, strerror(-error));
         free(r);
         return;
     }
@@ -157,7 +157,8 @@ static struct receiver *receiver_new(const struct node *n, const char *name)
     struct receiver *r = calloc(1, sizeof *r);
 
     if (!r) {
-        log_error("notice", "lease=%s receiver=%s error=\"no memory\"", n->config->name, name);
+        log_error("notice", "This receiver gets no notices", "Free some memory, then restart the sidecar",
+                  "lease=%s receiver=%s error=\"no memory\"", n->config->name, name);
         return NULL;
     }
     snprintf(r->name, sizeof r->name, "%s", name);
@@ -221,9 +222,10 @@ static void put(const struct node *n, struct receiver *r, struct notice *notice)
 
     notice->number = ++r->number;
     if (courier_put(r->courier, notice, &dropped))
-        log_warning("notice-dropped",
+        log_warning("notice-dropped", "The oldest notice was dropped. The lease is not affected",
+                    "Check the receiver",
                     "lease=%s receiver=%s number=%" PRIu64
-                    " why=\"the receiver is too slow: its queue is full\" means=\"nothing for the lease\"",
+                    " why=\"the receiver is too slow: its queue is full\"",
                     n->config->name, r->name, dropped);
 }
 

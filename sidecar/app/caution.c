@@ -11,21 +11,17 @@
 void caution_config(const struct config *c)
 {
     if (config_in_clear(c))
-        log_warning("tls",
-                    "lease=%s endpoint=%s what=\"tls = false: what is said to other hosts can be read and "
-                    "changed on the way\"",
-                    c->name, config_in_clear(c));
+        log_warning("tls", "tls = false: traffic to other hosts can be read and changed",
+                    "Set tls_ca instead", "lease=%s endpoint=%s", c->name, config_in_clear(c));
     if (c->address_network[0] && !c->address[0])
-        log_warning("address",
-                    "lease=%s network=%s what=\"this host has no address in it: the list shows none\" "
-                    "action=\"goes on: a reload looks again\"",
-                    c->name, c->address_network);
+        log_warning("address", "This host has no address in the network, so the list shows none",
+                    "Fix the option address, or reload once the host has one", "lease=%s network=%s", c->name,
+                    c->address_network);
     if (c->standalone)
         log_warning(
             "standalone",
-            "lease=%s endpoint=%s what=\"standalone = true: one server without a quorum decides; when it is "
-            "away nobody leads\"",
-            c->name, c->endpoints[0]);
+            "standalone = true: one server decides, without a quorum. While it is down, no member leads",
+            NULL, "lease=%s endpoint=%s", c->name, c->endpoints[0]);
 }
 
 static void caution_server(struct node *n, const char *endpoint, const char *version)
@@ -36,16 +32,13 @@ static void caution_server(struct node *n, const char *endpoint, const char *ver
     log_quote(version, quoted, sizeof quoted);
 
     if (r == VERSION_OLD)
-        log_warning("server",
-                    "lease=%s endpoint=%s version=%s what=\"older than " VERSION_WANTED
-                    ": faults that concern a lease are mended up to there\" action=\"goes on: upgrade it\"",
-                    n->config->name, endpoint, quoted);
-    else if (r == VERSION_FOREIGN)
         log_warning(
-            "server",
-            "lease=%s endpoint=%s version=%s what=\"this is no MariaDB that is known here: the rules of "
-            "a lease were tried with MariaDB only\" action=\"goes on\"",
-            n->config->name, endpoint, quoted);
+            "server", "The server is older than " VERSION_WANTED ", and has known bugs that affect leases",
+            "Upgrade the server", "lease=%s endpoint=%s version=%s", n->config->name, endpoint, quoted);
+    else if (r == VERSION_FOREIGN)
+        log_warning("server",
+                    "The server is not a known MariaDB version. galera-lease is tested with MariaDB only",
+                    NULL, "lease=%s endpoint=%s version=%s", n->config->name, endpoint, quoted);
 }
 
 static void caution_schema(struct node *n, const char *endpoint, uint32_t revision)
@@ -53,12 +46,10 @@ static void caution_schema(struct node *n, const char *endpoint, uint32_t revisi
     if (revision >= SCHEMA_REVISION || n->told_revision)
         return;
     n->told_revision = true;
-    log_warning(
-        "schema",
-        "lease=%s endpoint=%s revision=%u wanted=%u what=\"the schema in the database is of an "
-        "earlier version of galera-lease, or of one that was not completed; the lease works\" "
-        "action=\"goes on: run galera-lease init once, on any host, with the same --account-host as before\"",
-        n->config->name, endpoint, revision, (unsigned)SCHEMA_REVISION);
+    log_warning("schema", "The database schema is old or incomplete. The lease still works",
+                "On any host, run galera-lease init once, with the same --account-host as before",
+                "lease=%s endpoint=%s revision=%u wanted=%u", n->config->name, endpoint, revision,
+                (unsigned)SCHEMA_REVISION);
 }
 
 void caution_servers(struct node *n)

@@ -19,7 +19,7 @@ static void on_line(void *userdata, const char *line)
     const struct controller_tree *t = userdata;
     char quoted[HOOK_LINE_MAX * 2];
 
-    log_info("controller-output", "lease=%s line=%s", t->owner->lease,
+    log_info("controller-output", "The controller printed a line", NULL, "lease=%s line=%s", t->owner->lease,
              log_quote(line, quoted, sizeof quoted));
 }
 
@@ -94,10 +94,8 @@ static void adopt(struct controller *c, unsigned part)
     t->child.supervisor = tree.supervisor;
     t->standby = tree.standby;
     watch(t);
-    log_info("controller",
-             "lease=%s supervisor=%d what=\"a controller that the sidecar before this one has "
-             "started still runs\"",
-             c->lease, (int)kill_pid(tree.supervisor));
+    log_info("controller", "The controller of the previous sidecar still runs", NULL,
+             "lease=%s supervisor=%d", c->lease, (int)kill_pid(tree.supervisor));
 }
 
 static void on_unit(void *userdata)

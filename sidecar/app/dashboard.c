@@ -44,7 +44,7 @@ void dashboard_start(struct node *n)
     d->on = r >= 0;
     if (r >= 0)
         return;
-    log_warning("http", "lease=%s error=\"%s\" means=\"the page on / shows neither members nor history\"",
+    log_warning("http", "The dashboard cannot show members or history", NULL, "lease=%s error=\"%s\"",
                 n->config->name, strerror(-r));
     if (d->asked_fd >= 0)
         close(d->asked_fd);

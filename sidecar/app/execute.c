@@ -39,8 +39,9 @@ static void on_hook_line(void *userdata, const char *line)
     struct node *n = userdata;
     char quoted[HOOK_LINE_MAX * 2];
 
-    log_info("hook-output", "lease=%s hook=%s step=%s line=%s", n->config->name, hook_kind_name(n->hook.kind),
-             hook_step(&n->hook), log_quote(line, quoted, sizeof quoted));
+    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
+             n->config->name, hook_kind_name(n->hook.kind), hook_step(&n->hook),
+             log_quote(line, quoted, sizeof quoted));
 }
 
 static enum counters_hook counted_as(enum lease_hook hook)
@@ -110,9 +111,9 @@ static void log_outcome(struct node *n, enum hook_outcome outcome)
     log_emit(quiet                ? LOG_LEVEL_DEBUG
              : outcome == HOOK_OK ? LOG_LEVEL_INFO
                                   : LOG_LEVEL_WARNING,
-             "hook-end", "lease=%s hook=%s step=%s outcome=%s code=%d epoch=%llu%s%s", n->config->name,
-             hook_kind_name(n->hook.kind), hook_step(&n->hook), hook_outcome_name(outcome), n->hook.code,
-             (unsigned long long)n->hook.epoch,
+             "hook-end", "The hook ended", NULL, "lease=%s hook=%s step=%s outcome=%s code=%d epoch=%llu%s%s",
+             n->config->name, hook_kind_name(n->hook.kind), hook_step(&n->hook), hook_outcome_name(outcome),
+             n->hook.code, (unsigned long long)n->hook.epoch,
              n->hook.mixed ? " why=\"one part of the folder says running, another stopped\"" : "",
              checked && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXPECTED "\"" : "");
     if (checked)
@@ -233,9 +234,10 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
                              .budget_ns = c->hook.budget_ns};
 
     if (c->hook.hook != LEASE_HOOK_CHECK)
-        log_info("hook-start", "lease=%s hook=%s path=%s epoch=%llu reason=%s budget_ms=%llu",
-                 n->config->name, hook_kind_name(spec.kind), spec.path, (unsigned long long)c->hook.epoch,
-                 facts.reason, (unsigned long long)(c->hook.budget_ns / LEASE_NS_PER_MS));
+        log_info("hook-start", "The hook starts", NULL,
+                 "lease=%s hook=%s path=%s epoch=%llu reason=%s budget_ms=%llu", n->config->name,
+                 hook_kind_name(spec.kind), spec.path, (unsigned long long)c->hook.epoch, facts.reason,
+                 (unsigned long long)(c->hook.budget_ns / LEASE_NS_PER_MS));
     if (promote)
         promote_begins(n);
     int r = hook_start(&n->hook, &spec, &facts, on_hook_line, n);
@@ -247,13 +249,13 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
         char why[HOOK_LINE_MAX], quoted[HOOK_LINE_MAX * 2];
 
         counters_hook_ended(&n->counters, counted_as(c->hook.hook), true, hook_now_ns());
-        log_error(
-            "hook-start",
-            "lease=%s hook=%s path=%s launcher=%s error=%s means=\"it counts as failed: for promote "
-            "the lease is given away, for demote and check the guardian may have to stop the controller\" "
-            "action=\"look at that path, at libexec_dir, and at the limit on processes\"",
-            n->config->name, hook_kind_name(spec.kind), spec.path, spec.launcher,
-            log_quote(why_not_started(&n->hook, r, why), quoted, sizeof quoted));
+        log_error("hook-start",
+                  "Cannot start the hook, so it has failed. After promote the lease is released. After "
+                  "demote or check the guardian may fence the controller",
+                  "Check the path, libexec_dir and the limit on processes",
+                  "lease=%s hook=%s path=%s launcher=%s error=%s", n->config->name, hook_kind_name(spec.kind),
+                  spec.path, spec.launcher,
+                  log_quote(why_not_started(&n->hook, r, why), quoted, sizeof quoted));
         node_feed(n, &e);
         return;
     }
@@ -327,7 +329,8 @@ static void kill_hook_command(struct node *n, uint32_t id)
     bool late = n->lease.now.fast_ns >= n->hook_until_fast_ns;
 
     if (n->hook_kind != LEASE_HOOK_CHECK)
-        log_warning("hook-kill", "lease=%s hook=%s step=%s epoch=%llu why=\"%s\"", n->config->name,
+        log_warning("hook-kill", "The hook was killed", NULL,
+                    "lease=%s hook=%s step=%s epoch=%llu why=\"%s\"", n->config->name,
                     hook_kind_name(n->hook.kind), hook_step(&n->hook), (unsigned long long)n->hook.epoch,
                     late ? "its budget is used up" : "something else is more urgent");
     /* That something else is more urgent is no failure of the hook's. */
@@ -404,8 +407,9 @@ static void perform(struct node *n, const struct lease_command *c)
             answer_refused(n, c->read.op, false);
         break;
     case LEASE_COMMAND_WRITE:
-        log_debug("write", "lease=%s kind=%s epoch=%llu counter=%llu", n->config->name,
-                  lease_write_name(c->write.kind), (unsigned long long)c->write.wanted.version.epoch,
+        log_debug("write", "Writing the lease", NULL, "lease=%s kind=%s epoch=%llu counter=%llu",
+                  n->config->name, lease_write_name(c->write.kind),
+                  (unsigned long long)c->write.wanted.version.epoch,
                   (unsigned long long)c->write.wanted.version.counter);
         counters_write(&n->counters, c->write.kind, hook_now_ns());
         if (client_write(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,

@@ -24,8 +24,8 @@ static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 /* What is needed is not to be had. */
 int not_started(const struct config *c, const char *path, const char *what, int r)
 {
-    log_error("start", "lease=%s path=%s error=\"%s\" what=\"%s\" action=\"not started\"", c->name, path,
-              strerror(-r), what);
+    log_error("start", "The sidecar cannot start", NULL, "lease=%s path=%s error=\"%s\" what=\"%s\"", c->name,
+              path, strerror(-r), what);
     return EXIT_RUN_FAILED;
 }
 
@@ -48,13 +48,11 @@ static int take_lock(const struct config *c, int *ret_fd)
         if (r != STATE_LOCKED)
             return r;
         if (!said)
-            log_warning(
-                "lock",
-                "lease=%s folder=%s what=\"another sidecar or guardian of this lease is alive on this "
-                "host\" action=\"wait; a guardian without a sidecar stays until its check hook says stopped, "
-                "or until it "
-                "gets SIGTERM and no process of the controller is left\"",
-                c->name, c->state_dir);
+            log_warning("lock",
+                        "Another sidecar or guardian of this lease runs on this host. Waiting for it to end",
+                        "A guardian without a sidecar ends when its check hook says stopped, or when it gets "
+                        "SIGTERM and no process of the controller is left",
+                        "lease=%s folder=%s", c->name, c->state_dir);
         said = true;
         if (sigtimedwait(&stop, NULL, &pause_20ms) > 0)
             return STATE_LOCKED;
@@ -111,9 +109,9 @@ static int claim_run_dir(const struct config *c)
     if (r == -EWOULDBLOCK || (strcmp(other, own) != 0 && is_alive(other))) {
         log_error(
             "lock",
-            "lease=%s folder=%s what=\"this run_dir is used by the sidecar of another lease or "
-            "database\" action=\"not started: give each configuration on this host a run_dir of its own\"",
-            c->name, c->run_dir);
+            "The sidecar cannot start: this run_dir is used by the sidecar of another lease or database",
+            "Give each configuration on this host its own run_dir", "lease=%s folder=%s", c->name,
+            c->run_dir);
         return EXIT_RUN_CONFIG;
     }
     errno = 0; /* a short write sets none */
@@ -122,9 +120,9 @@ static int claim_run_dir(const struct config *c)
         r = errno ? -errno : -ENOSPC;
     if (r < 0)
         log_warning("lock",
-                    "lease=%s path=%s error=\"%s\" means=\"a second sidecar with this run_dir would not be "
-                    "refused\" action=\"make room, or let this user write there\"",
-                    c->name, path, strerror(-r));
+                    "Cannot mark run_dir as used. A second sidecar with this run_dir would not be refused",
+                    "Free some space, or let this user write there", "lease=%s path=%s error=\"%s\"", c->name,
+                    path, strerror(-r));
     return 0;
 }
 
@@ -141,10 +139,8 @@ int folders_take(const struct config *c, int *ret_lock_fd)
     if (r < 0)
         return not_started(c, c->state_dir, "the lock in it cannot be taken", r);
     if (r != STATE_OK) {
-        log_error("lock",
-                  "lease=%s folder=%s what=\"told to end while waiting for the lock\" "
-                  "action=\"not started\"",
-                  c->name, c->state_dir);
+        log_error("lock", "The sidecar was told to end while it waited for the lock", NULL,
+                  "lease=%s folder=%s", c->name, c->state_dir);
         return EXIT_RUN_FAILED;
     }
     return claim_run_dir(c);

@@ -24,10 +24,9 @@ static void on_guardian_end(void *userdata)
                         WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
     if (!node_said_lately(n, n->last_error))
         log_error("guardian",
-                  "lease=%s what=\"the guardian ended\" status=\"%s\" means=\"nothing but this sidecar stops "
-                  "the controller until it is back; if it dies again and again the lease is given away\" "
-                  "action=\"started again\"",
-                  n->config->name, strchr(n->last_error, ':') + 2);
+                  "The guardian ended and is restarted. Until then only the sidecar can stop the controller. "
+                  "If it dies repeatedly, the lease is released",
+                  NULL, "lease=%s status=\"%s\"", n->config->name, strchr(n->last_error, ':') + 2);
     node_feed(n, &e);
     if (hook_now_ns() - n->guardian_started_ns > GUARDIAN_RETRY_NS)
         guardian_start(n);
@@ -49,9 +48,8 @@ void guardian_start(void *userdata)
         keeper_kill(&n->keeper); /* one whose end nobody would hear of; the core was not told of it */
         node_remember_error(n, "guardian: %s", strerror(-r));
         if (!node_said_lately(n, n->last_error))
-            log_error("guardian",
-                      "lease=%s path=%s error=\"%s\" means=\"this member does not lead without it\" "
-                      "action=\"tried again\"",
+            log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
+                      "Check libexec_dir and the limit on processes", "lease=%s path=%s error=\"%s\"",
                       n->config->name, n->guardian_path, strerror(-r));
         loop_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
         return;
@@ -70,13 +68,15 @@ static void say_watchdog(struct node *n)
         return;
     n->watchdog_said = state;
     if (fault)
-        log_warning("watchdog", "lease=%s device=%s armed=no why=\"%s\" means=\"%s\"", c->name,
-                    c->watchdog_device, fault,
-                    config_needs_watchdog(c) ? "this member does not lead"
-                                             : "a host that cannot stop its controller is not reset");
+        log_warning("watchdog",
+                    config_needs_watchdog(c)
+                        ? "The watchdog cannot be used: this member does not lead"
+                        : "The watchdog cannot be used: a host that cannot stop its controller is not reset",
+                    "See watchdog in galera-lease.conf(5)", "lease=%s device=%s armed=no why=\"%s\"", c->name,
+                    c->watchdog_device, fault);
     else
-        log_info("watchdog", "lease=%s device=%s armed=%s", c->name, c->watchdog_device,
-                 guardian_watchdog_armed(n) ? "yes" : "no");
+        log_info("watchdog", "The watchdog is usable", NULL, "lease=%s device=%s armed=%s", c->name,
+                 c->watchdog_device, guardian_watchdog_armed(n) ? "yes" : "no");
 }
 
 void guardian_heard(void *userdata)
@@ -111,10 +111,8 @@ static void leave_without_watchdog(struct node *n)
     if (!n->watches.unguarded || n->watchdog_said == DEVICE_UNTRIED || n->lease.role != LEASE_LEADER ||
         n->lease.handover)
         return;
-    log_warning(
-        "watchdog",
-        "lease=%s device=%s means=\"the watchdog is required and cannot be used: this member steps down\"",
-        n->config->name, n->config->watchdog_device);
+    log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,
+                "lease=%s device=%s", n->config->name, n->config->watchdog_device);
     node_feed(n, &e);
 }
 
@@ -144,10 +142,9 @@ void guardian_watch(struct node *n)
         return;
     n->guardian_quiet = 0;
     log_error("guardian",
-              "lease=%s pid=%d what=\"the guardian was told to stop the controller and does nothing: it is "
-              "frozen\" means=\"the controller may still run\" action=\"killed; another one is started and "
-              "stops it\"",
-              n->config->name, (int)n->keeper.pid);
+              "The guardian is frozen during a fence, so the controller may still run. A new guardian "
+              "replaces it and stops the controller",
+              NULL, "lease=%s pid=%d", n->config->name, (int)n->keeper.pid);
     kill(n->keeper.pid, SIGKILL);
 }
 

@@ -36,11 +36,10 @@ void leftover_begun(const struct node *n)
     if (r == 0)
         r = fsio_replace(path, boot, strlen(boot), 0600, false);
     if (r < 0)
-        log_warning(
-            "hook-record",
-            "lease=%s path=%s error=\"%s\" means=\"should this process be killed during this promote, "
-            "the next start does not know that it was not finished\"",
-            n->config->name, path, strerror(-r));
+        log_warning("hook-record",
+                    "Cannot record the running promote hook. If the sidecar is killed now, the next one does "
+                    "not know that the hook was unfinished",
+                    "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
 }
 
 void leftover_over(const struct node *n)
@@ -76,11 +75,9 @@ bool leftover_kill(const struct node *n)
         leftover_over(n); /* of another boot, or never written: nothing of it can be left */
         return false;
     }
-    log_warning(
-        "hook-kill",
-        "lease=%s hook=promote what=\"sidecar and guardian ended while it ran\" action=\"whatever is left of "
-        "it is killed\"",
-        n->config->name);
+    log_warning("hook-kill",
+                "Sidecar and guardian ended during the promote hook. Its remaining processes are killed",
+                NULL, "lease=%s hook=promote", n->config->name);
     if (n->cgroup_controller[0])
         cgroup_kill(n->cgroup_controller);
     unit_kill(n->config->run_dir);
@@ -105,10 +102,8 @@ void leftover_tell(struct node *n)
         return;
     event.at_ms = at_s * 1000;
     event.number = ++n->events;
-    log_warning("fenced",
-                "lease=%s member=%s reason=%s epoch=%" PRIu64
-                " what=\"the guardian stopped the controller by force after the sidecar before this one had "
-                "ended\" action=\"its log says how that one ended\"",
+    log_warning("fenced", "The guardian fenced the controller after the previous sidecar had ended",
+                "See the log of that sidecar for the cause", "lease=%s member=%s reason=%s epoch=%" PRIu64,
                 n->config->name, n->config->member, reason, event.epoch);
     client_event(n->client, &event);
 }

@@ -143,8 +143,10 @@ static void on_signal(void *userdata, int signal)
     struct node *n = userdata;
     struct lease_event e = {.type = LEASE_EVENT_STOP};
 
-    log_info("signal", "lease=%s signal=%d action=\"%s\"", n->config->name, signal,
-             n->exiting ? "already ending" : "stop the controller, release, end");
+    log_info("signal",
+             n->exiting ? "The sidecar is already shutting down"
+                        : "Shutting down: the controller is stopped, then the lease is released",
+             NULL, "lease=%s signal=%d", n->config->name, signal);
     if (!n->exiting)
         tell_stopping(n);
     n->exiting = true;
@@ -162,10 +164,11 @@ static void on_saved(void *userdata)
         if (error < 0) {
             node_remember_error(n, "state file: %s", strerror(-error));
             if (!node_said_lately(n, n->last_error)) /* it is tried again and again */
-                log_error("state",
-                          "lease=%s folder=%s error=\"%s\" action=\"nothing is started or released until "
-                          "it can be written\"",
-                          n->config->name, n->config->state_dir, strerror(-error));
+                log_error(
+                    "state",
+                    "Cannot write the state file. Nothing is started or released until it can be written",
+                    "Check the space and the permissions of state_dir", "lease=%s folder=%s error=\"%s\"",
+                    n->config->name, n->config->state_dir, strerror(-error));
         }
         e.saved.id = id;
         e.saved.ok = error >= 0;
@@ -184,7 +187,8 @@ static void note_error(struct node *n, const struct client_answer *a)
     n->database_error = a->error;
     node_remember_error(n, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
     if (!node_said_lately(n, n->last_error))
-        log_warning("database", "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
+        log_warning("database", "A database statement failed", NULL,
+                    "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
                     a->endpoint ? a->endpoint : "-", a->error,
                     log_quote(a->text ? a->text : "", quoted, sizeof quoted), lease_answer_name(a->answer));
 }
@@ -196,10 +200,8 @@ void node_silent(struct node *n, const char *endpoint)
     n->database_error = ERROR_NO_ANSWER;
     node_remember_error(n, "%s: no answer in time", endpoint);
     if (!node_said_lately(n, n->last_error))
-        log_warning(
-            "database",
-            "lease=%s endpoint=%s error=0 text=\"no answer in time\" action=\"on through another endpoint\"",
-            n->config->name, endpoint);
+        log_warning("database", "The endpoint is silent. Trying another one", NULL,
+                    "lease=%s endpoint=%s error=0 text=\"no answer in time\"", n->config->name, endpoint);
 }
 
 static void history_answered(struct node *n, const struct client_answer *a)
@@ -207,11 +209,10 @@ static void history_answered(struct node *n, const struct client_answer *a)
     char quoted[2 * CLIENT_TEXT_MAX + 3];
 
     if (a->answer == LEASE_ANSWER_REFUSED)
-        log_warning("history",
-                    "lease=%s endpoint=%s error=%u text=%s what=\"the database refuses an entry of the "
-                    "history or a request's outcome: left out\"",
-                    n->config->name, a->endpoint ? a->endpoint : "-", a->error,
-                    log_quote(a->text ? a->text : "", quoted, sizeof quoted));
+        log_warning(
+            "history", "The database refused a history entry or the outcome of a request. It is not stored",
+            NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name, a->endpoint ? a->endpoint : "-",
+            a->error, log_quote(a->text ? a->text : "", quoted, sizeof quoted));
 }
 
 /*
@@ -261,11 +262,10 @@ static void judge_schema(struct node *n, const struct client_answer *a)
     if (a->error != WORKER_ERROR_SCHEMA || n->schema_known || n->schema_foreign)
         return;
     n->schema_foreign = n->exiting = true;
-    log_error(
-        "schema",
-        "lease=%s endpoint=%s what=\"%s\" means=\"this sidecar ends; it does not lead\" action=\"install "
-        "the galera-lease that made the schema, the same on every host\"",
-        n->config->name, a->endpoint ? a->endpoint : "-", a->text ? a->text : "");
+    log_error("schema", "The schema version is unknown, so this sidecar ends and does not lead",
+              "Install the galera-lease that made the schema, on every host",
+              "lease=%s endpoint=%s what=\"%s\"", n->config->name, a->endpoint ? a->endpoint : "-",
+              a->text ? a->text : "");
     node_feed(n, &e);
 }
 

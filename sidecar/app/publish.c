@@ -55,17 +55,17 @@ static void on_outcome(void *userdata, int error)
     const struct config *c = n->config;
 
     if (error == 0)
-        log_info("http", "lease=%s listen=%s tls=%s", c->name, c->http_listen,
-                 c->http_tls_cert[0] ? "yes" : "no");
+        log_info("http", "The HTTP server listens", NULL, "lease=%s listen=%s tls=%s", c->name,
+                 c->http_listen, c->http_tls_cert[0] ? "yes" : "no");
     else
-        log_error(
-            "http",
-            "lease=%s listen=%s error=\"%s\" means=\"nobody is answered there, or as before; nothing for "
-            "the lease\" action=\"tried again every %d s\"",
-            c->name, c->http_listen,
-            error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
-                                   : strerror(-error),
-            HTTP_RETRY_S);
+        log_error("http",
+                  "Cannot set up HTTP, retrying. It is off, or keeps its previous certificate. The lease is "
+                  "not affected",
+                  "Check http_listen, http_tls_cert and http_tls_key",
+                  "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, c->http_listen,
+                  error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
+                                         : strerror(-error),
+                  HTTP_RETRY_S);
 }
 
 /* ---------------------------------------------------------------- in the loop */
@@ -215,8 +215,9 @@ void publish_start(struct node *n)
                                                   .userdata = n},
                             &n->publish.server);
     if (r < 0)
-        log_error("http", "lease=%s error=\"%s\" means=\"nobody is answered; nothing for the lease\"",
-                  c->name, strerror(-r));
+        log_error("http", "HTTP is off. The lease is not affected",
+                  "Check the limits on processes and open files, then restart the sidecar",
+                  "lease=%s error=\"%s\"", c->name, strerror(-r));
 }
 
 void publish_tick(struct node *n)

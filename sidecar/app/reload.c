@@ -93,8 +93,8 @@ static void take(struct reload *r, size_t i)
     const struct option_row *o = &option_rows[i];
     char before[2 * CONFIG_TEXT_MAX], after[2 * CONFIG_TEXT_MAX];
 
-    log_info("reload", "lease=%s option=%s from=%s to=%s", r->config->name, o->name,
-             show(o, r->config, before, sizeof before), show(o, &r->fresh, after, sizeof after));
+    log_info("reload", "The option changed", NULL, "lease=%s option=%s from=%s to=%s", r->config->name,
+             o->name, show(o, r->config, before, sizeof before), show(o, &r->fresh, after, sizeof after));
     memcpy((char *)r->config + o->offset, field(&r->fresh, o), o->size);
     r->config->origins[i] = r->fresh.origins[i];
 }
@@ -106,10 +106,9 @@ static bool refuse(struct reload *r, size_t i)
 
     if (now->line == 0 && r->config->origins[i].line == 0)
         return false;
-    log_warning("reload",
-                "lease=%s option=%s file=%s line=%u what=\"it can't change while the sidecar runs\" "
-                "action=\"kept as it was until the sidecar is started again\"",
-                r->config->name, option_rows[i].name, now->line ? now->file : r->fresh.file, now->line);
+    log_warning("reload", "The option cannot change while the sidecar runs, and keeps its value",
+                "Restart the sidecar to apply it", "lease=%s option=%s file=%s line=%u", r->config->name,
+                option_rows[i].name, now->line ? now->file : r->fresh.file, now->line);
     return true;
 }
 
@@ -118,11 +117,12 @@ static void say_warnings(const struct reload *r)
     char quoted[2 * sizeof r->errors.warnings[0]];
 
     for (size_t i = 0; i < r->errors.flaw_count; i++)
-        log_warning("reload", "lease=%s mistake=%s", r->config->name,
-                    log_quote(r->errors.flaws[i], quoted, sizeof quoted));
+        log_warning("reload", "The configuration has a flaw", "Fix it and reload", "lease=%s mistake=%s",
+                    r->config->name, log_quote(r->errors.flaws[i], quoted, sizeof quoted));
 
     for (size_t i = 0; i < r->errors.warning_count; i++)
-        log_warning("reload", "lease=%s what=%s", r->config->name,
+        log_warning("reload", "The configuration has a suspicious value", "Fix it, unless it is intended",
+                    "lease=%s what=%s", r->config->name,
                     log_quote(r->errors.warnings[i], quoted, sizeof quoted));
 }
 
@@ -141,7 +141,8 @@ static void apply(struct reload *r)
         if (changed && may)
             take(r, i);
     }
-    log_info("reload", "lease=%s file=%s taken=%u waiting=%u", c->name, c->file, taken, waiting);
+    log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%u waiting=%u",
+             c->name, c->file, taken, waiting);
     log_set_level_named(c->log_level);
     announce_budget(&n->announce, c->notify_budget_ns);
     struct lease_event e = {.type = LEASE_EVENT_SETTINGS,
@@ -161,11 +162,10 @@ static void complain(struct reload *r)
     char quoted[2 * sizeof r->mistake];
 
     for (size_t i = 0; i < r->errors.count; i++)
-        log_error("reload", "lease=%s mistake=%s", r->config->name,
+        log_error("reload", "The configuration has an error", NULL, "lease=%s mistake=%s", r->config->name,
                   log_quote(r->errors.list[i], quoted, sizeof quoted));
-    log_error("reload",
-              "lease=%s file=%s mistakes=%zu what=\"nothing is changed\" action=\"mend it and reload\"",
-              r->config->name, r->config->file, r->errors.count);
+    log_error("reload", "The reload failed. Nothing has changed", "Fix the file and reload",
+              "lease=%s file=%s mistakes=%zu", r->config->name, r->config->file, r->errors.count);
     snprintf(r->mistake, sizeof r->mistake, "%s", r->errors.list[0]);
 }
 
@@ -176,7 +176,8 @@ static void begin(struct reload *r)
 
     r->reading = error == 0;
     if (error != 0)
-        log_error("reload", "lease=%s error=\"%s\" what=\"nothing is changed\"", r->config->name,
+        log_error("reload", "Cannot start the reload. Nothing has changed",
+                  "Check the limit on processes, and reload", "lease=%s error=\"%s\"", r->config->name,
                   strerror(error));
 }
 

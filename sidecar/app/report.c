@@ -38,53 +38,50 @@ static enum log_level level_of(enum lease_note note)
 }
 
 struct meaning {
-    const char *means, *action; /* NULL: nothing but the event's name */
+    const char *msg, *hint;
 };
 
-/* What the most urgent of them say to somebody who has never seen one. */
 static struct meaning meaning_of(enum lease_note note)
 {
     switch (note) {
     case LEASE_NOTE_ROGUE:
         return (struct meaning){
-            "a controller ran here although this member does not lead; it is being stopped",
-            "find who starts it: an enabled unit, cron, a person"};
+            "A controller runs here although this member does not lead. It is being stopped",
+            "Find what starts it: an enabled unit, cron, a person"};
     case LEASE_NOTE_REGRESSION:
         return (struct meaning){
-            "the database went back to an older epoch; the next start takes one above all "
-            "that is remembered",
-            "find the restore or crash, then galera-lease alarm ack --lease NAME --reason TEXT"};
+            "The database went back to an older epoch. The next start takes an epoch above all known ones",
+            "Find the restore or crash, then run galera-lease alarm ack --lease NAME --reason TEXT"};
     case LEASE_NOTE_NO_ROW:
-        return (struct meaning){"nobody can lead: the row of this lease is gone",
-                                "find out why it is gone, then galera-lease init --lease NAME"};
+        return (struct meaning){"The row of this lease is gone. No member can lead",
+                                "Find the cause, then run galera-lease init --lease NAME"};
     case LEASE_NOTE_UNSTOPPED:
-        return (struct meaning){"the stop is not confirmed: the guardian stops it by force, and the lease is "
-                                "not given back before",
-                                "see the line event=hook-end of the check hook. Expected is " CHECK_EXPECTED};
+        return (struct meaning){
+            "The stop is not confirmed. The guardian fences the controller before the lease is released",
+            "See the line event=hook-end of the check hook. Expected is " CHECK_EXPECTED};
     case LEASE_NOTE_LOST:
-        return (struct meaning){"another member may lead: whatever runs here is stopped by force",
-                                "galera-lease history tells who had it"};
+        return (struct meaning){
+            "The lease is lost, and another member may lead. The controller is stopped by force",
+            "galera-lease history shows who took it"};
     case LEASE_NOTE_STARTING:
         return (struct meaning){
-            "the controller runs, and check or health_url does not answer well yet; it has "
-            "start_timeout for that",
-            "none, unless it should have answered by now"};
+            "The controller runs, but check or health_url does not pass yet. It has start_timeout for that",
+            NULL};
     case LEASE_NOTE_START_TIMEOUT:
-        return (struct meaning){
-            "check or health_url did not answer well within start_timeout: the controller "
-            "is stopped, and another member may lead",
-            "see event=controller-output and event=health. If it only needs longer, "
-            "raise start_timeout and reload"};
-    case LEASE_NOTE_STARTED:
+        return (struct meaning){"check or health_url did not pass within start_timeout. The controller is "
+                                "stopped, and another member may lead",
+                                "See event=controller-output and event=health. If it only needs more time, "
+                                "raise start_timeout and reload"};
+    case LEASE_NOTE_STARTED: return (struct meaning){"The controller is healthy", NULL};
+    case LEASE_NOTE_ACQUIRED: return (struct meaning){"This member has acquired the lease", NULL};
+    case LEASE_NOTE_RELEASED: return (struct meaning){"This member has released the lease", NULL};
+    case LEASE_NOTE_HOLD: return (struct meaning){"The hold is in effect", NULL};
+    case LEASE_NOTE_UNHOLD: return (struct meaning){"The hold has ended", NULL};
+    case LEASE_NOTE_STOPPED: return (struct meaning){"The controller has stopped", NULL};
     case LEASE_NOTE_DOUBLE:
-    case LEASE_NOTE_ROLE:
-    case LEASE_NOTE_ACQUIRED:
-    case LEASE_NOTE_RELEASED:
-    case LEASE_NOTE_HOLD:
-    case LEASE_NOTE_UNHOLD:
-    case LEASE_NOTE_STOPPED: break;
+    case LEASE_NOTE_ROLE: break; /* they have their own lines */
     }
-    return (struct meaning){NULL, NULL};
+    return (struct meaning){"", NULL};
 }
 
 /* Lasts in the database until somebody acknowledges it. */
@@ -167,12 +164,12 @@ static void log_double(const struct node *n)
 
     name_hosts(n, here, sizeof here, &there);
     log_error("double",
-              "lease=%s member=%s this_host=%s other_host=%s what=\"another live sidecar bears this member's "
-              "name\" action=\"%s\"",
+              n->lease.name == LEASE_NAME_DOUBLE
+                  ? "Another sidecar has this member's name. This one ends"
+                  : "Another sidecar has this member's name. This one leads and keeps the name",
+              "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
               n->config->name, n->config->member, log_quote(here, quoted_here, sizeof quoted_here),
-              log_quote(there, quoted_there, sizeof quoted_there),
-              n->lease.name == LEASE_NAME_DOUBLE ? "this one ends: give it a name of its own"
-                                                 : "this one leads and keeps the name");
+              log_quote(there, quoted_there, sizeof quoted_there));
 }
 
 /* It had the lease, or its controller ran, and nobody asked for an end. */
@@ -189,12 +186,11 @@ static void log_role(const struct node *n, const struct lease_command *c)
     bool unasked = unasked_end(c);
 
     log_emit(unasked ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "role",
-             "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64 "%s", n->config->name,
-             n->config->member, lease_role_name(c->note.from), lease_role_name(c->note.role),
-             lease_reason_name(c->note.reason), c->note.epoch,
-             unasked ? " means=\"this member stops its controller\" action=\"galera-lease check; the reasons "
-                       "stand in galera-lease-sql(7)\""
-                     : "");
+             unasked ? "This member must stop its controller" : "The role changed",
+             unasked ? "Run galera-lease check. galera-lease-sql(7) explains the reasons" : NULL,
+             "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
+             lease_role_name(c->note.from), lease_role_name(c->note.role), lease_reason_name(c->note.reason),
+             c->note.epoch);
 }
 
 static void log_note(const struct node *n, const struct lease_command *c)
@@ -206,11 +202,9 @@ static void log_note(const struct node *n, const struct lease_command *c)
     else if (c->note.note == LEASE_NOTE_DOUBLE)
         log_double(n);
     else
-        log_emit(level_of(c->note.note), lease_note_name(c->note.note),
-                 "lease=%s member=%s reason=%s epoch=%" PRIu64 "%s%s%s%s%s", n->config->name,
-                 n->config->member, lease_reason_name(c->note.reason), c->note.epoch,
-                 m.means ? " means=\"" : "", m.means ? m.means : "", m.means ? "\" action=\"" : "",
-                 m.means ? m.action : "", m.means ? "\"" : "");
+        log_emit(level_of(c->note.note), lease_note_name(c->note.note), m.msg, m.hint,
+                 "lease=%s member=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
+                 lease_reason_name(c->note.reason), c->note.epoch);
 }
 
 static uint64_t wall_ms(void)
@@ -236,10 +230,8 @@ void report_note(struct node *n, const struct lease_command *c)
     fill_reason(n, c, reason, sizeof reason);
     event.number = ++n->events;
     if (event.what && n->client && client_event(n->client, &event) == -ENOBUFS)
-        log_warning("history",
-                    "lease=%s what=\"%s\" means=\"too much waits for the database: this stands in the "
-                    "log only\"",
-                    n->config->name, event.what);
+        log_warning("history", "The queue to the database is full. This history entry is only in the log",
+                    NULL, "lease=%s what=\"%s\"", n->config->name, event.what);
     if (event.what)
         dashboard_event(n, &event);
     announce_note(n, c, &event);
@@ -323,10 +315,9 @@ void report_exit(const struct node *n)
 {
     if (!n->lease.controller_stopped)
         log_error("unstopped",
-                  "lease=%s check=%s code=%d expected=\"" CHECK_EXPECTED
-                  "\" means=\"this sidecar ends as it was "
-                  "told to. It has started no controller, and its check hook never said that none runs\" "
-                  "action=\"mend the check hook\"",
+                  "The sidecar ends as requested. It has started no controller, but its check hook never "
+                  "confirmed that none runs",
+                  "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXPECTED "\"",
                   n->config->name, n->config->check, n->check_code);
 }
 
@@ -385,14 +376,13 @@ static void say_unwritten(struct node *n, const char *path, int error)
     if (node_said_lately(n, text))
         return;
     node_remember_error(n, "%s", text);
-    log_warning(
-        "status",
-        "lease=%s path=%s error=\"%s\" means=\"who leads is not touched; status and check on this "
-        "host see what was written before, and cannot tell whether this sidecar lives\" action=\"%s\"",
-        n->config->name, path, strerror(-error),
-        full ? "make room in run_dir: is it controller.log that grows there? LOG of the process hook "
-               "names another file"
-             : "mend run_dir");
+    log_warning("status",
+                "Cannot write the status file. The lease is not affected. On this host, status and check "
+                "show old data and cannot tell whether the sidecar runs",
+                full ? "Free some space in run_dir. If controller.log grows there, set LOG of the process "
+                       "hook to another file"
+                     : "Fix run_dir",
+                "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-error));
 }
 
 /* One line in `systemctl status`. */

@@ -132,7 +132,8 @@ void requests_read(struct node *n, const struct client_answer *a)
     n->claiming = true;
     poll_in(n, 1);
     /* Whoever may ask wrote these: quoted, or they could pass for fields of this log. */
-    log_info("request", "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,
+    log_info("request", "An operator made a request", NULL,
+             "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,
              (unsigned long long)q->id, rows_action_name(q->action), log_quote(q->who, who, sizeof who),
              log_quote(q->why, why, sizeof why), (unsigned long long)q->epoch);
 }
@@ -296,6 +297,7 @@ void requests_left(struct node *n, const struct client_answer *a)
     n->none_left = count == 0;
     if (count == 0 || client_abandon(n->client, left, count, LEFT_OUTCOME) < 0)
         return;
-    log_info("request", "lease=%s count=%zu first=%llu outcome=\"%s\"", n->config->name, count,
+    log_info("request", "Closing the requests that the previous sidecar left open", NULL,
+             "lease=%s count=%zu first=%llu outcome=\"%s\"", n->config->name, count,
              (unsigned long long)left[0], LEFT_OUTCOME);
 }

@@ -37,19 +37,20 @@ static void load_memory(const struct config *c, struct lease_memory *ret, struct
     int r = state_load(c->state_dir, ret);
 
     if (r < 0 || r == STATE_DAMAGED || r == STATE_OTHER_VERSION)
-        log_error("state",
-                  "lease=%s folder=%s what=\"the state file can't be used\" why=\"%s\" "
-                  "action=\"go on knowing nothing: the controller is stopped, nothing is resumed\"",
-                  c->name, c->state_dir, state_result_text(r));
+        log_error(
+            "state",
+            "The state file can't be used and is ignored. The controller is stopped, and no lease is resumed",
+            NULL, "lease=%s folder=%s why=\"%s\"", c->name, c->state_dir, state_result_text(r));
     else
-        log_info("state", "lease=%s found=%s epoch_seen=%" PRIu64 " resume=%s%s", c->name,
+        log_info("state",
+                 ret->rebooted ? "This host was restarted while it held the lease. The lease is released, "
+                                 "unless another member has taken it"
+                               : "The saved state was loaded",
+                 NULL, "lease=%s found=%s epoch_seen=%" PRIu64 " resume=%s", c->name,
                  r == STATE_OK       ? "yes"
                  : r == STATE_ABSENT ? "no"
                                      : "other-boot",
-                 ret->epoch_seen, ret->remaining_ns > 0 ? "maybe" : "no",
-                 ret->rebooted ? " means=\"this host was restarted while it held the lease: if nobody has "
-                                 "taken it since, it is given back\""
-                               : "");
+                 ret->epoch_seen, ret->remaining_ns > 0 ? "maybe" : "no");
 }
 
 static void find_cgroups(struct node *n)
@@ -58,7 +59,8 @@ static void find_cgroups(struct node *n)
     struct stat state_dir = {0};
 
     if (strcmp(n->config->cgroup, "off") == 0) {
-        log_info("containment", "lease=%s kind=session why=\"cgroup = off\"", n->config->name);
+        log_info("containment", "Hooks run without a cgroup", NULL,
+                 "lease=%s kind=session why=\"cgroup = off\"", n->config->name);
         return;
     }
     /* Two databases may have a lease and a member of the same names: the folder tells them apart. */
@@ -80,17 +82,18 @@ static void find_cgroups(struct node *n)
     if (r < 0) {
         n->cgroup_notify[0] = n->cgroup_precheck[0] = '\0';
         n->cgroup_base[0] = n->cgroup_controller[0] = n->cgroup_hook[0] = n->cgroup_guardian[0] = '\0';
-        log_warning("containment",
-                    "lease=%s kind=session why=\"no writable cgroup v2: %s\" means=\"a process that leaves "
-                    "its session is found by its environment only\"",
-                    n->config->name, strerror(-r));
+        log_warning(
+            "containment",
+            "Hooks run without a cgroup. A process that leaves its session is found by its environment only",
+            NULL, "lease=%s kind=session why=\"no writable cgroup v2: %s\"", n->config->name, strerror(-r));
     } else {
         /* Hooks of a sidecar that is gone: nobody would hear of their end. */
         cgroup_kill(n->cgroup_guardian);
         cgroup_kill(n->cgroup_hook);
         cgroup_kill(n->cgroup_notify);
         cgroup_kill(n->cgroup_precheck);
-        log_info("containment", "lease=%s kind=cgroup path=%s", n->config->name, n->cgroup_base);
+        log_info("containment", "Hooks run in a cgroup", NULL, "lease=%s kind=cgroup path=%s",
+                 n->config->name, n->cgroup_base);
     }
 }
 
@@ -123,10 +126,9 @@ static bool find_helpers(struct node *n)
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (access(paths[i], X_OK) == 0)
             continue;
-        log_error("libexec",
-                  "lease=%s path=%s error=\"%s\" action=\"not started: install it again, or mend "
-                  "libexec_dir\"",
-                  c->name, paths[i], strerror(errno));
+        log_error("libexec", "The sidecar cannot start without this program",
+                  "Install it again, or fix libexec_dir", "lease=%s path=%s error=\"%s\"", c->name, paths[i],
+                  strerror(errno));
         found = false;
     }
     if (found) {
@@ -207,9 +209,10 @@ static void hand_over_incarnation(const struct node *n, struct lease_memory *mem
     int r = write_incarnation(n, path);
 
     if (r < 0)
-        log_warning("identity",
-                    "lease=%s path=%s error=\"%s\" means=\"the next start waits before it takes its name\"",
-                    n->config->name, path, strerror(-r));
+        log_warning(
+            "identity",
+            "Cannot save this sidecar's identity. The next one waits before it takes the member's name",
+            "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
 }
 
 /* 0 or an exit code. */
@@ -260,12 +263,11 @@ static void say_last_words(struct node *n)
         client_dispatch(n->client);
     }
     if (client_untold(n->client) > 0)
-        log_warning(
-            "history",
-            "lease=%s dropped=%zu means=\"the database did not take these entries of the history or "
-            "outcomes of requests before this sidecar ended: they stand in the log only, alarms among "
-            "them too\" action=\"read them above; nothing is to be done for the lease\"",
-            n->config->name, client_untold(n->client));
+        log_warning("history",
+                    "The sidecar ends before the database has stored all history entries, alarms and "
+                    "outcomes of requests. The lease is not affected",
+                    "Read them in the log above", "lease=%s dropped=%zu", n->config->name,
+                    client_untold(n->client));
 }
 
 /* Nothing depends on it. */
@@ -283,7 +285,7 @@ static void end_run(struct node *n)
     trail_end(&n->trail);
     saver_free(n->saver);
     client_free(n->client);
-    log_info("end", "lease=%s member=%s", n->config->name, n->config->member);
+    log_info("end", "The sidecar has ended", NULL, "lease=%s member=%s", n->config->name, n->config->member);
 }
 
 static void begin_log(const struct config *c)
@@ -292,8 +294,8 @@ static void begin_log(const struct config *c)
     log_unblock();
     journal_init(c->name, JOURNAL_SOCKET);
     log_set_level_named(c->log_level);
-    log_info("start", "version=%s lease=%s member=%s ttl_ms=%" PRIu64, GALERA_LEASE_VERSION, c->name,
-             c->member, c->timing.ttl_ns / LEASE_NS_PER_MS);
+    log_info("start", "The sidecar starts", NULL, "version=%s lease=%s member=%s ttl_ms=%" PRIu64,
+             GALERA_LEASE_VERSION, c->name, c->member, c->timing.ttl_ns / LEASE_NS_PER_MS);
     caution_config(c);
 }
 
@@ -309,7 +311,7 @@ int app_run(struct config *c, const char *trace)
     priority_raise(); /* before there are other threads */
     /* libcurl brings its libraries to life: 0.3 MB that most do without. Neither option is reloaded. */
     if ((c->health_url[0] || c->webhooks.count > 0) && web_init() < 0)
-        log_error("web", "lease=%s what=\"libcurl cannot be set up: webhooks and health_url will fail\"",
+        log_error("web", "Cannot set up libcurl. Webhooks and health_url will fail", NULL, "lease=%s",
                   c->name);
     n->config = c;
     n->hook_end_fd = n->hook_out_fd = n->page_fd = n->lock_fd = -1;
@@ -331,10 +333,9 @@ int app_run(struct config *c, const char *trace)
     if (r == 0)
         r = node_start(n, &memory);
     if (r < 0) {
-        log_error("start",
-                  "lease=%s error=\"%s\" what=\"threads or connections cannot be set up\" "
-                  "action=\"not started: look at the limits on processes and open files\"",
-                  c->name, strerror(-r));
+        log_error("start", "The sidecar cannot start its threads or connections",
+                  "Check the limits on processes and open files", "lease=%s error=\"%s\"", c->name,
+                  strerror(-r));
         return r == -EINVAL ? EXIT_RUN_CONFIG : EXIT_RUN_FAILED;
     }
     r = loop_run(n->loop);

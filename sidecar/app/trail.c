@@ -57,14 +57,14 @@ int trail_begin(struct node *n, const char *path)
     int r = recorder_new(path, RECORDER_BOUND, lease, &n->lease, &n->trail.recorder);
 
     if (r == 0)
-        log_info("trace", "lease=%s path=%s", lease, path);
+        log_info("trace", "The trace is written to a file", NULL, "lease=%s path=%s", lease, path);
     else if (wrong_path(r))
-        log_error("trace", "lease=%s path=%s what=\"--trace: not started: %s\"", lease, path, error_text(r));
+        log_error("trace", "The sidecar cannot start", "Give --trace another file",
+                  "lease=%s path=%s what=\"--trace: not started: %s\"", lease, path, error_text(r));
     else
-        log_error("trace",
-                  "lease=%s path=%s error=\"%s\" means=\"decisions are not recorded; the lease goes on as "
-                  "without --trace\" action=\"mend the disk, then restart this sidecar to record again\"",
-                  lease, path, strerror(-r));
+        log_error("trace", "Cannot write the trace. The lease is not affected",
+                  "Fix the disk, then restart the sidecar", "lease=%s path=%s error=\"%s\"", lease, path,
+                  strerror(-r));
     return wrong_path(r) ? r : 0;
 }
 
@@ -91,12 +91,13 @@ void trail_tick(struct trail *t, const char *lease)
         return;
     recorder_counts(t->recorder, &counts);
     if (counts.error != t->error_said && counts.error < 0)
-        log_warning("trace", "lease=%s error=\"%s\" means=\"decisions are not recorded; nothing else\"",
-                    lease, error_text(counts.error));
+        log_warning("trace", "Cannot write the trace. The lease is not affected", "Check the disk",
+                    "lease=%s error=\"%s\"", lease, error_text(counts.error));
     else if (counts.error != t->error_said)
-        log_info("trace", "lease=%s what=\"recording goes on\" dropped=%" PRIu64, lease, counts.dropped);
+        log_info("trace", "The trace continues", NULL, "lease=%s dropped=%" PRIu64, lease, counts.dropped);
     else if (counts.error == 0 && counts.dropped != t->dropped_said)
-        log_warning("trace", "lease=%s dropped=%" PRIu64 " why=\"the disk is too slow\"", lease,
+        log_warning("trace", "The trace has a gap", NULL,
+                    "lease=%s dropped=%" PRIu64 " why=\"the disk is too slow\"", lease,
                     counts.dropped - t->dropped_said);
     t->error_said = counts.error;
     t->dropped_said = counts.dropped;
@@ -129,12 +130,12 @@ static void say_last(const struct node *n)
 
     for (unsigned i = 0; i < count; i++) {
         snprintf(text, sizeof text, "%.*s", (int)lines[i].length, lines[i].text);
-        log_error("assert-trace", "lease=%s line=%s", n->config->name,
-                  log_quote(text, quoted, sizeof quoted));
+        log_error("assert-trace", "A step before the failed assertion", NULL, "lease=%s line=%s",
+                  n->config->name, log_quote(text, quoted, sizeof quoted));
     }
     if (n->trail.told && trace_event_print(n->trail.told, text, sizeof text) > 0)
-        log_error("assert-trace", "lease=%s line=%s what=\"in this step\"", n->config->name,
-                  log_quote(text, quoted, sizeof quoted));
+        log_error("assert-trace", "The assertion failed in this step", NULL, "lease=%s line=%s",
+                  n->config->name, log_quote(text, quoted, sizeof quoted));
 }
 
 static void save(const struct node *n, const char *expression, const char *file, int line)
@@ -146,10 +147,11 @@ static void save(const struct node *n, const char *expression, const char *file,
     int r = ring_save(&n->trail.ring, &a, path);
 
     if (r < 0)
-        log_error("assert-trace", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
+        log_error("assert-trace", "Cannot save the trace", NULL, "lease=%s path=%s error=\"%s\"",
+                  n->config->name, path, strerror(-r));
     else
-        log_error("assert-trace", "lease=%s path=%s action=\"galera-lease replay %s, and report it\"",
-                  n->config->name, path, path);
+        log_error("assert-trace", "The trace was saved", "Run galera-lease replay on it, and report the bug",
+                  "lease=%s path=%s", n->config->name, path);
 }
 
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
@@ -160,9 +162,8 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
     running = NULL;                           /* once is enough */
     if (n)
         order_fence(n);
-    log_error("assert",
-              "expression=\"%s\" file=%s line=%d action=\"abort: the guardian stops the controller\"",
-              expression, file, line);
+    log_error("assert", "An assertion failed. The sidecar aborts, and the guardian stops the controller",
+              NULL, "expression=\"%s\" file=%s line=%d", expression, file, line);
     if (n) {
         say_last(n);
         save(n, expression, file, line);

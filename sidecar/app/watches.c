@@ -19,8 +19,9 @@ static void start(struct node *n, const char *what, watcher_ask_fn ask, uint64_t
     if (r == 0)
         r = loop_watch(n->loop, watcher_fd(*ret), on_answer, n);
     if (r < 0)
-        log_error("watch", "lease=%s what=%s error=\"%s\" means=\"it is not asked\"", n->config->name, what,
-                  strerror(-r));
+        log_error("watch", "Cannot start this monitor. Its check does not run",
+                  "Check the limit on processes, then restart the sidecar", "lease=%s what=%s error=\"%s\"",
+                  n->config->name, what, strerror(-r));
 }
 
 /* ---------------------------------------------------------------- precheck */
@@ -90,15 +91,18 @@ void watches_reach(struct node *n)
     if (w->reach_known && w->reaches == !why)
         return;
     if (why)
-        log_warning("reach", "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s means=\"%s\"",
-                    n->config->name, n->config->member, endpoint, log_quote(why, quoted, sizeof quoted),
+        log_warning("reach",
                     n->lease.role == LEASE_LEADER
-                        ? "it leads on; once it has given the lease away, it is not elected until this "
-                          "database node answers"
-                        : "it does not compete for the lease until this database node answers");
+                        ? "The controller's database node does not answer. This member keeps the lease, but "
+                          "cannot be elected again until the node answers"
+                        : "The controller's database node does not answer. This member does not compete for "
+                          "the lease",
+                    "Check that node", "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s",
+                    n->config->name, n->config->member, endpoint, log_quote(why, quoted, sizeof quoted));
     else if (w->reach_known) /* that it answers from the start is no news */
-        log_info("reach", "lease=%s member=%s controller_endpoint=%s may_lead=yes", n->config->name,
-                 n->config->member, endpoint);
+        log_info("reach", "The controller's database node answers", NULL,
+                 "lease=%s member=%s controller_endpoint=%s may_lead=yes", n->config->name, n->config->member,
+                 endpoint);
     w->reach_known = true;
     w->reaches = !why;
     tell_fitness(n);
@@ -132,9 +136,11 @@ static void on_precheck(void *userdata)
     if (!news)
         return;
     if (answer.good)
-        log_info("precheck", "lease=%s member=%s may_lead=yes", n->config->name, n->config->member);
+        log_info("precheck", "The precheck hook passed", NULL, "lease=%s member=%s may_lead=yes",
+                 n->config->name, n->config->member);
     else
-        log_warning("precheck", "lease=%s member=%s may_lead=no why=%s", n->config->name, n->config->member,
+        log_warning("precheck", "The precheck hook failed. This member cannot be elected", NULL,
+                    "lease=%s member=%s may_lead=no why=%s", n->config->name, n->config->member,
                     log_quote(answer.text, quoted, sizeof quoted));
     tell_fitness(n);
 }
@@ -214,10 +220,12 @@ static void on_health(void *userdata)
     else
         n->counters.unhealthy++;
     if (news && answer.good)
-        log_info("health", "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", n->config->name,
-                 n->config->member, answer.tag);
+        log_info("health", "health_url reports a healthy controller", NULL,
+                 "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", n->config->name, n->config->member,
+                 answer.tag);
     else if (news)
-        log_warning("health", "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", n->config->name,
+        log_warning("health", "The check of health_url failed", NULL,
+                    "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", n->config->name,
                     n->config->member, answer.tag, log_quote(answer.text, quoted, sizeof quoted));
     node_feed(n, &e);
     if (news)
@@ -271,7 +279,8 @@ static void on_files(void *userdata)
     if (!watcher_take(w->files, &answer) || strcmp(answer.text, w->digest) == 0)
         return;
     memcpy(w->digest, answer.text, sizeof w->digest);
-    log_info("files", "lease=%s member=%s digest=%s", n->config->name, n->config->member, w->digest);
+    log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
+             n->config->name, n->config->member, w->digest);
     report_beat(n); /* others rank by it */
 }
 
@@ -284,13 +293,15 @@ void watches_drifted(struct node *n, const char *drift)
         return;
     snprintf(w->drifted, sizeof w->drifted, "%s", drift);
     if (drift[0])
-        log_warning("drift", "lease=%s member=%s what=%s means=\"%s\"", n->config->name, n->config->member,
-                    log_quote(drift, quoted, sizeof quoted),
-                    n->config->require_match ? "it does not lead until they match"
-                                             : "it leads after the others");
+        log_warning("drift",
+                    n->config->require_match
+                        ? "This member's files differ from the leader's. It does not lead until they match"
+                        : "This member's files differ from the leader's. It is elected last",
+                    "Copy the files from the leader", "lease=%s member=%s what=%s", n->config->name,
+                    n->config->member, log_quote(drift, quoted, sizeof quoted));
     else
-        log_info("drift", "lease=%s member=%s what=\"its files match the leader's\"", n->config->name,
-                 n->config->member);
+        log_info("drift", "This member's files match the leader's", NULL, "lease=%s member=%s",
+                 n->config->name, n->config->member);
 }
 
 static void start_files(struct node *n)
@@ -306,8 +317,8 @@ static void start_files(struct node *n)
     int r = drift_new(paths, c->files.count, patterns, c->ignore_lines.count, &n->watches.drift);
 
     if (r < 0)
-        log_error("watch", "lease=%s what=files error=\"%s\" means=\"they are not compared\"", c->name,
-                  strerror(-r));
+        log_error("watch", "The controller's files are not compared", NULL,
+                  "lease=%s what=files error=\"%s\"", c->name, strerror(-r));
     else
         start(n, "files", ask_files, c->timing.check_interval_ns, on_files, &n->watches.files);
 }

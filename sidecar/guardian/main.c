@@ -63,8 +63,9 @@ static void on_line(void *userdata, const char *line)
     const struct guardian *g = userdata;
     char quoted[HOOK_LINE_MAX * 2];
 
-    log_info("hook-output", "lease=%s hook=%s step=%s line=%s", g->page->config.lease,
-             hook_kind_name(g->hook.kind), hook_step(&g->hook), log_quote(line, quoted, sizeof quoted));
+    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
+             g->page->config.lease, hook_kind_name(g->hook.kind), hook_step(&g->hook),
+             log_quote(line, quoted, sizeof quoted));
 }
 
 static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const char *path,
@@ -176,10 +177,9 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
 /* Not before the first attempt is over: the log may be a file on a disk that hangs. */
 static void tell_fence(const struct guardian *g, unsigned long long epoch, const char *reason)
 {
-    log_warning("fence",
-                "lease=%s member=%s epoch=%llu reason=%s means=\"the controller is stopped by force; this "
-                "member does not lead\"",
-                g->page->config.lease, g->page->config.member, epoch, reason);
+    log_warning("fence", "The controller is stopped by force. This member does not lead", NULL,
+                "lease=%s member=%s epoch=%llu reason=%s", g->page->config.lease, g->page->config.member,
+                epoch, reason);
 }
 
 /* A living sidecar tells the history itself. After a dead one the next start does: it waits for our lock. */
@@ -196,8 +196,8 @@ static void leave_word(const struct guardian *g, unsigned long long epoch, const
     int r = fsio_replace(path, text, (size_t)length, 0600, false);
 
     if (r < 0)
-        log_warning("history", "lease=%s path=%s error=\"%s\" means=\"this fence stands in the log only\"",
-                    g->page->config.lease, path, strerror(-r));
+        log_warning("history", "Cannot record the fence for the history. It is only in the log", NULL,
+                    "lease=%s path=%s error=\"%s\"", g->page->config.lease, path, strerror(-r));
 }
 
 /*
@@ -237,23 +237,23 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
         if (attempt == 1 || attempt % 50 == 0)
             log_error(
                 "fence-unconfirmed",
-                "lease=%s member=%s epoch=%llu attempt=%u fence_outcome=%s check_outcome=%s "
-                "means=\"the controller may still run. While its sidecar lives the lease is kept; if that is "
-                "dead the lease runs out, another member starts its controller, and two run\" "
-                "action=\"stop it by hand, at once; this is repeated until the check hook says "
-                "stopped\"",
-                c->lease, c->member, epoch, attempt, hook_outcome_name(fenced), hook_outcome_name(checked));
+                "The controller may still run. The fence repeats until the check hook says stopped. A living "
+                "sidecar keeps the lease. Otherwise the lease expires, and a second controller starts",
+                "Stop the controller by hand now",
+                "lease=%s member=%s epoch=%llu attempt=%u fence_outcome=%s check_outcome=%s", c->lease,
+                c->member, epoch, attempt, hook_outcome_name(fenced), hook_outcome_name(checked));
         if (may_end(g, checked)) {
             log_error("unstopped",
-                      "lease=%s member=%s epoch=%llu check=%s means=\"the guardian ends as it was told "
-                      "to. No process of the controller is left, but the check hook never said so\" "
-                      "action=\"mend the check hook: exit code 3 is expected\"",
+                      "The guardian ends as requested. No process of the controller is left, but the check "
+                      "hook never confirmed that",
+                      "Fix the check hook: exit code 3 is expected", "lease=%s member=%s epoch=%llu check=%s",
                       c->lease, c->member, epoch, c->check_hook);
             return false;
         }
         nanosleep(&(struct timespec){.tv_nsec = RETRY_NS}, NULL);
     }
-    log_info("stopped", "lease=%s member=%s epoch=%llu", c->lease, c->member, epoch);
+    log_info("stopped", "The controller has stopped", NULL, "lease=%s member=%s epoch=%llu", c->lease,
+             c->member, epoch);
     if (page_set_stopped(g->page, view))
         notify(g);
     watchdog_wake(g->watchdog);
@@ -377,18 +377,19 @@ int main(int argc, char *argv[])
     if ((argc == 3 || argc == 5) && strcmp(argv[1], "--orphan") == 0)
         return end_orphan(argc, argv);
     if (argc != 6) {
-        log_error("usage", "what=\"galera-lease-guardian is started by galera-lease run only\"");
+        log_error("usage", "galera-lease-guardian is started by galera-lease run only", NULL, "arguments=%d",
+                  argc - 1);
         return 2;
     }
     close_others(argv + 1);
     int r = page_map(atoi(argv[1]), &g.page);
 
     if (r < 0) {
-        log_error(
-            "page", "error=\"%s\" what=\"the sidecar's page cannot be read\" action=\"%s\"", strerror(-r),
-            r == -EBADMSG ? "galera-lease and galera-lease-guardian come from different builds: install "
-                            "both anew, then restart"
-                          : "ends");
+        log_error("page", "The guardian cannot read the sidecar's page, and ends",
+                  r == -EBADMSG ? "galera-lease and galera-lease-guardian come from different builds. "
+                                  "Install both again, then restart"
+                                : NULL,
+                  "error=\"%s\"", strerror(-r));
         return 1;
     }
     journal_init(g.page->config.lease, JOURNAL_SOCKET);
@@ -398,8 +399,9 @@ int main(int argc, char *argv[])
     g.signal_fd = open_signals(&mask);
     g.timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
     if (g.signal_fd < 0 || g.timer_fd < 0) {
-        log_error("start", "lease=%s error=\"%s\" what=\"no descriptor for signals or time\" action=\"ends\"",
-                  g.page->config.lease, strerror(errno));
+        log_error("start", "The guardian has no file descriptor for signals or timers, and ends",
+                  "Check the limit on open files", "lease=%s error=\"%s\"", g.page->config.lease,
+                  strerror(errno));
         return 1;
     }
     g.watchdog = watchdog_start(g.page, g.notify_fd);

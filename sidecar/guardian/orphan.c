@@ -50,11 +50,8 @@ int orphan_end(const char *lease, const char *run_dir, const char *state_dir)
     /* The watchdog runs on: hooks may have started a controller that only their check can see. */
     if (state != TREE_RUNNING && state != TREE_LOST && !unit_lives(run_dir))
         return 0;
-    log_warning(
-        "fence",
-        "lease=%s what=\"sidecar and guardian have ended, and the controller may still run\" action=\"it is "
-        "killed\"",
-        lease);
+    log_warning("fence", "Sidecar and guardian have ended, and the controller may still run. It is killed",
+                NULL, "lease=%s", lease);
     for (unsigned i = 0; i < ROUNDS; i++) {
         if (!end_once(run_dir))
             continue;
@@ -62,8 +59,7 @@ int orphan_end(const char *lease, const char *run_dir, const char *state_dir)
         return 0;
     }
     log_error("fence-unconfirmed",
-              "lease=%s what=\"the controller cannot be killed\" means=\"the lease runs out, another member "
-              "starts its controller, and two run\" action=\"stop it by hand, at once\"",
-              lease);
+              "The controller cannot be killed. When the lease expires, a second controller starts",
+              "Stop the controller by hand now", "lease=%s", lease);
     return 1;
 }

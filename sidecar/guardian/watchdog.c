@@ -158,8 +158,8 @@ struct watchdog *watchdog_start(struct page *page, int notify_fd)
     pthread_attr_destroy(&attr);
     if (r == 0)
         return w;
-    log_error("watchdog", "lease=%s error=%d means=\"there is no thread for it: it is not armed\"",
-              page->config.lease, r);
+    log_error("watchdog", "Cannot start the watchdog's thread. The watchdog is not armed",
+              "Check the limit on processes", "lease=%s error=%d", page->config.lease, r);
     free(w);
     return NULL;
 }

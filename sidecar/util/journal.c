@@ -35,9 +35,9 @@ static void to_journal(enum log_level level, const char *event, const char *mess
 {
     static const int priorities[] = {3, 4, 6, 7};
     unsigned missing = atomic_exchange(&lost, 0);
-    char count[32];
+    char count[96];
 
-    snprintf(count, sizeof count, "lines=%u", missing);
+    snprintf(count, sizeof count, LOG_LOST_FORMAT, missing);
     if (missing > 0 && !put_entry(priorities[LOG_LEVEL_WARNING], "log-lost", count))
         atomic_fetch_add(&lost, missing + 1);
     else if (!put_entry(priorities[level], event, message))

@@ -93,11 +93,11 @@ static size_t format_line(char *line, size_t size, enum log_level level, const c
 /* A log that can't be written must not stop the lease. */
 static void to_stderr(enum log_level level, const char *event, const char *message)
 {
-    char line[LINE_MAX_BYTES + 128], count[32];
+    char line[LINE_MAX_BYTES + 128] = "", count[96];
     unsigned missing = atomic_exchange(&lost, 0);
 
     if (missing > 0) {
-        snprintf(count, sizeof count, "lines=%u", missing);
+        snprintf(count, sizeof count, LOG_LOST_FORMAT, missing);
         if (!put_line(line, format_line(line, sizeof line, LOG_LEVEL_WARNING, "log-lost", count))) {
             atomic_fetch_add(&lost, missing + 1);
             return;
@@ -107,16 +107,23 @@ static void to_stderr(enum log_level level, const char *event, const char *messa
         atomic_fetch_add(&lost, 1);
 }
 
-void log_emit(enum log_level level, const char *event, const char *format, ...)
+void log_emit(enum log_level level, const char *event, const char *msg, const char *hint, const char *format,
+              ...)
 {
-    char message[LINE_MAX_BYTES];
+    char message[LINE_MAX_BYTES], texts[LINE_MAX_BYTES / 4];
     va_list args;
 
     if ((int)level > threshold)
         return;
+    if (hint)
+        snprintf(texts, sizeof texts, " msg=\"%s\" hint=\"%s\"", msg, hint);
+    else
+        snprintf(texts, sizeof texts, " msg=\"%s\"", msg);
     va_start(args, format);
-    vsnprintf(message, sizeof message, format, args);
+    vsnprintf(message, sizeof message - strlen(texts), format,
+              args); /* long fields are cut, the texts are not */
     va_end(args);
+    strcat(message, texts);
     parse_sanitise(message);
     (backend ? backend : to_stderr)(level, event, message);
 }

@@ -2,13 +2,18 @@
 /*
  * One line per event, key=value, for people and for machines.
  *
- *     LOG(LOG_LEVEL_INFO, "role", "lease=%s from=%s to=%s", lease, from, to);
+ *     log_info("role", "The role changed", NULL, "lease=%s from=%s to=%s", lease, from, to);
+ *
+ * The event comes first, then the fields, msg (what happened) and hint (what to do, or NULL). msg and hint
+ * are constant texts without quotes.
  *
  * Values that may hold spaces are passed through log_quote(). Called by app, cli and the guardian's main
  * only: library code returns enough for its caller to log. Any thread; one line is one write.
  */
 #include <stdbool.h>
 #include <stddef.h>
+
+#define LOG_LOST_FORMAT "lines=%u msg=\"The log could not be written, and lines were lost\""
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
@@ -26,8 +31,8 @@ void log_set_backend(log_backend_fn backend); /* NULL: stderr */
  */
 void log_unblock(void);
 
-void log_emit(enum log_level level, const char *event, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+void log_emit(enum log_level level, const char *event, const char *msg, const char *hint, const char *format,
+              ...) __attribute__((format(printf, 5, 6)));
 
 /* @text with quotes around it and everything unprintable replaced, in @buf; returns @buf. */
 const char *log_quote(const char *text, char *buf, size_t size);

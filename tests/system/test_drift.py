@@ -65,7 +65,7 @@ def test_who_differs_says_so_and_leads_last(group):
     wait_for("its own news", lambda: "is missing" in second.status()["drift"], 10)
     second.file.write_text(TEXT.format("elsewhere"))
     wait_for("a match", lambda: comment(third, second).endswith("Accepting heartbeats."), 10)
-    wait_for("its own news", lambda: "its files match" in second.log_text(), 10)
+    wait_for("its own news", lambda: "files match the leader's" in second.log_text(), 10)
     assert second.log_text().count("event=drift") == 3
     third.signal(signal.SIGTERM)
     assert group.wait_leader(15, other_than=third) is second

@@ -101,7 +101,7 @@ def test_host_reset_during_a_hold(pair):
     reset(leader)
     leader.start()
     pair.wait_leader(2 * TTL)
-    assert "this host was restarted while it held the lease" in leader.log_text()
+    assert "This host was restarted while it held the lease" in leader.log_text()
     assert row(pair)[2:4] == (TTL * 1000, 0)
 
 

@@ -58,7 +58,7 @@ def test_a_run_dir_has_one_owner(group, neighbour):
     neighbour.run = m.run
     neighbour.start()
     assert neighbour.process.wait(20) == 2
-    assert 'what="this run_dir is used by the sidecar of another lease or database"' in neighbour.log_text()
+    assert "this run_dir is used by the sidecar of another lease or database" in neighbour.log_text()
     assert m.role() == "leader" and len(m.starts()) == 1 and controllers(m)
     # Also while only its guardian is left.
     guardian = m.guardian()

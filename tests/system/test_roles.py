@@ -118,7 +118,7 @@ def test_sidecar_and_guardian_frozen_together(group, first):
         assert (group.observer.ends[(leader.name, old[1], old[2])] - thawed) / 1e9 < 1.0
         leader.signal(signal.SIGCONT)
     else:
-        assert "the guardian was told to stop the controller and does nothing" in leader.log_text()
+        assert "The guardian is frozen during a fence" in leader.log_text()
         wait_for("another guardian", lambda: leader.guardian() not in (0, guardian), 5)
     wait_for("the old leader to follow", lambda: leader.role() == "follower", 10)
     epochs = [s[2] for s in spans(group)]

@@ -233,7 +233,7 @@ def test_step_down_that_loses_the_lease_says_so(group):
     (outcome,) = wait_for("the outcome", lambda: next((row for row in query(
         "SELECT outcome FROM galera_lease.request WHERE lease = %s", (group.lease,)) if row[0]), None), 15)
     assert outcome == "done: the controller is stopped; the lease was not given back: it ran out or was lost"
-    assert 'event=lost ' in leader.log_text() and 'means="another member may lead: ' in leader.log_text()
+    assert 'event=lost ' in leader.log_text() and 'another member may lead' in leader.log_text()
 
 
 def test_a_check_that_says_1_for_stopped(group):
@@ -265,7 +265,7 @@ def test_a_guardian_whose_check_cannot_tell_ends_when_told(group):
     wait_for("the lock's message", lambda: "gets SIGTERM and no process" in m.log_text(), 10)
     os.kill(guardian, signal.SIGTERM)
     wait_for("the next start", lambda: m.role() == "leader", 20)
-    assert "the guardian ends as it was told to" in m.log_text()
+    assert "The guardian ends as requested" in m.log_text()
 
 
 @pytest.mark.parametrize("how", ["exit 1", "sleep 600"])

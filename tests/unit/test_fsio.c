@@ -108,12 +108,12 @@ static void test_log(void **state)
 
     (void)state;
     log_set_backend(catch_line);
-    log_info("role", "lease=%s text=%s", "cmon", "a\nlevel=error");
-    assert_string_equal(logged, "2 role lease=cmon text=a?level=error");
-    log_debug("role", "too quiet");
+    log_info("role", "Text", "Act", "lease=%s text=%s", "cmon", "a\nlevel=error");
+    assert_string_equal(logged, "2 role lease=cmon text=a?level=error msg=\"Text\" hint=\"Act\"");
+    log_debug("role", "Text", NULL, "too quiet");
     assert_int_equal(emitted, 1);
     log_set_level(LOG_LEVEL_DEBUG);
-    log_debug("role", "heard");
+    log_debug("role", "Text", NULL, "heard");
     assert_int_equal(emitted, 2);
     log_set_level(LOG_LEVEL_INFO);
     log_set_backend(NULL);

@@ -57,7 +57,7 @@ static int tear_down(void **state)
 static void flood(void)
 {
     for (int i = 0; i < FLOOD; i++)
-        log_info("flood", "line=%d filler=%0200d", i, 0);
+        log_info("flood", "Text", NULL, "line=%d filler=%0200d", i, 0);
 }
 
 /* All that is there to be read, as lines; the "lines=N" of the lost ones must complete the flood. */
@@ -72,7 +72,7 @@ static void read_and_count(void)
     assert_int_equal(fcntl(fds[0], F_SETFL, O_NONBLOCK), 0);
     while ((n = read(fds[0], text + length, 4096)) > 0)
         length += (size_t)n;
-    log_info("after", "the reader is back");
+    log_info("after", "Text", NULL, "the reader is back");
     while ((n = read(fds[0], text + length, 4096)) > 0)
         length += (size_t)n;
     text[length] = '\0';
@@ -135,12 +135,12 @@ static void test_file(void **state)
     assert_true(fds[0] >= 0);
     dup2(fds[0], STDERR_FILENO);
     log_unblock();
-    log_info("one", "a=1");
+    log_info("one", "Text", NULL, "a=1");
     assert_int_equal(dprintf(STDERR_FILENO, "between\n"), 8);
-    log_info("two", "b=2");
+    log_info("two", "Text", NULL, "b=2");
     assert_true(pread(fds[0], text, sizeof text - 1, 0) > 0);
-    char *one = strstr(text, "event=one a=1\n"), *between = strstr(text, "between\n"),
-         *two = strstr(text, "event=two b=2\n");
+    char *one = strstr(text, "event=one a=1 msg=\"Text\"\n"), *between = strstr(text, "between\n"),
+         *two = strstr(text, "event=two b=2 msg=\"Text\"\n");
 
     assert_true(one && between && two && one < between && between < two);
     unlink(path);
@@ -183,7 +183,7 @@ static void test_journal(void **state)
         if (strncmp(entry, "MESSAGE=log-lost lines=", 23) == 0)
             lost += (unsigned)atoi(entry + 23);
     }
-    log_info("after", "the journal is back");
+    log_info("after", "Text", NULL, "the journal is back");
     while ((n = recv(fds[0], entry, sizeof entry - 1, 0)) > 0) {
         entry[n] = '\0';
         if (strncmp(entry, "MESSAGE=log-lost lines=", 23) == 0)

@@ -43,12 +43,12 @@ class Running:
             time.sleep(0.01)
 
     def reload(self, text):
-        """What the log says of it, without times."""
+        """What the log says of it, without times and constant texts."""
         self.write(text)
         begun = self.log.stat().st_size
         self.process.send_signal(signal.SIGHUP)
         self.wait(lambda: re.search(r"event=reload .*(taken|mistakes)=", self.log.read_text()[begun:]))
-        return [re.sub("^ts=\\S+ | lease=a", "", line).replace(str(self.path), "FILE")
+        return [re.sub("^ts=\\S+ | lease=a| msg=.*", "", line).replace(str(self.path), "FILE")
                 for line in self.log.read_text()[begun:].splitlines() if "event=reload" in line]
 
 
@@ -95,7 +95,7 @@ def test_mistakes_change_nothing(running):
     assert lines == ['level=error event=reload mistake="FILE:4: ttl: \\"20\\" is not a duration: write \\"20s\\" or \\"20m\\""',
                      'level=error event=reload mistake="FILE:5: nonsense: there is no such option"',
                      'level=error event=reload mistake="FILE:6: history_days: 0 is not between 1 and 36500"',
-                     'level=error event=reload file=FILE mistakes=3 what="nothing is changed" action="mend it and reload"']
+                     'level=error event=reload file=FILE mistakes=3']
     running.wait(lambda: running.status()["reload"]["mistake"].startswith(f"{running.path}:4: ttl: "))
     running.write("")
     assert any("REFUSED, nothing changed: " in line for line in told(running))
@@ -118,19 +118,17 @@ def test_a_backup_beside_a_hook(running):
         f'level=warning event=reload mistake="FILE:4: notify: {hooks}/10-hook~ is named like a backup of 10-hook, '
         'so it does not run: delete it or move it out of the folder"',
         "level=info event=reload option=priority from=100 to=7",
-        'level=warning event=reload option=notify file=FILE line=4 what="it can\'t change while the sidecar runs" '
-        'action="kept as it was until the sidecar is started again"',
+        'level=warning event=reload option=notify file=FILE line=4',
         "level=info event=reload file=FILE taken=1 waiting=1"]
 
 
 def test_what_cannot_change_waits(running):
     lines = running.reload('priority = 7;\nttl = "30s";\nprecheck = "";\ncontroller_endpoint = "unix:/s";\n')
-    assert lines == ["level=warning event=reload option=controller_endpoint file=FILE line=6 what=\"it can't change while the "
-                     "sidecar runs\" action=\"kept as it was until the sidecar is started again\"",
-                     "level=warning event=reload option=ttl file=FILE line=4 what=\"it can't change while the sidecar runs\" "
-                     "action=\"kept as it was until the sidecar is started again\"",
+    assert lines == ["level=warning event=reload option=controller_endpoint file=FILE line=6",
+                     "level=warning event=reload option=ttl file=FILE line=4",
                      "level=info event=reload option=priority from=100 to=7",
                      "level=info event=reload file=FILE taken=1 waiting=2"]
+    assert 'hint="Restart the sidecar to apply it"' in running.log.read_text()
     running.wait(lambda: running.status()["reload"]["waits_for_restart"] == ["controller_endpoint", "ttl"])
     assert "waits for:  a restart, to change controller_endpoint, ttl" in told(running)
     running.reload("")
@@ -148,8 +146,8 @@ def test_a_file_that_is_slow_to_come(running):
     running.process.send_signal(signal.SIGHUP)
     time.sleep(0.1)
     slow.write_text("")
-    running.wait(lambda: "from=100 to=7\n" in running.log.read_text())
-    running.wait(lambda: "from=7 to=8\n" in running.log.read_text())
+    running.wait(lambda: "from=100 to=7 " in running.log.read_text())
+    running.wait(lambda: "from=7 to=8 " in running.log.read_text())
 
 
 def test_before_there_is_anything_to_reload(tmp_path):

@@ -42,7 +42,7 @@ def refused(config):
 
 def missing(path, error):
     return (f'level=error event=libexec lease=a path={path} error="{error}" '
-            'action="not started: install it again, or mend libexec_dir"')
+            'msg="The sidecar cannot start without this program" hint="Install it again, or fix libexec_dir"')
 
 
 @pytest.mark.parametrize("name", [GUARDIAN, LAUNCHER])
@@ -66,9 +66,9 @@ def test_helper_that_may_not_be_run(sidecar):
 
 
 @pytest.mark.parametrize("text, says", [
-    ("#!/bin/sh\nexit 7\n", 'what="the guardian ended" status="exit 7"'),
-    ("#!/bin/sh\nkill -9 $$\n", 'what="the guardian ended" status="signal 9"'),
-    ("#!/nonexistent\n", 'error="No such file or directory" means="this member does not lead without it"')])
+    ("#!/bin/sh\nexit 7\n", 'status="exit 7" msg="The guardian ended'),
+    ("#!/bin/sh\nkill -9 $$\n", 'status="signal 9" msg="The guardian ended'),
+    ("#!/nonexistent\n", 'error="No such file or directory" msg="Cannot start the guardian')])
 def test_guardian_that_does_not_stay(sidecar, text, says):
     """It is started ten times a second, and the log stays readable."""
     config, libexec = sidecar
@@ -130,7 +130,7 @@ def test_history_that_no_database_took_is_counted_at_the_end(sidecar):
     process.terminate()
     lines = [line for line in process.communicate(timeout=20)[1].splitlines() if "event=history " in line]
     assert time.monotonic() - begun < 1.5
-    assert len(lines) == 1 and re.search('level=warning event=history lease=a dropped=[1-9][0-9]* means="the database did not take ', lines[0]), lines
+    assert len(lines) == 1 and re.search('level=warning event=history lease=a dropped=[1-9][0-9]* msg="The sidecar ends before ', lines[0]), lines
 
 
 def test_a_recording_replaces_nothing_that_is_none(sidecar):
@@ -160,7 +160,7 @@ def test_a_disk_that_takes_no_recording_keeps_nobody_from_leading(sidecar):
     finally:
         subprocess.run(["umount", str(folder)], check=True)
     (trace,) = [line for line in said if "event=trace " in line]
-    assert 'error="No space left on device" means="decisions are not recorded; the lease goes on as without --trace"' in trace, trace
+    assert 'error="No space left on device" msg="Cannot write the trace. The lease is not affected"' in trace, trace
 
 
 def test_the_end_runs_no_exit_handlers(sidecar):
