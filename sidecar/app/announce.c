@@ -167,7 +167,7 @@ static struct receiver *receiver_new(const struct node *n, const char *name)
     r->member = n->config->member;
     r->run_dir = n->config->run_dir;
     r->state_dir = n->config->state_dir;
-    r->promote_cgroup = n->cgroup_controller;
+    r->promote_cgroup = n->cgroups.controller;
     r->unit = n->config->controller_unit;
     return r;
 }
@@ -181,7 +181,7 @@ static void start_notify(struct node *n)
     r->hook = (struct hook_spec){.kind = HOOK_NOTIFY,
                                  .path = n->config->notify,
                                  .launcher = n->launcher_path,
-                                 .cgroup = n->cgroup_notify[0] ? n->cgroup_notify : NULL,
+                                 .cgroup = n->cgroups.notify[0] ? n->cgroups.notify : NULL,
                                  .page_fd = -1};
     r->budget_ns = n->config->notify_budget_ns;
     r->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};

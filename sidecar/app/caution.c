@@ -27,7 +27,7 @@ void caution_config(const struct config *c)
 static void caution_server(struct node *n, const char *endpoint, const char *version)
 {
     enum version_result r = version_judge(version);
-    char quoted[2 * sizeof n->versions[0] + 3];
+    char quoted[2 * sizeof n->warnings.versions[0] + 3];
 
     log_quote(version, quoted, sizeof quoted);
 
@@ -43,9 +43,9 @@ static void caution_server(struct node *n, const char *endpoint, const char *ver
 
 static void caution_schema(struct node *n, const char *endpoint, uint32_t revision)
 {
-    if (revision >= SCHEMA_REVISION || n->told_revision)
+    if (revision >= SCHEMA_REVISION || n->warnings.old_schema_logged)
         return;
-    n->told_revision = true;
+    n->warnings.old_schema_logged = true;
     log_warning("schema", "The database schema is old or incomplete. The lease still works",
                 "On any host, run galera-lease init once, with the same --account-host as before",
                 "lease=%s endpoint=%s revision=%u wanted=%u", n->config->name, endpoint, revision,
@@ -65,9 +65,9 @@ void caution_servers(struct node *n)
 
         if (s->connections[role].connected)
             caution_schema(n, s->endpoints[endpoint].text, s->connections[role].revision);
-        if (!s->connections[role].connected || strcmp(n->versions[endpoint], version) == 0)
+        if (!s->connections[role].connected || strcmp(n->warnings.versions[endpoint], version) == 0)
             continue;
-        snprintf(n->versions[endpoint], sizeof n->versions[endpoint], "%s", version);
+        snprintf(n->warnings.versions[endpoint], sizeof n->warnings.versions[endpoint], "%s", version);
         caution_server(n, s->endpoints[endpoint].text, version);
     }
     free(s);

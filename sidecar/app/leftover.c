@@ -78,8 +78,8 @@ bool leftover_kill(const struct node *n)
     log_warning("hook-kill",
                 "Sidecar and guardian ended during the promote hook. Its remaining processes are killed",
                 NULL, "lease=%s hook=promote", n->config->name);
-    if (n->cgroup_controller[0])
-        cgroup_kill(n->cgroup_controller);
+    if (n->cgroups.controller[0])
+        cgroup_kill(n->cgroups.controller);
     unit_kill(n->config->run_dir);
     if (tree_end(n->config->run_dir, END_NS) != TREE_STOPPED)
         kill_by_marks(n);
@@ -101,9 +101,8 @@ void leftover_tell(struct node *n)
     if (sscanf(text, "%" SCNu64 " %" SCNu64 " %31[a-z-]", &event.epoch, &at_s, reason) != 3)
         return;
     event.at_ms = at_s * 1000;
-    event.number = ++n->events;
     log_warning("fenced", "The guardian fenced the controller after the previous sidecar had ended",
                 "See the log of that sidecar for the cause", "lease=%s member=%s reason=%s epoch=%" PRIu64,
                 n->config->name, n->config->member, reason, event.epoch);
-    client_event(n->client, &event);
+    history_add(n, &event);
 }

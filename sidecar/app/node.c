@@ -3,54 +3,19 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "db/answer.h"
 #include "db/worker.h"
 #include "util/log.h"
-#include "util/parse.h"
 #include "util/service.h"
 
-#define TICK_NS         LEASE_NS_PER_S
-#define FORGET_TICKS    600 /* a leader clears some of the old history this often, in small parts */
-#define STOP_MORE_US    UINT64_C(10000000) /* for bookkeeping, and a busy host */
-#define ERROR_REPEAT_NS (30 * LEASE_NS_PER_S)
+#define TICK_NS      LEASE_NS_PER_S
+#define STOP_MORE_US UINT64_C(10000000) /* for bookkeeping, and a busy host */
 
 static void on_wake(void *userdata);
-
-/* For the status page; it stands there until the next one, with its time. */
-void node_remember_error(struct node *n, const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(n->last_error, sizeof n->last_error, format, args);
-    parse_sanitise(n->last_error);
-    va_end(args);
-    n->last_error_at = (int64_t)time(NULL);
-}
-
-/* What fails again and again is said once in a while, not at every try. */
-bool node_said_lately(struct node *n, const char *text)
-{
-    uint64_t now = hook_now_ns();
-    unsigned oldest = 0;
-
-    for (unsigned i = 0; i < NODE_ERRORS; i++) {
-        if (strcmp(n->errors[i].text, text) == 0 && now - n->errors[i].at_ns < ERROR_REPEAT_NS)
-            return true;
-        if (n->errors[i].at_ns < n->errors[oldest].at_ns)
-            oldest = i;
-    }
-    snprintf(n->errors[oldest].text, sizeof n->errors[oldest].text, "%s", text);
-    n->errors[oldest].at_ns = now;
-    return false;
-}
 
 void node_queue(struct node *n, const struct lease_event *event)
 {
@@ -162,8 +127,8 @@ static void on_saved(void *userdata)
 
     while (saver_take(n->saver, &id, &error)) {
         if (error < 0) {
-            node_remember_error(n, "state file: %s", strerror(-error));
-            if (!node_said_lately(n, n->last_error)) /* it is tried again and again */
+            errors_remember(n, "state file: %s", strerror(-error));
+            if (!errors_logged_lately(n, n->errors.last)) /* it is tried again and again */
                 log_error(
                     "state",
                     "Cannot write the state file. Nothing is started or released until it can be written",
@@ -177,76 +142,6 @@ static void on_saved(void *userdata)
 }
 
 /* ---------------------------------------------------------------- database */
-
-static void note_error(struct node *n, const struct client_answer *a)
-{
-    char quoted[2 * CLIENT_TEXT_MAX + 3];
-
-    if (a->error == 0)
-        return;
-    n->database_error = a->error;
-    node_remember_error(n, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
-    if (!node_said_lately(n, n->last_error))
-        log_warning("database", "A database statement failed", NULL,
-                    "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
-                    a->endpoint ? a->endpoint : "-", a->error,
-                    log_quote(a->text ? a->text : "", quoted, sizeof quoted), lease_answer_name(a->answer));
-}
-
-void node_silent(struct node *n, const char *endpoint)
-{
-    if (!endpoint)
-        return;
-    n->database_error = ERROR_NO_ANSWER;
-    node_remember_error(n, "%s: no answer in time", endpoint);
-    if (!node_said_lately(n, n->last_error))
-        log_warning("database", "The endpoint is silent. Trying another one", NULL,
-                    "lease=%s endpoint=%s error=0 text=\"no answer in time\"", n->config->name, endpoint);
-}
-
-static void history_answered(struct node *n, const struct client_answer *a)
-{
-    char quoted[2 * CLIENT_TEXT_MAX + 3];
-
-    if (a->answer == LEASE_ANSWER_REFUSED)
-        log_warning(
-            "history", "The database refused a history entry or the outcome of a request. It is not stored",
-            NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name, a->endpoint ? a->endpoint : "-",
-            a->error, log_quote(a->text ? a->text : "", quoted, sizeof quoted));
-}
-
-/*
- * R10: an endpoint that lags shows the row of our name as it was, and then as it moves on: it looks like a
- * living namesake. So only a causal read may say that another sidecar has our name: every read until the name
- * is settled, and later the one that is asked for when another incarnation is seen.
- */
-void node_ask_members(struct node *n)
-{
-    client_members(n->client, n->members_causal || lease_name_right(&n->lease) == LEASE_NAME_WAIT);
-}
-
-static void members_answered(struct node *n, const struct client_answer *a)
-{
-    struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
-                            .members = {.list = a->members, .count = a->member_count}};
-
-    if (a->answer != LEASE_ANSWER_ROW)
-        return;
-    n->members_causal = a->stranger;
-    if (a->stranger && !a->causal) {
-        node_ask_members(n);
-        return;
-    }
-    if (a->namesake)
-        snprintf(n->namesake, sizeof n->namesake, "%s", a->namesake);
-    watches_drifted(n, a->drift);
-    enum lease_name_right before = lease_name_right(&n->lease);
-
-    node_feed(n, &e);
-    if (lease_name_right(&n->lease) == LEASE_NAME_TAKE && before != LEASE_NAME_TAKE)
-        report_beat(n); /* nobody has to wait a whole beat for us */
-    requests_look_back(n);
-}
 
 /*
  * At start a schema of another version is a mistake in what is installed, which no waiting mends. Later it is
@@ -274,7 +169,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     struct node *n = userdata;
     struct lease_event e = {0};
 
-    note_error(n, a);
+    errors_answer(n, a);
     judge_schema(n, a);
     if (a->kind == CLIENT_READ || a->kind == CLIENT_WRITE)
         publish_answer(n, a);
@@ -310,10 +205,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_CLAIM: requests_claimed(n, a); break;
     case CLIENT_FINISH:
     case CLIENT_EVENT: history_answered(n, a); break;
-    case CLIENT_FORGET:
-        if (a->answer == LEASE_ANSWER_ROW) /* there may be more: the next part follows at the next tick */
-            n->forget_ticks = 0;
-        break;
+    case CLIENT_FORGET: history_pruned(n, a); break;
     case CLIENT_HEARTBEAT:
     case CLIENT_ABANDON: break;
     }
@@ -333,35 +225,24 @@ static void on_beat(void *userdata)
 {
     struct node *n = userdata;
 
-    report_beat(n);
-    node_ask_members(n);
-    report_status(n);
+    members_heartbeat(n);
+    members_read(n);
+    status_write(n);
     caution_servers(n);
     loop_timer_about(n->loop, NODE_TIMER_BEAT, lease_timing_heartbeat_ns(&n->config->timing), on_beat, n);
-}
-
-void node_measure(struct node *n)
-{
-    uint64_t stall = loop_stall_ns(n->loop), own = loop_stall_own_ns(n->loop);
-
-    if (stall > n->stall_max_ns)
-        n->stall_max_ns = stall;
-    if (own > n->stall_own_max_ns)
-        n->stall_own_max_ns = own;
 }
 
 static void on_tick(void *userdata)
 {
     struct node *n = userdata;
 
-    node_measure(n);
+    status_measure(n);
     client_tick(n->client, hook_now_ns());
     watches_reach(n);
     publish_tick(n);
     guardian_watch(n);
     trail_tick(&n->trail, n->config->name);
-    if (n->lease.role == LEASE_LEADER && n->forget_ticks++ % FORGET_TICKS == 0)
-        client_forget(n->client, (uint32_t)n->config->history_days);
+    history_tick(n);
     loop_timer_about(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
 }
 
@@ -408,15 +289,13 @@ int node_start(struct node *n, const struct lease_memory *memory)
     if (r >= 0)
         r = loop_watch(n->loop, saver_fd(n->saver), on_saved, n);
     if (r >= 0)
-        r = glance_init(&n->glance);
-    if (r >= 0)
-        r = loop_watch(n->loop, n->glance.fd, execute_glanced, n);
+        r = hooks_init(n);
     if (r >= 0)
         r = start_client(n);
     if (r >= 0)
         r = loop_watch(n->loop, client_fd(n->client), on_client, n);
     if (r >= 0)
-        r = loop_watch(n->loop, n->keeper.notify_fd, guardian_heard, n);
+        r = loop_watch(n->loop, n->guardian.process.notify_fd, guardian_heard, n);
     if (r < 0)
         return r;
     controller_init(&n->controller, n->config->name, n->config->run_dir, n->loop, on_controller_ended, n);

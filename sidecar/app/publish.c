@@ -40,7 +40,7 @@ static void on_request(void *userdata, const char *path, const struct http_count
                              .dropped = counts->dropped};
 
     clocks_sample(&now.clocks);
-    now.fencing = page_fencing(n->page);
+    now.fencing = page_fencing(n->guardian.page);
     now.old_build = program_replaced(getpid());
     if (strcmp(path, "/status.json") == 0)
         dashboard_reply(&n->dashboard, &site, v, &now, reply);
@@ -138,7 +138,7 @@ void publish_answer(struct node *n, const struct client_answer *a)
     n->publish.heard_fast_ns = n->clocks.fast_ns;
     /* A new leader tells the others at its next heartbeat; clients should not wait for ours as well. */
     if (n->lease.role == LEASE_FOLLOWER && n->publish.view.row_held && !n->publish.view.holder_leads)
-        node_ask_members(n);
+        members_read(n);
 }
 
 void publish_status(struct node *n, const char *text)
@@ -228,7 +228,7 @@ void publish_tick(struct node *n)
         return;
     fill_database(n, v);
     fill_receivers(n, v);
-    v->stall_max_ns = n->stall_max_ns;
+    v->stall_max_ns = n->status.stall_max_ns;
     v->lateness = *loop_lateness(n->loop);
     clocks_sample(&n->clocks);
     publish_step(n);

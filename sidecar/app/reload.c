@@ -154,7 +154,7 @@ static void apply(struct reload *r)
                                          .stop_timeout_ns = c->stop_timeout_ns}};
 
     node_feed(n, &e);
-    report_beat(n); /* others rank by it, and people see it */
+    members_heartbeat(n); /* others rank by it, and people see it */
 }
 
 static void complain(struct reload *r)
@@ -196,7 +196,7 @@ static void on_read(void *userdata)
         complain(r);
     else
         apply(r);
-    report_status(r->node);
+    status_write(r->node);
     if (r->again)
         begin(r);
 }

@@ -1,19 +1,14 @@
-/* What people see: the log, the member row, the history, and the status file. */
-#include <errno.h>
+#include "app/report.h"
+
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "app/node.h"
-#include "db/advice.h"
-#include "util/fsio.h"
 #include "util/log.h"
 #include "util/parse.h"
-#include "util/service.h"
 
 static enum log_level level_of(enum lease_note note)
 {
@@ -131,19 +126,19 @@ static void name_hosts(const struct node *n, char *here, size_t size, const char
         snprintf(here, size, "%s", n->config->address);
     else if (gethostname(here, size) < 0)
         snprintf(here, size, "this host");
-    *ret_there = n->namesake[0] ? n->namesake : "a host whose configuration has no address";
+    *ret_there = n->members.namesake[0] ? n->members.namesake : "a host whose configuration has no address";
 }
 
 /* Why, and who asked for it. */
 static void fill_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
 {
     enum lease_reason reason = c->note.reason;
-    bool asked = n->request != 0 && (reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
-                                     reason == LEASE_REASON_HOLD);
+    bool asked = n->requests.id != 0 && (reason == LEASE_REASON_STEP_DOWN ||
+                                         reason == LEASE_REASON_SWITCHOVER || reason == LEASE_REASON_HOLD);
 
     if (asked)
-        snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->asked.who,
-                 n->asked.why[0] ? ": " : "", n->asked.why);
+        snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.asked.who,
+                 n->requests.asked.why[0] ? ": " : "", n->requests.asked.why);
     else if (c->note.note == LEASE_NOTE_DOUBLE) {
         char here[sizeof n->config->address];
         const char *there;
@@ -159,7 +154,7 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
 static void log_double(const struct node *n)
 {
     char here[sizeof n->config->address], quoted_here[2 * sizeof here + 3],
-        quoted_there[2 * sizeof n->namesake + 3];
+        quoted_there[2 * sizeof n->members.namesake + 3];
     const char *there;
 
     name_hosts(n, here, sizeof here, &there);
@@ -228,86 +223,19 @@ void report_note(struct node *n, const struct lease_command *c)
     log_note(n, c);
     counters_note(&n->counters, c->note.note, c->note.role, event.alarm);
     fill_reason(n, c, reason, sizeof reason);
-    event.number = ++n->events;
-    if (event.what && n->client && client_event(n->client, &event) == -ENOBUFS)
-        log_warning("history", "The queue to the database is full. This history entry is only in the log",
-                    NULL, "lease=%s what=\"%s\"", n->config->name, event.what);
+    history_add(n, &event);
     if (event.what)
         dashboard_event(n, &event);
     announce_note(n, c, &event);
     bool starts = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
 
     if (role || starts)
-        report_beat(n);
+        members_heartbeat(n);
     if (role || starts || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
-        report_status(n); /* before a request is answered: who waits for that looks here next */
+        status_write(n); /* before a request is answered: who waits for that looks here next */
     requests_noted(n, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
         guardian_nothing_left(n);
-}
-
-/*
- * The core knows that this member is not fit to lead; we know why. And of a holder that is silent people want
- * to know for how long yet. Where no endpoint will do although it answers, nothing else matters.
- */
-static bool hook_is_odd(const struct node *n)
-{
-    return n->check_code != 0 && n->lease.stop == LEASE_STOP_FENCE;
-}
-
-static const char *why_not(const struct node *n, char *buf, size_t size)
-{
-    const char *why = lease_why_not(&n->lease), *kept = n->client ? client_kept(n->client) : NULL;
-    uint64_t stood_ns, left_ns;
-
-    if (kept && n->lease.role != LEASE_LEADER && strcmp(why, LEASE_WHY_HELD) != 0)
-        return kept;
-
-    if (strcmp(why, LEASE_WHY_HELD) == 0 && lease_waiting(&n->lease, &stood_ns, &left_ns)) {
-        snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(why) - 1, why,
-                 (double)stood_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
-        return buf;
-    }
-    bool unread = strcmp(why, LEASE_WHY_UNREAD) == 0 || strcmp(why, LEASE_WHY_SILENT) == 0;
-
-    if (unread && n->last_error[0]) {
-        snprintf(buf, size, "%.*s: %s", (int)strlen(why) - 1, why, n->last_error);
-        return buf;
-    }
-    const struct watcher_answer *health = &n->watches.healthy;
-
-    if (n->lease.now.fast_ns < n->lease.backoff_fast_ns && health->tag != 0 && !health->good) {
-        snprintf(buf, size, "%s health_url said last: %s", why, health->text);
-        return buf;
-    }
-    if (hook_is_odd(n)) {
-        snprintf(buf, size,
-                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".", why,
-                 n->check_code);
-        return buf;
-    }
-    if (strcmp(why, LEASE_WHY_UNFIT) != 0)
-        return why;
-    watches_why_unfit(n, buf, size);
-    parse_sanitise(buf);
-    return buf;
-}
-
-/* The first thing to do about why_not(); "": nothing, or that text says it. */
-static const char *what_to_do(const struct node *n)
-{
-    const char *advice = n->client ? client_advice(n->client) : NULL, *why = lease_why_not(&n->lease);
-
-    if (!advice && (strcmp(why, LEASE_WHY_UNREAD) == 0 || strcmp(why, LEASE_WHY_SILENT) == 0 ||
-                    (strcmp(why, LEASE_WHY_UNFIT) == 0 && n->client && client_unreachable(n->client))))
-        advice = advice_for(n->database_error);
-
-    if (n->lease.role == LEASE_LEADER || strcmp(why, LEASE_WHY_HELD) == 0)
-        return "";
-    if (advice)
-        return advice;
-    return hook_is_odd(n) ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
-                          : "";
 }
 
 /* Nothing was started here, so nobody waits longer for a check hook that cannot tell. */
@@ -318,144 +246,5 @@ void report_exit(const struct node *n)
                   "The sidecar ends as requested. It has started no controller, but its check hook never "
                   "confirmed that none runs",
                   "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXPECTED "\"",
-                  n->config->name, n->config->check, n->check_code);
-}
-
-void report_beat(struct node *n)
-{
-    char why[ROWS_TEXT_MAX + 1];
-    enum lease_name_right right = lease_name_right(&n->lease);
-    bool ended = n->lease.exited;
-    struct client_heartbeat beat = {.heartbeat = ++n->heartbeat,
-                                    .epoch_seen = n->lease.epoch_seen,
-                                    .priority = lease_priority_now(&n->lease),
-                                    .port = (uint16_t)n->config->controller_port,
-                                    .http_port = publish_port(n),
-                                    .take_over = right == LEASE_NAME_TAKE && !ended,
-                                    .ended = ended,
-                                    .address = n->config->address,
-                                    .role = ended ? "ended" : lease_role_name(n->lease.role),
-                                    .why_not = lease_starting(&n->lease) ? ROWS_LEADER_STARTS
-                                                                         : why_not(n, why, sizeof why),
-                                    .version = n->config->controller_version,
-                                    .digest = n->watches.digest,
-                                    .sidecar = GALERA_LEASE_VERSION};
-
-    if (n->client && right != LEASE_NAME_WAIT)
-        client_heartbeat(n->client, &beat);
-}
-
-static json_t *endpoints(const struct node *n)
-{
-    struct client_status *s = calloc(1, sizeof *s);
-    json_t *list = json_array();
-
-    if (!s)
-        return list;
-    client_status(n->client, s);
-    for (size_t i = 0; i < s->endpoint_count; i++) {
-        bool in_use = s->connections[CLIENT_LEASE].connected && s->connections[CLIENT_LEASE].endpoint == i;
-
-        json_array_append_new(
-            list,
-            json_pack("{s:s, s:b, s:I, s:s}", "endpoint", s->endpoints[i].text, "in_use", in_use, "failures",
-                      (json_int_t)s->endpoints[i].failures, "error",
-                      s->endpoints[i].error_text[0] ? s->endpoints[i].error_text : s->endpoints[i].kept));
-    }
-    free(s);
-    return list;
-}
-
-/* An old file makes `status` and `check` suspect this process, while it does what it should. */
-static void say_unwritten(struct node *n, const char *path, int error)
-{
-    bool full = error == -ENOSPC || error == -EDQUOT;
-    char text[sizeof n->errors[0].text];
-
-    snprintf(text, sizeof text, "status.json: %s", strerror(-error));
-    if (node_said_lately(n, text))
-        return;
-    node_remember_error(n, "%s", text);
-    log_warning("status",
-                "Cannot write the status file. The lease is not affected. On this host, status and check "
-                "show old data and cannot tell whether the sidecar runs",
-                full ? "Free some space in run_dir. If controller.log grows there, set LOG of the process "
-                       "hook to another file"
-                     : "Fix run_dir",
-                "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-error));
-}
-
-/* One line in `systemctl status`. */
-static void tell_service(struct node *n, const char *why)
-{
-    const struct lease *l = &n->lease;
-    char text[sizeof n->service_status];
-
-    if (l->role == LEASE_LEADER)
-        snprintf(text, sizeof text, "STATUS=leader, epoch %" PRIu64, l->own.epoch);
-    else
-        snprintf(text, sizeof text, "STATUS=%s%s%s", lease_role_name(l->role), why[0] ? ": " : "", why);
-    if (strcmp(text, n->service_status) == 0)
-        return;
-    strcpy(n->service_status, text);
-    service_tell(text);
-}
-
-static json_t *watchdog_status(const struct node *n)
-{
-    const char *fault = guardian_watchdog_fault(n);
-
-    return json_pack("{s:s, s:b, s:s}", "device", n->config->watchdog_device, "armed",
-                     guardian_watchdog_armed(n), "fault", fault ? fault : "");
-}
-
-/* For `galera-lease status` on this host. In run_dir, which is memory: writing it is no disk access. */
-void report_status(struct node *n)
-{
-    const struct lease *l = &n->lease;
-    char path[CONFIG_PATH_MAX + 16];
-    uint64_t now = n->clocks.fast_ns;
-    char why[ROWS_TEXT_MAX + 1];
-    json_int_t left = l->deadline_ns > now ? (json_int_t)((l->deadline_ns - now) / LEASE_NS_PER_MS) : 0;
-
-    node_measure(n);
-    tell_service(n, why_not(n, why, sizeof why));
-    json_t *status =
-        json_pack("{s:s, s:s, s:i, s:I, s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:b, s:b, s:s, s:i, s:I, s:o, "
-                  "s:I, s:s, s:o, s:o}",
-                  "lease", n->config->name, "member", n->config->member, "pid", (int)getpid(), "written",
-                  (json_int_t)time(NULL), "role", lease_role_name(l->role), "reason",
-                  lease_reason_name(l->reason), "why_not_leader", why_not(n, why, sizeof why), "epoch",
-                  (json_int_t)(l->own.epoch != 0 ? l->own.epoch : l->epoch_seen), "time_left_ms", left,
-                  "hold_left_ms", (json_int_t)(lease_hold_left_ns(l) / LEASE_NS_PER_MS), "holder",
-                  l->row_known && l->row.state != LEASE_ROW_FREE ? l->row.holder : "", "guardian",
-                  l->guardian_up, "regression", l->regression, "last_error", n->last_error, "guardian_pid",
-                  (int)n->keeper.pid, "loop_stall_max_us", (json_int_t)(n->stall_max_ns / 1000), "endpoints",
-                  endpoints(n), "loop_stall_own_max_us", (json_int_t)(n->stall_own_max_ns / 1000),
-                  "containment", n->cgroup_base[0] ? "cgroup" : "session", "receivers",
-                  announce_status(&n->announce), "reload", reload_status(n->reload));
-    json_t *health = watches_health_status(n);
-
-    if (!status)
-        return;
-    json_object_set_new(status, "action", json_string(what_to_do(n)));
-    json_object_set_new(status, "starting", json_boolean(lease_starting(l)));
-    json_object_set_new(status, "rank", json_integer(lease_rank(l)));
-    json_object_set_new(status, "last_error_at", json_integer(n->last_error_at));
-    json_object_set_new(status, "drift", json_string(n->watches.drifted));
-    if (health)
-        json_object_set_new(status, "health_url", health);
-    if (config_wants_watchdog(n->config))
-        json_object_set_new(status, "watchdog", watchdog_status(n));
-    char *text = json_dumps(status, JSON_INDENT(2));
-
-    snprintf(path, sizeof path, "%s/status.json", n->config->run_dir);
-    if (text)
-        publish_status(n, text);
-    int r = text ? fsio_replace(path, text, strlen(text), 0644, false) : 0;
-
-    if (r < 0)
-        say_unwritten(n, path, r);
-    free(text);
-    json_decref(status);
+                  n->config->name, n->config->check, n->hooks.check_code);
 }

@@ -40,8 +40,8 @@ static const struct rows_request *next_of(const struct node *n, const struct cli
 
 static void finish(struct node *n, const char *outcome)
 {
-    client_finish(n->client, n->request, outcome);
-    n->request = 0;
+    client_finish(n->client, n->requests.id, outcome);
+    n->requests.id = 0;
 }
 
 /*
@@ -50,13 +50,14 @@ static void finish(struct node *n, const char *outcome)
  */
 static void end_unconfirmed(struct node *n)
 {
-    bool hold = n->asked.action == ROWS_HOLD || n->asked.action == ROWS_UNHOLD;
+    bool hold = n->requests.asked.action == ROWS_HOLD || n->requests.asked.action == ROWS_UNHOLD;
 
-    if (n->asked_state != REQUEST_ACTED_ON || !hold || n->lease.hold_confirmed ||
+    if (n->requests.state != REQUEST_ACTED_ON || !hold || n->lease.hold_confirmed ||
         lease_hold_left_ns(&n->lease) != 0)
         return;
-    finish(n, n->asked.action == ROWS_HOLD ? "refused: the hold was over before the database confirmed it"
-                                           : "done: the hold is over, the database had never confirmed it");
+    finish(n, n->requests.asked.action == ROWS_HOLD
+                  ? "refused: the hold was over before the database confirmed it"
+                  : "done: the hold is over, the database had never confirmed it");
 }
 
 /*
@@ -65,8 +66,8 @@ static void end_unconfirmed(struct node *n)
  */
 static void end_overdue(struct node *n)
 {
-    if (n->asked_state == REQUEST_ACTED_ON && n->asked.action == ROWS_UNHOLD &&
-        hook_now_ns() - n->acted_ns > 2 * n->config->timing.ttl_ns)
+    if (n->requests.state == REQUEST_ACTED_ON && n->requests.asked.action == ROWS_UNHOLD &&
+        hook_now_ns() - n->requests.acted_ns > 2 * n->config->timing.ttl_ns)
         finish(
             n,
             "refused: not confirmed in time, because the state file or the database cannot be written; the "
@@ -75,7 +76,7 @@ static void end_overdue(struct node *n)
 
 static void look(struct node *n)
 {
-    if (n->request == 0 && hears(n))
+    if (n->requests.id == 0 && hears(n))
         client_requests(n->client);
 }
 
@@ -83,7 +84,7 @@ void requests_told(struct node *n, const struct client_answer *a)
 {
     if (!a->requests_known)
         return;
-    n->told_ns = hook_now_ns();
+    n->requests.told_ns = hook_now_ns();
     if (a->requests_open)
         look(n);
 }
@@ -93,7 +94,7 @@ static bool is_told(const struct node *n)
 {
     const struct lease_timing *t = &n->config->timing;
 
-    return t->renew_ns <= t->poll_ns && hook_now_ns() - n->told_ns < 2 * t->poll_ns;
+    return t->renew_ns <= t->poll_ns && hook_now_ns() - n->requests.told_ns < 2 * t->poll_ns;
 }
 
 static void poll_in(struct node *n, unsigned polls)
@@ -105,31 +106,31 @@ void requests_poll(void *userdata)
 {
     struct node *n = userdata;
 
-    if (n->request != 0 && n->asked_state == REQUEST_UNSETTLED && !n->claiming)
-        n->claiming = client_claim(n->client, n->request) == 0;
-    if (n->request != 0)
+    if (n->requests.id != 0 && n->requests.state == REQUEST_UNSETTLED && !n->requests.claiming)
+        n->requests.claiming = client_claim(n->client, n->requests.id) == 0;
+    if (n->requests.id != 0)
         end_unconfirmed(n);
-    if (n->request != 0)
+    if (n->requests.id != 0)
         end_overdue(n);
     if (!is_told(n))
         look(n);
-    if (n->request != 0 || hears(n)) /* else from the next start on: requests_noted() */
-        poll_in(n, n->request == 0 && is_told(n) ? TOLD_POLLS : 1);
+    if (n->requests.id != 0 || hears(n)) /* else from the next start on: requests_noted() */
+        poll_in(n, n->requests.id == 0 && is_told(n) ? TOLD_POLLS : 1);
 }
 
 void requests_read(struct node *n, const struct client_answer *a)
 {
-    const struct rows_request *q = n->request == 0 && hears(n) ? next_of(n, a) : NULL;
+    const struct rows_request *q = n->requests.id == 0 && hears(n) ? next_of(n, a) : NULL;
 
     if (!q || client_claim(n->client, q->id) < 0)
         return;
     char who[2 * sizeof q->who + 3], why[2 * sizeof q->why + 3];
 
-    n->request = q->id;
-    n->released = false;
-    n->asked = *q;
-    n->asked_state = REQUEST_CLAIMING;
-    n->claiming = true;
+    n->requests.id = q->id;
+    n->requests.released = false;
+    n->requests.asked = *q;
+    n->requests.state = REQUEST_CLAIMING;
+    n->requests.claiming = true;
     poll_in(n, 1);
     /* Whoever may ask wrote these: quoted, or they could pass for fields of this log. */
     log_info("request", "An operator made a request", NULL,
@@ -190,7 +191,7 @@ static bool refuse_silent(struct node *n, const char *target)
 
 static void act(struct node *n)
 {
-    const struct rows_request *q = &n->asked;
+    const struct rows_request *q = &n->requests.asked;
     struct lease_event e = {.type = LEASE_EVENT_REQUEST, .request = {.id = q->id}};
 
     switch (q->action) {
@@ -203,9 +204,9 @@ static void act(struct node *n)
     case ROWS_HOLD:
         e.request.kind = LEASE_REQUEST_HOLD;
         e.request.hold_ns = q->hold_ms * LEASE_NS_PER_MS;
-        n->hold_request = q->id;
-        snprintf(n->hold_reason, sizeof n->hold_reason, "%s: %s", q->who, q->why);
-        parse_sanitise(n->hold_reason); /* a character may have been cut */
+        n->requests.hold_id = q->id;
+        snprintf(n->requests.hold_reason, sizeof n->requests.hold_reason, "%s: %s", q->who, q->why);
+        parse_sanitise(n->requests.hold_reason); /* a character may have been cut */
         break;
     case ROWS_UNHOLD:
         if (lease_hold_left_ns(&n->lease) == 0) {
@@ -218,28 +219,28 @@ static void act(struct node *n)
     case ROWS_RELEASE: finish(n, "refused: no sidecar does this"); return;
     }
     memcpy(e.request.target, q->target, sizeof e.request.target);
-    n->asked_state = REQUEST_ACTED_ON;
-    n->acted_ns = hook_now_ns();
+    n->requests.state = REQUEST_ACTED_ON;
+    n->requests.acted_ns = hook_now_ns();
     node_feed(n, &e);
 }
 
 void requests_claimed(struct node *n, const struct client_answer *a)
 {
-    bool unsettled = n->asked_state == REQUEST_UNSETTLED;
+    bool unsettled = n->requests.state == REQUEST_UNSETTLED;
     bool tells = a->answer == LEASE_ANSWER_ROW || a->answer == LEASE_ANSWER_MISMATCH;
 
-    if (a->request != n->request)
+    if (a->request != n->requests.id)
         return;
-    n->claiming = false;
+    n->requests.claiming = false;
     if (a->answer == LEASE_ANSWER_UNKNOWN || (unsettled && !tells))
-        n->asked_state = REQUEST_UNSETTLED; /* claimed once more by requests_poll() */
+        n->requests.state = REQUEST_UNSETTLED; /* claimed once more by requests_poll() */
     else if (a->answer == LEASE_ANSWER_MISMATCH && unsettled)
         finish(n, "refused: the database did not say in time that it was claimed: ask again");
     else if (a->answer != LEASE_ANSWER_ROW)
-        n->request = 0; /* somebody was quicker, or it was not sent: it is read again */
+        n->requests.id = 0; /* somebody was quicker, or it was not sent: it is read again */
     else if (!hears(n))
         finish(n, "refused: this member does not lead any more");
-    else if (n->asked.epoch != 0 && n->asked.epoch != n->lease.own.epoch)
+    else if (n->requests.asked.epoch != 0 && n->requests.asked.epoch != n->lease.own.epoch)
         finish(n, "refused: it was meant for another epoch");
     else
         act(n);
@@ -248,26 +249,26 @@ void requests_claimed(struct node *n, const struct client_answer *a)
 /* What the core reports may be what was asked for. */
 void requests_noted(struct node *n, const struct lease_command *c)
 {
-    bool hold = n->asked.action == ROWS_HOLD || n->asked.action == ROWS_UNHOLD;
+    bool hold = n->requests.asked.action == ROWS_HOLD || n->requests.asked.action == ROWS_UNHOLD;
     bool follows = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
     char outcome[ROWS_TEXT_MAX + 1];
 
     if (c->note.note == LEASE_NOTE_ROLE && hears(n))
         requests_poll(n);
-    if (n->request == 0 || n->asked_state != REQUEST_ACTED_ON)
+    if (n->requests.id == 0 || n->requests.state != REQUEST_ACTED_ON)
         return;
-    n->released = n->released || c->note.note == LEASE_NOTE_RELEASED;
+    n->requests.released = n->requests.released || c->note.note == LEASE_NOTE_RELEASED;
     if (follows && hold) {
         finish(n, "refused: the lease was given up before the database confirmed it");
-    } else if (follows && !n->released) {
+    } else if (follows && !n->requests.released) {
         finish(n, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
     } else if (follows) {
         finish(n, "done: the controller is stopped and the lease is given back");
-    } else if (c->note.note == LEASE_NOTE_HOLD && n->asked.action == ROWS_HOLD) {
+    } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.asked.action == ROWS_HOLD) {
         snprintf(outcome, sizeof outcome, "done: the lease lasts for %llu s at least",
                  (unsigned long long)(lease_hold_left_ns(&n->lease) / LEASE_NS_PER_S));
         finish(n, outcome);
-    } else if (c->note.note == LEASE_NOTE_UNHOLD && n->asked.action == ROWS_UNHOLD) {
+    } else if (c->note.note == LEASE_NOTE_UNHOLD && n->requests.asked.action == ROWS_UNHOLD) {
         finish(n, "done: the hold is over, the lease is as long as configured");
     }
 }
@@ -278,7 +279,7 @@ void requests_noted(struct node *n, const struct lease_command *c)
  */
 void requests_look_back(struct node *n)
 {
-    if (!n->none_left && lease_name_right(&n->lease) == LEASE_NAME_KEEP)
+    if (!n->requests.none_left && lease_name_right(&n->lease) == LEASE_NAME_KEEP)
         client_left(n->client);
 }
 
@@ -292,12 +293,19 @@ void requests_left(struct node *n, const struct client_answer *a)
     size_t count = 0;
 
     for (size_t i = 0; i < a->request_count; i++)
-        if (a->requests[i].id != n->request)
+        if (a->requests[i].id != n->requests.id)
             left[count++] = a->requests[i].id;
-    n->none_left = count == 0;
+    n->requests.none_left = count == 0;
     if (count == 0 || client_abandon(n->client, left, count, LEFT_OUTCOME) < 0)
         return;
     log_info("request", "Closing the requests that the previous sidecar left open", NULL,
              "lease=%s count=%zu first=%llu outcome=\"%s\"", n->config->name, count,
              (unsigned long long)left[0], LEFT_OUTCOME);
+}
+
+/* Of a hold that an earlier run began the reason stands in the row already. */
+const char *requests_hold_reason(const struct node *n, const struct lease_row *wanted)
+{
+    return wanted->hold_request != 0 && wanted->hold_request == n->requests.hold_id ? n->requests.hold_reason
+                                                                                    : NULL;
 }

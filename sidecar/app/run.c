@@ -8,14 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "app/app.h"
 #include "app/folders.h"
 #include "app/node.h"
-#include "guardian/feed.h"
 #include "proc/priority.h"
 #include "util/fsio.h"
 #include "util/journal.h"
@@ -51,50 +49,6 @@ static void load_memory(const struct config *c, struct lease_memory *ret, struct
                  : r == STATE_ABSENT ? "no"
                                      : "other-boot",
                  ret->epoch_seen, ret->remaining_ns > 0 ? "maybe" : "no");
-}
-
-static void find_cgroups(struct node *n)
-{
-    char name[CONFIG_PATH_MAX];
-    struct stat state_dir = {0};
-
-    if (strcmp(n->config->cgroup, "off") == 0) {
-        log_info("containment", "Hooks run without a cgroup", NULL,
-                 "lease=%s kind=session why=\"cgroup = off\"", n->config->name);
-        return;
-    }
-    /* Two databases may have a lease and a member of the same names: the folder tells them apart. */
-    stat(n->config->state_dir, &state_dir);
-    snprintf(name, sizeof name, "%s@%s.%jx-%jx", n->config->name, n->config->member,
-             (uintmax_t)state_dir.st_dev, (uintmax_t)state_dir.st_ino);
-    int r = cgroup_base(name, n->cgroup_base);
-
-    if (r == 0)
-        r = cgroup_slot(n->cgroup_base, "controller", n->cgroup_controller);
-    if (r == 0)
-        r = cgroup_slot(n->cgroup_base, "hook", n->cgroup_hook);
-    if (r == 0)
-        r = cgroup_slot(n->cgroup_base, "guardian", n->cgroup_guardian);
-    if (r == 0)
-        r = cgroup_slot(n->cgroup_base, "notify", n->cgroup_notify);
-    if (r == 0)
-        r = cgroup_slot(n->cgroup_base, "precheck", n->cgroup_precheck);
-    if (r < 0) {
-        n->cgroup_notify[0] = n->cgroup_precheck[0] = '\0';
-        n->cgroup_base[0] = n->cgroup_controller[0] = n->cgroup_hook[0] = n->cgroup_guardian[0] = '\0';
-        log_warning(
-            "containment",
-            "Hooks run without a cgroup. A process that leaves its session is found by its environment only",
-            NULL, "lease=%s kind=session why=\"no writable cgroup v2: %s\"", n->config->name, strerror(-r));
-    } else {
-        /* Hooks of a sidecar that is gone: nobody would hear of their end. */
-        cgroup_kill(n->cgroup_guardian);
-        cgroup_kill(n->cgroup_hook);
-        cgroup_kill(n->cgroup_notify);
-        cgroup_kill(n->cgroup_precheck);
-        log_info("containment", "Hooks run in a cgroup", NULL, "lease=%s kind=cgroup path=%s",
-                 n->config->name, n->cgroup_base);
-    }
 }
 
 /*
@@ -136,32 +90,6 @@ static bool find_helpers(struct node *n)
         hold_helper(n->launcher_path, sizeof n->launcher_path, KEEPER_LAUNCHER_FD);
     }
     return found;
-}
-
-static int make_page(struct node *n)
-{
-    const struct config *c = n->config;
-    struct page_config p = {.kill_budget_ns = c->timing.kill_budget_ns,
-                            .margin_ns = c->timing.margin_ns,
-                            .check_budget_ns = c->timing.check_budget_ns};
-
-    snprintf(p.lease, sizeof p.lease, "%s", c->name);
-    snprintf(p.member, sizeof p.member, "%s", c->member);
-    snprintf(p.fence_hook, sizeof p.fence_hook, "%s", c->fence);
-    snprintf(p.check_hook, sizeof p.check_hook, "%s", c->check);
-    snprintf(p.launcher, sizeof p.launcher, "%s", n->launcher_path);
-    snprintf(p.cgroup_base, sizeof p.cgroup_base, "%s", n->cgroup_base);
-    snprintf(p.promote_cgroup, sizeof p.promote_cgroup, "%s", n->cgroup_controller);
-    snprintf(p.guardian_cgroup, sizeof p.guardian_cgroup, "%s", n->cgroup_guardian);
-    snprintf(p.run_dir, sizeof p.run_dir, "%s", c->run_dir);
-    snprintf(p.state_dir, sizeof p.state_dir, "%s", c->state_dir);
-    snprintf(p.unit, sizeof p.unit, "%s", c->controller_unit);
-    snprintf(p.watchdog_device, sizeof p.watchdog_device, "%s", c->watchdog_device);
-    if (config_wants_watchdog(c))
-        p.watchdog = config_needs_watchdog(c) ? PAGE_WATCHDOG_REQUIRED : PAGE_WATCHDOG_AUTOMATIC;
-    p.watchdog_least_s =
-        feed_least_s(c->timing.margin_ns, c->timing.ttl_ns - c->timing.ttl_ns / 100 - c->timing.renew_ns);
-    return page_create(&p, &n->page, &n->page_fd);
 }
 
 static void fill_lease_config(const struct config *c, struct lease_config *ret)
@@ -230,14 +158,11 @@ static int prepare(struct node *n, struct lease_memory *memory)
     n->machine = machine_mark(MACHINE_SYS, c->state_dir);
     load_memory(c, memory, &n->loaded);
     hand_over_incarnation(n, memory);
-    find_cgroups(n);
+    cgroups_init(&n->cgroups, c);
     memory->unfinished = leftover_kill(n);
-    r = make_page(n);
-    if (r < 0)
-        return not_started(c, "-", "no memory to share with the guardian", r);
-    r = keeper_init(&n->keeper, n->guardian_path, n->page_fd, n->lock_fd);
-    if (r < 0)
-        return not_started(c, "-", "no descriptors to talk to the guardian", r);
+    r = guardian_init(n);
+    if (r != 0)
+        return r;
     r = loop_new(&n->loop);
     return r < 0 ? not_started(c, "-", "no event loop", r) : 0;
 }
@@ -275,9 +200,9 @@ static void end_run(struct node *n)
 {
     /* Nothing was started, and the check hook cannot confirm it: the guardian would try for ever. */
     if (!n->lease.controller_stopped && !n->lease.owes_stop)
-        keeper_kill(&n->keeper);
-    report_beat(n);
-    report_status(n);
+        keeper_kill(&n->guardian.process);
+    members_heartbeat(n);
+    status_write(n);
     announce_end(&n->announce);
     watches_end(&n->watches);
     publish_end(n);
@@ -314,7 +239,7 @@ int app_run(struct config *c, const char *trace)
         log_error("web", "Cannot set up libcurl. Webhooks and health_url will fail", NULL, "lease=%s",
                   c->name);
     n->config = c;
-    n->hook_end_fd = n->hook_out_fd = n->page_fd = n->lock_fd = -1;
+    n->lock_fd = -1;
     if (getrandom(n->incarnation.bytes, sizeof n->incarnation.bytes, 0) !=
         (ssize_t)sizeof n->incarnation.bytes)
         return not_started(c, "-", "no random numbers", -errno);

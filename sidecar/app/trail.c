@@ -116,10 +116,10 @@ static void order_fence(struct node *n)
 {
     struct page_clock clock = {0};
 
-    if (page_look(n->page, &clock).state != PAGE_STATE_ARMED)
+    if (page_look(n->guardian.page, &clock).state != PAGE_STATE_ARMED)
         return;
-    page_order_fence(n->page, atomic_load(&n->page->epoch));
-    keeper_wake(&n->keeper);
+    page_order_fence(n->guardian.page, atomic_load(&n->guardian.page->epoch));
+    keeper_wake(&n->guardian.process);
 }
 
 static void say_last(const struct node *n)

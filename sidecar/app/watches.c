@@ -47,13 +47,13 @@ static void ask_precheck(void *userdata, struct watcher_answer *ret)
                                .previous = "",
                                .run_dir = c->run_dir,
                                .state_dir = c->state_dir,
-                               .promote_cgroup = n->cgroup_controller,
+                               .promote_cgroup = n->cgroups.controller,
                                .unit = c->controller_unit,
                                .nonce = nobody};
     struct hook_spec spec = {.kind = HOOK_PRECHECK,
                              .path = c->precheck,
                              .launcher = n->launcher_path,
-                             .cgroup = n->cgroup_precheck[0] ? n->cgroup_precheck : NULL,
+                             .cgroup = n->cgroups.precheck[0] ? n->cgroups.precheck : NULL,
                              .page_fd = -1,
                              .budget_ns = c->timing.check_budget_ns};
     enum hook_outcome outcome = hook_run_sync(&spec, &facts, keep_first_line, ret);
@@ -76,8 +76,8 @@ static void tell_fitness(struct node *n)
                             .fitness = {.fit = prechecked && w->reaches && !w->unguarded}};
 
     node_feed(n, &e);
-    report_beat(n); /* others rank by it */
-    report_status(n);
+    members_heartbeat(n); /* others rank by it */
+    status_write(n);
 }
 
 void watches_reach(struct node *n)
@@ -229,7 +229,7 @@ static void on_health(void *userdata)
                     n->config->member, answer.tag, log_quote(answer.text, quoted, sizeof quoted));
     node_feed(n, &e);
     if (news)
-        report_status(n);
+        status_write(n);
 }
 
 void watches_stepped(struct node *n)
@@ -281,7 +281,7 @@ static void on_files(void *userdata)
     memcpy(w->digest, answer.text, sizeof w->digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
              n->config->name, n->config->member, w->digest);
-    report_beat(n); /* others rank by it */
+    members_heartbeat(n); /* others rank by it */
 }
 
 void watches_drifted(struct node *n, const char *drift)

@@ -131,7 +131,7 @@ def test_state_disk_read_only_at_start(group, small_disk):
     small_disk.start()
     assert small_disk.process.wait(10) == 1
     (line,) = re.findall("level=error .*", small_disk.log_text())
-    assert f"path={small_disk.state} " in line and 'error="Read-only file system"' in line and "not started" in line
+    assert f"path={small_disk.state} " in line and 'error="Read-only file system"' in line and "The sidecar cannot start" in line
     mend(small_disk.state)
     small_disk.start()
     assert group.wait_leader(15) is small_disk

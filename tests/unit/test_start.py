@@ -103,7 +103,7 @@ def test_a_full_run_dir_is_no_hanging_sidecar(sidecar, small_run_dir):
         process.terminate()
         lines = [line for line in process.communicate(timeout=20)[1].splitlines() if "event=status " in line]
     assert len(lines) == 1 and "level=warning" in lines[0] and f"path={folder}/status.json" in lines[0], lines
-    assert "No space left" in lines[0] and "who leads is not touched" in lines[0] and "make room in run_dir" in lines[0], lines
+    assert "No space left" in lines[0] and "The lease is not affected" in lines[0] and "Free some space in run_dir" in lines[0], lines
 
 
 def test_a_run_dir_that_is_full_at_the_start(sidecar, small_run_dir):

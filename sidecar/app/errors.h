@@ -1,0 +1,26 @@
+#pragma once
+/* Keeps the last error for the status, and keeps repeated errors out of the log. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "db/client.h"
+
+struct node;
+
+#define ERRORS_RECENT    16
+#define ERRORS_TEXT_SIZE 256
+
+struct errors {
+    char last[ERRORS_TEXT_SIZE];
+    int64_t last_at;        /* seconds since 1970; 0: there was none */
+    unsigned database_code; /* of the last database error */
+    struct {
+        char text[ERRORS_TEXT_SIZE];
+        uint64_t at_ns;
+    } recent[ERRORS_RECENT];
+};
+
+void errors_remember(struct node *node, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool errors_logged_lately(struct node *node, const char *text); /* if not, it counts as logged now */
+void errors_answer(struct node *node, const struct client_answer *answer);
+void errors_silent(struct node *node, const char *endpoint); /* it did not answer in time; NULL: none */

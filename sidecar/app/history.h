@@ -1,0 +1,18 @@
+#pragma once
+/* The history in the database: adds events, and removes old ones. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "db/client.h"
+
+struct node;
+
+struct history {
+    uint64_t events;       /* numbered so far */
+    unsigned forget_ticks; /* counts while this member leads */
+};
+
+void history_add(struct node *node, struct client_event *event); /* sets its number */
+void history_answered(struct node *node, const struct client_answer *answer);
+void history_tick(struct node *node); /* once a second */
+void history_pruned(struct node *node, const struct client_answer *answer);

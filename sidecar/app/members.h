@@ -1,0 +1,18 @@
+#pragma once
+/* The member table: writes this member's heartbeat, and reads those of the others. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "db/client.h"
+
+struct node;
+
+struct members {
+    uint64_t heartbeat;
+    char namesake[ROWS_ADDRESS_MAX + 1]; /* the address of another sidecar with our name (R10) */
+    bool read_causally;                  /* there may be such a sidecar: only a causal read can tell */
+};
+
+void members_heartbeat(struct node *node);
+void members_read(struct node *node);
+void members_answered(struct node *node, const struct client_answer *answer);

@@ -1,0 +1,11 @@
+#pragma once
+/* Passes the core's notes on: to the log, the history, the metrics and the notifications. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/lease.h"
+
+struct node;
+
+void report_note(struct node *node, const struct lease_command *command);
+void report_exit(const struct node *node);
