@@ -24,6 +24,7 @@ void members_heartbeat(struct node *n)
                                     .digest = n->watches.digest,
                                     .sidecar = GALERA_LEASE_VERSION};
 
+    n->members.priority = beat.priority;
     if (n->client && right != LEASE_NAME_WAIT)
         client_heartbeat(n->client, &beat);
 }
@@ -59,4 +60,11 @@ void members_answered(struct node *n, const struct client_answer *a)
     if (lease_name_right(&n->lease) == LEASE_NAME_TAKE && before != LEASE_NAME_TAKE)
         members_heartbeat(n); /* nobody has to wait a whole beat for us */
     requests_look_back(n);
+}
+
+/* A switchover to a member with priority 0 is refused, so a change must not wait for the next heartbeat. */
+void members_stepped(struct node *n)
+{
+    if (!n->lease.exited && lease_priority_now(&n->lease) != n->members.priority)
+        members_heartbeat(n);
 }

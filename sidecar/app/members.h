@@ -9,10 +9,12 @@ struct node;
 
 struct members {
     uint64_t heartbeat;
+    uint32_t priority;                   /* in the last heartbeat */
     char namesake[ROWS_ADDRESS_MAX + 1]; /* the address of another sidecar with our name (R10) */
     bool read_causally;                  /* there may be such a sidecar: only a causal read can tell */
 };
 
 void members_heartbeat(struct node *node);
+void members_stepped(struct node *node); /* after the steps of the core */
 void members_read(struct node *node);
 void members_answered(struct node *node, const struct client_answer *answer);

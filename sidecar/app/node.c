@@ -82,6 +82,7 @@ void node_feed(struct node *n, struct lease_event *event)
     }
     n->stepping = false;
     watches_stepped(n);
+    members_stepped(n);
     set_wake(n);
 }
 

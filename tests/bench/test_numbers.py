@@ -29,7 +29,7 @@ def test_step_down(three):
     gaps = []
     for _ in range(RUNS):
         leader = three.wait_leader(15)
-        time.sleep(1)
+        time.sleep(2)  # until all have read who may lead
         leader.cli("step-down")
         other = three.wait_leader(15, other_than=leader)
         stopped = log_times(leader.log_text(), "level=info event=stopped .*reason=step-down")[-1]

@@ -115,6 +115,19 @@ def test_switchover_ends_when_the_next_controller_runs(slow):
     assert answer["gap_ms"] == (start - stop) // datetime.timedelta(milliseconds=1)
 
 
+def test_switchover_back_waits_for_no_heartbeat(group):
+    first, second = (group.add(index, ttl="8s", renew="2s") for index in (1, 2))
+    first.options |= {"ttl": "60s", "renew": "20s", "poll": "200ms", "demote_budget": "2s"}  # its heartbeats are 20 s apart
+    group.init()
+    first.start()
+    group.wait_leader(10)
+    second.start()
+    wait_for("a follower", lambda: second.role() == "follower", 10)
+    assert first.cli("step-down").returncode == 0
+    priority = "SELECT priority FROM galera_lease.member WHERE lease = %s AND name = %s AND role = 'follower'"
+    wait_for("a member that can be named", lambda: first.node.causal(priority, (group.lease, first.name)) == ((100,),), 6, strict=True)
+
+
 @pytest.fixture
 def starting(group):
     """m1 leads as soon as its promote hook finds the file "go"; m2 follows."""
