@@ -30,7 +30,7 @@ static bool hears(const struct node *n)
 static const struct rows_request *next_of(const struct node *n, const struct client_answer *a)
 {
     for (size_t i = 0; i < a->request_count; i++) {
-        bool leave = a->requests[i].action == ROWS_STEP_DOWN || a->requests[i].action == ROWS_SWITCHOVER;
+        bool leave = action_specs[a->requests[i].action].hands_over;
 
         if (leave || n->lease.role == LEASE_LEADER)
             return &a->requests[i];
@@ -50,12 +50,12 @@ static void finish(struct node *n, const char *outcome)
  */
 static void end_unconfirmed(struct node *n)
 {
-    bool hold = n->requests.asked.action == ROWS_HOLD || n->requests.asked.action == ROWS_UNHOLD;
+    bool hold = n->requests.asked.action == ACTION_HOLD || n->requests.asked.action == ACTION_UNHOLD;
 
     if (n->requests.state != REQUEST_ACTED_ON || !hold || n->lease.hold_confirmed ||
         lease_hold_left_ns(&n->lease) != 0)
         return;
-    finish(n, n->requests.asked.action == ROWS_HOLD
+    finish(n, n->requests.asked.action == ACTION_HOLD
                   ? "refused: the hold was over before the database confirmed it"
                   : "done: the hold is over, the database had never confirmed it");
 }
@@ -66,7 +66,7 @@ static void end_unconfirmed(struct node *n)
  */
 static void end_overdue(struct node *n)
 {
-    if (n->requests.state == REQUEST_ACTED_ON && n->requests.asked.action == ROWS_UNHOLD &&
+    if (n->requests.state == REQUEST_ACTED_ON && n->requests.asked.action == ACTION_UNHOLD &&
         hook_now_ns() - n->requests.acted_ns > 2 * n->config->timing.ttl_ns)
         finish(
             n,
@@ -135,7 +135,7 @@ void requests_read(struct node *n, const struct client_answer *a)
     /* Whoever may ask wrote these: quoted, or they could pass for fields of this log. */
     log_info("request", "An operator made a request", NULL,
              "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,
-             (unsigned long long)q->id, rows_action_name(q->action), log_quote(q->who, who, sizeof who),
+             (unsigned long long)q->id, action_specs[q->action].verb, log_quote(q->who, who, sizeof who),
              log_quote(q->why, why, sizeof why), (unsigned long long)q->epoch);
 }
 
@@ -195,28 +195,28 @@ static void act(struct node *n)
     struct lease_event e = {.type = LEASE_EVENT_REQUEST, .request = {.id = q->id}};
 
     switch (q->action) {
-    case ROWS_STEP_DOWN: e.request.reason = LEASE_REASON_STEP_DOWN; break;
-    case ROWS_SWITCHOVER:
+    case ACTION_STEP_DOWN: e.request.reason = LEASE_REASON_STEP_DOWN; break;
+    case ACTION_SWITCHOVER:
         if (refuse_silent(n, q->target))
             return;
         e.request.reason = LEASE_REASON_SWITCHOVER;
         break;
-    case ROWS_HOLD:
+    case ACTION_HOLD:
         e.request.kind = LEASE_REQUEST_HOLD;
         e.request.hold_ns = q->hold_ms * LEASE_NS_PER_MS;
         n->requests.hold_id = q->id;
         snprintf(n->requests.hold_reason, sizeof n->requests.hold_reason, "%s: %s", q->who, q->why);
         parse_sanitise(n->requests.hold_reason); /* a character may have been cut */
         break;
-    case ROWS_UNHOLD:
+    case ACTION_UNHOLD:
         if (lease_hold_left_ns(&n->lease) == 0) {
             finish(n, "refused: there is no hold to end");
             return;
         }
         e.request.kind = LEASE_REQUEST_UNHOLD;
         break;
-    case ROWS_ACK:
-    case ROWS_RELEASE: finish(n, "refused: no sidecar does this"); return;
+    case ACTION_ACK:
+    case ACTION_RELEASE: finish(n, "refused: no sidecar does this"); return;
     }
     memcpy(e.request.target, q->target, sizeof e.request.target);
     n->requests.state = REQUEST_ACTED_ON;
@@ -249,7 +249,7 @@ void requests_claimed(struct node *n, const struct client_answer *a)
 /* What the core reports may be what was asked for. */
 void requests_noted(struct node *n, const struct lease_command *c)
 {
-    bool hold = n->requests.asked.action == ROWS_HOLD || n->requests.asked.action == ROWS_UNHOLD;
+    bool hold = n->requests.asked.action == ACTION_HOLD || n->requests.asked.action == ACTION_UNHOLD;
     bool follows = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
     char outcome[ROWS_TEXT_MAX + 1];
 
@@ -264,11 +264,11 @@ void requests_noted(struct node *n, const struct lease_command *c)
         finish(n, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
     } else if (follows) {
         finish(n, "done: the controller is stopped and the lease is given back");
-    } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.asked.action == ROWS_HOLD) {
+    } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.asked.action == ACTION_HOLD) {
         snprintf(outcome, sizeof outcome, "done: the lease lasts for %llu s at least",
                  (unsigned long long)(lease_hold_left_ns(&n->lease) / LEASE_NS_PER_S));
         finish(n, outcome);
-    } else if (c->note.note == LEASE_NOTE_UNHOLD && n->requests.asked.action == ROWS_UNHOLD) {
+    } else if (c->note.note == LEASE_NOTE_UNHOLD && n->requests.asked.action == ACTION_UNHOLD) {
         finish(n, "done: the hold is over, the lease is as long as configured");
     }
 }

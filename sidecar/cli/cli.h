@@ -25,6 +25,7 @@ struct cli_options {
     uint64_t since_ns, interval_ns; /* 0: not given */
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, hooks, watch;
     bool change_password, accept_cluster, dry_run, no_tls;
+    enum action action; /* of the verb */
 };
 
 struct cli_verb {
@@ -38,6 +39,7 @@ struct cli_verb {
     int usage;            /* ... that of a wrong command line; 0: CLI_USAGE */
     const char *group;    /* of the first one in a group of --help: its title */
     bool stops;           /* the controller: its own time for that comes on top of timeout_s */
+    enum action action;   /* for verb_request() */
 };
 
 /* Everything: finds the verb, reads its options, runs it. The process's exit code. */
@@ -50,12 +52,7 @@ int verb_disable(const struct cli_options *options);
 int verb_list(const struct cli_options *options);
 int verb_check(const struct cli_options *options);
 int verb_status(const struct cli_options *options);
-int verb_step_down(const struct cli_options *options);
-int verb_switchover(const struct cli_options *options);
-int verb_hold(const struct cli_options *options);
-int verb_unhold(const struct cli_options *options);
-int verb_alarm_ack(const struct cli_options *options);
-int verb_release(const struct cli_options *options);
+int verb_request(const struct cli_options *options);
 int verb_forget(const struct cli_options *options);
 int verb_history(const struct cli_options *options);
 int verb_replay(const struct cli_options *options);

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "app/options.h"
 #include "hook/backup.h"
 #include "hook/hook.h"
 
@@ -96,17 +97,23 @@ static void look(struct asked *a, const char *path)
     globfree(&parts);
 }
 
+/* The path in the option @row; empty if that is no hook. */
+static const char *hook_path(const struct config *c, size_t row)
+{
+    return option_rows[row].flags & OPTION_HOOK ? (const char *)c + option_rows[row].offset : "";
+}
+
 void hook_conf_look(const struct config *c, struct config_errors *errors)
 {
-    const char *const hooks[] = {c->promote, c->demote, c->fence, c->check, c->precheck, c->notify};
     struct asked a = {.config = c, .errors = errors};
 
-    for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++) {
-        bool seen = hooks[i][0] == '\0';
+    for (size_t i = 0; i < option_row_count; i++) {
+        const char *path = hook_path(c, i);
+        bool seen = path[0] == '\0';
 
         for (size_t j = 0; j < i; j++)
-            seen = seen || strcmp(hooks[i], hooks[j]) == 0;
+            seen = seen || strcmp(path, hook_path(c, j)) == 0;
         if (!seen)
-            look(&a, hooks[i]);
+            look(&a, path);
     }
 }

@@ -79,7 +79,7 @@ static int may_release(struct sync *sync, struct sync_ask *wanted, struct lease_
 static int look(struct sync *sync, struct sync_ask *wanted, const struct lease_timing *timing,
                 struct lease_row *row)
 {
-    bool release = wanted->action == ROWS_RELEASE;
+    bool release = wanted->action == ACTION_RELEASE;
     int r = session_lease(sync, release, wanted->lease, row);
 
     if (r == CLI_OK && release)
@@ -102,9 +102,9 @@ static int ask(struct sync *sync, struct sync_ask *wanted, const struct lease_ti
 
     if (r != CLI_OK)
         return r;
-    if (row.state == LEASE_ROW_FREE && wanted->action != ROWS_ACK) {
+    if (row.state == LEASE_ROW_FREE && wanted->action != ACTION_ACK) {
         fprintf(stderr, "galera-lease: nobody holds the lease %s: there is no leader to ask for \"%s\"\n",
-                wanted->lease, rows_action_name(wanted->action));
+                wanted->lease, action_specs[wanted->action].verb);
         return CLI_NO_LEADER;
     }
     r = sync_request(sync, wanted, ret_request, &error);
@@ -139,7 +139,7 @@ static int enough_time(const struct cli_options *o, const struct lease_timing *t
     return CLI_USAGE;
 }
 
-static int steer(const struct cli_options *o, enum rows_action action)
+static int steer(const struct cli_options *o, enum action action)
 {
     static struct config config;
     _cleanup_(sync_closep) struct sync *sync = NULL;
@@ -150,10 +150,10 @@ static int steer(const struct cli_options *o, enum rows_action action)
                                 .asked_ns = now,
                                 /* The rest is for a last look. */
                                 .until_ns = now + o->timeout_ns - o->timeout_ns / 10,
-                                .successor = action == ROWS_STEP_DOWN || action == ROWS_SWITCHOVER};
+                                .successor = action_specs[action].hands_over};
     int r = session_config(o, false, &config);
 
-    if (r == CLI_OK && action == ROWS_RELEASE)
+    if (r == CLI_OK && action == ACTION_RELEASE)
         r = enough_time(o, &config.timing);
     if (r == CLI_OK)
         r = session_open(o, &config, true, &sync);
@@ -181,46 +181,19 @@ static int missing(const char *verb, const char *option, const char *why)
     return CLI_USAGE;
 }
 
-int verb_step_down(const struct cli_options *o)
+int verb_request(const struct cli_options *o)
 {
-    return steer(o, ROWS_STEP_DOWN);
-}
+    const struct action_spec *a = &action_specs[o->action];
 
-int verb_switchover(const struct cli_options *o)
-{
-    /* Without a name any other member may lead: that is what step-down asks for. */
-    return steer(o, o->to ? ROWS_SWITCHOVER : ROWS_STEP_DOWN);
-}
-
-int verb_hold(const struct cli_options *o)
-{
-    if (o->hold_ns == 0)
-        return missing("hold", "--for TIME", "how long the database may be down, such as 10m");
-    if (!o->reason || !o->reason[0])
-        return missing("hold", "--reason TEXT", "the history shows it next to your name");
-    return steer(o, ROWS_HOLD);
-}
-
-int verb_unhold(const struct cli_options *o)
-{
-    return steer(o, ROWS_UNHOLD);
-}
-
-int verb_alarm_ack(const struct cli_options *o)
-{
-    if (!o->reason || !o->reason[0])
-        return missing("alarm ack", "--reason TEXT", "what you found, for the history");
-    return steer(o, ROWS_ACK);
-}
-
-int verb_release(const struct cli_options *o)
-{
-    if (!o->stopped_it)
+    if (a->duration && o->hold_ns == 0)
+        return missing(a->verb, "--for TIME", "how long the database may be down, such as 10m");
+    if (o->action == ACTION_RELEASE && !o->stopped_it)
         return missing(
-            "release", "--i-stopped-it",
+            a->verb, "--i-stopped-it",
             "another member starts its controller as soon as the lease is free; give this option only after "
             "you have stopped the old one yourself (host off, network off, process gone)");
-    if (!o->reason || !o->reason[0])
-        return missing("release", "--reason TEXT", "how you made sure, for the history");
-    return steer(o, ROWS_RELEASE);
+    if (a->needs_reason && (!o->reason || !o->reason[0]))
+        return missing(a->verb, "--reason TEXT", a->needs_reason);
+    /* A switchover without a name is a step-down. */
+    return steer(o, o->action == ACTION_SWITCHOVER && !o->to ? ACTION_STEP_DOWN : o->action);
 }

@@ -13,14 +13,18 @@ static const struct cli_verb verbs[] = {
     {"check", "cltjH", 10, verb_check, "find current and future problems, and show how to fix them",
      .exits = "0 no problems, 1 warnings, 2 failures, 3 the check could not run", .usage = CHECK_UNKNOWN},
     {"history", "cltsj", 10, verb_history, "what happened to the lease, who asked for it and why"},
-    {"step-down", "cltjrwn", 30, verb_step_down, "ask the leader to stop its controller and let another lead",
-     .stops = true, .group = "To control:"},
-    {"switchover", "cltjTrwn", 30, verb_switchover,
-     "ask the leader to hand the lease to the member named by --to", .stops = true},
-    {"hold", "cltjFrwn", 10, verb_hold, "extend the lease, so that the database may be down for a time"},
-    {"unhold", "cltjwn", 10, verb_unhold, "end a hold early"},
-    {"alarm ack", "cltjrwn", 10, verb_alarm_ack, "acknowledge the open alarms of the lease"},
-    {"release", "cltjIrwn", 10, verb_release, "free the lease of a controller that you stopped yourself"},
+    {"step-down", "cltjrwn", 30, verb_request, "ask the leader to stop its controller and let another lead",
+     .stops = true, .group = "To control:", .action = ACTION_STEP_DOWN},
+    {"switchover", "cltjTrwn", 30, verb_request,
+     "ask the leader to hand the lease to the member named by --to", .stops = true,
+     .action = ACTION_SWITCHOVER},
+    {"hold", "cltjFrwn", 10, verb_request, "extend the lease, so that the database may be down for a time",
+     .action = ACTION_HOLD},
+    {"unhold", "cltjwn", 10, verb_request, "end a hold early", .action = ACTION_UNHOLD},
+    {"alarm ack", "cltjrwn", 10, verb_request, "acknowledge the open alarms of the lease",
+     .action = ACTION_ACK},
+    {"release", "cltjIrwn", 10, verb_request, "free the lease of a controller that you stopped yourself",
+     .action = ACTION_RELEASE},
     {"forget", "cltjmr", 40, verb_forget, "remove a member that will not come back from the list"},
     {"init", "cltjSupPANK", 60, verb_init, "create schema, lease row and account; safe to repeat",
      .group = "To set up:"},
@@ -394,7 +398,7 @@ int cli_main(int argc, char *argv[])
 
     if (!v)
         return refuse_verb(word);
-    struct cli_options o = {.timeout_ns = v->timeout_s * LEASE_NS_PER_S, .wait = true};
+    struct cli_options o = {.timeout_ns = v->timeout_s * LEASE_NS_PER_S, .wait = true, .action = v->action};
     int r = parse(v, argc - 1, argv + 1, &o);
 
     if (r == CLI_OK && o.config_path[0] == '\0' && strchr(v->options, 'c') && !o.unit && !o.command)

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "core/lease.h"
+#include "db/action.h"
 #include "db/table.h"
 
 #define ROWS_ADDRESS_MAX 255
@@ -35,12 +36,9 @@ struct rows_member {
     uint64_t seen_ms;                /* age by the answering node's wall clock; for people only */
 };
 
-/* What people ask for. The last two are done by the database itself, no sidecar sees them. */
-enum rows_action { ROWS_STEP_DOWN, ROWS_SWITCHOVER, ROWS_HOLD, ROWS_UNHOLD, ROWS_ACK, ROWS_RELEASE };
-
 struct rows_request {
     uint64_t id;
-    enum rows_action action;
+    enum action action;
     char target[LEASE_NAME_MAX + 1]; /* of a switchover */
     uint64_t epoch;                  /* for which it was asked */
     char who[ROWS_WORD_MAX + 1];
@@ -63,5 +61,4 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member);
 bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);
 
-const char *rows_action_name(enum rows_action action);   /* as the command line spells it */
 const char *rows_state_name(enum lease_row_state state); /* as in the schema */

@@ -273,23 +273,21 @@ static int ask(struct sync *sync, const char *sql, uint64_t *ret_request, struct
 int sync_request(struct sync *sync, const struct sync_ask *wanted, uint64_t *ret_request,
                  struct sync_error *ret_error)
 {
-    static const char *const procedures[] = {"step_down", "switchover", "hold",
-                                             "unhold",    "alarm_ack",  "release_stopped"};
-    bool target = wanted->action == ROWS_SWITCHOVER;
+    const struct action_spec *a = &action_specs[wanted->action];
     struct statement s;
     char sql[1024];
 
-    if (!rows_name_ok(wanted->lease) || (target && !rows_name_ok(wanted->target)))
+    if (!rows_name_ok(wanted->lease) || (a->target && !rows_name_ok(wanted->target)))
         return -EINVAL;
     statement_init(&s, sql, sizeof(sql));
-    statement_add(&s, "CALL galera_lease.%s('%s'", procedures[wanted->action], wanted->lease);
-    if (target)
+    statement_add(&s, "CALL galera_lease.%s('%s'", a->procedure, wanted->lease);
+    if (a->target)
         statement_add(&s, ", '%s'", wanted->target);
-    if (wanted->action == ROWS_HOLD)
+    if (a->duration)
         statement_add(&s, ", %llu", (unsigned long long)wanted->hold_s);
-    if (wanted->action == ROWS_RELEASE)
+    if (a->epoch)
         statement_add(&s, ", %llu", (unsigned long long)wanted->epoch);
-    if (wanted->action != ROWS_UNHOLD) {
+    if (a->reason) {
         statement_add(&s, ", ");
         statement_quote(&s, wanted->why, ROWS_TEXT_MAX);
     }

@@ -79,7 +79,7 @@ int sync_members(struct sync *sync, bool causal, const char *lease, struct rows_
 /* Writes a request of that kind (CALL step_down, switchover, hold…); the leader, or the database, acts on it.
  */
 struct sync_ask {
-    enum rows_action action;
+    enum action action;
     const char *lease;
     const char *target; /* of a switchover */
     uint64_t hold_s;    /* of a hold */

@@ -25,12 +25,26 @@
 #define HOOK_STUCK_MAX 8 /* killed and not ended */
 #define HOOK_SAY_EVERY 50
 
+static const struct {
+    const char *name;
+    bool urgent;    /* runs with a raised priority */
+    bool continues; /* the other parts of a folder run after one has failed */
+    bool splits;    /* each part gets a share of the budget, in case one hangs. A demote needs none: a fence
+                       follows */
+    bool optional;  /* is refused first when killed hooks pile up in the kernel */
+} kinds[HOOK_KINDS] = {
+    [HOOK_PROMOTE] = {"promote"},
+    [HOOK_DEMOTE] = {"demote", .urgent = true, .continues = true},
+    [HOOK_FENCE] = {"fence", .urgent = true, .continues = true, .splits = true},
+    [HOOK_CHECK] = {"check", .urgent = true},
+    [HOOK_PRECHECK] = {"precheck", .optional = true},
+    [HOOK_NOTIFY] = {"notify", .continues = true, .splits = true, .optional = true},
+    [HOOK_CONFIG] = {"check-config"},
+};
+
 const char *hook_kind_name(enum hook_kind kind)
 {
-    static const char *const names[HOOK_KINDS] = {"promote",  "demote", "fence",       "check",
-                                                  "precheck", "notify", "check-config"};
-
-    return (unsigned)kind < HOOK_KINDS ? names[kind] : "?";
+    return (unsigned)kind < HOOK_KINDS ? kinds[kind].name : "?";
 }
 
 const char *hook_outcome_name(enum hook_outcome outcome)
@@ -126,7 +140,7 @@ static int list_steps(struct hook_run *run, const char *path)
 static int ask_room(struct hook_run *run)
 {
     static atomic_uint refused;
-    bool stops = run->kind != HOOK_PRECHECK && run->kind != HOOK_NOTIFY;
+    bool stops = !kinds[run->kind].optional;
     unsigned stuck = reap_left();
     char line[160];
 
@@ -141,18 +155,6 @@ static int ask_room(struct hook_run *run)
         run->output.line_fn(run->output.userdata, line);
     }
     return -EBUSY;
-}
-
-/* Of a kill budget, and of what is told: a part that hangs must leave the others their turn. A demote may
- * use all of its budget, because a fence follows. */
-static bool shares(enum hook_kind kind)
-{
-    return kind == HOOK_FENCE || kind == HOOK_NOTIFY;
-}
-
-static bool is_urgent(enum hook_kind kind)
-{
-    return kind == HOOK_DEMOTE || kind == HOOK_FENCE || kind == HOOK_CHECK;
 }
 
 static bool is(const char *text, const char *wanted)
@@ -175,7 +177,7 @@ static void begin_budget(struct hook_run *run)
     run->step_deadline_ns = run->deadline_ns;
     if (run->count == 1)
         return;
-    if (shares(run->kind)) {
+    if (kinds[run->kind].splits) {
         left /= run->count - run->next;
         run->step_deadline_ns = now + left;
     }
@@ -195,7 +197,7 @@ static int start_step(struct hook_run *run)
                               .envp = run->env,
                               .cgroup = run->cgroup,
                               .record = run->kind == HOOK_PROMOTE ? record : NULL,
-                              .urgent = is_urgent(run->kind),
+                              .urgent = kinds[run->kind].urgent,
                               .seek_marked = run->seek_marked,
                               .page_fd = run->page_fd,
                               .epoch = run->epoch};
@@ -251,13 +253,6 @@ static void drop(struct child *c)
     *c = CHILD_NONE;
 }
 
-/* What can be stopped must be, and who can be told must be: one part that fails keeps no other from its turn.
- */
-static bool goes_on(enum hook_kind kind)
-{
-    return kind == HOOK_DEMOTE || kind == HOOK_FENCE || kind == HOOK_NOTIFY;
-}
-
 /* The part that ran is over: the next one, or what came of them all. */
 static enum hook_outcome go_on(struct hook_run *run, int code, bool late)
 {
@@ -275,7 +270,7 @@ static enum hook_outcome go_on(struct hook_run *run, int code, bool late)
         run->failed_step = run->step;
         run->late = late;
     }
-    if (code != 0 && !goes_on(run->kind))
+    if (code != 0 && !kinds[run->kind].continues)
         return HOOK_FAILED;
     if (run->next < run->count) {
         int r = start_step(run);
@@ -363,7 +358,7 @@ enum hook_outcome hook_dispatch(struct hook_run *run)
     }
     if (hook_now_ns() >= run->step_deadline_ns) {
         hook_kill(run);
-        return shares(run->kind) ? go_on(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
+        return kinds[run->kind].splits ? go_on(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
     }
     return HOOK_RUNNING;
 }

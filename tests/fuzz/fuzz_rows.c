@@ -63,8 +63,8 @@ static void check_request(const struct table *table)
     check_name(q.target);
     check_text(q.who, sizeof q.who);
     check_text(q.why, sizeof q.why);
-    FUZZ_MUST(q.id != 0 && (q.action != ROWS_SWITCHOVER || q.target[0] != '\0'));
-    FUZZ_MUST(q.action != ROWS_HOLD || q.hold_ms != 0);
+    FUZZ_MUST(q.id != 0 && (q.action != ACTION_SWITCHOVER || q.target[0] != '\0'));
+    FUZZ_MUST(q.action != ACTION_HOLD || q.hold_ms != 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -106,7 +106,7 @@ ROWS = [
     (test_hold.test_copy_of_a_leaders_disk_during_a_hold, "r7-every-host-is-this-one", OVERLAP, {}),
     (test_left_out.test_two_members_hand_over_and_back, sabotage.only_the_first_leads, "a follower that may lead", {}),
     (test_sidecar.test_a_check_that_says_1_for_stopped, "term-waits-for-a-check-that-cannot-tell", "timed out", {}),
-    (test_sidecar.test_a_guardian_whose_check_cannot_tell_ends_when_told, sabotage.check_hangs_when_it_cannot_tell, "the guardian ends", {}),
+    (test_sidecar.test_a_guardian_whose_check_cannot_tell_ends_when_told, sabotage.check_hangs_when_it_cannot_tell, "The guardian ends", {}),
 ]
 
 

@@ -220,7 +220,7 @@ static void test_member_and_request(void **state)
     request[7] = "600000";
     table = make_table(cells, request, 8);
     assert_true(rows_request_decode(&table, 0, &r));
-    assert_true(r.action == ROWS_HOLD && r.hold_ms == 600000);
+    assert_true(r.action == ACTION_HOLD && r.hold_ms == 600000);
     request[1] = "shut_down";
     table = make_table(cells, request, 8);
     assert_false(rows_request_decode(&table, 0, &r));

@@ -76,7 +76,7 @@ static void test_compare_and_set(void **state)
     uint64_t request = 0;
     assert_true(yes(op, "SELECT role = 'ended' FROM galera_lease.member"));
     assert_int_equal(
-        sync_request(op, &(struct sync_ask){.action = ROWS_STEP_DOWN, .lease = "cmon", .why = "it's time"},
+        sync_request(op, &(struct sync_ask){.action = ACTION_STEP_DOWN, .lease = "cmon", .why = "it's time"},
                      &request, &error),
         SYNC_OK);
     assert_int_equal(client_requests(client), 0);
