@@ -10,7 +10,7 @@
 
 static char password[ACCESS_PASSWORD_MAX + 1];
 
-static bool ask_password(const struct sync_error *e, const char *user)
+static bool ask_password(const struct blocking_error *e, const char *user)
 {
     struct termios shown, hidden;
 
@@ -29,17 +29,17 @@ static bool ask_password(const struct sync_error *e, const char *user)
     return read && password[0] != '\0';
 }
 
-int admin_open(const struct cli_options *o, const struct config *c, struct sync **ret)
+int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)
 {
     static struct access_endpoint endpoint;
     static struct access_tls tls;
     char text[CONFIG_PATH_MAX + 8];
-    struct sync_config k = {.endpoints = &endpoint,
-                            .endpoint_count = 1,
-                            .tls = &tls,
-                            .user = o->user ? o->user : "root",
-                            .limit_ns = o->timeout_ns};
-    struct sync_error error = {0};
+    struct blocking_config k = {.endpoints = &endpoint,
+                                .endpoint_count = 1,
+                                .tls = &tls,
+                                .user = o->user ? o->user : "root",
+                                .limit_ns = o->timeout_ns};
+    struct blocking_error error = {0};
 
     if (o->socket)
         snprintf(text, sizeof text, "unix:%s", o->socket);
@@ -60,16 +60,16 @@ int admin_open(const struct cli_options *o, const struct config *c, struct sync 
     }
     config_tls(c, &tls);
     k.password = password[0] ? password : NULL;
-    int r = sync_open(&k, ret, &error);
+    int r = blocking_open(&k, ret, &error);
 
-    if (r != SYNC_OK && !k.password && ask_password(&error, k.user)) {
+    if (r != BLOCKING_OK && !k.password && ask_password(&error, k.user)) {
         k.password = password;
-        r = sync_open(&k, ret, &error);
+        r = blocking_open(&k, ret, &error);
     }
     return r == 0 ? CLI_OK : session_no_use(r, &error);
 }
 
-int admin_refuse_cluster(const struct sync *sync, const char *accepted)
+int admin_refuse_cluster(const struct blocking *db, const char *accepted)
 {
     fprintf(
         stderr,
@@ -78,6 +78,6 @@ int admin_refuse_cluster(const struct sync *sync, const char *accepted)
         "      do: if this node should be in that cluster, let it join again. If this cluster replaces that "
         "one (a restore, a new bootstrap), stop the old cluster's nodes, then repeat this with "
         "--accept-cluster\n",
-        accepted, sync_endpoint(sync), sync_facts(sync)->cluster);
+        accepted, blocking_endpoint(db), blocking_facts(db)->cluster);
     return CLI_FAILED;
 }

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "db/statement.h"
-#include "db/sync.h"
+#include "db/blocking.h"
 #include "state/state.h"
 #include "util/cleanup.h"
 
@@ -24,14 +24,14 @@ static bool not_adopted(const char *why)
 }
 
 /* Raises @ret_epoch to the highest that anybody remembers (R8). */
-static bool ask_members(struct sync *sync, const struct config *c, const struct lease_row *row,
+static bool ask_members(struct blocking *db, const struct config *c, const struct lease_row *row,
                         uint64_t *ret_epoch, bool *ret_alive)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
-    struct sync_error error;
+    struct blocking_error error;
     size_t count = 0;
 
-    if (sync_members(sync, true, c->name, &members, &count, &error) != SYNC_OK)
+    if (blocking_members(db, true, c->name, &members, &count, &error) != BLOCKING_OK)
         return false;
     for (size_t i = 0; i < count; i++) {
         const struct rows_member *m = &members[i];
@@ -47,9 +47,9 @@ static bool ask_members(struct sync *sync, const struct config *c, const struct 
  * Commits may have been lost where a node has just started: then a lease that looks free may not be (R4). It
  * is looked at again once the node has been up for a ttl.
  */
-static bool wait_for_trust(struct sync *sync, const struct config *c, struct lease_row *row)
+static bool wait_for_trust(struct blocking *db, const struct config *c, struct lease_row *row)
 {
-    uint64_t up_ns = sync_facts(sync)->up_ns, watch_ns = lease_timing_watch_ns(c->timing.ttl_ns);
+    uint64_t up_ns = blocking_facts(db)->up_ns, watch_ns = lease_timing_watch_ns(c->timing.ttl_ns);
     const struct lease_version seen = row->version;
 
     if (row->version.counter == 0 || up_ns > watch_ns)
@@ -60,23 +60,23 @@ static bool wait_for_trust(struct sync *sync, const struct config *c, struct lea
            wait_ns / LEASE_NS_PER_S + 1);
     fflush(stdout);
     nanosleep(&(struct timespec){.tv_sec = (time_t)(wait_ns / LEASE_NS_PER_S) + 1}, NULL);
-    sync_prolong(sync, AGAIN_NS);
-    return session_lease(sync, true, c->name, row) == CLI_OK && row->version.epoch == seen.epoch &&
+    blocking_prolong(db, AGAIN_NS);
+    return session_lease(db, true, c->name, row) == CLI_OK && row->version.epoch == seen.epoch &&
            row->version.counter == seen.counter;
 }
 
-static int claim(struct sync *sync, const struct config *c, const struct lease_row *row, uint64_t epoch,
+static int claim(struct blocking *db, const struct config *c, const struct lease_row *row, uint64_t epoch,
                  struct state_record *ret_record)
 {
     char sql[WORKER_SQL_MAX];
     struct lease_row wanted = {.version = {.epoch = epoch, .counter = row->version.counter + 1},
                                .ttl_ms = (uint32_t)(c->timing.ttl_ns / LEASE_NS_PER_MS),
                                .state = LEASE_ROW_HELD};
-    struct sync_error error;
+    struct blocking_error error;
     uint64_t changed = 0;
 
     if (getrandom(wanted.version.nonce.bytes, LEASE_NONCE_SIZE, 0) != LEASE_NONCE_SIZE ||
-        sync_replicates(sync, REPLICATES_NS, &error) != SYNC_OK)
+        blocking_replicates(db, REPLICATES_NS, &error) != BLOCKING_OK)
         return -1;
     strcpy(wanted.holder, c->member);
     if (statement_write(sql, sizeof sql, c->name, LEASE_WRITE_ACQUIRE, &row->version, &wanted, NULL,
@@ -85,14 +85,14 @@ static int claim(struct sync *sync, const struct config *c, const struct lease_r
     *ret_record = (struct state_record){.epoch_seen = epoch,
                                         .nonce = wanted.version.nonce,
                                         .epoch = epoch,
-                                        .remaining_ns = lease_timing_hold_ns(c->timing.ttl_ns)};
+                                        .remaining_ns = lease_timing_valid_ns(c->timing.ttl_ns)};
     clocks_instant_now(&ret_record->at); /* before it is sent (R1) */
-    return sync_exec(sync, sql, &changed, &error) == SYNC_OK && changed == 1 ? 0 : -1;
+    return blocking_exec(db, sql, &changed, &error) == BLOCKING_OK && changed == 1 ? 0 : -1;
 }
 
 bool adopt(const struct cli_options *o, const struct config *c, struct adoption *ret)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(closep) int lock = -1;
     struct state_record record;
     struct lease_memory memory;
@@ -102,19 +102,19 @@ bool adopt(const struct cli_options *o, const struct config *c, struct adoption 
     if (state_lock(c->state_dir, &lock) != STATE_OK)
         return false; /* a sidecar is there already: nothing to say */
     state_load(c->state_dir, &memory);
-    if (session_open(o, c, true, &sync) != CLI_OK || session_lease(sync, true, c->name, &row) != CLI_OK)
+    if (session_open(o, c, true, &db) != CLI_OK || session_lease(db, true, c->name, &row) != CLI_OK)
         return not_adopted("the lease cannot be read");
     uint64_t epoch = memory.epoch_seen > row.version.epoch ? memory.epoch_seen : row.version.epoch;
 
     if (row.epoch_table > epoch)
         epoch = row.epoch_table;
-    if (!ask_members(sync, c, &row, &epoch, &alive))
+    if (!ask_members(db, c, &row, &epoch, &alive))
         return not_adopted("the members cannot be read");
     if (row.state != LEASE_ROW_FREE || alive)
         return not_adopted("another member has the lease, or may take it");
-    if (!wait_for_trust(sync, c, &row))
+    if (!wait_for_trust(db, c, &row))
         return not_adopted("another member has taken the lease meanwhile");
-    if (claim(sync, c, &row, epoch + 1, &record) < 0 || state_save(c->state_dir, &record) < 0)
+    if (claim(db, c, &row, epoch + 1, &record) < 0 || state_save(c->state_dir, &record) < 0)
         return not_adopted("the lease could not be claimed");
     ret->epoch = epoch + 1;
     ret->version =
@@ -124,16 +124,16 @@ bool adopt(const struct cli_options *o, const struct config *c, struct adoption 
 
 void adopt_give_back(const struct cli_options *o, const struct config *c, const struct adoption *a)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     char sql[WORKER_SQL_MAX];
     struct lease_row wanted = {.version = {.epoch = a->epoch, .counter = a->version.counter + 1},
                                .ttl_ms = (uint32_t)(c->timing.ttl_ns / LEASE_NS_PER_MS),
                                .state = LEASE_ROW_FREE};
-    struct sync_error error;
+    struct blocking_error error;
 
     strcpy(wanted.holder, c->member);
-    if (session_open(o, c, true, &sync) == CLI_OK &&
+    if (session_open(o, c, true, &db) == CLI_OK &&
         statement_write(sql, sizeof sql, c->name, LEASE_WRITE_RELEASE, &a->version, &wanted, NULL,
                         !c->standalone) > 0)
-        sync_exec(sync, sql, NULL, &error);
+        blocking_exec(db, sql, NULL, &error);
 }

@@ -11,7 +11,7 @@
  */
 #include <stdbool.h>
 
-#include "app/config.h"
+#include "config/config.h"
 #include "cli/cli.h"
 
 struct adoption {

@@ -7,9 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "app/config.h"
+#include "config/config.h"
 #include "cli/exit_codes.h"
-#include "db/sync.h"
+#include "db/blocking.h"
 
 #define CLI_CLOSING_NS (200 * LEASE_NS_PER_MS) /* for the last connections to say goodbye */
 
@@ -73,13 +73,13 @@ int session_load(const struct cli_options *options, bool verify_hooks, struct co
 /* Connects as the sidecar would; @writes: if it can, to a node that takes writes. CLI_OK, or an exit code
  * after a line on stderr. */
 int session_open(const struct cli_options *options, const struct config *config, bool writes,
-                 struct sync **ret);
+                 struct blocking **ret);
 
-/* The row of the lease; @causal as in sync_query(). CLI_OK, or an exit code after a line on stderr
+/* The row of the lease; @causal as in blocking_query(). CLI_OK, or an exit code after a line on stderr
  * (CLI_NO_LEADER: there is no such lease). */
-int session_lease(struct sync *sync, bool causal, const char *lease, struct lease_row *ret);
+int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret);
 
 /* Says on stderr what a sync_*() call answered, and names the exit code. */
-int session_failed(const char *what, int result, const struct sync_error *error);
+int session_failed(const char *what, int result, const struct blocking_error *error);
 /* The same of an endpoint that nobody can work with: it cannot be reached, or it answered and will not do. */
-int session_no_use(int result, const struct sync_error *error);
+int session_no_use(int result, const struct blocking_error *error);

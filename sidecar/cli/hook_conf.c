@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "app/options.h"
+#include "config/options.h"
 #include "hook/backup.h"
 #include "hook/hook.h"
 
@@ -75,7 +75,7 @@ static void ask(struct asked *a, const char *path)
     snprintf(launcher, sizeof launcher, "%s/galera-lease-launch",
              c->libexec_dir[0] ? c->libexec_dir : GALERA_LEASE_LIBEXECDIR);
     a->last[0] = '\0';
-    if (access(launcher, X_OK) == 0 && hook_run_sync(&spec, &facts, keep_line, a) == HOOK_FAILED &&
+    if (access(launcher, X_OK) == 0 && hook_run_blocking(&spec, &facts, keep_line, a) == HOOK_FAILED &&
         a->last[0])
         add(a->errors, a->last);
 }

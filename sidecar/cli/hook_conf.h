@@ -1,6 +1,6 @@
 #pragma once
 /* Hooks that have a configuration of their own look at it themselves. */
-#include "app/config.h"
+#include "config/config.h"
 
 /* Asks each hook of @config that says it can. Adds what is wrong to @errors: flaws, or warnings where a file
  * is not there yet. */

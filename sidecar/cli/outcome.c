@@ -17,7 +17,7 @@
 
 /* @outcome NULL: it was not waited for. @successor NULL: none was to come. */
 static int print_json(uint64_t request, const char *claimed_by, const char *outcome,
-                      const struct sync_successor *successor)
+                      const struct blocking_successor *successor)
 {
     json_auto_t *j = json_pack("{s:I, s:s, s:s?, s:b}", "request", (json_int_t)request, "member", claimed_by,
                                "outcome", outcome, "done", outcome && strncmp(outcome, "done", 4) == 0);
@@ -63,11 +63,11 @@ static bool ask_elsewhere(const struct outcome_wait *w, const char *used)
         return false;
     if (w->until_ns - now < rest.timeout_ns)
         rest.timeout_ns = w->until_ns - now;
-    *w->sync = sync_close(*w->sync);
+    *w->db = blocking_close(*w->db);
     turn_to_next(w->config, used);
-    if (session_open(&rest, w->config, false, w->sync) != CLI_OK)
+    if (session_open(&rest, w->config, false, w->db) != CLI_OK)
         return false;
-    sync_prolong(*w->sync, w->until_ns - now);
+    blocking_prolong(*w->db, w->until_ns - now);
     return true;
 }
 
@@ -113,13 +113,13 @@ static void pause_between_looks(void)
 }
 
 /* Until somebody leads. false: who leads cannot be read any more. */
-static bool await_successor(const struct outcome_wait *w, struct sync_successor *ret)
+static bool await_successor(const struct outcome_wait *w, struct blocking_successor *ret)
 {
     uint64_t told_until = UINT64_MAX;
 
     for (;;) {
-        struct sync_error error = {0};
-        int r = sync_successor(*w->sync, w->request, look_limit(w), ret, &error);
+        struct blocking_error error = {0};
+        int r = blocking_successor(*w->db, w->request, look_limit(w), ret, &error);
         uint64_t now = clocks_boot_ns();
         bool leads = r == 0 && ret->member[0];
 
@@ -133,7 +133,7 @@ static bool await_successor(const struct outcome_wait *w, struct sync_successor 
     }
 }
 
-static void tell_successor(const struct outcome_wait *w, const char *before, struct sync_successor *ret)
+static void tell_successor(const struct outcome_wait *w, const char *before, struct blocking_successor *ret)
 {
     const char *to = w->options->to;
 
@@ -143,7 +143,7 @@ static void tell_successor(const struct outcome_wait *w, const char *before, str
         return;
     }
     if (!ret->member[0]) {
-        successor_why_none(*w->sync, w->config);
+        successor_why_none(*w->db, w->config);
         return;
     }
     /* More than the time since the request: the hosts' clocks differ too much to say it. */
@@ -158,7 +158,7 @@ static void tell_successor(const struct outcome_wait *w, const char *before, str
 static int tell(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
 {
     bool done = strncmp(outcome, "done", 4) == 0;
-    struct sync_successor successor = {0};
+    struct blocking_successor successor = {0};
     int r = CLI_OK;
 
     if (!w->options->json) {
@@ -175,11 +175,11 @@ static int tell(const struct outcome_wait *w, const char *claimed_by, const char
 int outcome_await(const struct outcome_wait *w)
 {
     char claimed_by[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     struct progress progress = {0};
 
     for (;;) {
-        int r = sync_request_outcome(*w->sync, w->request, look_limit(w), claimed_by, outcome, &error);
+        int r = blocking_request_outcome(*w->db, w->request, look_limit(w), claimed_by, outcome, &error);
 
         if (r == 0 && !outcome[0] && clocks_boot_ns() < w->until_ns) {
             progress_show(&progress, w, claimed_by);
@@ -190,7 +190,7 @@ int outcome_await(const struct outcome_wait *w)
         if (r != 0) {
             pause_between_looks();
             /* Another node may have to apply the request first: that one is not left for it. */
-            if (r == SYNC_MALFORMED ? clocks_boot_ns() < w->until_ns : ask_elsewhere(w, error.endpoint))
+            if (r == BLOCKING_MALFORMED ? clocks_boot_ns() < w->until_ns : ask_elsewhere(w, error.endpoint))
                 continue;
             session_failed("the request is written and stays; galera-lease history will show its outcome. "
                            "Cannot read the outcome now",

@@ -8,7 +8,7 @@
 struct outcome_wait {
     const struct cli_options *options;
     struct config *config; /* its endpoints change their order */
-    struct sync **sync;
+    struct blocking **db;
     uint64_t request;
     uint64_t asked_ns, until_ns; /* CLOCK_BOOTTIME */
     bool successor;              /* of a step-down or switchover: wait until somebody leads, too */

@@ -4,7 +4,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "app/options.h"
+#include "config/options.h"
 #include "cli/times.h"
 #include "util/parse.h"
 

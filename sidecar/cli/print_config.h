@@ -5,7 +5,7 @@
  */
 #include <stdio.h>
 
-#include "app/config.h"
+#include "config/config.h"
 
 /* @whole false: the configuration was refused; its times only. 0, or -1: the output cannot be written. */
 int print_config_text(const struct config *config, bool whole, FILE *out);

@@ -1,6 +1,6 @@
 #pragma once
 /* The sidecar as a service, and the controller's own systemd unit in its hands. */
-#include "app/config.h"
+#include "config/config.h"
 #include "cli/cli.h"
 
 #define SERVICE_FOLDER "/etc/galera-lease/"

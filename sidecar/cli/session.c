@@ -43,22 +43,22 @@ int session_config(const struct cli_options *o, bool verify_hooks, struct config
     return session_load(o, verify_hooks, ret, &errors);
 }
 
-int session_open(const struct cli_options *o, const struct config *c, bool writes, struct sync **ret)
+int session_open(const struct cli_options *o, const struct config *c, bool writes, struct blocking **ret)
 {
     static struct access_endpoint endpoints[CONFIG_ENDPOINTS_MAX];
     static struct access_tls tls;
     static char password[ACCESS_PASSWORD_MAX + 1];
-    static struct sync_error errors[CONFIG_ENDPOINTS_MAX];
-    struct sync_config k = {.endpoints = endpoints,
-                            .endpoint_count = c->endpoint_count,
-                            .user = c->user,
-                            .tls = &tls,
-                            .limit_ns = o->timeout_ns,
-                            .lease_rules = true,
-                            .standalone = c->standalone,
-                            .writes = writes,
-                            .errors = errors};
-    struct sync_error error = {0};
+    static struct blocking_error errors[CONFIG_ENDPOINTS_MAX];
+    struct blocking_config k = {.endpoints = endpoints,
+                                .endpoint_count = c->endpoint_count,
+                                .user = c->user,
+                                .tls = &tls,
+                                .limit_ns = o->timeout_ns,
+                                .lease_rules = true,
+                                .standalone = c->standalone,
+                                .writes = writes,
+                                .errors = errors};
+    struct blocking_error error = {0};
 
     for (size_t i = 0; i < c->endpoint_count; i++) {
         if (access_endpoint_parse(c->endpoints[i], &endpoints[i]) != ACCESS_OK) {
@@ -78,20 +78,20 @@ int session_open(const struct cli_options *o, const struct config *c, bool write
         k.password = password;
     }
     config_tls(c, &tls);
-    int r = sync_open(&k, ret, &error);
+    int r = blocking_open(&k, ret, &error);
 
-    if (r != SYNC_UNREACHABLE)
+    if (r != BLOCKING_UNREACHABLE)
         return r == 0 ? CLI_OK : session_no_use(r, &error);
     for (size_t i = 0; i < c->endpoint_count; i++)
         session_no_use(r, &errors[i]);
     return CLI_UNREACHABLE;
 }
 
-int session_lease(struct sync *sync, bool causal, const char *lease, struct lease_row *ret)
+int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret)
 {
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     bool found = false;
-    int r = sync_lease(sync, causal, lease, ret, &found, &error);
+    int r = blocking_lease(db, causal, lease, ret, &found, &error);
 
     if (r != 0)
         return session_failed("cannot read the lease", r, &error);
@@ -108,13 +108,13 @@ int session_lease(struct sync *sync, bool causal, const char *lease, struct leas
 static const char *result_text(int result)
 {
     switch (result) {
-    case SYNC_TIMEOUT: return "the time limit passed";
-    case SYNC_MALFORMED: return "the answer is invalid: was the data edited by hand?";
+    case BLOCKING_TIMEOUT: return "the time limit passed";
+    case BLOCKING_MALFORMED: return "the answer is invalid: was the data edited by hand?";
     default: return "no answer";
     }
 }
 
-static const char *hint(const struct sync_error *e)
+static const char *hint(const struct blocking_error *e)
 {
     switch (e->error) {
     case 1049: /* no such database */
@@ -126,7 +126,7 @@ static const char *hint(const struct sync_error *e)
     }
 }
 
-int session_failed(const char *what, int result, const struct sync_error *e)
+int session_failed(const char *what, int result, const struct blocking_error *e)
 {
     if (result < 0) {
         fprintf(stderr, "galera-lease: %s: %s\n", what, strerror(-result));
@@ -137,13 +137,13 @@ int session_failed(const char *what, int result, const struct sync_error *e)
             e->non_primary ? " (this node has no quorum: nobody can lead until the quorum is back)" : "");
     if (advice_for(e->error))
         fprintf(stderr, "      do: %s\n", advice_for(e->error));
-    if (result == SYNC_TIMEOUT)
+    if (result == BLOCKING_TIMEOUT)
         return CLI_TIMEOUT;
-    return result == SYNC_UNREACHABLE || e->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
+    return result == BLOCKING_UNREACHABLE || e->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
 /* The connector's own numbers are from 2000 on: nobody answered. From 3000 on, and below, somebody did. */
-int session_no_use(int result, const struct sync_error *e)
+int session_no_use(int result, const struct blocking_error *e)
 {
     bool silent = e->error == 0 || (e->error >= 2000 && e->error < 3000);
 

@@ -95,14 +95,14 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
     return false;
 }
 
-static int ask_text(struct sync *sync, const char *sql, size_t column, char *buf, size_t size)
+static int ask_text(struct blocking *db, const char *sql, size_t column, char *buf, size_t size)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
-    int r = sync_query(sync, false, sql, &t, &error);
+    struct blocking_error error;
+    int r = blocking_query(db, false, sql, &t, &error);
 
     buf[0] = '\0';
-    if (r != SYNC_OK)
+    if (r != BLOCKING_OK)
         return session_failed("cannot query the database", r, &error);
     if (t->rows > 0)
         table_sanitise(buf, size, table_text(t, 0, column));
@@ -114,19 +114,19 @@ struct logins {
     size_t same, other;
 };
 
-static struct logins compare_logins(struct sync *sync)
+static struct logins compare_logins(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     char password[ACCESS_PASSWORD_MAX + 1];
-    struct sync_error error;
+    struct blocking_error error;
     struct logins found = {0};
 
     if (access_password_read(PASSWORD, password) != ACCESS_OK ||
-        sync_query(sync, false, "SELECT Host FROM mysql.global_priv WHERE User = '" USER "'", &t, &error) !=
-            SYNC_OK)
+        blocking_query(db, false, "SELECT Host FROM mysql.global_priv WHERE User = '" USER "'", &t, &error) !=
+            BLOCKING_OK)
         return found; /* init says what is wrong */
     for (size_t i = 0; i < t->rows; i++) {
-        enum login login = login_compare(sync, USER, table_text(t, i, 0), password);
+        enum login login = login_compare(db, USER, table_text(t, i, 0), password);
 
         found.same += login == LOGIN_SAME;
         found.other += login == LOGIN_OTHER;
@@ -135,11 +135,11 @@ static struct logins compare_logins(struct sync *sync)
     return found;
 }
 
-static int say_copy(struct sync *sync)
+static int say_copy(struct blocking *db)
 {
     char host[CONFIG_TEXT_MAX] = "";
     int r = ask_text(
-        sync, "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1",
+        db, "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1",
         0, host, sizeof host);
 
     fprintf(stderr,
@@ -153,26 +153,25 @@ static int say_copy(struct sync *sync)
 }
 
 /* Another host was enabled already: the sidecars' password is there, and cannot be made a second time. */
-static int check_first(const struct cli_options *o, struct sync *sync)
+static int check_first(const struct cli_options *o, struct blocking *db)
 {
     char accounts[32];
-    int r = ask_text(sync, "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '" USER "'", 0, accounts,
+    int r = ask_text(db, "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '" USER "'", 0, accounts,
                      sizeof accounts);
 
     if (r != CLI_OK || strcmp(accounts, "0") == 0 || o->change_password)
         return r;
-    struct logins logins = compare_logins(sync);
+    struct logins logins = compare_logins(db);
 
-    return access(PASSWORD, F_OK) == 0 && (logins.same > 0 || logins.other == 0) ? CLI_OK : say_copy(sync);
+    return access(PASSWORD, F_OK) == 0 && (logins.same > 0 || logins.other == 0) ? CLI_OK : say_copy(db);
 }
 
 /* A node that was bootstrapped by itself, or a restored copy. */
-static int check_cluster(const struct cli_options *o, struct sync *sync)
+static int check_cluster(const struct cli_options *o, struct blocking *db)
 {
     char accepted[WORKER_CLUSTER_SIZE];
 
-    return o->accept_cluster || !cluster_is_other(sync, accepted) ? CLI_OK
-                                                                  : admin_refuse_cluster(sync, accepted);
+    return o->accept_cluster || !cluster_is_other(db, accepted) ? CLI_OK : admin_refuse_cluster(db, accepted);
 }
 
 static void add_endpoint(struct setup *s, const char *text)
@@ -208,25 +207,26 @@ static void find_network(struct setup *s)
 }
 
 /* The authority that the server itself trusts has mostly signed its neighbours' certificates, too. */
-static int find_ca(const struct cli_options *o, struct sync *sync, char *buf, size_t size)
+static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, size_t size)
 {
     if (o->tls_ca) {
         snprintf(buf, size, "%s", o->tls_ca);
         return CLI_OK;
     }
-    return ask_text(sync, "SELECT COALESCE(@@global.ssl_ca, '')", 0, buf, size);
+    return ask_text(db, "SELECT COALESCE(@@global.ssl_ca, '')", 0, buf, size);
 }
 
-static int find_nodes(const struct cli_options *o, struct sync *sync, struct setup *s, char *ca, size_t size)
+static int find_nodes(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
+                      size_t size)
 {
     char addresses[TABLE_CELL_MAX], port[16], text[CONFIG_TEXT_MAX];
     int r =
-        ask_text(sync, "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'", 1, addresses, sizeof addresses);
+        ask_text(db, "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'", 1, addresses, sizeof addresses);
 
     if (r == CLI_OK)
-        r = ask_text(sync, "SELECT @@global.port", 0, port, sizeof port);
+        r = ask_text(db, "SELECT @@global.port", 0, port, sizeof port);
     if (r == CLI_OK)
-        r = find_ca(o, sync, ca, size);
+        r = find_ca(o, db, ca, size);
     if (r != CLI_OK)
         return r;
     if (!ca[0] && !o->no_tls)
@@ -247,16 +247,16 @@ static int find_nodes(const struct cli_options *o, struct sync *sync, struct set
     return CLI_OK;
 }
 
-static int find_ttl(struct sync *sync, struct setup *s)
+static int find_ttl(struct blocking *db, struct setup *s)
 {
     static const struct config nothing_given;
     char options[2 * TABLE_CELL_MAX];
     uint64_t stall_ns = 0;
-    int r = ask_text(sync, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000)", 0, options,
+    int r = ask_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000)", 0, options,
                      TABLE_CELL_MAX);
 
     if (r == CLI_OK)
-        r = ask_text(sync, "SELECT SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)", 0,
+        r = ask_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)", 0,
                      options + strlen(options), TABLE_CELL_MAX);
 
     s->ttl_s = judge_stall_ns(options, &stall_ns) ? judge_ttl_needed_s(&nothing_given, stall_ns) : 0;
@@ -323,11 +323,12 @@ static int write_config(const struct setup *s, const char *path)
 }
 
 /* Opened as the sidecar would; what init has just made may not have come to that node yet. */
-static int open_node(const struct sync_config *k, struct sync **ret, struct sync_error *error)
+static int open_node(const struct blocking_config *k, struct blocking **ret, struct blocking_error *error)
 {
     int r;
 
-    for (unsigned tries = 0; (r = sync_open(k, ret, error)) != SYNC_OK && tries < APPLIED_TRIES; tries++) {
+    for (unsigned tries = 0; (r = blocking_open(k, ret, error)) != BLOCKING_OK && tries < APPLIED_TRIES;
+         tries++) {
         if (error->error >= CONNECTOR_ERRORS) /* of the connection itself */
             break;
         poll(NULL, 0, APPLIED_PAUSE_MS);
@@ -339,27 +340,27 @@ static int open_node(const struct sync_config *k, struct sync **ret, struct sync
 static bool answers(const struct config *c, const char *text, const char *cluster)
 {
     static char password[ACCESS_PASSWORD_MAX + 1];
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct access_endpoint endpoint;
     struct access_tls tls;
-    struct sync_error error = {0};
-    struct sync_config k = {.endpoints = &endpoint,
-                            .endpoint_count = 1,
-                            .tls = &tls,
-                            .user = c->user,
-                            .password = password,
-                            .limit_ns = TRY_NS,
-                            .lease_rules = true};
+    struct blocking_error error = {0};
+    struct blocking_config k = {.endpoints = &endpoint,
+                                .endpoint_count = 1,
+                                .tls = &tls,
+                                .user = c->user,
+                                .password = password,
+                                .limit_ns = TRY_NS,
+                                .lease_rules = true};
 
     config_tls(c, &tls);
     if (access_endpoint_parse(text, &endpoint) != ACCESS_OK ||
         access_password_read(c->password_file, password) != ACCESS_OK)
         return false;
-    int r = open_node(&k, &sync, &error);
+    int r = open_node(&k, &db, &error);
 
-    if (r == SYNC_OK && strcmp(sync_facts(sync)->cluster, cluster) == 0)
+    if (r == BLOCKING_OK && strcmp(blocking_facts(db)->cluster, cluster) == 0)
         return true;
-    printf("%s is left out: %s\n", text, r == SYNC_OK ? "it is in another cluster" : error.text);
+    printf("%s is left out: %s\n", text, r == BLOCKING_OK ? "it is in another cluster" : error.text);
     return false;
 }
 
@@ -394,19 +395,19 @@ static void say_reach(const struct setup *s)
 }
 
 /* Two hosts were enabled at the same time, and the other one has made the account. */
-static int give_way(struct sync *sync, bool made_password)
+static int give_way(struct blocking *db, bool made_password)
 {
-    sync_prolong(sync, TRY_NS);
-    struct logins logins = compare_logins(sync);
+    blocking_prolong(db, TRY_NS);
+    struct logins logins = compare_logins(db);
 
     if (logins.other == 0)
         return CLI_FAILED; /* init has said why */
     if (made_password && logins.same == 0)
         unlink(PASSWORD);
-    return say_copy(sync);
+    return say_copy(db);
 }
 
-static int prepare(const struct cli_options *o, struct sync *sync, struct setup *s, const char *ca,
+static int prepare(const struct cli_options *o, struct blocking *db, struct setup *s, const char *ca,
                    const char *cluster)
 {
     struct cli_options init = *o;
@@ -425,7 +426,7 @@ static int prepare(const struct cli_options *o, struct sync *sync, struct setup 
     if (r == CLI_OK)
         r = verb_init(&init);
     if (r == CLI_FAILED)
-        r = give_way(sync, first);
+        r = give_way(db, first);
     if (r == CLI_OK)
         r = keep_what_answers(s, &init, cluster);
     unlink(init.config_path);
@@ -463,7 +464,7 @@ int setup_first_host(const struct cli_options *o)
 {
     static struct setup s;
     static struct config login;
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     char name[LEASE_NAME_MAX + 1], unit[CONFIG_PATH_MAX], ca[CONFIG_PATH_MAX] = "",
                                                           cluster[WORKER_CLUSTER_SIZE];
 
@@ -482,29 +483,29 @@ int setup_first_host(const struct cli_options *o)
     strcpy(login.endpoints[0], s.endpoints[0]);
     login.tls = !o->no_tls;
     snprintf(login.tls_ca, sizeof login.tls_ca, "%s", o->tls_ca ? o->tls_ca : "");
-    int r = admin_open(o, &login, &sync);
+    int r = admin_open(o, &login, &db);
 
     if (r != CLI_OK)
         return r;
-    if (!sync_facts(sync)->galera) {
+    if (!blocking_facts(db)->galera) {
         fprintf(stderr,
                 "galera-lease: %s is not a member of a Galera cluster. Nothing was changed. The controller's "
                 "own database must be in the cluster: name one of its nodes with --endpoint HOST:3306 "
                 "--tls-ca FILE\n",
-                sync_endpoint(sync));
+                blocking_endpoint(db));
         return CLI_FAILED;
     }
-    strcpy(cluster, sync_facts(sync)->cluster);
-    r = check_cluster(o, sync);
+    strcpy(cluster, blocking_facts(db)->cluster);
+    r = check_cluster(o, db);
     if (r == CLI_OK)
-        r = check_first(o, sync);
+        r = check_first(o, db);
     if (r == CLI_OK)
-        r = find_nodes(o, sync, &s, ca, sizeof ca);
+        r = find_nodes(o, db, &s, ca, sizeof ca);
     if (r == CLI_OK)
-        r = find_ttl(sync, &s);
+        r = find_ttl(db, &s);
     if (s.endpoint_count > 1 && !s.clear)
         s.tls_ca = CA;
     if (r != CLI_OK)
         return r;
-    return o->dry_run ? dry_run(o, &s) : prepare(o, sync, &s, ca, cluster);
+    return o->dry_run ? dry_run(o, &s) : prepare(o, db, &s, ca, cluster);
 }

@@ -5,7 +5,7 @@
  * One configuration serves all hosts. It is complete or not there: init has run before it is put in place. So
  * a setup that was interrupted is begun anew, and keeps the password that it finds.
  */
-#include "app/config.h"
+#include "config/config.h"
 #include "cli/cli.h"
 
 /* What a command runs: its first word, or a path behind it, as of a script behind its interpreter. */

@@ -9,7 +9,7 @@
 
 #define TENTH_MS 100
 
-void successor_print(const struct sync_successor *s, const char *before)
+void successor_print(const struct blocking_successor *s, const char *before)
 {
     printf("%s leads %s with epoch %" PRIu64, s->member, strcmp(s->member, before) == 0 ? "again" : "now",
            s->epoch);
@@ -27,7 +27,7 @@ static json_t *number(bool known, uint64_t value)
     return known ? json_integer((json_int_t)value) : json_null();
 }
 
-int successor_add_json(const struct sync_successor *s, json_t *object)
+int successor_add_json(const struct blocking_successor *s, json_t *object)
 {
     bool leads = s->member[0];
 
@@ -36,18 +36,18 @@ int successor_add_json(const struct sync_successor *s, json_t *object)
            json_object_set_new(object, "gap_ms", number(s->gap_known, s->gap_ms));
 }
 
-void successor_why_none(struct sync *sync, const struct config *c)
+void successor_why_none(struct blocking *db, const struct config *c)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     struct lease_row row;
     size_t count = 0;
     char comment[2 * ROWS_TEXT_MAX + 128];
 
     fprintf(stderr, "galera-lease: the old controller is stopped, but nobody leads yet: galera-lease list "
                     "will show the new leader\n");
-    if (session_lease(sync, false, c->name, &row) != CLI_OK ||
-        sync_members(sync, false, c->name, &members, &count, &error) != 0)
+    if (session_lease(db, false, c->name, &row) != CLI_OK ||
+        blocking_members(db, false, c->name, &members, &count, &error) != 0)
         return;
     const struct listing listing = {.lease = c->name,
                                     .row = &row,

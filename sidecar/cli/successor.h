@@ -6,10 +6,10 @@
 #include "cli/cli.h"
 
 /* One line on stdout. @before: who led until then. */
-void successor_print(const struct sync_successor *successor, const char *before);
+void successor_print(const struct blocking_successor *successor, const char *before);
 
 /* Adds leader, epoch and gap_ms, null where they are not known. 0 or -1. */
-int successor_add_json(const struct sync_successor *successor, json_t *object);
+int successor_add_json(const struct blocking_successor *successor, json_t *object);
 
 /* On stderr, with a line for each living member. */
-void successor_why_none(struct sync *sync, const struct config *config);
+void successor_why_none(struct blocking *db, const struct config *config);

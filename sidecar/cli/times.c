@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/config.h"
-#include "app/options.h"
+#include "config/config.h"
+#include "config/options.h"
 #include "util/parse.h"
 
 #define ABSURD_NS   (LEASE_NS_PER_S * 3600 * 1000) /* sums of a few of these still fit */
@@ -12,7 +12,7 @@
 
 static uint64_t deadline(const struct lease_timing *t)
 {
-    return lease_timing_hold_ns(t->ttl_ns);
+    return lease_timing_valid_ns(t->ttl_ns);
 }
 
 static uint64_t before_deadline(const struct lease_timing *t, uint64_t lead_ns)

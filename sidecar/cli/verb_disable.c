@@ -12,18 +12,18 @@
 /* False also where the database does not answer: then any host may run the controller next. */
 static bool is_last(const struct cli_options *o, const struct config *c)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(freep) struct rows_member *members = NULL;
     struct lease_row row;
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     size_t count = 0;
     bool others = false;
 
-    if (session_open(o, c, false, &sync) != CLI_OK || session_lease(sync, true, c->name, &row) != CLI_OK)
+    if (session_open(o, c, false, &db) != CLI_OK || session_lease(db, true, c->name, &row) != CLI_OK)
         return false;
-    int r = sync_members(sync, true, c->name, &members, &count, &error);
+    int r = blocking_members(db, true, c->name, &members, &count, &error);
 
-    if (r != SYNC_OK) {
+    if (r != BLOCKING_OK) {
         session_failed("cannot read the members", r, &error);
         return false;
     }
@@ -36,21 +36,21 @@ static bool is_last(const struct cli_options *o, const struct config *c)
 /* Without its row nobody can take the lease, nor can a host that is off now and comes back. */
 static int remove_lease(const struct cli_options *o, const struct config *c)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     char sql[256];
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     uint64_t changed = 0;
 
     printf("remove the lease %s from the database; galera-lease init creates it again\n", c->name);
     if (o->dry_run)
         return CLI_OK;
-    int r = admin_open(o, c, &sync);
+    int r = admin_open(o, c, &db);
 
     if (r != CLI_OK)
         return r;
     snprintf(sql, sizeof sql, "DELETE FROM galera_lease.lease WHERE name = '%s' AND state = 'free'", c->name);
-    r = sync_exec(sync, sql, &changed, &error);
-    if (r != SYNC_OK)
+    r = blocking_exec(db, sql, &changed, &error);
+    if (r != BLOCKING_OK)
         return session_failed("cannot remove the lease", r, &error);
     if (changed == 0)
         fprintf(stderr,
@@ -61,8 +61,8 @@ static int remove_lease(const struct cli_options *o, const struct config *c)
 /* Before anything is stopped: without this right the last member could not keep its controller. */
 static int check_administrator(const struct cli_options *o, const struct config *c)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
-    int r = admin_open(o, c, &sync);
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    int r = admin_open(o, c, &db);
 
     if (r != CLI_OK)
         fprintf(stderr, "galera-lease: no other member is alive, so the controller would keep running here "

@@ -103,11 +103,11 @@ static int check_given(const struct cli_options *o, const struct config *c)
 /* A controller that runs would be stopped for a lease that no member can take. */
 static int ask_lease(const struct cli_options *o, const struct config *c)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct lease_row row;
-    int r = session_open(o, c, false, &sync);
+    int r = session_open(o, c, false, &db);
 
-    return r == CLI_OK ? session_lease(sync, true, c->name, &row) : r;
+    return r == CLI_OK ? session_lease(db, true, c->name, &row) : r;
 }
 
 /* Writes the role of this host's sidecar, as it says itself; "": it does not answer. */

@@ -9,9 +9,9 @@
 #define ERROR_NO_PROCEDURE 1305
 #define ERROR_NO_EXECUTE   1370 /* also of one that is not there, for who may not look */
 
-static int refused(const struct cli_options *o, int r, const struct sync_error *error)
+static int refused(const struct cli_options *o, int r, const struct blocking_error *error)
 {
-    if (r == SYNC_FAILED && (error->error == ERROR_NO_PROCEDURE || error->error == ERROR_NO_EXECUTE)) {
+    if (r == BLOCKING_FAILED && (error->error == ERROR_NO_PROCEDURE || error->error == ERROR_NO_EXECUTE)) {
         fprintf(stderr, "galera-lease forget: the schema in the database is from an earlier version, or this "
                         "account is not an operator: run galera-lease init once, then repeat this\n");
         return CLI_FAILED;
@@ -27,8 +27,8 @@ static int refused(const struct cli_options *o, int r, const struct sync_error *
 int verb_forget(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(sync_closep) struct sync *sync = NULL;
-    struct sync_error error = {0};
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct blocking_error error = {0};
 
     if (!o->member) {
         fprintf(stderr, "galera-lease forget: give --member NAME: galera-lease list shows them\n");
@@ -37,11 +37,11 @@ int verb_forget(const struct cli_options *o)
     int r = session_config(o, false, &config);
 
     if (r == CLI_OK)
-        r = session_open(o, &config, true, &sync);
+        r = session_open(o, &config, true, &db);
     if (r != CLI_OK)
         return r;
-    r = sync_forget_member(sync, config.name, o->member, o->reason ? o->reason : "", &error);
-    if (r != SYNC_OK)
+    r = blocking_forget_member(db, config.name, o->member, o->reason ? o->reason : "", &error);
+    if (r != BLOCKING_OK)
         return refused(o, r, &error);
     if (o->json) {
         json_auto_t *j = json_pack("{s:s, s:s}", "lease", config.name, "forgotten", o->member);

@@ -27,10 +27,10 @@ static const struct {
 
 /* The time of the oldest event that can be shown; empty: all can. It bounds what the view has to put
  * together. */
-static int read_oldest(struct sync *sync, const char *lease, char *ret, size_t size)
+static int read_oldest(struct blocking *db, const char *lease, char *ret, size_t size)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     struct statement s;
     char sql[256];
 
@@ -38,19 +38,19 @@ static int read_oldest(struct sync *sync, const char *lease, char *ret, size_t s
     statement_add(&s,
                   "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d",
                   lease, SHOWN_MAX);
-    int r = statement_end(&s) < 0 ? statement_end(&s) : sync_query(sync, true, sql, &t, &error);
+    int r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, true, sql, &t, &error);
 
     table_sanitise(ret, size, r == 0 ? table_text(t, 0, 0) : "");
     return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
 }
 
 /* One more than is shown: then there are older ones. */
-static int read_history(struct sync *sync, const char *lease, uint64_t since_ns, struct table **ret)
+static int read_history(struct blocking *db, const char *lease, uint64_t since_ns, struct table **ret)
 {
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     struct statement s;
     char sql[512], oldest[32];
-    int r = read_oldest(sync, lease, oldest, sizeof oldest);
+    int r = read_oldest(db, lease, oldest, sizeof oldest);
 
     if (r != CLI_OK)
         return r;
@@ -63,7 +63,7 @@ static int read_history(struct sync *sync, const char *lease, uint64_t since_ns,
         statement_add(&s, " AND at >= '%s'", oldest);
     statement_add(&s, " ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number",
                   SHOWN_MAX + 1);
-    r = statement_end(&s) < 0 ? statement_end(&s) : sync_query(sync, true, sql, ret, &error);
+    r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, true, sql, ret, &error);
     return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
 }
 
@@ -127,17 +127,17 @@ static int print_json(const struct table *t)
 int verb_history(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(table_freep) struct table *table = NULL;
     struct lease_row row;
     int r = session_config(o, false, &config);
 
     if (r == CLI_OK)
-        r = session_open(o, &config, false, &sync);
+        r = session_open(o, &config, false, &db);
     if (r == CLI_OK)
-        r = session_lease(sync, false, config.name, &row); /* a lease that is not there has no history */
+        r = session_lease(db, false, config.name, &row); /* a lease that is not there has no history */
     if (r == CLI_OK)
-        r = read_history(sync, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
+        r = read_history(db, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
     if (r != CLI_OK || !table)
         return r != CLI_OK ? r : CLI_FAILED;
     if ((o->json ? print_json(table) : print_table(table)) != 0)

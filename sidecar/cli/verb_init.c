@@ -58,27 +58,27 @@ static int say_done(const struct cli_options *o, const struct schema_plan *plan)
 }
 
 /* A schema on a server outside the cluster would be of no use, and look as if it were. */
-static int check_server(const struct config *c, struct sync *sync)
+static int check_server(const struct config *c, struct blocking *db)
 {
-    const struct worker_facts *facts = sync_facts(sync);
+    const struct worker_facts *facts = blocking_facts(db);
 
     if (!facts->galera && !c->standalone) {
         fprintf(stderr,
                 "galera-lease: %s is not a member of a Galera cluster (or wsrep_on is off): nothing was "
                 "changed; a single server needs standalone = true\n",
-                sync_endpoint(sync));
+                blocking_endpoint(db));
         return CLI_FAILED;
     }
     if (version_judge(facts->version) != VERSION_OK)
         fprintf(stderr,
                 "galera-lease: warning: %s has version %s: a lease needs MariaDB " VERSION_WANTED
                 " or later\n",
-                sync_endpoint(sync), facts->version);
+                blocking_endpoint(db), facts->version);
     return CLI_OK;
 }
 
 static int failed(const struct cli_options *o, int r, bool late, bool password, const char *step,
-                  const struct sync_error *error)
+                  const struct blocking_error *error)
 {
     switch (r) {
     case SCHEMA_UNKNOWN:
@@ -136,22 +136,22 @@ static int failed(const struct cli_options *o, int r, bool late, bool password, 
     return late ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
-static int apply(const struct cli_options *o, struct schema_plan *plan, struct sync *sync)
+static int apply(const struct cli_options *o, struct schema_plan *plan, struct blocking *db)
 {
     json_auto_t *mended = o->json ? json_array() : NULL;
     char before[WORKER_CLUSTER_SIZE], now[WORKER_CLUSTER_SIZE], step[128] = "";
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
 
     plan->mended = say_mended;
     plan->context = mended;
-    cluster_accepted(sync, before);
-    memcpy(now, sync_facts(sync)->cluster, sizeof now);
-    int r = schema_apply(sync, plan, step, &error);
+    cluster_accepted(db, before);
+    memcpy(now, blocking_facts(db)->cluster, sizeof now);
+    int r = schema_apply(db, plan, step, &error);
     /* A connection that was given up on has no endpoint any more. */
-    bool late = r == SCHEMA_FAILED && sync_endpoint(sync)[0] == '\0';
+    bool late = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
 
     if (r == SCHEMA_CLUSTER)
-        return admin_refuse_cluster(sync, step);
+        return admin_refuse_cluster(db, step);
     if (r != SCHEMA_OK)
         return failed(o, r, late, plan->sidecar.password != NULL, step, &error);
     if (before[0] && now[0] && strcmp(before, now) != 0)
@@ -166,8 +166,8 @@ int verb_init(const struct cli_options *o)
 {
     static struct config config;
     static char password[ACCESS_PASSWORD_MAX + 1];
-    struct sync *sync = NULL;
-    struct sync_error error = {0};
+    struct blocking *db = NULL;
+    struct blocking_error error = {0};
 
     if (o->json && o->print_sql) {
         fprintf(stderr, "galera-lease init: --json or --print-sql: give one of them\n");
@@ -203,12 +203,12 @@ int verb_init(const struct cli_options *o)
         r = schema_print(&plan, true, stdout);
         return r == 0 ? CLI_OK : failed(o, r, false, plan.sidecar.password != NULL, "printing", &error);
     }
-    r = admin_open(o, &config, &sync);
+    r = admin_open(o, &config, &db);
     if (r != CLI_OK)
         return r;
-    r = check_server(&config, sync);
+    r = check_server(&config, db);
     if (r == CLI_OK)
-        r = apply(o, &plan, sync);
-    sync_close(sync);
+        r = apply(o, &plan, db);
+    blocking_close(db);
     return r;
 }

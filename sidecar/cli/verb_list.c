@@ -10,17 +10,17 @@
 
 /* A hold, and alarms that nobody has acknowledged: not from the view, which a schema of an earlier version
  * reads slowly where the history is long. */
-static int read_notices(struct sync *sync, const char *lease, struct table **ret_hold,
+static int read_notices(struct blocking *db, const char *lease, struct table **ret_hold,
                         struct table **ret_alarms)
 {
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     char sql[512];
 
     snprintf(sql, sizeof sql,
              "SELECT hold_until, hold_reason FROM galera_lease.leader WHERE lease = '%s' AND hold_until IS "
              "NOT NULL",
              lease);
-    int r = sync_query(sync, false, sql, ret_hold, &error);
+    int r = blocking_query(db, false, sql, ret_hold, &error);
 
     if (r != 0)
         return session_failed("cannot read the hold", r, &error);
@@ -29,7 +29,7 @@ static int read_notices(struct sync *sync, const char *lease, struct table **ret
         "SELECT at, member, what, reason, epoch FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND "
         "acked_at IS NULL ORDER BY at LIMIT %d",
         lease, LISTING_ALARMS + 1);
-    r = sync_query(sync, false, sql, ret_alarms, &error);
+    r = blocking_query(db, false, sql, ret_alarms, &error);
     return r != 0 ? session_failed("cannot read the alarms", r, &error) : CLI_OK;
 }
 
@@ -52,22 +52,22 @@ static void ask_this_host(const struct config *config, struct listing *listing)
 /* One look at the database, shown. */
 static int look(const struct cli_options *o, const struct config *config)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(freep) struct rows_member *members = NULL;
     _cleanup_(table_freep) struct table *hold = NULL, *alarms = NULL;
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     struct lease_row row;
     size_t count = 0;
-    int r = session_open(o, config, false, &sync);
+    int r = session_open(o, config, false, &db);
 
     if (r == CLI_OK)
-        r = session_lease(sync, false, config->name, &row);
+        r = session_lease(db, false, config->name, &row);
     if (r != CLI_OK)
         return r;
-    r = sync_members(sync, false, config->name, &members, &count, &error);
+    r = blocking_members(db, false, config->name, &members, &count, &error);
     if (r != 0)
         return session_failed("cannot read the members", r, &error);
-    r = read_notices(sync, config->name, &hold, &alarms);
+    r = read_notices(db, config->name, &hold, &alarms);
     if (r != CLI_OK)
         return r;
 
@@ -80,7 +80,7 @@ static int look(const struct cli_options *o, const struct config *config)
                               .alarms = alarms};
 
     /* Members that could say why are not seen: what they write of themselves stays on their node, too. */
-    if (!listing_has_leader(&listing) && sync_replicates(sync, LEASE_NS_PER_S, &error) == SYNC_FAILED &&
+    if (!listing_has_leader(&listing) && blocking_replicates(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
         (error.error == WORKER_ERROR_NOT_REPLICATED || error.error == WORKER_ERROR_ENGINE)) {
         listing.obstacle = error.text;
         listing.endpoint = error.endpoint;

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "record/replay.h"
+#include "trace/replay.h"
 #include "util/cleanup.h"
 
 enum outcome { AS_RECORDED, DIFFERS, DAMAGED, OTHER_CORE };
@@ -47,16 +47,16 @@ static void scenario_line(struct reading *r, const char *line)
     const struct replay *p = &r->replay;
     char text[TRACE_LINE_MAX];
 
-    if (record_is_header(line)) {
-        if (p->header.why == RECORD_START)
+    if (trace_is_header(line)) {
+        if (p->header.why == TRACE_START)
             scenario_begins(r);
-        if (r->scenario && p->header.why == RECORD_GAP)
+        if (r->scenario && p->header.why == TRACE_GAP)
             fprintf(r->scenario, "# %" PRIu64 " steps are missing here.\n", p->header.dropped);
-        if (r->scenario && p->header.why == RECORD_START)
+        if (r->scenario && p->header.why == TRACE_START)
             fprintf(r->scenario, "# Lease %s, member %s, started %s.\n", p->header.lease, p->header.member,
                     p->header.utc);
     } else if (r->scenario && strncmp(line, "state ", 6) == 0) {
-        if (p->header.why == RECORD_START && trace_config_print(&p->lease.config, text, sizeof text) > 0)
+        if (p->header.why == TRACE_START && trace_config_print(&p->lease.config, text, sizeof text) > 0)
             fprintf(r->scenario, "%s\n", text);
     } else if (r->scenario && p->expects == REPLAY_STEPS && line[0] != ' ') {
         fprintf(r->scenario, "event %s\n", line);
@@ -208,7 +208,7 @@ static void print_outcome(const struct reading *r, enum outcome outcome, const c
         fprintf(stderr,
                 "%s: recorded by galera-lease %s with another core; this is %s (core %s): replay it with the "
                 "program that recorded it\n",
-                path, p->header.version, GALERA_LEASE_VERSION, record_core_digest());
+                path, p->header.version, GALERA_LEASE_VERSION, trace_core_digest());
         break;
     }
 }

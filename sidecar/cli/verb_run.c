@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "app/app.h"
+#include "daemon/daemon.h"
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
 #include "cli/print_config.h"
@@ -90,8 +90,8 @@ static int print_config(const struct cli_options *o)
 }
 
 /*
- * Whoever hangs in a question (the watcher of files, a courier, a reload) is left behind by app_run(). Exit
- * handlers would take the libraries apart that it may be about to use.
+ * Whoever hangs in a question (the watcher of files, a courier, a reload) is left behind by daemon_run().
+ * Exit handlers would take the libraries apart that it may be about to use.
  */
 static _Noreturn void leave(int code)
 {
@@ -120,7 +120,7 @@ int verb_run(const struct cli_options *o)
 
     if (r != CLI_OK)
         return r;
-    leave(app_run(&config, o->trace));
+    leave(daemon_run(&config, o->trace));
 }
 
 int verb_version(const struct cli_options *o)

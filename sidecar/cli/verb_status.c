@@ -234,18 +234,18 @@ static int show_member(const struct cli_options *o, const char *member, const st
 
 static int database_status(const struct cli_options *o, const struct config *c)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(freep) struct rows_member *members = NULL;
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     struct lease_row row;
     size_t count = 0;
-    int r = session_open(o, c, false, &sync);
+    int r = session_open(o, c, false, &db);
 
     if (r == CLI_OK)
-        r = session_lease(sync, false, c->name, &row);
+        r = session_lease(db, false, c->name, &row);
     if (r != CLI_OK)
         return r;
-    r = sync_members(sync, false, c->name, &members, &count, &error);
+    r = blocking_members(db, false, c->name, &members, &count, &error);
     if (r != 0)
         return session_failed("cannot read the members", r, &error);
 

@@ -18,7 +18,7 @@
 
 /* Member rows are bookkeeping, which may fail where renewals do not: a row that is renewed has a living
  * holder. */
-static int watch_row(struct sync *sync, const char *lease, struct lease_row *row, uint64_t renew_ns)
+static int watch_row(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
 {
     const struct lease_version seen = row->version;
     uint64_t ns = RELEASE_RENEWALS * renew_ns;
@@ -26,7 +26,7 @@ static int watch_row(struct sync *sync, const char *lease, struct lease_row *row
     nanosleep(
         &(struct timespec){.tv_sec = (time_t)(ns / LEASE_NS_PER_S), .tv_nsec = (long)(ns % LEASE_NS_PER_S)},
         NULL);
-    int r = session_lease(sync, true, lease, row);
+    int r = session_lease(db, true, lease, row);
 
     if (r != CLI_OK || row->state == LEASE_ROW_FREE ||
         (row->version.epoch == seen.epoch && row->version.counter == seen.counter))
@@ -42,13 +42,13 @@ static int watch_row(struct sync *sync, const char *lease, struct lease_row *row
  * Break-glass is for a holder that is gone or can't stop its controller, not for one that leads and answers.
  * Every look is causal: on a node that lags, a leader that renews through another one looks gone.
  */
-static int may_release(struct sync *sync, struct sync_ask *wanted, struct lease_row *row,
+static int may_release(struct blocking *db, struct blocking_ask *wanted, struct lease_row *row,
                        const struct lease_timing *timing)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     size_t count = 0;
-    int r = sync_members(sync, true, wanted->lease, &members, &count, &error);
+    int r = blocking_members(db, true, wanted->lease, &members, &count, &error);
 
     if (r != 0)
         return session_failed("cannot read the members", r, &error);
@@ -72,18 +72,18 @@ static int may_release(struct sync *sync, struct sync_ask *wanted, struct lease_
     }
     /* One that cannot stop its controller goes on renewing, and is what this is for. */
     return stops || row->state == LEASE_ROW_FREE ? CLI_OK
-                                                 : watch_row(sync, wanted->lease, row, timing->renew_ns);
+                                                 : watch_row(db, wanted->lease, row, timing->renew_ns);
 }
 
 /* The row, and for a release what forbids it. */
-static int look(struct sync *sync, struct sync_ask *wanted, const struct lease_timing *timing,
+static int look(struct blocking *db, struct blocking_ask *wanted, const struct lease_timing *timing,
                 struct lease_row *row)
 {
     bool release = wanted->action == ACTION_RELEASE;
-    int r = session_lease(sync, release, wanted->lease, row);
+    int r = session_lease(db, release, wanted->lease, row);
 
     if (r == CLI_OK && release)
-        r = may_release(sync, wanted, row, timing);
+        r = may_release(db, wanted, row, timing);
     if (!release || (r != CLI_TIMEOUT && r != CLI_UNREACHABLE))
         return r;
     fprintf(stderr,
@@ -93,12 +93,12 @@ static int look(struct sync *sync, struct sync_ask *wanted, const struct lease_t
 }
 
 /* Asks; nobody leading is an answer, not a failure. */
-static int ask(struct sync *sync, struct sync_ask *wanted, const struct lease_timing *timing,
+static int ask(struct blocking *db, struct blocking_ask *wanted, const struct lease_timing *timing,
                uint64_t *ret_request)
 {
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     struct lease_row row;
-    int r = look(sync, wanted, timing, &row);
+    int r = look(db, wanted, timing, &row);
 
     if (r != CLI_OK)
         return r;
@@ -107,7 +107,7 @@ static int ask(struct sync *sync, struct sync_ask *wanted, const struct lease_ti
                 wanted->lease, action_specs[wanted->action].verb);
         return CLI_NO_LEADER;
     }
-    r = sync_request(sync, wanted, ret_request, &error);
+    r = blocking_request(db, wanted, ret_request, &error);
     if (r == 0)
         return CLI_OK;
     if (error.answer == LEASE_ANSWER_UNKNOWN) {
@@ -120,7 +120,7 @@ static int ask(struct sync *sync, struct sync_ask *wanted, const struct lease_ti
     int code = session_failed("the request was refused", r, &error);
 
     /* Given back since we looked: the procedure signals that nobody holds it. */
-    return r == SYNC_FAILED && error.error == ERROR_SIGNAL && strstr(error.text, "nobody holds")
+    return r == BLOCKING_FAILED && error.error == ERROR_SIGNAL && strstr(error.text, "nobody holds")
                ? CLI_NO_LEADER
                : code;
 }
@@ -142,11 +142,11 @@ static int enough_time(const struct cli_options *o, const struct lease_timing *t
 static int steer(const struct cli_options *o, enum action action)
 {
     static struct config config;
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     const uint64_t now = clocks_boot_ns();
     struct outcome_wait wait = {.options = o,
                                 .config = &config,
-                                .sync = &sync,
+                                .db = &db,
                                 .asked_ns = now,
                                 /* The rest is for a last look. */
                                 .until_ns = now + o->timeout_ns - o->timeout_ns / 10,
@@ -156,21 +156,21 @@ static int steer(const struct cli_options *o, enum action action)
     if (r == CLI_OK && action == ACTION_RELEASE)
         r = enough_time(o, &config.timing);
     if (r == CLI_OK)
-        r = session_open(o, &config, true, &sync);
+        r = session_open(o, &config, true, &db);
     if (r != CLI_OK)
         return r;
-    struct sync_ask wanted = {.action = action,
-                              .lease = config.name,
-                              .target = o->to,
-                              .hold_s = o->hold_ns / LEASE_NS_PER_S,
-                              .why = o->reason ? o->reason : ""};
+    struct blocking_ask wanted = {.action = action,
+                                  .lease = config.name,
+                                  .target = o->to,
+                                  .hold_s = o->hold_ns / LEASE_NS_PER_S,
+                                  .why = o->reason ? o->reason : ""};
 
-    r = ask(sync, &wanted, &config.timing, &wait.request);
+    r = ask(db, &wanted, &config.timing, &wait.request);
     if (r != CLI_OK)
         return r;
     if (wait.successor && !o->timeout_given) { /* the controller may take its own time to end */
         wait.until_ns += config.stop_timeout_ns;
-        sync_prolong(sync, o->timeout_ns + config.stop_timeout_ns);
+        blocking_prolong(db, o->timeout_ns + config.stop_timeout_ns);
     }
     return o->wait ? outcome_await(&wait) : outcome_leave(o, wait.request);
 }

@@ -3,7 +3,7 @@
 #include "core/internal.h"
 
 /* Keeps the hold alive: settles what is unclear, renews what is due. True when a statement was sent. */
-bool drive_hold(struct lease *l, struct lease_commands *out)
+bool drive_renewal(struct lease *l, struct lease_commands *out)
 {
     if (!l->holding || !may_send(l))
         return false;
@@ -190,7 +190,7 @@ static void decide_leader(struct lease *l, struct lease_commands *out)
         l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
         start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
     }
-    drive_hold(l, out);
+    drive_renewal(l, out);
 }
 
 /* What was found unhealthy earlier is not this start's fault. */
@@ -227,7 +227,7 @@ static void decide_promoting(struct lease *l, struct lease_commands *out)
         l->hook_ready = false;
         begin_leading(l, out, l->reason);
     }
-    drive_hold(l, out);
+    drive_renewal(l, out);
 }
 
 /* R5, R9: the guardian is armed before the hook starts. */
@@ -341,7 +341,7 @@ static void decide_acquiring(struct lease *l, struct lease_commands *out)
         leave(l, out, reason);
         return;
     }
-    if (drive_hold(l, out) || unconfirmed)
+    if (drive_renewal(l, out) || unconfirmed)
         return;
     prepare_start(l, out);
 }

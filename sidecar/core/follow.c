@@ -402,7 +402,7 @@ void decide_follower(struct lease *l, struct lease_commands *out)
         l->own = l->row.version;
         send_write(l, out, LEASE_WRITE_RELEASE);
         l->left_tried = true; /* its answer may be lost, and a hold lasts for hours */
-        forget_hold(l);
+        forget_lease(l);
         return;
     }
     if (may_send(l) && may_compete(l) && l->now.slow_ns >= attempt_slow_ns(l)) {

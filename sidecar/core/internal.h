@@ -83,11 +83,11 @@ bool outlasts_ttl(const struct lease *l);
 void settle_answer(struct lease *l, struct lease_commands *out, const struct lease_op *op,
                    enum lease_answer answer, const struct lease_row *row);
 void expire_op(struct lease *l, struct lease_commands *out);
-void forget_hold(struct lease *l);
+void forget_lease(struct lease *l);
 
 /* decide.c */
 void decide(struct lease *l, struct lease_commands *out);
-bool drive_hold(struct lease *l, struct lease_commands *out);
+bool drive_renewal(struct lease *l, struct lease_commands *out);
 bool out_of_time(const struct lease *l);
 uint64_t unguarded_from(const struct lease *l);
 bool unguarded(const struct lease *l);

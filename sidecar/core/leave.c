@@ -202,7 +202,7 @@ void to_follower(struct lease *l, struct lease_commands *out)
     lease_assert(l->controller_stopped);
     if (l->holding)
         l->left_nonce = l->own.nonce;
-    forget_hold(l);
+    forget_lease(l);
     l->stop = LEASE_STOP_NONE;
     l->restart = false;
     l->boot_resume = false;
@@ -281,7 +281,7 @@ static bool end_holding(struct lease *l, struct lease_commands *out)
         !outlasts_ttl(l) || l->now.fast_ns < add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns))
         return false;
     save(l, out, false, false);
-    forget_hold(l);
+    forget_lease(l);
     l->stop = LEASE_STOP_NONE;
     l->restart = false;
     become(l, out, LEASE_FOLLOWER, l->reason); /* which ends, in this step */
@@ -319,7 +319,7 @@ void decide_demoting(struct lease *l, struct lease_commands *out)
     }
     drive_stop(l, out);
     if (l->stop != LEASE_STOP_CONFIRMED) {
-        drive_hold(l, out); /* R6: nobody else may start meanwhile */
+        drive_renewal(l, out); /* R6: nobody else may start meanwhile */
         return;
     }
     if (!still_stopped(l, out))
@@ -330,7 +330,7 @@ void decide_demoting(struct lease *l, struct lease_commands *out)
         /* A check that began during the pause must answer first: nothing starts beside a controller that
          * somebody else has started (R13). */
         if (l->now.fast_ns < l->restart_fast_ns || l->hook_id != 0) {
-            drive_hold(l, out);
+            drive_renewal(l, out);
             return;
         }
         l->restart = false;
@@ -355,7 +355,7 @@ void decide_demoting(struct lease *l, struct lease_commands *out)
 void decide_fenced(struct lease *l, struct lease_commands *out)
 {
     if (l->stop != LEASE_STOP_CONFIRMED) {
-        drive_hold(l, out);
+        drive_renewal(l, out);
         return;
     }
     if (!still_stopped(l, out))

@@ -110,7 +110,7 @@ static void lower_deadline(struct lease *l, struct lease_commands *out, uint64_t
 static void shorten_first(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
 {
     if (new_ttl_ns < l->ttl_sent_ns)
-        lower_deadline(l, out, add_ns(l->now.fast_ns, lease_timing_hold_ns(new_ttl_ns)));
+        lower_deadline(l, out, add_ns(l->now.fast_ns, lease_timing_valid_ns(new_ttl_ns)));
 }
 
 /*
@@ -120,7 +120,7 @@ static void shorten_first(struct lease *l, struct lease_commands *out, uint64_t 
  */
 bool shorten_saved(struct lease *l, struct lease_commands *out)
 {
-    uint64_t until = add_ns(l->now.fast_ns, lease_timing_hold_ns(wanted_ttl_ns(l)));
+    uint64_t until = add_ns(l->now.fast_ns, lease_timing_valid_ns(wanted_ttl_ns(l)));
 
     if (l->saved_erased || l->deadline_ns == 0 || l->saved_deadline_ns <= add_ns(until, LEASE_NS_PER_MS))
         return false;

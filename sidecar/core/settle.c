@@ -12,7 +12,7 @@ static void pace(struct lease *l)
     l->attempt_fast_ns = add_ns(l->now.fast_ns, max_u64(l->config.timing.ttl_ns / 100, QUICK_POLL_NS));
 }
 
-void forget_hold(struct lease *l)
+void forget_lease(struct lease *l)
 {
     l->holding = false;
     l->settle = false;
@@ -75,7 +75,7 @@ static void confirmed(struct lease *l, struct lease_commands *out, const struct 
     if (op->kind == LEASE_WRITE_BUMP && l->start == LEASE_START_BUMP)
         l->start = LEASE_START_SAVE;
     l->deadline_ns =
-        add_ns(op->sent_fast_ns, lease_timing_hold_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
+        add_ns(op->sent_fast_ns, lease_timing_valid_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
     l->renewed_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
     l->row = op->wanted;
@@ -110,7 +110,7 @@ static void given_back(struct lease *l, struct lease_commands *out)
     emit_note(l, out, LEASE_NOTE_RELEASED, l->reason);
     l->released_fast_ns = l->now.fast_ns;
     memset(&l->left_nonce, 0, sizeof l->left_nonce);
-    forget_hold(l);
+    forget_lease(l);
     forget_held_ttl(l);
 }
 
@@ -164,7 +164,7 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
 }
 
 /* A causal read while we hold, or believe to (R2). */
-static void settle_hold(struct lease *l, struct lease_commands *out, const struct lease_row *row)
+static void settle_lease(struct lease *l, struct lease_commands *out, const struct lease_row *row)
 {
     enum lease_reason lost = LEASE_REASON_LOST;
 
@@ -186,7 +186,7 @@ static void settle_hold(struct lease *l, struct lease_commands *out, const struc
         emit_note(l, out, LEASE_NOTE_REGRESSION, lost);
     if (lost == LEASE_REASON_REGRESSION || lost == LEASE_REASON_TWIN)
         l->left_nonce = (struct lease_nonce){{0}};
-    forget_hold(l);
+    forget_lease(l);
     fence(l, out, lost);
 }
 
@@ -239,7 +239,7 @@ static void read_answer(struct lease *l, struct lease_commands *out, const struc
         else if (release_landed(l, row))
             given_back(l, out);
         else if (l->holding)
-            settle_hold(l, out, row);
+            settle_lease(l, out, row);
         else
             l->settle = false;
         return;

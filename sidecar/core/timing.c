@@ -76,7 +76,7 @@ void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t)
 #undef BETWEEN
 }
 
-uint64_t lease_timing_hold_ns(uint64_t ttl_ns)
+uint64_t lease_timing_valid_ns(uint64_t ttl_ns)
 {
     return ttl_ns - ttl_ns / LEASE_EPSILON_DIVISOR - (ttl_ns % LEASE_EPSILON_DIVISOR ? 1 : 0);
 }
@@ -128,7 +128,7 @@ static uint64_t above(uint64_t a, uint64_t b)
 
 uint64_t lease_timing_silent_ns(const struct lease_timing *t)
 {
-    return above(lease_timing_hold_ns(t->ttl_ns), lease_timing_demote_lead_ns(t) + t->renew_ns);
+    return above(lease_timing_valid_ns(t->ttl_ns), lease_timing_demote_lead_ns(t) + t->renew_ns);
 }
 
 uint64_t lease_timing_endpoint_limit_ns(const struct lease_timing *t)

@@ -55,7 +55,7 @@ enum lease_timing_problem lease_timing_check(const struct lease_timing *t);
 const char *lease_timing_problem_text(enum lease_timing_problem problem);
 
 /* How long a holder may count on a renewal: ttl*(1-epsilon), from the moment before sending (R1). */
-uint64_t lease_timing_hold_ns(uint64_t ttl_ns);
+uint64_t lease_timing_valid_ns(uint64_t ttl_ns);
 
 /* The other way round: the shortest ttl, but for rounding, that lasts so long. */
 uint64_t lease_timing_ttl_for_ns(uint64_t hold_ns);

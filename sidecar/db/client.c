@@ -9,7 +9,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "db/book.h"
+#include "db/background_queue.h"
 #include "db/reach.h"
 #include "db/route.h"
 #include "db/statement.h"
@@ -35,7 +35,7 @@ struct client {
     struct reach reach;
     struct row_op op;
     bool doubt; /* nobody knows what became of the last lease statement */
-    struct book book;
+    struct background_queue background;
 };
 
 static void kick(struct client *client)
@@ -218,9 +218,9 @@ int client_dispatch(struct client *client)
         if (!worker || worker_take(worker, &result) == 0)
             continue;
         client->route.connections[role].since_ns = client->route.now_ns;
-        if (role == CLIENT_BOOK) {
+        if (role == CLIENT_BACKGROUND) {
             reach_overhear(&client->reach, &client->route, &result);
-            book_result(&client->book, &result);
+            background_queue_result(&client->background, &result);
         } else if (role == CLIENT_HOME)
             route_home_result(&client->route, &result, quiet(client));
         else if (role != CLIENT_SPARE)
@@ -232,15 +232,15 @@ int client_dispatch(struct client *client)
     if (client->op.active && client->op.failed)
         op_failed(client);
     hedge_send_if_due(client);
-    book_send(&client->book);
+    background_queue_send(&client->background);
     return 0;
 }
 
 int client_tick(struct client *client, uint64_t now_ns)
 {
-    route_tick(&client->route, now_ns, quiet(client), client->book.count > 0);
+    route_tick(&client->route, now_ns, quiet(client), client->background.count > 0);
     reach_tick(&client->reach, &client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
-    book_tick(&client->book);
+    background_queue_tick(&client->background);
     return 0;
 }
 
@@ -273,7 +273,7 @@ int client_new(const struct client_config *config, client_callback callback, voi
         return r;
     }
     route_init(&client->route, &client->config, client->epoll_fd, asked);
-    book_init(&client->book, &client->route, callback, userdata);
+    background_queue_init(&client->background, &client->route, callback, userdata);
     *ret_client = client;
     return 0;
 }
@@ -283,7 +283,7 @@ struct client *client_free(struct client *client)
     if (!client)
         return NULL;
     route_deinit(&client->route);
-    book_deinit(&client->book);
+    background_queue_deinit(&client->background);
     if (client->epoll_fd >= 0)
         close(client->epoll_fd);
     if (client->kick_fd >= 0)
@@ -355,7 +355,7 @@ const char *client_cancel(struct client *client, uint32_t id)
 /* Sent by the next dispatch: a callback never comes from the call itself. */
 static int enqueue_read(struct client *client, enum client_kind kind, bool causal, const char *sql)
 {
-    int r = book_push(&client->book, kind, 0, causal, sql);
+    int r = background_queue_push(&client->background, kind, 0, causal, sql);
     if (r == 0)
         kick(client);
     return r;
@@ -363,7 +363,7 @@ static int enqueue_read(struct client *client, enum client_kind kind, bool causa
 
 static int enqueue(struct client *client, enum client_kind kind, uint64_t request, const char *sql)
 {
-    int r = book_push(&client->book, kind, request, false, sql);
+    int r = background_queue_push(&client->background, kind, request, false, sql);
     if (r == 0)
         kick(client);
     return r;
@@ -445,17 +445,17 @@ int client_history(struct client *client)
 
 const struct client_place *client_place(const struct client *client, const char *member)
 {
-    return book_place(&client->book, member);
+    return background_queue_place(&client->background, member);
 }
 
 bool client_idle(const struct client *client)
 {
-    return client->book.count == 0;
+    return client->background.count == 0;
 }
 
 void client_hurry(struct client *client)
 {
-    book_hurry(&client->book);
+    background_queue_hurry(&client->background);
 }
 
 bool client_connected(const struct client *client)
@@ -482,12 +482,12 @@ const char *client_advice(const struct client *client)
 
 size_t client_untold(const struct client *client)
 {
-    return book_untold(&client->book);
+    return background_queue_untold(&client->background);
 }
 
 void client_status(const struct client *client, struct client_status *ret_status)
 {
     route_status(&client->route, ret_status);
-    ret_status->dropped = client->book.dropped;
-    ret_status->queued = client->book.count;
+    ret_status->dropped = client->background.dropped;
+    ret_status->queued = client->background.count;
 }

@@ -131,7 +131,7 @@ struct client_event {
 enum client_connection_role {
     CLIENT_LEASE,
     CLIENT_SPARE,
-    CLIENT_BOOK,
+    CLIENT_BACKGROUND,
     CLIENT_CONTROLLER,
     CLIENT_HOME, /* to the first endpoint, while the lease's connection is elsewhere and wants to go back */
     CLIENT_CONNECTIONS

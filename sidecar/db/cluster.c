@@ -4,31 +4,31 @@
 
 #include "util/cleanup.h"
 
-void cluster_accepted(struct sync *sync, char ret[static WORKER_CLUSTER_SIZE])
+void cluster_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE])
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
 
     ret[0] = '\0';
-    if (sync_query(sync, false, CLUSTER_ACCEPTED, &t, &error) == SYNC_OK)
+    if (blocking_query(db, false, CLUSTER_ACCEPTED, &t, &error) == BLOCKING_OK)
         table_sanitise(ret, WORKER_CLUSTER_SIZE, table_text(t, 0, 0));
 }
 
-bool cluster_is_accepted(struct sync *sync)
+bool cluster_is_accepted(struct blocking *db)
 {
-    const struct worker_facts *facts = sync_facts(sync);
+    const struct worker_facts *facts = blocking_facts(db);
     char accepted[WORKER_CLUSTER_SIZE];
 
     if (!facts->galera)
         return true;
-    cluster_accepted(sync, accepted);
+    cluster_accepted(db, accepted);
     return strcmp(accepted, facts->cluster) == 0;
 }
 
-bool cluster_is_other(struct sync *sync, char ret_accepted[static WORKER_CLUSTER_SIZE])
+bool cluster_is_other(struct blocking *db, char ret_accepted[static WORKER_CLUSTER_SIZE])
 {
-    cluster_accepted(sync, ret_accepted);
-    const struct worker_facts *facts = sync_facts(sync);
+    cluster_accepted(db, ret_accepted);
+    const struct worker_facts *facts = blocking_facts(db);
 
     return facts->galera && ret_accepted[0] && strcmp(ret_accepted, facts->cluster) != 0;
 }

@@ -4,15 +4,15 @@
  * the data: in a restored copy, or on a node that was bootstrapped as a new cluster, it names another cluster
  * than the one that the node is in. A restart of the whole cluster keeps the uuid.
  */
-#include "db/sync.h"
+#include "db/blocking.h"
 
 #define CLUSTER_ACCEPTED "SELECT uuid FROM galera_lease.cluster WHERE id = 1"
 
 /* The uuid that init accepted last; "": none, or it cannot be read. */
-void cluster_accepted(struct sync *sync, char ret[static WORKER_CLUSTER_SIZE]);
+void cluster_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE]);
 
 /* The accepted cluster is the one that the server is in, or the server is in none: init has nothing to do. */
-bool cluster_is_accepted(struct sync *sync);
+bool cluster_is_accepted(struct blocking *db);
 
 /* True if the leases belong to another cluster. Reads once: another init may write the row at any time. */
-bool cluster_is_other(struct sync *sync, char ret_accepted[static WORKER_CLUSTER_SIZE]);
+bool cluster_is_other(struct blocking *db, char ret_accepted[static WORKER_CLUSTER_SIZE]);

@@ -24,10 +24,10 @@ static bool native_hash(const char *password, char ret[NATIVE_SIZE])
     return ok;
 }
 
-enum login login_compare(struct sync *sync, const char *user, const char *host, const char *password)
+enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
     struct statement s;
     char sql[1024], wanted[NATIVE_SIZE] = "unix_socket";
     uint64_t same, known;
@@ -41,7 +41,7 @@ enum login login_compare(struct sync *sync, const char *user, const char *host, 
                   "'unix_socket') > 0 OR INSTR(Priv, '\"plugin\"') = 0 FROM mysql.global_priv WHERE User = "
                   "'%s' AND Host = '%s'",
                   wanted, user, host);
-    if (statement_end(&s) < 0 || sync_query(sync, false, sql, &t, &error) != SYNC_OK || t->rows != 1 ||
+    if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->rows != 1 ||
         !table_u64(t, 0, 0, &same) || !table_u64(t, 0, 1, &known))
         return LOGIN_NONE;
     return same ? LOGIN_SAME : known ? LOGIN_OTHER : LOGIN_ODD;

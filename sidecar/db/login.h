@@ -1,6 +1,6 @@
 #pragma once
 /* What an account that is there logs in with, beside what a configuration has. Reads only. */
-#include "db/sync.h"
+#include "db/blocking.h"
 
 enum login {
     LOGIN_NONE,  /* there is no such account, or it may not be looked at */
@@ -11,4 +11,4 @@ enum login {
 
 /* @password NULL: by unix_socket. Sends the hash that the server keeps: who reads it in a log cannot log in
  * with it, though guesses can be tried on it. */
-enum login login_compare(struct sync *sync, const char *user, const char *host, const char *password);
+enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password);

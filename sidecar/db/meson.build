@@ -1,7 +1,7 @@
 # Workers, statements, answer classes, the client of the loop, and the blocking helper of the verbs.
 libdb = static_library('db',
-  'access.c', 'advice.c', 'answer.c', 'book.c', 'client.c', 'cluster.c', 'facts.c', 'link.c', 'login.c', 'reach.c', 'replication.c', 'route.c', 'rows.c',
-  'standing.c', 'schema.c', 'schema_accounts.c', 'schema_apply.c', 'schema_lock.c', 'schema_part.c', 'schema_proof.c', 'schema_survey.c', 'schema_work.c', 'statement.c', 'sync.c', 'table.c', 'version.c', 'worker.c',
+  'access.c', 'advice.c', 'answer.c', 'background_queue.c', 'client.c', 'cluster.c', 'facts.c', 'link.c', 'login.c', 'reach.c', 'replication.c', 'route.c', 'rows.c',
+  'standing.c', 'schema.c', 'schema_accounts.c', 'schema_apply.c', 'schema_lock.c', 'schema_part.c', 'schema_proof.c', 'schema_survey.c', 'schema_work.c', 'statement.c', 'blocking.c', 'table.c', 'version.c', 'worker.c',
   schema_files_h,
   include_directories: inc_sidecar,
   dependencies: [dep_mariadb, dep_threads, dep_crypto, util_dep])

@@ -54,7 +54,7 @@ void reach_result(struct reach *reach, const struct worker_result *result)
 
 void reach_overhear(struct reach *reach, const struct route *route, const struct worker_result *result)
 {
-    if (route->connections[CLIENT_BOOK].endpoint != route->config->controller)
+    if (route->connections[CLIENT_BACKGROUND].endpoint != route->config->controller)
         return;
     if (answer_closes(result->error))
         reach->told_ns = 0; /* asked at the next tick */

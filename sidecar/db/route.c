@@ -35,7 +35,7 @@ static int open_worker(struct route *route, enum client_connection_role role, si
     struct route_connection *c = &route->connections[role];
     struct worker_config config = {.endpoint = route->config->endpoints[endpoint],
                                    .lease_rules = true,
-                                   .bookkeeping = role == CLIENT_BOOK,
+                                   .bookkeeping = role == CLIENT_BACKGROUND,
                                    .standalone = route->config->standalone};
     struct epoll_event event = {.events = EPOLLIN};
     uint64_t limit_s = (route->config->silence_ns + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S;
@@ -267,18 +267,19 @@ static void tick_spare(struct route *route)
 }
 
 /* Bookkeeping follows the lease's connection home. */
-static void tick_book(struct route *route, bool book_busy)
+static void tick_background(struct route *route, bool background_queue_busy)
 {
-    struct route_connection *book = &route->connections[CLIENT_BOOK];
+    struct route_connection *background = &route->connections[CLIENT_BACKGROUND];
 
-    if (book->endpoint != 0 && !book_busy && route->connections[CLIENT_LEASE].endpoint == 0 &&
-        !route->status.endpoints[0].error && route->now_ns - route->moved_ns >= home_pause_ns(route)) {
-        route_drop(route, CLIENT_BOOK);
-        book->endpoint = 0;
+    if (background->endpoint != 0 && !background_queue_busy &&
+        route->connections[CLIENT_LEASE].endpoint == 0 && !route->status.endpoints[0].error &&
+        route->now_ns - route->moved_ns >= home_pause_ns(route)) {
+        route_drop(route, CLIENT_BACKGROUND);
+        background->endpoint = 0;
     }
 }
 
-void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool book_busy)
+void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool background_queue_busy)
 {
     if (route->now_ns == 0) { /* the first one: the times so far mean nothing */
         route->moved_ns = now_ns;
@@ -288,7 +289,7 @@ void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool book_busy
     route->now_ns = now_ns;
     tick_spare(route);
     tick_home(route, quiet);
-    tick_book(route, book_busy);
+    tick_background(route, background_queue_busy);
 }
 
 /* ------------------------------------------------------------------ answers */

@@ -90,8 +90,8 @@ bool route_spare_result(struct route *route, const struct worker_result *result)
 /* The first endpoint answered, or not. @quiet: no lease statement is under way or in doubt. */
 void route_home_result(struct route *route, const struct worker_result *result, bool quiet);
 
-/* Once a second: keeps a spare, and finds the way back to the first endpoint. @book_busy: bookkeeping waits
- * or is under way. */
-void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool book_busy);
+/* Once a second: keeps a spare, and finds the way back to the first endpoint. @background_queue_busy:
+ * bookkeeping waits or is under way. */
+void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool background_queue_busy);
 
 void route_status(const struct route *route, struct client_status *ret_status);

@@ -29,9 +29,9 @@ void schema_nap(void)
 }
 
 /* All statements of a plan may be repeated. 1062: another init has just made the same row. */
-static bool repeatable(const struct sync_error *error)
+static bool repeatable(const struct blocking_error *error)
 {
-    return sync_conflict(error) || error->error == ERROR_DUPLICATE;
+    return blocking_conflict(error) || error->error == ERROR_DUPLICATE;
 }
 
 int sink_statement(struct sink *sink, const char *step, const char *sql)
@@ -40,13 +40,13 @@ int sink_statement(struct sink *sink, const char *step, const char *sql)
         return fprintf(sink->file, "%s;\n", sql) < 0 ? -EIO : 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", step);
     for (unsigned attempt = 1;; attempt++) {
-        int r = sink->lock ? schema_lock_keep(sink->lock, sink->error) : SYNC_OK;
+        int r = sink->lock ? schema_lock_keep(sink->lock, sink->error) : BLOCKING_OK;
 
-        if (r == SYNC_OK && sink->lock && !sink->lock->held)
+        if (r == BLOCKING_OK && sink->lock && !sink->lock->held)
             return SCHEMA_LOCK_LOST;
-        if (r == SYNC_OK)
-            r = sync_exec(sink->sync, sql, NULL, sink->error);
-        if (r != SYNC_FAILED || !repeatable(sink->error) || attempt == CONFLICT_MAX)
+        if (r == BLOCKING_OK)
+            r = blocking_exec(sink->db, sql, NULL, sink->error);
+        if (r != BLOCKING_FAILED || !repeatable(sink->error) || attempt == CONFLICT_MAX)
             return r <= 0 ? r : SCHEMA_FAILED;
         schema_nap();
     }
@@ -186,7 +186,7 @@ static int print_file(FILE *file, unsigned index)
 /* What not everybody may do comes last: the client ends at the first statement that fails. */
 int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file)
 {
-    struct sync_error error = {0};
+    struct blocking_error error = {0};
     struct sink sink = {.error = &error, .file = file, .hide_passwords = hide_passwords};
     int r = 0;
 

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "db/sync.h"
+#include "db/blocking.h"
 
 /* What the tables are like. Sidecars of every release stand aside for another number: so it stays, and tables
  * only gain columns that have defaults. */
@@ -60,5 +60,5 @@ const char *schema_file(unsigned index, const char **ret_name);
 int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file);
 
 /* Runs it. 0, enum schema_result, or -errno. @ret_step (128 bytes) says which part failed. */
-int schema_apply(struct sync *sync, const struct schema_plan *plan, char *ret_step,
-                 struct sync_error *ret_error);
+int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,
+                 struct blocking_error *ret_error);

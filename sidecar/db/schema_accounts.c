@@ -50,7 +50,7 @@ static void identified(struct statement *s, const struct sink *sink, const struc
  */
 static bool is_foreign(const struct sink *sink, const struct schema_account *account, const char *role)
 {
-    struct sync_error error;
+    struct blocking_error error;
     _cleanup_(table_freep) struct table *t = NULL;
     char sql[1024];
     struct statement s;
@@ -68,7 +68,7 @@ static bool is_foreign(const struct sink *sink, const struct schema_account *acc
         "mysql.tables_priv p WHERE p.User = g.User AND p.Host = g.Host) OR EXISTS (SELECT 1 FROM "
         "mysql.roles_mapping o WHERE o.User = g.User AND o.Host = g.Host))",
         account->user, account->host, role);
-    return statement_end(&s) > 0 && sync_query(sink->sync, false, sql, &t, &error) == SYNC_OK &&
+    return statement_end(&s) > 0 && blocking_query(sink->db, false, sql, &t, &error) == BLOCKING_OK &&
            table_u64(t, 0, 0, &count) && count > 0;
 }
 
@@ -77,7 +77,7 @@ static bool login_stays(const struct sink *sink, const struct schema_account *ac
 {
     if (sink->file)
         return false;
-    enum login login = login_compare(sink->sync, account->user, account->host, account->password);
+    enum login login = login_compare(sink->db, account->user, account->host, account->password);
 
     return login == LOGIN_SAME || login == LOGIN_ODD;
 }
@@ -85,7 +85,7 @@ static bool login_stays(const struct sink *sink, const struct schema_account *ac
 /* Nothing is left to do for it. To somebody who may not look, there is. */
 static bool account_ready(const struct sink *sink, const struct schema_account *account, const char *role)
 {
-    struct sync_error error;
+    struct blocking_error error;
     _cleanup_(table_freep) struct table *t = NULL;
     char sql[512];
     struct statement s;
@@ -100,7 +100,7 @@ static bool account_ready(const struct sink *sink, const struct schema_account *
         "r.Host = g.Host AND r.Role = '%s' WHERE g.User = '%s' AND g.Host = '%s' AND "
         "JSON_VALUE(g.Priv, '$.default_role') = r.Role",
         role, account->user, account->host);
-    return statement_end(&s) > 0 && sync_query(sink->sync, false, sql, &t, &error) == SYNC_OK &&
+    return statement_end(&s) > 0 && blocking_query(sink->db, false, sql, &t, &error) == BLOCKING_OK &&
            table_u64(t, 0, 0, &count) && count > 0 &&
            (login_stays(sink, account) || is_foreign(sink, account, role));
 }
@@ -109,7 +109,7 @@ static bool account_ready(const struct sink *sink, const struct schema_account *
 static bool has_role(const struct sink *sink, const struct schema_account *account, const char *role)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
     struct statement s;
     char sql[512];
     uint64_t count;
@@ -120,7 +120,7 @@ static bool has_role(const struct sink *sink, const struct schema_account *accou
     statement_add(
         &s, "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'",
         account->user, account->host, role);
-    return statement_end(&s) > 0 && sync_query(sink->sync, false, sql, &t, &error) == SYNC_OK &&
+    return statement_end(&s) > 0 && blocking_query(sink->db, false, sql, &t, &error) == BLOCKING_OK &&
            table_u64(t, 0, 0, &count) && count > 0;
 }
 
@@ -197,7 +197,7 @@ int schema_accounts_refuse(struct sink *sink, const struct schema_plan *plan)
             if (a->password)
                 return SCHEMA_FOREIGN;
         } else if (!plan->change_logins &&
-                   login_compare(sink->sync, a->user, a->host, a->password) == LOGIN_OTHER) {
+                   login_compare(sink->db, a->user, a->host, a->password) == LOGIN_OTHER) {
             return SCHEMA_LOGIN;
         }
     }
@@ -219,7 +219,7 @@ bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *pl
 bool schema_role_may_give(const struct sink *sink, const char *role)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
     struct statement s;
     char sql[320];
     uint64_t not_ours;
@@ -230,7 +230,7 @@ bool schema_role_may_give(const struct sink *sink, const char *role)
                   "(SELECT 1 FROM information_schema.applicable_roles WHERE role_name = '%s' AND "
                   "is_grantable = 'YES')",
                   role, role);
-    return statement_end(&s) < 0 || sync_query(sink->sync, false, sql, &t, &error) != SYNC_OK ||
+    return statement_end(&s) < 0 || blocking_query(sink->db, false, sql, &t, &error) != BLOCKING_OK ||
            !table_u64(t, 0, 0, &not_ours) || not_ours == 0;
 }
 

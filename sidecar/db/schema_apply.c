@@ -14,11 +14,11 @@ static int read_version(struct sink *sink, uint64_t *ret_version)
     _cleanup_(table_freep) struct table *t = NULL;
 
     *ret_version = WORKER_SCHEMA_NONE;
-    int r = sync_query(sink->sync, false, "SELECT MAX(version) FROM galera_lease.schema_version", &t,
-                       sink->error);
-    if (r == SYNC_OK)
+    int r = blocking_query(sink->db, false, "SELECT MAX(version) FROM galera_lease.schema_version", &t,
+                           sink->error);
+    if (r == BLOCKING_OK)
         table_u64(t, 0, 0, ret_version);
-    else if (r == SYNC_FAILED && (schema_not_there(sink->error) || schema_denied(sink->error)))
+    else if (r == BLOCKING_FAILED && (schema_not_there(sink->error) || schema_denied(sink->error)))
         return 0;
     return r <= 0 ? r : SCHEMA_FAILED;
 }
@@ -27,17 +27,17 @@ static int read_version(struct sink *sink, uint64_t *ret_version)
 static void read_progress(struct sink *sink, char ret[static 128])
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
 
     ret[0] = '\0';
-    if (sync_query(
-            sink->sync, false,
+    if (blocking_query(
+            sink->db, false,
             "SELECT CONCAT_WS(' ', (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema "
             "= 'galera_lease'), (SELECT COUNT(*) FROM information_schema.triggers WHERE "
             "trigger_schema = 'galera_lease'), (SELECT CONCAT(COUNT(*), ' ', MAX(modified)) FROM "
             "mysql.proc WHERE db = 'galera_lease'), (SELECT COUNT(*) FROM mysql.tables_priv WHERE Db = "
             "'galera_lease'), (SELECT COUNT(*) FROM mysql.procs_priv WHERE Db = 'galera_lease'))",
-            &t, &error) == SYNC_OK)
+            &t, &error) == BLOCKING_OK)
         table_sanitise(ret, 128, table_text(t, 0, 0));
 }
 
@@ -48,11 +48,11 @@ static void let_others_end(struct sink *sink)
     unsigned still = 0, wanted = 3;
 
     read_progress(sink, before);
-    while (still < wanted && sync_endpoint(sink->sync)[0]) {
-        struct sync_error error;
+    while (still < wanted && blocking_endpoint(sink->db)[0]) {
+        struct blocking_error error;
 
         schema_nap();
-        if (sink->lock && schema_lock_keep(sink->lock, &error) != SYNC_OK)
+        if (sink->lock && schema_lock_keep(sink->lock, &error) != BLOCKING_OK)
             return;
         read_progress(sink, now);
         still++;
@@ -69,9 +69,9 @@ static int accept_cluster(struct sink *sink)
 {
     char accepted[WORKER_CLUSTER_SIZE];
 
-    if (cluster_is_accepted(sink->sync))
+    if (cluster_is_accepted(sink->db))
         return 0;
-    cluster_accepted(sink->sync, accepted);
+    cluster_accepted(sink->db, accepted);
     int r = sink_file(sink, SCHEMA_FILE_CLUSTER);
 
     /* An administrator of accounts alone can make neither table nor row: the leases work without them. */
@@ -130,11 +130,11 @@ static int make(struct schema_work *w)
 static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
 {
     struct lease_row row;
-    struct sync_error error;
+    struct blocking_error error;
     bool found = !plan->lease;
 
     return found ||
-           (sync_lease(sink->sync, false, plan->lease, &row, &found, &error) != SYNC_FAILED && found);
+           (blocking_lease(sink->db, false, plan->lease, &row, &found, &error) != BLOCKING_FAILED && found);
 }
 
 static bool ready(const struct schema_work *w)
@@ -143,7 +143,7 @@ static bool ready(const struct schema_work *w)
     bool schema = w->version == SCHEMA_VERSION &&
                   (w->leave || (!w->missing && !w->differing && !w->behind && !unguarded));
 
-    return schema && !w->logs && cluster_is_accepted(w->sink->sync) && lease_ready(w->sink, w->plan) &&
+    return schema && !w->logs && cluster_is_accepted(w->sink->db) && lease_ready(w->sink, w->plan) &&
            schema_accounts_ready(w->sink, w->plan);
 }
 
@@ -151,13 +151,13 @@ static bool ready(const struct schema_work *w)
 static int try_lock(struct sink *sink, struct schema_lock *lock)
 {
     int r = schema_lock_try(lock, sink->error);
-    if (r == SYNC_MALFORMED || (r == SYNC_FAILED && schema_not_there(sink->error))) {
+    if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && schema_not_there(sink->error))) {
         r = sink_file(sink, SCHEMA_FILE_LOCK);
         if (r != 0)
             return r;
         r = schema_lock_try(lock, sink->error);
     }
-    if (r == SYNC_OK && !lock->held) {
+    if (r == BLOCKING_OK && !lock->held) {
         snprintf(sink->step, SCHEMA_STEP_SIZE, "waiting for the init of %.60s", lock->who);
         schema_nap();
     }
@@ -169,7 +169,7 @@ static int refuse_cluster(struct schema_work *w)
 {
     char accepted[WORKER_CLUSTER_SIZE];
 
-    if (w->plan->accept_cluster || w->plan->standalone || !cluster_is_other(w->sink->sync, accepted))
+    if (w->plan->accept_cluster || w->plan->standalone || !cluster_is_other(w->sink->db, accepted))
         return 0;
     snprintf(w->sink->step, SCHEMA_STEP_SIZE, "%s", accepted);
     return SCHEMA_CLUSTER;
@@ -222,17 +222,17 @@ static int complete(struct schema_work *w, struct schema_lock *lock)
     }
 }
 
-int schema_apply(struct sync *sync, const struct schema_plan *plan, char *ret_step,
-                 struct sync_error *ret_error)
+int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,
+                 struct blocking_error *ret_error)
 {
-    struct sink sink = {.sync = sync, .error = ret_error, .step = ret_step};
+    struct sink sink = {.db = db, .error = ret_error, .step = ret_step};
     struct schema_work work = {.sink = &sink, .plan = plan};
     struct schema_lock lock;
 
     ret_step[0] = '\0';
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
-    int r = schema_lock_init(&lock, sync);
+    int r = schema_lock_init(&lock, db);
 
     /* Also where the schema is there already: accounts are made on every node. */
     if (r == 0)

@@ -11,11 +11,11 @@
 
 static const char nobody[SCHEMA_LOCK_NONCE_SIZE] = "00000000000000000000000000000000";
 
-int schema_lock_init(struct schema_lock *lock, struct sync *sync)
+int schema_lock_init(struct schema_lock *lock, struct blocking *db)
 {
     uint8_t random[LEASE_NONCE_SIZE];
 
-    *lock = (struct schema_lock){.sync = sync};
+    *lock = (struct schema_lock){.db = db};
     if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
         return -errno;
     clocks_salt(clocks_boot_ns(), random);
@@ -25,7 +25,8 @@ int schema_lock_init(struct schema_lock *lock, struct sync *sync)
 }
 
 /* Changes the row if it still stands as we know it. */
-static int set(struct schema_lock *lock, const char *nonce, bool *ret_changed, struct sync_error *ret_error)
+static int set(struct schema_lock *lock, const char *nonce, bool *ret_changed,
+               struct blocking_error *ret_error)
 {
     struct statement s;
     char sql[512];
@@ -42,9 +43,9 @@ static int set(struct schema_lock *lock, const char *nonce, bool *ret_changed, s
     int r;
 
     do /* a lost conflict changed nothing; the next attempt sees what won */
-        r = sync_exec(lock->sync, sql, &changed, ret_error);
-    while (r == SYNC_FAILED && sync_conflict(ret_error));
-    *ret_changed = r == SYNC_OK && changed > 0;
+        r = blocking_exec(lock->db, sql, &changed, ret_error);
+    while (r == BLOCKING_FAILED && blocking_conflict(ret_error));
+    *ret_changed = r == BLOCKING_OK && changed > 0;
     if (*ret_changed) {
         lock->counter++;
         strcpy(lock->holder, nonce);
@@ -52,45 +53,45 @@ static int set(struct schema_lock *lock, const char *nonce, bool *ret_changed, s
     return r;
 }
 
-static int look(struct schema_lock *lock, struct sync_error *ret_error)
+static int look(struct schema_lock *lock, struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     uint64_t counter;
 
-    int r = sync_query(lock->sync, false,
-                       "SELECT HEX(nonce), counter, who FROM galera_lease.schema_lock WHERE id = 1", &t,
-                       ret_error);
-    if (r != SYNC_OK)
+    int r = blocking_query(lock->db, false,
+                           "SELECT HEX(nonce), counter, who FROM galera_lease.schema_lock WHERE id = 1", &t,
+                           ret_error);
+    if (r != BLOCKING_OK)
         return r;
     if (t->rows != 1 || strlen(table_text(t, 0, 0)) != sizeof nobody - 1 || !table_u64(t, 0, 1, &counter))
-        return SYNC_MALFORMED;
+        return BLOCKING_MALFORMED;
     if (lock->since_ns == 0 || counter != lock->counter || strcmp(lock->holder, table_text(t, 0, 0)) != 0) {
         lock->since_ns = clocks_boot_ns();
         lock->counter = counter;
         strcpy(lock->holder, table_text(t, 0, 0));
         table_sanitise(lock->who, sizeof lock->who, table_text(t, 0, 2));
     }
-    return SYNC_OK;
+    return BLOCKING_OK;
 }
 
-int schema_lock_try(struct schema_lock *lock, struct sync_error *ret_error)
+int schema_lock_try(struct schema_lock *lock, struct blocking_error *ret_error)
 {
     int r = look(lock, ret_error);
 
-    if (r != SYNC_OK ||
+    if (r != BLOCKING_OK ||
         (strcmp(lock->holder, nobody) != 0 && clocks_boot_ns() - lock->since_ns < SCHEMA_LOCK_PATIENCE_NS))
         return r;
     return set(lock, lock->nonce, &lock->held, ret_error);
 }
 
-int schema_lock_keep(struct schema_lock *lock, struct sync_error *ret_error)
+int schema_lock_keep(struct schema_lock *lock, struct blocking_error *ret_error)
 {
-    return lock->held ? set(lock, lock->nonce, &lock->held, ret_error) : SYNC_OK;
+    return lock->held ? set(lock, lock->nonce, &lock->held, ret_error) : BLOCKING_OK;
 }
 
 void schema_lock_release(struct schema_lock *lock)
 {
-    struct sync_error error;
+    struct blocking_error error;
     bool changed;
 
     if (lock->held)

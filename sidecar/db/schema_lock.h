@@ -6,14 +6,14 @@
  * statement. If the counter stands still for SCHEMA_LOCK_PATIENCE_NS on the clock of who waits, the holder is
  * dead, and the next one takes over.
  */
-#include "db/sync.h"
+#include "db/blocking.h"
 
 /* No write ends for 6.5 s when a database node dies, at Galera's default times: neither does the holder's. */
 #define SCHEMA_LOCK_PATIENCE_NS (10 * LEASE_NS_PER_S)
 #define SCHEMA_LOCK_NONCE_SIZE  (2 * LEASE_NONCE_SIZE + 1) /* in hexadecimal digits */
 
 struct schema_lock {
-    struct sync *sync;
+    struct blocking *db;
     char nonce[SCHEMA_LOCK_NONCE_SIZE]; /* ours */
     bool held;
 
@@ -25,12 +25,14 @@ struct schema_lock {
 };
 
 /* 0 or -errno. */
-int schema_lock_init(struct schema_lock *lock, struct sync *sync);
+int schema_lock_init(struct schema_lock *lock, struct blocking *db);
 
-/* One attempt; lock->held says whether it is ours now. SYNC_OK, also if another holds it, or what failed. */
-int schema_lock_try(struct schema_lock *lock, struct sync_error *ret_error);
+/* One attempt; lock->held says whether it is ours now. BLOCKING_OK, also if another holds it, or what failed.
+ */
+int schema_lock_try(struct schema_lock *lock, struct blocking_error *ret_error);
 
-/* Before each statement. SYNC_OK, also if another has taken it (lock->held is false then), or what failed. */
-int schema_lock_keep(struct schema_lock *lock, struct sync_error *ret_error);
+/* Before each statement. BLOCKING_OK, also if another has taken it (lock->held is false then), or what
+ * failed. */
+int schema_lock_keep(struct schema_lock *lock, struct blocking_error *ret_error);
 
 void schema_lock_release(struct schema_lock *lock);

@@ -12,20 +12,20 @@
 #define ERROR_DUPLICATE   1062
 #define ERROR_NO_TABLE    1146
 
-static inline bool schema_not_there(const struct sync_error *error)
+static inline bool schema_not_there(const struct blocking_error *error)
 {
     return error->error == ERROR_NO_DATABASE || error->error == ERROR_NO_TABLE;
 }
 
-static inline bool schema_denied(const struct sync_error *error)
+static inline bool schema_denied(const struct blocking_error *error)
 {
     return error->error == 1044 || error->error == 1142;
 }
 
 /* Where the plan goes: into a database, or onto paper. Returns 0, positive = stop, negative errno. */
 struct sink {
-    struct sync *sync;
-    struct sync_error *error;
+    struct blocking *db;
+    struct blocking_error *error;
     struct schema_lock *lock; /* NULL: none is needed */
     FILE *file;
     char *step;

@@ -35,16 +35,16 @@ static int ask(struct sink *sink, struct table **ret_table)
     bool made = false;
 
     for (;;) {
-        int r = sync_query(sink->sync, false, PROOF, ret_table, sink->error);
+        int r = blocking_query(sink->db, false, PROOF, ret_table, sink->error);
 
-        if (r != SYNC_FAILED)
+        if (r != BLOCKING_FAILED)
             return r <= 0 ? r : SCHEMA_FAILED;
         if (schema_not_there(sink->error) && !made) {
             made = true;
             r = schema_file_each(SCHEMA_FILE_LOCK, make_table, sink);
             if (r != 0)
                 return r;
-        } else if (!sync_conflict(sink->error) && sink->error->error != ERROR_DUPLICATE) {
+        } else if (!blocking_conflict(sink->error) && sink->error->error != ERROR_DUPLICATE) {
             return SCHEMA_FAILED;
         } else {
             schema_nap();
@@ -56,13 +56,13 @@ static int ask(struct sink *sink, struct table **ret_table)
 static int blame(struct sink *sink)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = sync_query(sink->sync, false, OPTIONS, &t, sink->error);
+    int r = blocking_query(sink->db, false, OPTIONS, &t, sink->error);
 
-    if (r != SYNC_OK)
+    if (r != BLOCKING_OK)
         return r < 0 ? r : SCHEMA_FAILED;
     const char *engine = table_text(t, 0, 1);
 
-    snprintf(sink->error->endpoint, sizeof sink->error->endpoint, "%s", sync_endpoint(sink->sync));
+    snprintf(sink->error->endpoint, sizeof sink->error->endpoint, "%s", blocking_endpoint(sink->db));
     if (strcmp(table_text(t, 0, 0), "1") != 0)
         strcpy(sink->error->text, REPLICATION_OFF);
     else if (strcasecmp(engine, "InnoDB") != 0)
@@ -79,7 +79,7 @@ int schema_prove(struct sink *sink, const struct schema_plan *plan)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
-    if (plan->standalone || !sync_facts(sink->sync)->galera)
+    if (plan->standalone || !blocking_facts(sink->db)->galera)
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "the test that rows reach the cluster");
     int r = ask(sink, &t);

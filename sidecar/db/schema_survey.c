@@ -45,47 +45,49 @@ static const char *const accounts[SCHEMA_ACCOUNTS] = {"galera_lease_owner@localh
                                                       "galera_lease_operator", "galera_lease_sidecar",
                                                       "galera_lease_controller"};
 
-static int survey_grants(struct sync *sync, struct schema_survey *ret, struct sync_error *error)
+static int survey_grants(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     char sql[96];
 
     for (size_t i = 0; i < SCHEMA_ACCOUNTS; i++) {
         snprintf(sql, sizeof sql, "SHOW GRANTS FOR %s", accounts[i]);
-        int r = sync_query(sync, false, sql, &ret->grants[i], error);
-        if (r != SYNC_OK && (r != SYNC_FAILED || error->error != ERROR_NO_GRANT))
+        int r = blocking_query(db, false, sql, &ret->grants[i], error);
+        if (r != BLOCKING_OK && (r != BLOCKING_FAILED || error->error != ERROR_NO_GRANT))
             return r;
     }
-    return SYNC_OK;
+    return BLOCKING_OK;
 }
 
-static int survey_unguarded(struct sync *sync, struct schema_survey *ret, struct sync_error *error)
+static int survey_unguarded(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     _cleanup_(table_freep) struct table *writers = NULL;
-    int r = sync_query(sync, false, WRITERS, &writers, error);
+    int r = blocking_query(db, false, WRITERS, &writers, error);
 
-    if (r == SYNC_FAILED && (error->error == ERROR_NO_TABLE || error->error == ERROR_NO_DATABASE))
-        return SYNC_OK;
-    return r == SYNC_OK && writers->rows > 0 ? sync_query(sync, false, UNGUARDED, &ret->unguarded, error) : r;
+    if (r == BLOCKING_FAILED && (error->error == ERROR_NO_TABLE || error->error == ERROR_NO_DATABASE))
+        return BLOCKING_OK;
+    return r == BLOCKING_OK && writers->rows > 0
+               ? blocking_query(db, false, UNGUARDED, &ret->unguarded, error)
+               : r;
 }
 
-int schema_survey(struct sync *sync, struct schema_survey *ret, struct sync_error *error)
+int schema_survey(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     *ret = (struct schema_survey){0};
-    int r = sync_query(sync, false, SHOWN ACCOUNTS, &ret->objects, error);
+    int r = blocking_query(db, false, SHOWN ACCOUNTS, &ret->objects, error);
 
-    if (r == SYNC_OK)
-        r = sync_query(sync, false, COLUMNS, &ret->columns, error);
-    if (r == SYNC_OK)
-        r = sync_query(sync, false, "SELECT object, revision, source, shown FROM galera_lease.schema_code",
-                       &ret->code, error);
-    if (r == SYNC_FAILED && (error->error == ERROR_NO_TABLE || error->error == ERROR_NO_DATABASE))
-        r = SYNC_OK;
-    if (r == SYNC_OK)
-        r = survey_grants(sync, ret, error);
-    if (r == SYNC_OK)
-        r = survey_unguarded(sync, ret, error);
-    ret->known = r == SYNC_OK;
-    return r == SYNC_FAILED && answer_permanent(error->error) ? SYNC_OK : r;
+    if (r == BLOCKING_OK)
+        r = blocking_query(db, false, COLUMNS, &ret->columns, error);
+    if (r == BLOCKING_OK)
+        r = blocking_query(db, false, "SELECT object, revision, source, shown FROM galera_lease.schema_code",
+                           &ret->code, error);
+    if (r == BLOCKING_FAILED && (error->error == ERROR_NO_TABLE || error->error == ERROR_NO_DATABASE))
+        r = BLOCKING_OK;
+    if (r == BLOCKING_OK)
+        r = survey_grants(db, ret, error);
+    if (r == BLOCKING_OK)
+        r = survey_unguarded(db, ret, error);
+    ret->known = r == BLOCKING_OK;
+    return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
 }
 
 void schema_survey_deinit(struct schema_survey *s)
@@ -285,16 +287,16 @@ static int report_one(void *context, const char *step, const char *sql)
     return 0;
 }
 
-void schema_report(struct sync *sync, struct schema_report *ret)
+void schema_report(struct blocking *db, struct schema_report *ret)
 {
     _cleanup_(table_freep) struct table *objects = NULL, *code = NULL;
-    struct sync_error error;
+    struct blocking_error error;
 
     *ret = (struct schema_report){0};
-    if (sync_query(sync, false, "SELECT CONCAT(',', galera_lease.schema_objects(), ',')", &objects, &error) !=
-            SYNC_OK ||
-        sync_query(sync, false, "SELECT object, revision, source FROM galera_lease.schema_code", &code,
-                   &error) != SYNC_OK)
+    if (blocking_query(db, false, "SELECT CONCAT(',', galera_lease.schema_objects(), ',')", &objects,
+                       &error) != BLOCKING_OK ||
+        blocking_query(db, false, "SELECT object, revision, source FROM galera_lease.schema_code", &code,
+                       &error) != BLOCKING_OK)
         return;
     ret->known = true;
     ret->behind = revision_of(code) < SCHEMA_REVISION;

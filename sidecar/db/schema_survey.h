@@ -2,7 +2,7 @@
 /* What stands in the schema of a database, held against what this program would make. */
 #include "db/schema_part.h"
 #include "db/statement.h"
-#include "db/sync.h"
+#include "db/blocking.h"
 
 #define SCHEMA_ACCOUNTS 5 /* the owner, and the four roles */
 
@@ -21,8 +21,8 @@ enum schema_need {
     SCHEMA_DIFFERS, /* its text is another one, and not of a later revision */
 };
 
-/* An enum sync_result. Free it in any case. */
-int schema_survey(struct sync *sync, struct schema_survey *ret, struct sync_error *ret_error);
+/* An enum blocking_result. Free it in any case. */
+int schema_survey(struct blocking *db, struct schema_survey *ret, struct blocking_error *ret_error);
 void schema_survey_deinit(struct schema_survey *survey);
 
 /* Is the object there, like "TABLE lease"? */
@@ -54,4 +54,4 @@ struct schema_report {
     unsigned missing_count, outdated_count;
     char missing[300], outdated[300]; /* the first of them */
 };
-void schema_report(struct sync *sync, struct schema_report *ret);
+void schema_report(struct blocking *db, struct schema_report *ret);

@@ -69,15 +69,15 @@ static int count_one(void *context, const char *step, const char *sql)
 
 int schema_work_look(struct schema_work *w)
 {
-    int r = SYNC_OK;
+    int r = BLOCKING_OK;
 
     do { /* another init may hold what is read */
-        if (r != SYNC_OK)
+        if (r != BLOCKING_OK)
             schema_nap();
         schema_survey_deinit(&w->survey);
-        r = schema_survey(w->sink->sync, &w->survey, w->sink->error);
-    } while (r == SYNC_FAILED && sync_conflict(w->sink->error));
-    if (r != SYNC_OK)
+        r = schema_survey(w->sink->db, &w->survey, w->sink->error);
+    } while (r == BLOCKING_FAILED && blocking_conflict(w->sink->error));
+    if (r != BLOCKING_OK)
         return r < 0 ? r : SCHEMA_FAILED;
     w->missing = w->differing = 0;
     w->role[0] = '\0';
@@ -112,7 +112,7 @@ static void tell_once(struct schema_work *w, const char *what, const char *name)
 int schema_work_may(struct schema_work *w)
 {
     _cleanup_(table_freep) struct table *grants = NULL, *circumstances = NULL;
-    struct sync_error error;
+    struct blocking_error error;
 
     if (!w->survey.known && w->leave)
         tell_once(w, "not checked: this account may not read ", "the database mysql");
@@ -121,8 +121,8 @@ int schema_work_may(struct schema_work *w)
         return SCHEMA_ROLES;
     }
     if (w->leave || (!w->missing && !w->differing && !w->behind) ||
-        sync_query(w->sink->sync, false, "SHOW GRANTS", &grants, &error) != SYNC_OK ||
-        sync_query(w->sink->sync, false, CIRCUMSTANCES, &circumstances, &error) != SYNC_OK)
+        blocking_query(w->sink->db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK ||
+        blocking_query(w->sink->db, false, CIRCUMSTANCES, &circumstances, &error) != BLOCKING_OK)
         return 0;
     list_lacking(grants, circumstances, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])

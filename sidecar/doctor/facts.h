@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "app/config.h"
+#include "config/config.h"
 #include "db/rows.h"
 #include "db/schema_survey.h"
 #include "db/worker.h"

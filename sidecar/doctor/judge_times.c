@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/options.h"
+#include "config/options.h"
 #include "doctor/judge.h"
 #include "doctor/provider.h"
 #include "util/parse.h"

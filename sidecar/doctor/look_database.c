@@ -5,7 +5,7 @@
 
 #include "db/cluster.h"
 #include "db/statement.h"
-#include "db/sync.h"
+#include "db/blocking.h"
 #include "doctor/look.h"
 #include "util/cleanup.h"
 
@@ -19,18 +19,18 @@ static const struct doctor_node *first_usable(const struct doctor_facts *facts)
     return NULL;
 }
 
-static void ask_tables(struct sync *sync, struct doctor_database *d)
+static void ask_tables(struct blocking *db, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
 
-    if (sync_query(
-            sync, false,
+    if (blocking_query(
+            db, false,
             "SELECT t.table_name, t.engine, EXISTS (SELECT 1 FROM information_schema.statistics s WHERE "
             "s.table_schema = t.table_schema AND s.table_name = t.table_name AND s.index_name = 'PRIMARY') "
             "FROM information_schema.tables t WHERE t.table_schema = 'galera_lease' AND t.table_type = 'BASE "
             "TABLE'",
-            &t, &error) != SYNC_OK)
+            &t, &error) != BLOCKING_OK)
         return;
     d->tables_asked = true;
     for (size_t i = 0; i < t->rows && d->table_count < DOCTOR_TABLES_MAX; i++) {
@@ -40,23 +40,23 @@ static void ask_tables(struct sync *sync, struct doctor_database *d)
     }
 }
 
-static void ask_rights(struct sync *sync, struct doctor_database *d)
+static void ask_rights(struct blocking *db, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *role = NULL, *grants = NULL;
-    struct sync_error error;
+    struct blocking_error error;
 
-    if (sync_query(sync, false, "SELECT CURRENT_ROLE()", &role, &error) == SYNC_OK)
+    if (blocking_query(db, false, "SELECT CURRENT_ROLE()", &role, &error) == BLOCKING_OK)
         table_sanitise(d->role, sizeof d->role, table_text(role, 0, 0));
-    if (sync_query(sync, false, "SHOW GRANTS", &grants, &error) != SYNC_OK)
+    if (blocking_query(db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK)
         return;
     for (size_t i = 0; i < grants->rows && d->grant_count < DOCTOR_GRANTS_MAX; i++)
         table_sanitise(d->grants[d->grant_count++], DOCTOR_GRANT_MAX, table_text(grants, i, 0));
 }
 
-static void ask_notices(struct sync *sync, const char *lease, struct doctor_database *d)
+static void ask_notices(struct blocking *db, const char *lease, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
     struct statement s;
     char sql[512];
     uint64_t held = 0;
@@ -70,28 +70,28 @@ static void ask_notices(struct sync *sync, const char *lease, struct doctor_data
         "COALESCE(renewed_at, created_at), UTC_TIMESTAMP()) FROM galera_lease.lease_and_epoch WHERE name = "
         "'%s')",
         lease, lease, lease);
-    if (statement_end(&s) < 0 || sync_query(sync, false, sql, &t, &error) != SYNC_OK)
+    if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
         return;
     table_u64(t, 0, 0, &d->open_alarms);
     table_u64(t, 0, 2, &d->unrenewed_s);
     d->held_longer = table_u64(t, 0, 1, &held) && held > 0;
 }
 
-static void ask_lease(struct sync *sync, const char *lease, struct doctor_database *d)
+static void ask_lease(struct blocking *db, const char *lease, struct doctor_database *d)
 {
-    struct sync_error error = {0};
-    int r = sync_lease(sync, false, lease, &d->row, &d->lease_found, &error);
+    struct blocking_error error = {0};
+    int r = blocking_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
-    if (r == SYNC_OK && d->lease_found) {
-        sync_members(sync, false, lease, &d->members, &d->member_count, &error);
-    } else if (r != SYNC_OK) {
-        d->lease_error = error.error           ? error.error
-                         : r == SYNC_MALFORMED ? WORKER_ERROR_SHAPE
-                                               : ERROR_NO_ANSWER;
+    if (r == BLOCKING_OK && d->lease_found) {
+        blocking_members(db, false, lease, &d->members, &d->member_count, &error);
+    } else if (r != BLOCKING_OK) {
+        d->lease_error = error.error               ? error.error
+                         : r == BLOCKING_MALFORMED ? WORKER_ERROR_SHAPE
+                                                   : ERROR_NO_ANSWER;
         snprintf(d->lease_error_text, sizeof d->lease_error_text, "%s",
-                 error.error           ? error.text
-                 : r == SYNC_MALFORMED ? "its row contains invalid values"
-                                       : "no answer in time");
+                 error.error               ? error.text
+                 : r == BLOCKING_MALFORMED ? "its row contains invalid values"
+                                           : "no answer in time");
     }
 }
 
@@ -99,32 +99,32 @@ void look_database(const struct look_login *l, struct doctor_facts *facts)
 {
     const struct doctor_node *n = first_usable(facts);
     struct doctor_database *d = &facts->database;
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct access_endpoint endpoint;
     struct access_tls tls;
-    struct sync_config k = {.endpoints = &endpoint,
-                            .endpoint_count = 1,
-                            .user = l->config->user,
-                            .password = l->password,
-                            .tls = &tls,
-                            .limit_ns = l->limit_ns};
-    struct sync_error error = {0};
+    struct blocking_config k = {.endpoints = &endpoint,
+                                .endpoint_count = 1,
+                                .user = l->config->user,
+                                .password = l->password,
+                                .tls = &tls,
+                                .limit_ns = l->limit_ns};
+    struct blocking_error error = {0};
     char accepted[WORKER_CLUSTER_SIZE];
 
     if (!n || access_endpoint_parse(n->endpoint, &endpoint) != ACCESS_OK)
         return;
     config_tls(l->config, &tls);
-    if (sync_open(&k, &sync, &error) != SYNC_OK)
+    if (blocking_open(&k, &db, &error) != BLOCKING_OK)
         return;
     d->endpoint = n->endpoint;
     d->looked = true;
-    ask_rights(sync, d);
-    ask_tables(sync, d);
-    schema_report(sync, &d->schema);
-    ask_notices(sync, l->config->name, d);
-    cluster_accepted(sync, accepted);
+    ask_rights(db, d);
+    ask_tables(db, d);
+    schema_report(db, &d->schema);
+    ask_notices(db, l->config->name, d);
+    cluster_accepted(db, accepted);
     d->accepted = accepted[0] != '\0';
-    ask_lease(sync, l->config->name, d);
+    ask_lease(db, l->config->name, d);
 }
 
 void look_deinit(struct doctor_facts *facts)

@@ -247,7 +247,7 @@ void look_check_hook(struct doctor_facts *facts)
     uint64_t begun = hook_now_ns();
 
     executable_path(facts, "galera-lease-launch", launcher, sizeof launcher);
-    enum hook_outcome outcome = hook_run_sync(&spec, &said, keep_first_line, line);
+    enum hook_outcome outcome = hook_run_blocking(&spec, &said, keep_first_line, line);
 
     h->check_took_ns = hook_now_ns() - begun;
     h->check = outcome == HOOK_OK        ? DOCTOR_CHECK_RUNS

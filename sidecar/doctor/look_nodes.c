@@ -5,7 +5,7 @@
 #include <strings.h>
 #include <time.h>
 
-#include "db/sync.h"
+#include "db/blocking.h"
 #include "db/advice.h"
 #include "doctor/look.h"
 #include "util/cleanup.h"
@@ -37,12 +37,12 @@ static int64_t wall_us(void)
     return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
 }
 
-static void ask_values(struct sync *sync, struct doctor_node *n, const char *sql)
+static void ask_values(struct blocking *db, struct doctor_node *n, const char *sql)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
 
-    if (sync_query(sync, false, sql, &t, &error) != SYNC_OK || t->columns != 2)
+    if (blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->columns != 2)
         return;
     for (size_t i = 0; i < t->rows && n->value_count < DOCTOR_VALUES_MAX; i++) {
         table_sanitise(n->values[n->value_count].name, sizeof n->values[0].name, table_text(t, i, 0));
@@ -52,15 +52,15 @@ static void ask_values(struct sync *sync, struct doctor_node *n, const char *sql
 }
 
 /* In pieces: it may be longer than a cell may be. */
-static void ask_provider(struct sync *sync, struct doctor_node *n)
+static void ask_provider(struct blocking *db, struct doctor_node *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct sync_error error;
+    struct blocking_error error;
 
-    if (sync_query(sync, false,
-                   "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "
-                   "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)",
-                   &t, &error) != SYNC_OK ||
+    if (blocking_query(db, false,
+                       "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "
+                       "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)",
+                       &t, &error) != BLOCKING_OK ||
         t->rows != 1 || t->columns != 2)
         return;
     table_sanitise(n->provider, sizeof n->provider, table_text(t, 0, 0));
@@ -69,18 +69,18 @@ static void ask_provider(struct sync *sync, struct doctor_node *n)
 }
 
 /* One look; not steady: it was not all that it must be, or could not be asked. */
-static struct doctor_view ask_view(struct sync *sync)
+static struct doctor_view ask_view(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct doctor_view v = {.from_ns = monotonic_ns()};
-    struct sync_error error;
+    struct blocking_error error;
     bool primary = false, synced = false, empty = false;
 
-    if (sync_query(
-            sync, false,
+    if (blocking_query(
+            db, false,
             "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', "
             "'wsrep_cluster_size', 'wsrep_local_state_comment', 'wsrep_local_recv_queue')",
-            &t, &error) != SYNC_OK)
+            &t, &error) != BLOCKING_OK)
         return v;
     for (size_t i = 0; i < t->rows; i++) {
         const char *name = table_text(t, i, 0), *text = table_text(t, i, 1);
@@ -109,16 +109,17 @@ static struct doctor_view between(const struct doctor_view *first, const struct 
                                 .to_ns = second->from_ns};
 }
 
-static void ask_clock(struct sync *sync, struct doctor_node *n)
+static void ask_clock(struct blocking *db, struct doctor_node *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct doctor_sample s = {.before_ns = monotonic_ns(), .wall_us = wall_us()};
-    struct sync_error error;
+    struct blocking_error error;
     uint64_t us;
-    int r = sync_query(sync, false, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)", &t, &error);
+    int r =
+        blocking_query(db, false, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)", &t, &error);
 
     s.after_ns = monotonic_ns();
-    if (r != SYNC_OK || !table_u64(t, 0, 0, &us))
+    if (r != BLOCKING_OK || !table_u64(t, 0, 0, &us))
         return;
     s.wall_us += (int64_t)(s.after_ns - s.before_ns) / 2000;
     s.server_us = (int64_t)us;
@@ -128,36 +129,36 @@ static void ask_clock(struct sync *sync, struct doctor_node *n)
 /* Rights, schema and rules are judged elsewhere: whatever can be entered is looked at, without a quorum, too.
  */
 static int open_node(const struct look_login *l, const struct doctor_node *n, bool as_sidecar,
-                     struct sync **ret, struct sync_error *ret_error)
+                     struct blocking **ret, struct blocking_error *ret_error)
 {
     struct access_endpoint endpoint;
     struct access_tls tls;
-    struct sync_config k = {.endpoints = &endpoint,
-                            .endpoint_count = 1,
-                            .user = l->config->user,
-                            .password = l->password,
-                            .tls = &tls,
-                            .limit_ns = l->limit_ns,
-                            .lease_rules = as_sidecar,
-                            .standalone = l->config->standalone,
-                            .dirty_reads = !as_sidecar};
+    struct blocking_config k = {.endpoints = &endpoint,
+                                .endpoint_count = 1,
+                                .user = l->config->user,
+                                .password = l->password,
+                                .tls = &tls,
+                                .limit_ns = l->limit_ns,
+                                .lease_rules = as_sidecar,
+                                .standalone = l->config->standalone,
+                                .dirty_reads = !as_sidecar};
 
     if (access_endpoint_parse(n->endpoint, &endpoint) != ACCESS_OK)
         return -1;
     config_tls(l->config, &tls);
-    return sync_open(&k, ret, ret_error);
+    return blocking_open(&k, ret, ret_error);
 }
 
 /* Where it may be written to: a node without a quorum would keep us waiting. */
 static void ask_replication(const struct look_login *l, struct doctor_node *n)
 {
-    _cleanup_(sync_closep) struct sync *sync = NULL;
-    struct sync_error error = {0};
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct blocking_error error = {0};
 
     if (!n->said.galera || !n->said.primary || !n->said.synced || !n->said.writable)
         return;
-    if (open_node(l, n, true, &sync, &error) == SYNC_OK)
-        sync_replicates(sync, l->limit_ns / 4, &error);
+    if (open_node(l, n, true, &db, &error) == BLOCKING_OK)
+        blocking_replicates(db, l->limit_ns / 4, &error);
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
         error.error != WORKER_ERROR_OTHER_CLUSTER && !advice_for(error.error))
         return; /* none, or one that passes */
@@ -169,36 +170,36 @@ static void ask_node(void *userdata)
 {
     struct asking *a = userdata;
     struct doctor_node *n = a->node;
-    _cleanup_(sync_closep) struct sync *sync = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     uint64_t pause_ns = a->login->limit_ns / 4 < CLOCK_PAUSE_NS ? a->login->limit_ns / 4 : CLOCK_PAUSE_NS;
 
-    struct sync_error error = {0};
-    int r = open_node(a->login, n, false, &sync, &error);
+    struct blocking_error error = {0};
+    int r = open_node(a->login, n, false, &db, &error);
 
     n->error = error.error;
     snprintf(n->error_text, sizeof n->error_text, "%s", error.text);
-    if (r != SYNC_OK)
+    if (r != BLOCKING_OK)
         return;
     n->reached = true;
-    n->said = *sync_facts(sync);
-    ask_clock(sync, n);
-    struct doctor_view first = ask_view(sync);
+    n->said = *blocking_facts(db);
+    ask_clock(db, n);
+    struct doctor_view first = ask_view(db);
 
     ask_values(
-        sync, n,
+        db, n,
         "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'read_only', 'wait_timeout', 'wsrep_on', "
         "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', 'slave_run_triggers_for_rbr', "
         "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight')");
-    ask_values(sync, n,
+    ask_values(db, n,
                "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "
                "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready')");
-    ask_provider(sync, n);
+    ask_provider(db, n);
     nanosleep(&(struct timespec){.tv_sec = (time_t)(pause_ns / LEASE_NS_PER_S),
                                  .tv_nsec = (long)(pause_ns % LEASE_NS_PER_S)},
               NULL);
     if (n->sample_count == 1)
-        ask_clock(sync, n);
-    struct doctor_view second = ask_view(sync);
+        ask_clock(db, n);
+    struct doctor_view second = ask_view(db);
 
     n->view = between(&first, &second);
     ask_replication(a->login, n);

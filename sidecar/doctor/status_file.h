@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "app/config.h"
+#include "config/config.h"
 
 /* What it wrote, when a process of that number lives; else NULL. @ret_age_s: by the wall clock; @ret_answers:
  * it has written lately (it does at every renewal). The caller's to json_decref(). */

@@ -24,7 +24,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "guardian/keeper.h"
+#include "guardian/process.h"
 #include "guardian/orphan.h"
 #include "guardian/page.h"
 #include "guardian/watchdog.h"
@@ -352,9 +352,9 @@ static void close_others(char *const given[5])
     }
     if (first > 3)
         close_range(3, first - 1, 0);
-    close_range(last + 1, KEEPER_LAUNCHER_FD - 1, 0);
-    close_range(KEEPER_LAUNCHER_FD + 1, ~0u, 0);
-    fcntl(KEEPER_LAUNCHER_FD, F_SETFD, FD_CLOEXEC);
+    close_range(last + 1, LAUNCHER_PROGRAM_FD - 1, 0);
+    close_range(LAUNCHER_PROGRAM_FD + 1, ~0u, 0);
+    fcntl(LAUNCHER_PROGRAM_FD, F_SETFD, FD_CLOEXEC);
 }
 
 static int end_orphan(int argc, char *argv[])

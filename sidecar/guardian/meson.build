@@ -5,8 +5,8 @@ device_dep = declare_dependency(link_with: libdevice, include_directories: inc_s
 
 page_dep = declare_dependency(link_with: libpage, include_directories: inc_sidecar, dependencies: [proc_dep, util_dep])
 
-libkeeper = static_library('keeper', 'keeper.c', include_directories: inc_sidecar)
-keeper_dep = declare_dependency(link_with: libkeeper, include_directories: inc_sidecar)
+libguardian_process = static_library('guardian_process', 'process.c', include_directories: inc_sidecar)
+guardian_process_dep = declare_dependency(link_with: libguardian_process, include_directories: inc_sidecar)
 
 exe_launch = executable('galera-lease-launch', 'launch.c', 'supervise.c',
   dependencies: [page_dep, device_dep], install: true, install_dir: pkglibexecdir)

@@ -162,7 +162,7 @@ void page_promote_over(struct page *page)
 }
 
 /* Not replaced while it stands in force, so unchanged before and after means whole. */
-static void sync_clock(const struct page *page, struct page_clock *clock)
+static void blocking_clock(const struct page *page, struct page_clock *clock)
 {
     for (unsigned i = 0; i < ANCHOR_TRIES; i++) {
         uint64_t seq = atomic_load(&page->anchor_seq);
@@ -196,7 +196,7 @@ struct page_view page_look(const struct page *page, struct page_clock *clock)
     uint64_t lead = page->config.kill_budget_ns + page->config.margin_ns;
     uint64_t deadline_ns = (view.word >> DEADLINE_SHIFT) * 1000;
 
-    sync_clock(page, clock);
+    blocking_clock(page, clock);
     clocks_sample(&clock->clocks);
     view.state = state_of(view.word);
     if (view.state != PAGE_STATE_ARMED && view.state != PAGE_STATE_FENCING)

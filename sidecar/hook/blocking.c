@@ -26,8 +26,8 @@ enum hook_outcome hook_run_through(struct hook_run *run, const struct hook_spec 
     return outcome;
 }
 
-enum hook_outcome hook_run_sync(const struct hook_spec *spec, const struct hook_facts *facts,
-                                hook_line_fn line_fn, void *userdata)
+enum hook_outcome hook_run_blocking(const struct hook_spec *spec, const struct hook_facts *facts,
+                                    hook_line_fn line_fn, void *userdata)
 {
     struct hook_run run;
 

@@ -25,7 +25,7 @@
  * lives on, for the caller to take.
  *
  * hook_start() and hook_dispatch() never block: watch hook_end_fd() and hook_run.child.out_fd and call
- * hook_dispatch() when one is readable and at hook_deadline_ns. hook_run_sync() blocks, for the guardian.
+ * hook_dispatch() when one is readable and at hook_deadline_ns. hook_run_blocking() blocks, for the guardian.
  * Times are CLOCK_BOOTTIME.
  */
 #include <stdbool.h>
@@ -148,5 +148,5 @@ void hook_deinit(struct hook_run *run);
 /* All of it, blocking; @run is in the caller's hands, so that @line_fn may ask for hook_step(). */
 enum hook_outcome hook_run_through(struct hook_run *run, const struct hook_spec *spec,
                                    const struct hook_facts *facts, hook_line_fn line_fn, void *userdata);
-enum hook_outcome hook_run_sync(const struct hook_spec *spec, const struct hook_facts *facts,
-                                hook_line_fn line_fn, void *userdata);
+enum hook_outcome hook_run_blocking(const struct hook_spec *spec, const struct hook_facts *facts,
+                                    hook_line_fn line_fn, void *userdata);

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "http/answer.h"
+#include "http/handler.h"
 
 #define PREFIX "galera_lease_"
 
@@ -120,15 +120,15 @@ static void controller(struct metrics *m, const struct view *v)
     labelled(m, "outcome", "unhealthy", v->counters.unhealthy);
 }
 
-static void lease(struct metrics *m, const struct view *v, const struct answer_now *now)
+static void lease(struct metrics *m, const struct view *v, const struct handler_now *now)
 {
     uint64_t fast = now->clocks.fast_ns;
 
     family(m, "role", "gauge", "The member's role: 1 for the one it has.");
     for (unsigned i = 0; i < LEASE_ROLES; i++)
         labelled(m, "role", lease_role_name((enum lease_role)i), v->role == i);
-    number(m, "leader", "gauge", answer_leads(v, now), "1: this member leads, as /leader says.");
-    number(m, "healthy", "gauge", answer_unwell(v, now) == NULL,
+    number(m, "leader", "gauge", handler_leads(v, now), "1: this member leads, as /leader says.");
+    number(m, "healthy", "gauge", handler_unwell(v, now) == NULL,
            "1: the sidecar is healthy, as /health says.");
     number(m, "unstopped", "gauge", v->unstopped,
            "1: the controller must be stopped, but its check hook does not confirm it.");
@@ -182,7 +182,7 @@ static void hooks(struct metrics *m, const struct view *v)
         labelled(m, "hook", counters_hook_name((enum counters_hook)i), c->hooks[i].failures);
 }
 
-static void safety_net(struct metrics *m, const struct view *v, const struct answer_now *now)
+static void safety_net(struct metrics *m, const struct view *v, const struct handler_now *now)
 {
     const struct counters *c = &v->counters;
 
@@ -203,7 +203,7 @@ static void safety_net(struct metrics *m, const struct view *v, const struct ans
     histogram(m, &v->lateness, NULL, NULL);
 }
 
-static void database(struct metrics *m, const struct view *v, const struct answer_now *now)
+static void database(struct metrics *m, const struct view *v, const struct handler_now *now)
 {
     family(m, "database_heard_age_seconds", "gauge",
            "Time since the database last answered about the lease.");
@@ -246,7 +246,7 @@ static void notices(struct metrics *m, const struct view *v)
         labelled(m, "receiver", v->receivers[i].name, v->receivers[i].waiting);
 }
 
-static void server(struct metrics *m, const struct answer_now *now)
+static void server(struct metrics *m, const struct handler_now *now)
 {
     number(m, "http_requests_total", "counter", now->requests, "Requests answered here.");
     number(m, "http_connections", "gauge", now->connections, "Connections that are open.");
@@ -254,7 +254,7 @@ static void server(struct metrics *m, const struct answer_now *now)
            "Connections closed for being idle or slow, some to make room for others.");
 }
 
-void metrics_render(const struct answer_site *site, const struct view *v, const struct answer_now *now,
+void metrics_render(const struct handler_site *site, const struct view *v, const struct handler_now *now,
                     struct text *out)
 {
     struct metrics m = {.out = out, .lease = site->lease};

@@ -2,9 +2,9 @@
 /* The text that Prometheus reads. Pure. */
 #include "http/text.h"
 
-struct answer_now;
-struct answer_site;
+struct handler_now;
+struct handler_site;
 struct view;
 
-void metrics_render(const struct answer_site *site, const struct view *view, const struct answer_now *now,
+void metrics_render(const struct handler_site *site, const struct view *view, const struct handler_now *now,
                     struct text *out);

@@ -54,7 +54,7 @@ struct http_server {
 
 /* ---------------------------------------------------------------- requests */
 
-static enum MHD_Result send_reply(struct MHD_Connection *connection, const struct answer_reply *r)
+static enum MHD_Result send_reply(struct MHD_Connection *connection, const struct handler_reply *r)
 {
     struct MHD_Response *response =
         MHD_create_response_from_buffer(r->body.size, r->body.at, MHD_RESPMEM_MUST_COPY);
@@ -76,7 +76,7 @@ static enum MHD_Result send_reply(struct MHD_Connection *connection, const struc
 /* What can be said without looking at the path; such replies have no type, and say what is allowed. */
 static enum MHD_Result send_allowed(struct http_server *s, struct MHD_Connection *connection, unsigned status)
 {
-    struct answer_reply r = {.status = status};
+    struct handler_reply r = {.status = status};
 
     text_init(&r.body, s->body, sizeof s->body);
     return send_reply(connection, &r);
@@ -89,7 +89,7 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
 {
     struct http_server *s = userdata;
     bool reads = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
-    struct answer_reply r = {.status = 500};
+    struct handler_reply r = {.status = 500};
 
     (void)version;
     (void)upload;

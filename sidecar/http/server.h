@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "http/answer.h"
+#include "http/handler.h"
 
 #define HTTP_PLACES 32
 #define HTTP_MEMORY                                                                                          \
@@ -35,7 +35,7 @@ struct http_counts {
 
 /* Runs in the server's thread; must not block. @ret_reply: see answer(). */
 typedef void (*http_answer_fn)(void *userdata, const char *path, const struct http_counts *counts,
-                               struct answer_reply *ret_reply);
+                               struct handler_reply *ret_reply);
 
 /*
  * In the server's thread: 0, it serves, or serves with renewed certificates; or a negative errno, once.

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "web/request.h"
+#include "http/client.h"
 
 #define BODY_VERSION 1
 
@@ -54,48 +54,48 @@ int webhook_sign(const char *secret, const char *body, char ret_signature[WEBHOO
     return 0;
 }
 
-static enum courier_result judge(int status, char *ret_error)
+static enum delivery_result judge(int status, char *ret_error)
 {
     if (status >= 200 && status < 300)
-        return COURIER_DELIVERED;
+        return DELIVERY_DONE;
     snprintf(ret_error, WEBHOOK_ERROR_MAX + 1, "it answered %d%s", status,
              status >= 300 && status < 400 ? ", and redirects are not followed" : "");
-    return status >= 500 || status == 429 || status == 408 ? COURIER_AGAIN : COURIER_REFUSED;
+    return status >= 500 || status == 429 || status == 408 ? DELIVERY_AGAIN : DELIVERY_REFUSED;
 }
 
-static enum courier_result post(const struct webhook *w, const char *const *headers, const char *body,
-                                char *ret_error)
+static enum delivery_result post(const struct webhook *w, const char *const *headers, const char *body,
+                                 char *ret_error)
 {
-    struct web_request request = {.url = w->url,
-                                  .post = body,
-                                  .headers = headers,
-                                  .ca_file = w->ca_file,
-                                  .timeout_ns = w->timeout_ns,
-                                  .give_up = w->give_up,
-                                  .userdata = w->userdata};
-    enum courier_result result = COURIER_AGAIN;
-    struct web_answer answer;
-    int r = web_ask(&request, &answer);
+    struct http_client_request request = {.url = w->url,
+                                          .post = body,
+                                          .headers = headers,
+                                          .ca_file = w->ca_file,
+                                          .timeout_ns = w->timeout_ns,
+                                          .give_up = w->give_up,
+                                          .userdata = w->userdata};
+    enum delivery_result result = DELIVERY_AGAIN;
+    struct http_client_answer answer;
+    int r = http_client_ask(&request, &answer);
 
-    if (r == WEB_ANSWERED)
+    if (r == HTTP_CLIENT_ANSWERED)
         result = judge(answer.status, ret_error);
-    else if (r == WEB_GIVEN_UP)
+    else if (r == HTTP_CLIENT_GIVEN_UP)
         snprintf(ret_error, WEBHOOK_ERROR_MAX + 1, "the sidecar ended meanwhile");
     else
         snprintf(ret_error, WEBHOOK_ERROR_MAX + 1, "%s", r < 0 ? strerror(-r) : answer.error);
-    web_answer_deinit(&answer);
+    http_client_answer_deinit(&answer);
     return result;
 }
 
-enum courier_result webhook_deliver(const struct webhook *w, const char *secret, const struct notice *notice,
-                                    char *ret_error)
+enum delivery_result webhook_deliver(const struct webhook *w, const char *secret, const struct notice *notice,
+                                     char *ret_error)
 {
     char signature[sizeof "X-Galera-Lease-Signature: " + WEBHOOK_SIGNATURE_MAX] =
         "X-Galera-Lease-Signature: ";
     /* Without "Expect" libcurl would wait a second for the leave to send a long body. */
     const char *headers[] = {"Content-Type: application/json", "Expect:", NULL, NULL};
     char *body = webhook_body(w, notice);
-    enum courier_result result;
+    enum delivery_result result;
 
     ret_error[0] = '\0';
     if (body && secret && webhook_sign(secret, body, signature + strlen(signature)) == 0)
@@ -103,7 +103,7 @@ enum courier_result webhook_deliver(const struct webhook *w, const char *secret,
     if (!body || (secret && !headers[2])) {
         snprintf(ret_error, WEBHOOK_ERROR_MAX + 1, "the notice cannot be %s",
                  body ? "signed" : "written as JSON");
-        result = COURIER_REFUSED;
+        result = DELIVERY_REFUSED;
     } else {
         result = post(w, headers, body, ret_error);
     }

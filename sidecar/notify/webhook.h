@@ -24,13 +24,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "notice/courier.h"
+#include "notify/delivery_queue.h"
 
 #define WEBHOOK_SIGNATURE_MAX 71 /* "sha256=" and 64 digits */
 #define WEBHOOK_ERROR_MAX     200
 
 struct webhook {
-    const char *url, *ca_file; /* as web/request.h has them */
+    const char *url, *ca_file; /* as http/client.h has them */
     const char *lease, *member;
     uint64_t timeout_ns;
     bool (*give_up)(void *userdata);
@@ -45,5 +45,5 @@ int webhook_sign(const char *secret, const char *body, char ret_signature[WEBHOO
 
 /* @secret NULL: not signed. @ret_error (WEBHOOK_ERROR_MAX + 1 bytes): why not, for people; "" when delivered.
  */
-enum courier_result webhook_deliver(const struct webhook *webhook, const char *secret,
-                                    const struct notice *notice, char *ret_error);
+enum delivery_result webhook_deliver(const struct webhook *webhook, const char *secret,
+                                     const struct notice *notice, char *ret_error);

@@ -29,7 +29,7 @@ struct watch {
 
 struct loop {
     sd_event *event;
-    struct watch watches[LOOP_WATCHES];
+    struct watch monitors[LOOP_WATCHES];
     struct watch timers[LOOP_TIMERS];
     uint64_t stall_ns, stall_own_ns;
     int schedstat_fd; /* of the loop's thread; -1: this kernel has none */
@@ -132,7 +132,7 @@ int loop_new(struct loop **ret)
     if (!loop)
         return -ENOMEM;
     for (unsigned i = 0; i < LOOP_WATCHES; i++)
-        loop->watches[i] = (struct watch){.loop = loop, .fd = -1};
+        loop->monitors[i] = (struct watch){.loop = loop, .fd = -1};
     for (unsigned i = 0; i < LOOP_TIMERS; i++)
         loop->timers[i] = (struct watch){.loop = loop, .fd = -1};
     int r = sd_event_new(&loop->event);
@@ -151,7 +151,7 @@ struct loop *loop_free(struct loop *loop)
     if (!loop)
         return NULL;
     for (unsigned i = 0; i < LOOP_WATCHES; i++)
-        sd_event_source_unref(loop->watches[i].source);
+        sd_event_source_unref(loop->monitors[i].source);
     for (unsigned i = 0; i < LOOP_TIMERS; i++)
         sd_event_source_unref(loop->timers[i].source);
     sd_event_unref(loop->event);
@@ -174,8 +174,8 @@ void loop_exit(struct loop *loop, int code)
 static struct watch *free_watch(struct loop *loop)
 {
     for (unsigned i = 0; i < LOOP_WATCHES; i++)
-        if (!loop->watches[i].source)
-            return &loop->watches[i];
+        if (!loop->monitors[i].source)
+            return &loop->monitors[i];
     return NULL;
 }
 
@@ -194,7 +194,7 @@ int loop_watch(struct loop *loop, int fd, loop_fn fn, void *userdata)
 void loop_unwatch(struct loop *loop, int fd)
 {
     for (unsigned i = 0; i < LOOP_WATCHES; i++) {
-        struct watch *w = &loop->watches[i];
+        struct watch *w = &loop->monitors[i];
 
         if (w->source && w->fd == fd) {
             sd_event_source_set_enabled(w->source, SD_EVENT_OFF);

@@ -1,1 +1,1 @@
-executable('step', 'step.c', dependencies: [record_dep, driver_dep])
+executable('step', 'step.c', dependencies: [trace_file_dep, driver_dep])

@@ -8,14 +8,14 @@
 #include <time.h>
 
 #include "member.h"
-#include "record/ring.h"
+#include "trace/ring.h"
 
 #define BATCH   2000
 #define BATCHES 301
 
 static struct member member;
 static struct ring ring;
-static char text[RECORD_STEP_MAX];
+static char text[TRACE_STEP_MAX];
 static size_t length;
 
 static double now_ns(void)
@@ -42,7 +42,7 @@ static void step(bool kept)
     lease_step(&member.lease, &e, &commands);
     if (!kept)
         return;
-    length = (size_t)record_step_print(&e, &commands, text, sizeof text);
+    length = (size_t)trace_step_print(&e, &commands, text, sizeof text);
     ring_put(&ring, text, length, &member.lease);
 }
 
@@ -58,7 +58,7 @@ static void keep(void)
 
 static void open_segment(void)
 {
-    length = (size_t)record_opening_print("cmon", RECORD_SIZE, 0, &member.lease, text, sizeof text);
+    length = (size_t)trace_opening_print("cmon", TRACE_SIZE, 0, &member.lease, text, sizeof text);
 }
 
 static void row(const char *what, bool follows, unsigned batch, void (*run)(void))

@@ -3,7 +3,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "app/config.h"
+#include "config/config.h"
 #include "fuzz.h"
 
 static int any_hook(const char *path, char *ret_reason, unsigned size)

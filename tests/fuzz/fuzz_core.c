@@ -11,10 +11,10 @@
  */
 #include <string.h>
 
-#include "caught.h"
+#include "assert_trap.h"
 #include "core/lease.h"
 #include "fuzz.h"
-#include "retell.h"
+#include "scenario_export.h"
 
 #define EVENTS_MAX 400
 
@@ -267,7 +267,7 @@ static void step(struct world *w, struct lease_event *e)
     e->entropy[0] = 0x80;
     e->entropy[1] = (uint8_t)w->draws;
     e->entropy[2] = (uint8_t)(w->draws >> 8);
-    retell_note(0, &w->config, e);
+    scenario_export_note(0, &w->config, e);
     again = w->lease;
     lease_step(&w->lease, e, &commands);
     lease_step(&again, e, &same);
@@ -331,11 +331,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     in = (struct input){.data = data, .size = size};
     memset(&w, 0, sizeof w);
-    retell_forget();
-    if (setjmp(caught_escape) != 0) {
-        fprintf(stderr, "the core's own invariant does not hold: %s\n", caught_text);
-        printf("# found by a fuzzer: %s\n", caught_text);
-        retell_print(0);
+    scenario_export_forget();
+    if (setjmp(assert_trap_escape) != 0) {
+        fprintf(stderr, "the core's own invariant does not hold: %s\n", assert_trap_text);
+        printf("# found by a fuzzer: %s\n", assert_trap_text);
+        scenario_export_print(0);
         fflush(stdout);
         abort();
     }

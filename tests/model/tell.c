@@ -2,7 +2,7 @@
  */
 #include <stdio.h>
 
-#include "retell.h"
+#include "scenario_export.h"
 #include "trace/trace.h"
 #include "world.h"
 
@@ -90,7 +90,7 @@ void tell_event(const struct world *w, unsigned i, const struct lease_event *e)
 {
     char text[TRACE_LINE_MAX];
 
-    retell_note(i, &w->leases[i].config, e);
+    scenario_export_note(i, &w->leases[i].config, e);
     if (trace_event_print(e, text, sizeof text) > 0)
         printf("         < %s\n", text);
 }
@@ -134,7 +134,7 @@ void tell(const struct action *way, size_t count, const char *program)
     printf("FAIL %s, world %s: %s\n  the shortest way there, %zu steps; first the tick:\n",
            rule_name(found.rule), design->name, found.text, count);
     telling = true;
-    retell_forget();
+    scenario_export_forget();
     memset(&verdict, 0, sizeof verdict);
     world_init(&w);
     for (size_t i = 0; i < count; i++) {
@@ -150,7 +150,7 @@ void tell(const struct action *way, size_t count, const char *program)
     telling = false;
     printf("  as a scenario of %s (its outcome: scenario --rewrite FILE):\n", host_name(found.host));
     printf("# World %s, %s: %s\n", design->name, rule_name(found.rule), found.text);
-    retell_print(found.host);
+    scenario_export_print(found.host);
     printf("  Again: %s --world %s\n", program, design->name);
     verdict = found;
 }

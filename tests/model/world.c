@@ -1,7 +1,7 @@
 /* What can happen next, and when time may go on. */
 #include "world.h"
 
-#include "caught.h"
+#include "assert_trap.h"
 
 void world_init(struct world *w)
 {
@@ -99,9 +99,9 @@ bool world_act(struct world *w, struct action a)
 
     if (a.move >= MOVE_FAULT && (w->left[a.move - MOVE_FAULT] == 0 || w->left_in_all == 0))
         return false;
-    if (setjmp(caught_escape) != 0) {
+    if (setjmp(assert_trap_escape) != 0) {
         check_fail(RULE_CORE, verdict.host, "%s, in %s: %s", host_name(verdict.host),
-                   lease_role_name(w->leases[verdict.host].role), caught_text);
+                   lease_role_name(w->leases[verdict.host].role), assert_trap_text);
         return true;
     }
     bool done = act(w, a);

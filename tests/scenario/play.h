@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "core/lease.h"
-#include "taken.h"
+#include "role_coverage.h"
 #include "trace/trace.h"
 
 struct play {
@@ -31,7 +31,7 @@ struct play {
 };
 
 /* What all scripts together took. */
-extern struct taken play_taken;
+extern struct role_coverage play_coverage;
 
 void play_init(struct play *play, FILE *out);
 

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-struct taken play_taken;
+struct role_coverage play_coverage;
 
 void play_init(struct play *p, FILE *out)
 {
@@ -51,7 +51,7 @@ void play_say_commands(struct play *p, const struct lease_commands *commands)
         if (c->type == LEASE_COMMAND_WRITE)
             p->expected = c->write.expected;
 
-        taken_count(&play_taken, c);
+        role_coverage_count(&play_coverage, c);
         if (p->terse && !is_news(c))
             continue;
         trace_command_print(c, text, sizeof text);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "caught.h"
+#include "assert_trap.h"
 
 static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1", "L2", "CORE"};
 
@@ -269,13 +269,13 @@ void check_asserted(void)
 {
     check_fail(stepping.world->check, RULE_CORE, (int)stepping.host->index, "%s, in %s: %s",
                host_name(stepping.host->index), lease_role_name(stepping.host->sidecar.lease.role),
-               caught_text);
+               assert_trap_text);
 }
 
 void check_guarded(void (*step)(struct world *, struct host *, struct lease_event *), struct world *w,
                    struct host *h, struct lease_event *e)
 {
-    if (setjmp(caught_escape) == 0)
+    if (setjmp(assert_trap_escape) == 0)
         step(w, h, e);
     else
         check_asserted();

@@ -65,7 +65,7 @@ void check_failed_stops(struct world *w);
 
 /* Which host's core is stepping: for an assertion in it. */
 void check_stepping(struct world *w, struct host *h);
-/* An assertion of that core ended the step (caught.h). */
+/* An assertion of that core ended the step (assert_trap.h). */
 void check_asserted(void);
 /* Calls @step; an assertion of the core comes back here. */
 void check_guarded(void (*step)(struct world *, struct host *, struct lease_event *), struct world *w,

@@ -4,7 +4,7 @@
  * Either replaces a host.
  */
 #include "check.h"
-#include "retell.h"
+#include "scenario_export.h"
 #include "world.h"
 
 static bool busy(const struct host *h)
@@ -65,7 +65,7 @@ bool host_clone(struct world *w, struct host *from)
     }
     clock_disturb(w, to); /* its oscillator is another one; its timers start */
     if (w->retelling)
-        retell_clone(from->index, to->index);
+        scenario_export_clone(from->index, to->index);
     check_cloned(w, from, to);
     return true;
 }

@@ -1,7 +1,7 @@
 /*
  * sim: the core, its guardian's page and a Galera cluster in simulated time.
  *
- *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges] [--taken
+ *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges] [--coverage
  * OUTPUT] sim --controls | --self-test | --profiles
  *
  * --judge: what the other checkers see is no failure, but for the core's own.
@@ -12,10 +12,10 @@
 #include <sys/resource.h>
 #include <time.h>
 
-#include "caught.h"
+#include "assert_trap.h"
 #include "check.h"
 #include "profile.h"
-#include "retell.h"
+#include "scenario_export.h"
 #include "world.h"
 
 #define TRACE_LINES   60
@@ -39,7 +39,7 @@ static void run_seed(uint64_t seed, const struct profile *profile, bool tracing,
     world.telling = tell_all && !tracing;
     world.retelling = tracing;
     world.check = ret_check;
-    if (setjmp(caught_escape) == 0)
+    if (setjmp(assert_trap_escape) == 0)
         world_run(&world);
     else
         check_asserted();
@@ -55,7 +55,7 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
     struct options options;
 
     options_of_seed(seed, profile, ttl_s, &options);
-    retell_forget();
+    scenario_export_forget();
     run_seed(seed, profile, true, &again);
     tally = kept;
     printf("FAIL %s: %s\n  ", rule_name(found->rule), found->text);
@@ -65,7 +65,7 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
     printf("  as a scenario of %s (its outcome: scenario --rewrite FILE):\n",
            host_name((unsigned)again.host));
     printf("# Seed %" PRIu64 ", %s: %s\n", seed, rule_name(found->rule), found->text);
-    retell_print((unsigned)again.host);
+    scenario_export_print((unsigned)again.host);
     printf("  seed %" PRIu64 ", checker %s. Again: %s --seeds 1 --first %" PRIu64
            " --profile %s --ttl %" PRIu64 " --verbose\n",
            seed, rule_name(found->rule), program, seed, profile->name, ttl_s);
@@ -92,9 +92,9 @@ static unsigned print_edges(void)
             if (!lease_edge_legal((enum lease_role)from, (enum lease_role)to))
                 continue;
             printf("  %-10s -> %-10s %10" PRIu64 "%s\n", lease_role_name((enum lease_role)from),
-                   lease_role_name((enum lease_role)to), tally.taken.edges[from][to],
-                   tally.taken.edges[from][to] ? "" : "   never taken");
-            missing += tally.taken.edges[from][to] == 0;
+                   lease_role_name((enum lease_role)to), tally.coverage.edges[from][to],
+                   tally.coverage.edges[from][to] ? "" : "   never taken");
+            missing += tally.coverage.edges[from][to] == 0;
         }
     return missing;
 }
@@ -109,8 +109,8 @@ static unsigned print_tally(double cpu)
 
     printf("reasons of role changes:");
     for (unsigned i = 0; i < LEASE_REASONS; i++)
-        if (tally.taken.reasons[i])
-            printf(" %s=%" PRIu64, lease_reason_name((enum lease_reason)i), tally.taken.reasons[i]);
+        if (tally.coverage.reasons[i])
+            printf(" %s=%" PRIu64, lease_reason_name((enum lease_reason)i), tally.coverage.reasons[i]);
     printf("\nanswers:");
     for (unsigned i = 0; i <= LEASE_ANSWER_UNKNOWN; i++)
         printf(" %s=%" PRIu64, lease_answer_name((enum lease_answer)i), tally.answers[i]);
@@ -191,7 +191,7 @@ static int usage(void)
 {
     fprintf(stderr,
             "usage: sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges] "
-            "[--taken OUTPUT]\n"
+            "[--coverage OUTPUT]\n"
             "       sim --controls | --self-test | --profiles\n");
     return 2;
 }
@@ -227,7 +227,7 @@ int main(int argc, char *argv[])
 {
     uint64_t seeds = 100, first = 1;
     const struct profile *only = NULL;
-    const char *taken = NULL;
+    const char *coverage = NULL;
     bool verbose = false, edges = false;
 
     for (int i = 1; i < argc; i++) {
@@ -237,8 +237,8 @@ int main(int argc, char *argv[])
             verbose = tell_all = true;
         } else if (strcmp(argv[i], "--edges") == 0) {
             edges = true;
-        } else if (strcmp(argv[i], "--taken") == 0 && value) {
-            taken = value;
+        } else if (strcmp(argv[i], "--coverage") == 0 && value) {
+            coverage = value;
             i++;
         } else if (strcmp(argv[i], "--controls") == 0) {
             return run_controls(argv[0]);
@@ -262,7 +262,7 @@ int main(int argc, char *argv[])
     }
     int status = run_seeds(argv[0], first, seeds, only, verbose, edges);
 
-    if (taken)
-        taken_write(&tally.taken, taken);
+    if (coverage)
+        role_coverage_write(&tally.coverage, coverage);
     return status;
 }

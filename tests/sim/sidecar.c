@@ -7,7 +7,7 @@
 #include "world.h"
 
 #include "check.h"
-#include "retell.h"
+#include "scenario_export.h"
 #include "trace/trace.h"
 
 #define QUEUE             32
@@ -99,7 +99,7 @@ static void ended(struct world *w, struct host *h)
     struct sim_sidecar *s = &h->sidecar;
 
     trace(w, host_name(h->index), "the sidecar ends in order");
-    book_beat(w, h); /* the last one says that nobody is behind the row any more */
+    background_queue_beat(w, h); /* the last one says that nobody is behind the row any more */
     s->alive = false;
     schedule(w, random_between(w, US, MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);
     schedule(w, random_between(w, 100 * MS, 2 * w->options.timing.ttl_ns), EV_SIDECAR_UP, h->index, 0, 0, 0);
@@ -114,11 +114,11 @@ static void told(struct world *w, struct host *h, const struct lease_command *c)
               lease_reason_name(c->note.reason), c->note.epoch);
         return;
     }
-    taken_count(&tally.taken, c);
+    role_coverage_count(&tally.coverage, c);
     trace(w, host_name(h->index), "role %s -> %s: %s, epoch %" PRIu64, lease_role_name(c->note.from),
           lease_role_name(c->note.role), lease_reason_name(c->note.reason), c->note.epoch);
     check_role(w, h, c->note.from, c->note.role, c->note.reason);
-    book_beat(w, h);
+    background_queue_beat(w, h);
 }
 
 static void perform(struct world *w, struct host *h, struct queue *q, const struct lease_command *c)
@@ -201,7 +201,7 @@ void sidecar_feed(struct world *w, struct host *h, struct lease_event *first)
         if (w->tracing)
             tell_event(w, h, e);
         if (w->retelling)
-            retell_note(h->index, &s->lease.config, e);
+            scenario_export_note(h->index, &s->lease.config, e);
         check_stepping(w, h);
         check_told(w, h, e);
         lease_step(&s->lease, e, &w->commands);
@@ -297,7 +297,7 @@ void sidecar_timer(struct world *w, struct host *h, enum timer timer)
     } else if (timer == TIMER_GUARDIAN) {
         start_guardian(w, h);
     } else if (timer == TIMER_BEAT) {
-        book_beat(w, h);
+        background_queue_beat(w, h);
         ask_health(w, h);
         timer_arm(w, h, TIMER_BEAT, lease_timing_heartbeat_ns(&w->options.timing));
     }
@@ -344,7 +344,7 @@ void sidecar_start(struct world *w, struct host *h)
     s->stmt = -1;
     s->heartbeat = 0;
     s->armed_deadline_ns = 0;
-    s->endpoint = s->book_endpoint = h->index % w->db.count;
+    s->endpoint = s->background_queue_endpoint = h->index % w->db.count;
     memset(s->connected, 0, sizeof s->connected);
     random_nonce(w, s->incarnation.bytes);
     strcpy(config.member, host_name(h->name));
@@ -361,7 +361,7 @@ void sidecar_start(struct world *w, struct host *h)
           e.start.remaining_ns ? "maybe to resume" : "no resume");
     sidecar_feed(w, h, &e);
     start_guardian(w, h);
-    book_beat(w, h);
+    background_queue_beat(w, h);
     timer_arm(w, h, TIMER_BEAT, lease_timing_heartbeat_ns(&o->timing));
 }
 

@@ -286,8 +286,9 @@ void request_event(struct world *w, const struct event *e)
         return;
     for (unsigned i = 0; i < w->options.members; i++) {
         struct host *h = &w->hosts[i];
-        const struct node *n = &w->db.nodes[h->sidecar.book_endpoint];
-        bool hears = w->to_node[i][h->sidecar.book_endpoint] && w->from_node[i][h->sidecar.book_endpoint];
+        const struct node *n = &w->db.nodes[h->sidecar.background_queue_endpoint];
+        bool hears = w->to_node[i][h->sidecar.background_queue_endpoint] &&
+                     w->from_node[i][h->sidecar.background_queue_endpoint];
 
         if (!h->sidecar.alive || h->sidecar.lease.role != LEASE_LEADER || h->sidecar.lease.handover ||
             sidecar_held_up(h, w->now) || !n->primary || n->state != NODE_UP || !hears ||

@@ -120,7 +120,7 @@ static uint64_t held_up(const struct world *w, const struct event *e)
     case EV_HEALTH:
     case EV_ENDED:
     case EV_GUARDIAN_GONE:
-    case EV_BOOK_ANSWER: return sidecar_held_up(h, w->now);
+    case EV_BACKGROUND_ANSWER: return sidecar_held_up(h, w->now);
     case EV_HOOK_END: return e->b == SLOT_SIDECAR ? sidecar_held_up(h, w->now) : h->frozen_until;
     case EV_SIDECAR_UP:
     case EV_HOOK_RUN:
@@ -139,7 +139,7 @@ static uint64_t held_up(const struct world *w, const struct event *e)
     case EV_THAW:
     case EV_STMT:
     case EV_STMT_ORDER:
-    case EV_BOOK:
+    case EV_BACKGROUND:
     case EV_VIEW:
     case EV_NODE_UP:
     case EV_NODE_THAW:
@@ -197,8 +197,8 @@ static void dispatch_host(struct world *w, const struct event *e)
     case EV_SAVED: state_saved(w, e); break;
     case EV_HEALTH: sidecar_health(w, e); break;
     case EV_ENDED: sidecar_controller_ended(w, e); break;
-    case EV_BOOK: book_arrives(w, e); break;
-    case EV_BOOK_ANSWER: book_answered(w, e); break;
+    case EV_BACKGROUND: background_queue_arrives(w, e); break;
+    case EV_BACKGROUND_ANSWER: background_queue_answered(w, e); break;
     case EV_HOOK_RUN: hook_run_event(w, e); break;
     case EV_HOOK_ACT: hook_act_event(w, e); break;
     case EV_HOOK_END: hook_end_event(w, e); break;

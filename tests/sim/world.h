@@ -14,7 +14,7 @@
 
 #include "core/lease.h"
 #include "guardian/page.h"
-#include "taken.h"
+#include "role_coverage.h"
 #include "util/clocks.h"
 
 #define HOSTS_MAX   9
@@ -92,8 +92,8 @@ enum event_kind {
     EV_STMT,        /* statement: arrives at its node */
     EV_STMT_ORDER,  /* statement: its place in the total order */
     EV_STMT_ANSWER, /* statement: the client hears it */
-    EV_BOOK,        /* host: heartbeat and members at the node */
-    EV_BOOK_ANSWER,
+    EV_BACKGROUND,  /* host: heartbeat and members at the node */
+    EV_BACKGROUND_ANSWER,
     EV_HOOK_RUN, /* host, slot: the launcher has come to its last step */
     EV_HOOK_ACT,
     EV_HOOK_END,
@@ -171,7 +171,7 @@ struct sim_sidecar {
     unsigned machine; /* as it was found at the start: a clone of the process knows no better */
     uint64_t paused_until, saved_at;
     uint64_t armed_deadline_ns, guardian_started, heartbeat;
-    unsigned endpoint, book_endpoint; /* nodes */
+    unsigned endpoint, background_queue_endpoint; /* nodes */
     uint64_t preferred_at;
     uint64_t connected[NODES_MAX]; /* instance that the connection was made to; 0: none */
     uint64_t connected_age[NODES_MAX], connected_raw_ns[NODES_MAX]; /* the server's age then, and when */
@@ -351,7 +351,7 @@ struct world {
 struct tally {
     uint64_t seeds, simulated_ns, events, steps, starts, guarded, refused_guarded, takeovers, heal_ns_max;
     uint64_t faults[FAULTS];
-    struct taken taken; /* changes of role */
+    struct role_coverage coverage; /* changes of role */
     uint64_t answers[LEASE_ANSWER_UNKNOWN + 1], late_commits, non_primary, lost_commits;
 };
 extern struct tally tally;
@@ -407,10 +407,10 @@ void stmt_ordered(struct world *w, unsigned id);
 void stmt_answered(struct world *w, unsigned id);
 void stmt_cancel(struct world *w, struct host *h, uint32_t op);
 
-/* book.c */
-void book_beat(struct world *w, struct host *h);
-void book_arrives(struct world *w, const struct event *e);
-void book_answered(struct world *w, const struct event *e);
+/* background_queue.c */
+void background_queue_beat(struct world *w, struct host *h);
+void background_queue_arrives(struct world *w, const struct event *e);
+void background_queue_answered(struct world *w, const struct event *e);
 
 /* sidecar.c */
 void sidecar_start(struct world *w, struct host *h);

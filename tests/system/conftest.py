@@ -15,7 +15,7 @@ from accounts import ACCOUNTS, FAULTS
 from canary import Canary
 from lab import Lab
 from observer import Observer
-import taken
+import role_coverage
 from sidecars import Group, closest, wait_for
 
 
@@ -25,7 +25,7 @@ CROWDED, CROWDED_STALL_MAX = 0.25, 0.1
 
 
 def pytest_sessionfinish(session):
-    taken.write("system")
+    role_coverage.write("system")
 
 
 @pytest.fixture(scope="session")
@@ -98,7 +98,7 @@ def group(lab, tmp_path, request):
         group.slay()
         return
     for said in group.replay():
-        taken.add(said)
+        role_coverage.add(said)
     lines = account(group)
     request.node.user_properties += [("starts", len(observer.spans())), ("longest_gap_s", observer.longest_gap_s()),
                                      ("account", "\n".join(lines))]

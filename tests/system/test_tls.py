@@ -104,7 +104,7 @@ def test_a_connector_that_goes_on_in_clear(certified, group):
     """Whatever it was asked for: then the look at the cipher is the only protection."""
     bad, good = certified.nodes[1:]
     member = follow_n2_then_n3(group)
-    member.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/liblenient.so")}
+    member.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libtls_fallback.so")}
     spoil_clear(group, bad)
     member.start()
     group.wait_leader(12)

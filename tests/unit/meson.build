@@ -22,22 +22,22 @@ test('shipped', executable('test_shipped', 'test_shipped.c', dependencies: [hook
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'HOOKS': meson.project_source_root() / 'hooks'}, depends: exe_launch)
 test('state', executable('test_state', files('state/main.c', 'state/kit.c', 'state/text.c', 'state/disk.c', 'state/saver.c', 'state/machine.c'),
   dependencies: [state_dep, dep_cmocka], link_args: ['-Wl,--wrap=fsync', '-Wl,--wrap=rename']), suite: 'unit')
-test('record', executable('test_record', files('record/main.c', 'record/kit.c', 'record/ring.c', 'record/recorder.c', 'record/replay.c'),
-  dependencies: [record_dep, driver_dep, dep_cmocka], link_args: ['-Wl,--wrap=write']), suite: 'unit')
-test('courier', executable('test_courier', 'test_courier.c', dependencies: [notice_dep, dep_cmocka]), suite: 'unit')
-test('drift', executable('test_drift', 'test_drift.c', dependencies: [health_dep, util_dep, dep_cmocka]), suite: 'unit')
-test('webhook', executable('test_webhook', 'test_webhook.c', dependencies: [notify_dep, web_dep, dep_cmocka],
+test('trace_file', executable('test_trace_file', files('trace_file/main.c', 'trace_file/kit.c', 'trace_file/ring.c', 'trace_file/writer.c', 'trace_file/replay.c'),
+  dependencies: [trace_file_dep, driver_dep, dep_cmocka], link_args: ['-Wl,--wrap=write']), suite: 'unit')
+test('delivery_queue', executable('test_delivery_queue', 'test_delivery_queue.c', dependencies: [notify_dep, dep_cmocka]), suite: 'unit')
+test('drift', executable('test_drift', 'test_drift.c', dependencies: [monitor_dep, util_dep, dep_cmocka]), suite: 'unit')
+test('webhook', executable('test_webhook', 'test_webhook.c', dependencies: [notify_dep, http_client_dep, dep_cmocka],
   c_args: ['-DRECEIVER="@0@"'.format(meson.project_source_root() / 'tests/lib/receiver.py')]), suite: 'unit')
-test('watcher', executable('test_watcher', 'test_watcher.c', dependencies: [watch_dep, dep_cmocka]), suite: 'unit')
-test('pages', executable('test_pages', 'test_pages.c', dependencies: [pages_dep, dep_cmocka]), suite: 'unit')
-test('dashboard', executable('test_dashboard', 'test_dashboard.c', dependencies: [app_dep, dep_cmocka]), suite: 'unit')
+test('poller', executable('test_poller', 'test_poller.c', dependencies: [monitor_dep, dep_cmocka]), suite: 'unit')
+test('http_handlers', executable('test_http_handlers', 'test_http_handlers.c', dependencies: [handlers_dep, dep_cmocka]), suite: 'unit')
+test('dashboard', executable('test_dashboard', 'test_dashboard.c', dependencies: [daemon_dep, dep_cmocka]), suite: 'unit')
 test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]), suite: 'unit', timeout: 60, priority: long)
 test('page', executable('test_page', 'test_page.c', dependencies: [page_dep, dep_threads, dep_cmocka]), suite: 'unit')
 test('feed', executable('test_feed', 'test_feed.c', dependencies: [device_dep, dep_cmocka]), suite: 'unit')
 test('watchdog', executable('test_watchdog', 'test_watchdog.c', '../../sidecar/guardian/watchdog.c', dependencies: [device_dep, page_dep, dep_threads, dep_cmocka],
   link_args: ['-Wl,--wrap=stat64', '-Wl,--wrap=ioctl', '-Wl,--wrap=fsio_read']), suite: 'unit', timeout: 120)
 test('guardian', executable('test_guardian', files('guardian/main.c', 'guardian/kit.c', 'guardian/due.c', 'guardian/sidecar.c',
-  'guardian/kill.c', 'guardian/obstacle.c'), dependencies: [keeper_dep, page_dep, hook_dep, dep_cmocka]),
+  'guardian/kill.c', 'guardian/obstacle.c'), dependencies: [guardian_process_dep, page_dep, hook_dep, dep_cmocka]),
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'GUARDIAN': exe_guardian.full_path()},
   depends: [exe_launch, exe_guardian], timeout: 60)
 test('cli', executable('test_cli', files('cli/main.c', 'cli/kit.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c'),
@@ -48,6 +48,6 @@ test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 
 # the program as people start it; pytest, because such tables read better in Python.
 foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_text', 'hook_conf', 'print_config', 'reload', 'replay', 'saved_files', 'start']
   test(name, find_program('/usr/bin/python3'), args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', files('test_' + name + '.py')],
-    suite: 'unit', env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [exe_galera_lease, exe_guardian, exe_launch, lib_parting], timeout: name == 'hook_conf' ? 300 : 180,
+    suite: 'unit', env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [exe_galera_lease, exe_guardian, exe_launch, lib_exit_probe], timeout: name == 'hook_conf' ? 300 : 180,
     priority: name in ['command_line', 'config_files', 'hook_conf', 'start'] ? long : 0)
 endforeach

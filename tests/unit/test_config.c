@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "app/config.h"
-#include "app/options.h"
+#include "config/config.h"
+#include "config/options.h"
 #include "util/fsio.h"
 #include "util/parse.h"
 

@@ -10,20 +10,20 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "app/dashboard.h"
+#include "daemon/dashboard.h"
 
 #define S    LEASE_NS_PER_S
 #define EVIL "</script><img src=x onerror=\"alert('ü')\">"
 
 static struct view view;
-static struct answer_now now;
+static struct handler_now now;
 static struct dashboard dashboard;
 static struct dashboard_table members, history;
 static struct table member_table, history_table;
 static struct table_cell member_cells[3 * 15], history_cells[60 * 9];
 static struct dashboard_news news;
 static json_t *shown;
-static const struct answer_site site = {
+static const struct handler_site site = {
     .lease = "cmon", .member = "m2", .version = "1.2.3", .redirect_url = "http://{address}:{port}/"};
 
 static void add_row(struct table *t, const char *const *texts)
@@ -79,7 +79,7 @@ static int make(void **state)
         .version = {.epoch = 42}, .ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "m1"};
     strcpy(view.leader_address, "10.0.0.1");
     view.leader_port = 9501;
-    now = (struct answer_now){.clocks = view.at, .wall_s = 1767323045};
+    now = (struct handler_now){.clocks = view.at, .wall_s = 1767323045};
     member_table = (struct table){.columns = 15, .cells = member_cells};
     history_table = (struct table){.columns = 9, .cells = history_cells};
     members = (struct dashboard_table){.at_fast_ns = 998 * S, .table = &member_table};
@@ -153,7 +153,7 @@ static void test_who_leads(void **state)
     assert_state("nobody");
     assert_string_equal(text_of(shown, "holder"), "");
     /* The loop hangs, or the database is silent. */
-    now.clocks.fast_ns += ANSWER_LOOP_NS + 1;
+    now.clocks.fast_ns += HANDLER_LOOP_NS + 1;
     assert_state("unknown");
     view.at = now.clocks;
     assert_state("nobody");

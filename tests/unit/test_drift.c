@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "health/drift.h"
+#include "monitor/drift.h"
 #include "util/fsio.h"
 
 static char folder[] = "/tmp/test_drift.XXXXXX";

@@ -61,10 +61,10 @@ static enum hook_outcome run(enum hook_kind kind, uint64_t budget_ns)
 
     output[0] = '\0';
     if (kind != HOOK_CHECK)
-        return hook_run_sync(&spec, &facts, remember, NULL);
+        return hook_run_blocking(&spec, &facts, remember, NULL);
     enum shipped_kind shipped = shipped_kind(spec.path);
     enum hook_outcome known = shipped_check(shipped, &facts);
-    enum hook_outcome said = hook_run_sync(&spec, &facts, remember, NULL);
+    enum hook_outcome said = hook_run_blocking(&spec, &facts, remember, NULL);
 
     /* In every state that these tests bring about: what is known without the hook is what it says. */
     if (known != said)

@@ -29,7 +29,7 @@ static char listen_text[32];
 static struct sockaddr_in server_address;
 
 static void answer_path(void *userdata, const char *path, const struct http_counts *counts,
-                        struct answer_reply *reply)
+                        struct handler_reply *reply)
 {
     (void)userdata;
     last_counts = *counts;

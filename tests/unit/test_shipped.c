@@ -73,7 +73,7 @@ static enum hook_outcome run(const char *hook, enum hook_kind kind, const char *
         .kind = kind, .path = path, .launcher = getenv("LAUNCHER"), .page_fd = -1, .budget_ns = 10 * S};
 
     snprintf(path, sizeof path, "%s/%s", getenv("HOOKS"), hook);
-    return hook_run_sync(&spec, &facts, NULL, NULL);
+    return hook_run_blocking(&spec, &facts, NULL, NULL);
 }
 
 static enum hook_outcome known(enum shipped_kind kind, const char *role)

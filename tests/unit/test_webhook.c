@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "notify/webhook.h"
-#include "web/request.h"
+#include "http/client.h"
 
 #define MS UINT64_C(1000000)
 
@@ -61,7 +61,7 @@ static int start_receiver(void **state)
         return -1;
     fclose(said);
     port = (unsigned)atoi(line);
-    return web_init();
+    return http_client_init();
 }
 
 static int end_receiver(void **state)
@@ -123,14 +123,14 @@ static void test_addresses(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         reason[0] = '\0';
-        assert_int_equal(web_url_check(cases[i].url, reason, sizeof reason), cases[i].reason != NULL);
+        assert_int_equal(http_client_url_check(cases[i].url, reason, sizeof reason), cases[i].reason != NULL);
         if (cases[i].reason)
             assert_string_equal(reason, cases[i].reason);
     }
 }
 
-static enum courier_result deliver(const char *path, uint64_t timeout_ns, bool (*give_up)(void *),
-                                   char *error)
+static enum delivery_result deliver(const char *path, uint64_t timeout_ns, bool (*give_up)(void *),
+                                    char *error)
 {
     char url[128];
     struct webhook w = {
@@ -144,19 +144,19 @@ static void test_answers(void **state)
 {
     static const struct {
         const char *path;
-        enum courier_result result;
+        enum delivery_result result;
         const char *error;
     } cases[] = {
-        {"/ok", COURIER_DELIVERED, ""},
-        {"/status/204", COURIER_DELIVERED, ""},
-        {"/drip", COURIER_DELIVERED, ""},
-        {"/status/500", COURIER_AGAIN, "it answered 500"},
-        {"/status/503", COURIER_AGAIN, "it answered 503"},
-        {"/status/429", COURIER_AGAIN, "it answered 429"},
-        {"/status/408", COURIER_AGAIN, "it answered 408"},
-        {"/status/400", COURIER_REFUSED, "it answered 400"},
-        {"/status/404", COURIER_REFUSED, "it answered 404"},
-        {"/redirect", COURIER_REFUSED, "it answered 302, and redirects are not followed"},
+        {"/ok", DELIVERY_DONE, ""},
+        {"/status/204", DELIVERY_DONE, ""},
+        {"/drip", DELIVERY_DONE, ""},
+        {"/status/500", DELIVERY_AGAIN, "it answered 500"},
+        {"/status/503", DELIVERY_AGAIN, "it answered 503"},
+        {"/status/429", DELIVERY_AGAIN, "it answered 429"},
+        {"/status/408", DELIVERY_AGAIN, "it answered 408"},
+        {"/status/400", DELIVERY_REFUSED, "it answered 400"},
+        {"/status/404", DELIVERY_REFUSED, "it answered 404"},
+        {"/redirect", DELIVERY_REFUSED, "it answered 302, and redirects are not followed"},
     };
     char error[WEBHOOK_ERROR_MAX + 1];
 
@@ -176,7 +176,7 @@ static void test_nobody_there(void **state)
     (void)state;
     snprintf(proxy, sizeof proxy, "http://127.0.0.1:%u", port);
     setenv("http_proxy", proxy, 1);
-    assert_int_equal(webhook_deliver(&w, NULL, &notice, error), COURIER_AGAIN);
+    assert_int_equal(webhook_deliver(&w, NULL, &notice, error), DELIVERY_AGAIN);
     unsetenv("http_proxy");
     assert_non_null(strstr(error, "Failed to connect"));
 }
@@ -187,7 +187,7 @@ static void test_one_that_hangs_is_left_in_time(void **state)
     uint64_t start = now_ns();
 
     (void)state;
-    assert_int_equal(deliver("/hang", 300 * MS, NULL, error), COURIER_AGAIN);
+    assert_int_equal(deliver("/hang", 300 * MS, NULL, error), DELIVERY_AGAIN);
     assert_true(now_ns() - start >= 250 * MS && now_ns() - start < 3000 * MS);
     assert_non_null(strstr(error, "timed out"));
 }
@@ -206,7 +206,7 @@ static void test_one_that_hangs_is_left_when_nobody_waits(void **state)
 
     (void)state;
     given_up_ns = now_ns() + 200 * MS;
-    assert_int_equal(deliver("/hang", 3600000 * MS, give_up, error), COURIER_AGAIN);
+    assert_int_equal(deliver("/hang", 3600000 * MS, give_up, error), DELIVERY_AGAIN);
     assert_true(now_ns() - given_up_ns < 2000 * MS);
     assert_string_equal(error, "the sidecar ended meanwhile");
 }

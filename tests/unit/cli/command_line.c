@@ -118,17 +118,17 @@ static void test_failures(void **state)
         int code;
     } cases[] = {
         {-ENOMEM, false, CLI_FAILED},
-        {SYNC_UNREACHABLE, false, CLI_UNREACHABLE},
-        {SYNC_UNREACHABLE, true, CLI_UNREACHABLE},
-        {SYNC_FAILED, false, CLI_FAILED},
-        {SYNC_FAILED, true, CLI_UNREACHABLE},
-        {SYNC_TIMEOUT, false, CLI_TIMEOUT},
-        {SYNC_MALFORMED, false, CLI_FAILED},
+        {BLOCKING_UNREACHABLE, false, CLI_UNREACHABLE},
+        {BLOCKING_UNREACHABLE, true, CLI_UNREACHABLE},
+        {BLOCKING_FAILED, false, CLI_FAILED},
+        {BLOCKING_FAILED, true, CLI_UNREACHABLE},
+        {BLOCKING_TIMEOUT, false, CLI_TIMEOUT},
+        {BLOCKING_MALFORMED, false, CLI_FAILED},
     };
 
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct sync_error error = {.non_primary = cases[i].non_primary};
+        struct blocking_error error = {.non_primary = cases[i].non_primary};
 
         assert_int_equal(session_failed("test, ignoring", cases[i].result, &error), cases[i].code);
     }
@@ -141,11 +141,11 @@ static void test_hint_at_the_schema(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
-        struct sync_error error = {.error = numbers[i], .endpoint = "h:1", .text = "no such thing"};
+        struct blocking_error error = {.error = numbers[i], .endpoint = "h:1", .text = "no such thing"};
         int fd = temporary(), old = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        session_failed("cannot read the lease", SYNC_FAILED, &error);
+        session_failed("cannot read the lease", BLOCKING_FAILED, &error);
         dup2(old, STDERR_FILENO);
         close(old);
         slurp(fd, err, sizeof err);
@@ -173,11 +173,11 @@ static void test_dead_or_unwilling(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct sync_error error = {.error = rows[i].error, .endpoint = "h:1", .text = "text"};
+        struct blocking_error error = {.error = rows[i].error, .endpoint = "h:1", .text = "text"};
         int fd = temporary(), old = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        assert_int_equal(session_no_use(SYNC_UNREACHABLE, &error), CLI_UNREACHABLE);
+        assert_int_equal(session_no_use(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
         dup2(old, STDERR_FILENO);
         close(old);
         slurp(fd, err, sizeof err);

@@ -30,7 +30,7 @@ static void test_timing(void **state)
         assert_int_equal(lease_timing_endpoint_limit_ns(&t), ttl * S * 2 / 5);
         assert_true(lease_timing_heartbeat_ns(&t) >= t.renew_ns &&
                     lease_timing_heartbeat_ns(&t) <= ttl * S / 5);
-        assert_true(lease_timing_hold_ns(ttl * S) < ttl * S && lease_timing_watch_ns(ttl * S) > ttl * S);
+        assert_true(lease_timing_valid_ns(ttl * S) < ttl * S && lease_timing_watch_ns(ttl * S) > ttl * S);
     }
     lease_timing_defaults(20 * S, &t);
     /* A leader counts on a renewal for 1 % less than the ttl. */
@@ -111,7 +111,7 @@ static void test_one_endpoint_is_silent(void **state)
             if (lease_timing_check(&t) != LEASE_TIMING_OK)
                 continue;
             uint64_t second = t.renew_ns + lease_timing_endpoint_limit_ns(&t);
-            uint64_t demote = lease_timing_hold_ns(t.ttl_ns) - lease_timing_demote_lead_ns(&t);
+            uint64_t demote = lease_timing_valid_ns(t.ttl_ns) - lease_timing_demote_lead_ns(&t);
 
             allowed++;
             assert_true(second + t.renew_ns / 2 <= demote || second + t.ttl_ns * 9 / 100 <= demote);

@@ -10,27 +10,27 @@
 static void test_schema_gone(void **state)
 {
     struct seen seen = {};
-    struct sync_error error;
+    struct blocking_error error;
     struct client_status status;
     (void)state;
 
-    struct sync *sync = open_as("root", NULL, true, &error);
+    struct blocking *db = open_as("root", NULL, true, &error);
     struct client *client = client_open(&seen, 2);
     client_tick(client, now_ns());
-    exec_expect(sync, "RENAME TABLE galera_lease.lease TO galera_lease.lease_away", 0);
+    exec_expect(db, "RENAME TABLE galera_lease.lease TO galera_lease.lease_away", 0);
     for (uint32_t id = 1; id < 10; id++) {
         assert_int_equal(client_read(client, id, false, false), 0);
         wait_answer(client, &seen);
         assert_true(seen.last.answer == LEASE_ANSWER_REFUSED && seen.last.error == 1356); /* through a view */
     }
-    exec_expect(sync, "RENAME TABLE galera_lease.lease_away TO galera_lease.lease", 0);
+    exec_expect(db, "RENAME TABLE galera_lease.lease_away TO galera_lease.lease", 0);
     assert_int_equal(client_read(client, 10, false, false), 0);
     wait_answer(client, &seen);
     assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
     client_status(client, &status);
     assert_int_equal(status.switches, 0);
     client_free(client);
-    sync_close(sync);
+    blocking_close(db);
 }
 
 /* A connection that stands proves that the server lives: it grows old meanwhile. */

@@ -56,21 +56,22 @@ static pid_t spawn(const char *command)
     return pid;
 }
 
-struct sync *open_as(const char *user, const char *password, bool lease_rules, struct sync_error *ret_error)
+struct blocking *open_as(const char *user, const char *password, bool lease_rules,
+                         struct blocking_error *ret_error)
 {
-    struct sync_config config = {.endpoints = &root_endpoint,
-                                 .endpoint_count = 1,
-                                 .user = user,
-                                 .password = password,
-                                 .limit_ns = 10 * LEASE_NS_PER_S,
-                                 .lease_rules = lease_rules};
-    struct sync *sync = NULL;
-    return sync_open(&config, &sync, ret_error) == SYNC_OK ? sync : NULL;
+    struct blocking_config config = {.endpoints = &root_endpoint,
+                                     .endpoint_count = 1,
+                                     .user = user,
+                                     .password = password,
+                                     .limit_ns = 10 * LEASE_NS_PER_S,
+                                     .lease_rules = lease_rules};
+    struct blocking *db = NULL;
+    return blocking_open(&config, &db, ret_error) == BLOCKING_OK ? db : NULL;
 }
 
 static bool start_server(const char *options)
 {
-    struct sync_error error = {};
+    struct blocking_error error = {};
     char command[2048];
     int status;
 
@@ -87,9 +88,9 @@ static bool start_server(const char *options)
         folder);
     server = spawn(command);
     for (int i = 0; i < 300; i++) {
-        struct sync *sync = open_as("root", NULL, false, &error);
-        bool primary = sync && sync_facts(sync)->primary && sync_facts(sync)->galera;
-        sync_close(sync);
+        struct blocking *db = open_as("root", NULL, false, &error);
+        bool primary = db && blocking_facts(db)->primary && blocking_facts(db)->galera;
+        blocking_close(db);
         if (primary)
             return true;
         if (waitpid(server, &status, WNOHANG) != 0)
@@ -152,11 +153,11 @@ int end_all(void **state)
     return 0;
 }
 
-void exec_expect(struct sync *sync, const char *sql, unsigned expected)
+void exec_expect(struct blocking *db, const char *sql, unsigned expected)
 {
-    struct sync_error error = {};
-    assert_non_null(sync); /* open_as() could not connect */
-    sync_exec(sync, sql, NULL, &error);
+    struct blocking_error error = {};
+    assert_non_null(db); /* open_as() could not connect */
+    blocking_exec(db, sql, NULL, &error);
     if (error.error != expected)
         print_error("%s: %u %s\n", sql, error.error, error.text);
     assert_int_equal(error.error, expected);

@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "db/client.h"
-#include "db/sync.h"
+#include "db/blocking.h"
 #include "db/worker.h"
 
 extern pid_t server; /* 0: none runs */
@@ -30,9 +30,10 @@ int end_all(void **state);
 void restart_server(const char *options);
 
 /* A blocking connection, as the command line has it; NULL: see @ret_error. */
-struct sync *open_as(const char *user, const char *password, bool lease_rules, struct sync_error *ret_error);
+struct blocking *open_as(const char *user, const char *password, bool lease_rules,
+                         struct blocking_error *ret_error);
 /* @sql must end with this error; 0: with none. */
-void exec_expect(struct sync *sync, const char *sql, unsigned expected);
+void exec_expect(struct blocking *db, const char *sql, unsigned expected);
 
 /* What a client's callback was told: how often, the last answer, and the first member and request of any. */
 struct seen {

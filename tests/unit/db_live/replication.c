@@ -26,9 +26,9 @@ static void test_engines(void **state)
 {
     static const char *const engines[] = {"MyISAM", "Aria", "MEMORY"};
     struct seen seen = {};
-    struct sync_error error;
+    struct blocking_error error;
     struct client *client = client_open(&seen, 2);
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking *root = open_as("root", NULL, false, &error);
     char sql[96];
     (void)state;
 
@@ -45,7 +45,7 @@ static void test_engines(void **state)
         exec_expect(root, "ALTER TABLE galera_lease.lease ENGINE = InnoDB", 0);
     }
     take(client, &seen);
-    sync_close(root);
+    blocking_close(root);
     client_free(client);
 }
 
@@ -53,9 +53,9 @@ static void test_engines(void **state)
 static void test_wsrep_off(void **state)
 {
     struct seen seen = {};
-    struct sync_error error;
+    struct blocking_error error;
     struct client *client = client_open(&seen, 1);
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking *root = open_as("root", NULL, false, &error);
     struct lease_row held = take(client, &seen),
                      renewed = wanted_row(&held.version, held.version.epoch, held.version.nonce.bytes[0]);
     (void)state;
@@ -65,7 +65,7 @@ static void test_wsrep_off(void **state)
     assert_null(open_as("root", NULL, true, &error));
     assert_non_null(strstr(error.text, "wsrep_on is OFF"));
     exec_expect(root, "SET GLOBAL wsrep_on = ON", 0);
-    sync_close(root);
+    blocking_close(root);
     client_free(client);
 }
 
@@ -115,9 +115,9 @@ static void test_wsrep_off_for_the_session(void **state)
 static void test_requests_told(void **state)
 {
     struct seen seen = {};
-    struct sync_error error;
+    struct blocking_error error;
     struct client *client = client_open(&seen, 1);
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking *root = open_as("root", NULL, false, &error);
     struct lease_row row = take(client, &seen);
     (void)state;
 
@@ -147,23 +147,23 @@ static void test_requests_told(void **state)
         assert_int_equal(seen.last.requests_open, steps[i].open);
         row = renewed;
     }
-    sync_close(root);
+    blocking_close(root);
     client_free(client);
 }
 
 static uint64_t count(const char *table)
 {
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     struct table *t = NULL;
     uint64_t rows = 0;
     char sql[96];
 
     snprintf(sql, sizeof sql, "SELECT COUNT(*) FROM galera_lease.%s", table);
-    assert_int_equal(sync_query(root, false, sql, &t, &error), SYNC_OK);
+    assert_int_equal(blocking_query(root, false, sql, &t, &error), BLOCKING_OK);
     assert_true(table_u64(t, 0, 0, &rows));
     table_free(t);
-    sync_close(root);
+    blocking_close(root);
     return rows;
 }
 
@@ -172,8 +172,8 @@ static uint64_t count(const char *table)
 static void refuse_init(void)
 {
     struct schema_plan plan = {.lease = "another", .ttl_ms = 20000};
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     uint64_t leases = count("lease"), locks = count("schema_lock");
     char step[128];
 
@@ -185,7 +185,7 @@ static void refuse_init(void)
     plan.standalone = true; /* nobody else is there */
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_OK);
     exec_expect(root, "DELETE FROM galera_lease.lease WHERE name = 'another'", 0);
-    sync_close(root);
+    blocking_close(root);
 }
 
 /* Rows that one node alone has would throw nodes out of the cluster later: none are made. */
@@ -225,8 +225,8 @@ static void test_binlog_filters(void **state)
 static void test_without_history(void **state)
 {
     struct seen seen = {};
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     (void)state;
 
     exec_expect(root, "ALTER TABLE galera_lease.event ENGINE = MyISAM", 0);
@@ -245,7 +245,7 @@ static void test_without_history(void **state)
     assert_int_equal(read_row(client, &seen).version.counter, held.version.counter);
     client_free(client);
     exec_expect(root, "GRANT DELETE ON galera_lease.event TO galera_lease_sidecar", 0);
-    sync_close(root);
+    blocking_close(root);
 }
 
 #define ELSEWHERE "00c0ffee-0000-11f1-8000-000000000000"
@@ -259,10 +259,10 @@ static void lead_again(void)
     client_free(client);
 }
 
-static void run_init(struct sync *root)
+static void run_init(struct blocking *root)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
-    struct sync_error error;
+    struct blocking_error error;
     char step[128], accepted[WORKER_CLUSTER_SIZE];
 
     cluster_accepted(root, accepted);
@@ -280,13 +280,13 @@ static void run_init(struct sync *root)
 static void test_another_cluster(void **state)
 {
     struct seen seen = {};
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     char uuid[WORKER_CLUSTER_SIZE];
     (void)state;
 
     cluster_accepted(root, uuid);
-    assert_string_equal(uuid, sync_facts(root)->cluster);
+    assert_string_equal(uuid, blocking_facts(root)->cluster);
     exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" ELSEWHERE "'", 0);
     assert_null(open_as("root", NULL, true, &error));
     assert_int_equal(error.error, WORKER_ERROR_OTHER_CLUSTER);
@@ -308,14 +308,14 @@ static void test_another_cluster(void **state)
     assert_null(client_kept(client));
     client_free(client);
     lead_again();
-    sync_close(root);
+    blocking_close(root);
 }
 
 /* Stands in for a schema of the version before the table: no table, and no right to it. */
 static void test_no_cluster_accepted(void **state)
 {
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     (void)state;
 
     exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" ELSEWHERE "'", 0);
@@ -332,7 +332,7 @@ static void test_no_cluster_accepted(void **state)
     assert_int_equal(error.error, WORKER_ERROR_OTHER_CLUSTER);
     run_init(root);
     lead_again();
-    sync_close(root);
+    blocking_close(root);
 }
 
 int db_live_replication(void)

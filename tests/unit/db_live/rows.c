@@ -18,13 +18,13 @@ static void write_expect(struct client *client, struct seen *seen, enum lease_wr
     assert_int_equal(seen->last.id, 5);
 }
 
-static bool yes(struct sync *sync, const char *question)
+static bool yes(struct blocking *db, const char *question)
 {
-    struct sync_error error;
+    struct blocking_error error;
     struct table *table = NULL;
     uint64_t answer = 0;
 
-    assert_int_equal(sync_query(sync, false, question, &table, &error), 0);
+    assert_int_equal(blocking_query(db, false, question, &table, &error), 0);
     assert_true(table_u64(table, 0, 0, &answer));
     table_free(table);
     return answer == 1;
@@ -71,14 +71,15 @@ static void test_compare_and_set(void **state)
     assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
     wait_answer(client, &seen);
     assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
-    struct sync_error error;
-    struct sync *op = open_as("op", "o", true, &error);
+    struct blocking_error error;
+    struct blocking *op = open_as("op", "o", true, &error);
     uint64_t request = 0;
     assert_true(yes(op, "SELECT role = 'ended' FROM galera_lease.member"));
     assert_int_equal(
-        sync_request(op, &(struct sync_ask){.action = ACTION_STEP_DOWN, .lease = "cmon", .why = "it's time"},
-                     &request, &error),
-        SYNC_OK);
+        blocking_request(
+            op, &(struct blocking_ask){.action = ACTION_STEP_DOWN, .lease = "cmon", .why = "it's time"},
+            &request, &error),
+        BLOCKING_OK);
     assert_int_equal(client_requests(client), 0);
     wait_answer(client, &seen);
     assert_true(seen.last.request_count == 1 && seen.request.id == request && seen.request.epoch == 43);
@@ -101,10 +102,11 @@ static void test_compare_and_set(void **state)
     wait_answer(client, &seen);
     assert_true(seen.last.answer == LEASE_ANSWER_ROW && seen.last.request_count == 0);
     char claimed[ROWS_WORD_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
-    assert_int_equal(sync_request_outcome(op, request, LEASE_NS_PER_S, claimed, outcome, &error), SYNC_OK);
+    assert_int_equal(blocking_request_outcome(op, request, LEASE_NS_PER_S, claimed, outcome, &error),
+                     BLOCKING_OK);
     assert_string_equal(claimed, "n1");
     assert_string_equal(outcome, "done");
-    sync_close(op);
+    blocking_close(op);
     assert_int_equal(client_event(client, &told), 0);
     wait_answer(client, &seen);
     assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
@@ -124,11 +126,11 @@ static void test_compare_and_set(void **state)
 static void test_heartbeat_twin(void **state)
 {
     struct seen seen = {};
-    struct sync_error error;
+    struct blocking_error error;
     (void)state;
 
-    struct sync *sync = open_as("root", NULL, true, &error);
-    exec_expect(sync, "UPDATE galera_lease.member SET incarnation = x'11111111111111111111111111111111'", 0);
+    struct blocking *db = open_as("root", NULL, true, &error);
+    exec_expect(db, "UPDATE galera_lease.member SET incarnation = x'11111111111111111111111111111111'", 0);
     struct client *client = client_open(&seen, 1);
     struct client_heartbeat beat = {.heartbeat = 9};
     assert_int_equal(client_heartbeat(client, &beat), 0);
@@ -139,44 +141,44 @@ static void test_heartbeat_twin(void **state)
     wait_answer(client, &seen);
     assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
     client_free(client);
-    sync_close(sync);
+    blocking_close(db);
 }
 
 static void test_guard(void **state)
 {
-    struct sync_error error;
+    struct blocking_error error;
     (void)state;
 
-    struct sync *sync = open_as("root", NULL, true, &error);
-    exec_expect(sync, "CALL galera_lease.guard('cmon', 43)", 1644); /* outside a transaction */
-    exec_expect(sync, "START TRANSACTION", 0);
-    exec_expect(sync, "CALL galera_lease.guard('cmon', 43)", 0);
-    exec_expect(sync, "COMMIT", 0);
-    exec_expect(sync, "START TRANSACTION", 0);
-    exec_expect(sync, "CALL galera_lease.guard('cmon', 42)", 1452); /* an old epoch */
-    exec_expect(sync, "CALL galera_lease.guard('cmon', NULL)", 1644);
-    exec_expect(sync, "SET foreign_key_checks = 0", 0);
-    exec_expect(sync, "CALL galera_lease.guard('cmon', 42)", 1644);
-    exec_expect(sync, "ROLLBACK", 0);
+    struct blocking *db = open_as("root", NULL, true, &error);
+    exec_expect(db, "CALL galera_lease.guard('cmon', 43)", 1644); /* outside a transaction */
+    exec_expect(db, "START TRANSACTION", 0);
+    exec_expect(db, "CALL galera_lease.guard('cmon', 43)", 0);
+    exec_expect(db, "COMMIT", 0);
+    exec_expect(db, "START TRANSACTION", 0);
+    exec_expect(db, "CALL galera_lease.guard('cmon', 42)", 1452); /* an old epoch */
+    exec_expect(db, "CALL galera_lease.guard('cmon', NULL)", 1644);
+    exec_expect(db, "SET foreign_key_checks = 0", 0);
+    exec_expect(db, "CALL galera_lease.guard('cmon', 42)", 1644);
+    exec_expect(db, "ROLLBACK", 0);
     /* lowering the row by hand does not open an old epoch again */
-    exec_expect(sync, "SET foreign_key_checks = 1", 0);
-    exec_expect(sync, "UPDATE galera_lease.lease SET epoch = 41", 0);
-    exec_expect(sync, "START TRANSACTION", 0);
-    exec_expect(sync, "CALL galera_lease.guard('cmon', 41)", 1452);
-    exec_expect(sync, "ROLLBACK", 0);
-    exec_expect(sync, "UPDATE galera_lease.lease SET epoch = 43", 0);
+    exec_expect(db, "SET foreign_key_checks = 1", 0);
+    exec_expect(db, "UPDATE galera_lease.lease SET epoch = 41", 0);
+    exec_expect(db, "START TRANSACTION", 0);
+    exec_expect(db, "CALL galera_lease.guard('cmon', 41)", 1452);
+    exec_expect(db, "ROLLBACK", 0);
+    exec_expect(db, "UPDATE galera_lease.lease SET epoch = 43", 0);
     struct table *table = NULL;
-    assert_int_equal(sync_query(sync, false, "SELECT COUNT(*) FROM galera_lease.guard", &table, &error), 0);
+    assert_int_equal(blocking_query(db, false, "SELECT COUNT(*) FROM galera_lease.guard", &table, &error), 0);
     assert_string_equal(table_text(table, 0, 0), "0");
     table_free(table);
-    sync_close(sync);
+    blocking_close(db);
 }
 
 /* What every node would refuse is dropped at once; and history never stands in the way of a heartbeat. */
 static void test_history_refused(void **state)
 {
     struct seen seen = {};
-    struct sync_error error;
+    struct blocking_error error;
     struct client_event event = {
         .number = 10, .at_ms = (uint64_t)time(NULL) * 1000, .epoch = 43, .what = "acquired"};
     struct client_heartbeat beat = {.heartbeat = 20, .take_over = true};
@@ -184,17 +186,17 @@ static void test_history_refused(void **state)
     int pushed = 0;
     (void)state;
 
-    struct sync *sync = open_as("root", NULL, true, &error);
+    struct blocking *db = open_as("root", NULL, true, &error);
     struct client *client = client_open(&seen, 1);
-    exec_expect(sync, "RENAME TABLE galera_lease.event TO galera_lease.event_away", 0);
+    exec_expect(db, "RENAME TABLE galera_lease.event TO galera_lease.event_away", 0);
     assert_int_equal(client_event(client, &event), 0);
     wait_answer(client, &seen);
     assert_true(seen.last.kind == CLIENT_EVENT && seen.last.answer == LEASE_ANSWER_REFUSED);
     assert_int_equal(seen.last.error, 1146);
-    exec_expect(sync, "RENAME TABLE galera_lease.event_away TO galera_lease.event", 0);
+    exec_expect(db, "RENAME TABLE galera_lease.event_away TO galera_lease.event", 0);
 
     /* A lock is for the time being: it is tried again, and the heartbeat does not wait for it. */
-    exec_expect(sync, "LOCK TABLES galera_lease.event WRITE", 0);
+    exec_expect(db, "LOCK TABLES galera_lease.event WRITE", 0);
     while (pushed < CLIENT_QUEUE_MAX && client_event(client, &event) == 0) {
         pushed++;
         event.number++;
@@ -206,32 +208,32 @@ static void test_history_refused(void **state)
     assert_true(seen.last.kind == CLIENT_HEARTBEAT && seen.last.answer == LEASE_ANSWER_ROW);
     client_status(client, &status);
     assert_int_equal(status.queued, pushed);
-    exec_expect(sync, "UNLOCK TABLES", 0);
+    exec_expect(db, "UNLOCK TABLES", 0);
     client_tick(client, now_ns());
     for (int i = 0; i < pushed; i++) {
         wait_answer(client, &seen);
         assert_true(seen.last.kind == CLIENT_EVENT && seen.last.answer == LEASE_ANSWER_ROW);
     }
     assert_true(client_idle(client));
-    exec_expect(sync, "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY LIMIT 3", 0);
+    exec_expect(db, "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY LIMIT 3", 0);
     /* Of two more that are as old, the open alarm stays. */
-    exec_expect(sync,
+    exec_expect(db,
                 "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY, alarm = TRUE WHERE at > "
                 "UTC_TIMESTAMP(3) - INTERVAL 7 DAY LIMIT 2",
                 0);
-    exec_expect(sync, "UPDATE galera_lease.event SET acked_at = at WHERE alarm AND acked_at IS NULL LIMIT 1",
+    exec_expect(db, "UPDATE galera_lease.event SET acked_at = at WHERE alarm AND acked_at IS NULL LIMIT 1",
                 0);
     assert_int_equal(client_forget(client, 7), 0);
     wait_answer(client, &seen);
     assert_true(seen.last.kind == CLIENT_FORGET && seen.last.answer == LEASE_ANSWER_ROW);
     struct table *table = NULL;
-    assert_int_equal(sync_query(sync, false, "SELECT COUNT(*) FROM galera_lease.event", &table, &error), 0);
+    assert_int_equal(blocking_query(db, false, "SELECT COUNT(*) FROM galera_lease.event", &table, &error), 0);
     uint64_t left = 0;
     assert_true(table_u64(table, 0, 0, &left));
     assert_int_equal(left, pushed + 1 - 4); /* one was there before */
     table_free(table);
     client_free(client);
-    sync_close(sync);
+    blocking_close(db);
 }
 
 int db_live_rows(void)

@@ -9,7 +9,7 @@ static void test_init(void **state)
                                .sidecar = {"sc", "localhost", "it's\\secret"},
                                .operator_ = {"op", "localhost", "o"},
                                .reader = {"rd", "localhost", "r"}};
-    struct sync_error error = {};
+    struct blocking_error error = {};
     char step[128];
     (void)state;
 
@@ -17,24 +17,24 @@ static void test_init(void **state)
     assert_null(open_as("root", NULL, true, &error));
     assert_int_equal(error.error, 1146);
     for (int i = 0; i < 2; i++) { /* twice: the second changes nothing */
-        struct sync *sync = open_as("root", NULL, false, &error);
-        assert_non_null(sync);
-        int r = schema_apply(sync, &plan, step, &error);
+        struct blocking *db = open_as("root", NULL, false, &error);
+        assert_non_null(db);
+        int r = schema_apply(db, &plan, step, &error);
         if (r != 0)
             print_error("%s: %u %s\n", step, error.error, error.text);
         assert_int_equal(r, 0);
-        sync_close(sync);
+        blocking_close(db);
     }
-    struct sync *sync = open_as("sc", "it's\\secret", true, &error);
-    assert_non_null(sync);
-    assert_true(sync_facts(sync)->instance != 0 && sync_facts(sync)->primary);
+    struct blocking *db = open_as("sc", "it's\\secret", true, &error);
+    assert_non_null(db);
+    assert_true(blocking_facts(db)->instance != 0 && blocking_facts(db)->primary);
     struct lease_row row;
     bool found = false;
-    assert_int_equal(sync_lease(sync, false, "cmon", &row, &found, &error), SYNC_OK);
+    assert_int_equal(blocking_lease(db, false, "cmon", &row, &found, &error), BLOCKING_OK);
     assert_true(found && row.state == LEASE_ROW_FREE && row.ttl_ms == 20000 && row.epoch_table == 0);
-    assert_int_equal(sync_lease(sync, false, "other", &row, &found, &error), SYNC_OK);
+    assert_int_equal(blocking_lease(db, false, "other", &row, &found, &error), BLOCKING_OK);
     assert_false(found);
-    sync_close(sync);
+    blocking_close(db);
     assert_null(open_as("sc", "wrong", true, &error));
     assert_int_equal(error.error, 1045);
     assert_int_equal(error.answer, LEASE_ANSWER_REFUSED);
@@ -42,48 +42,48 @@ static void test_init(void **state)
 
 static void test_unknown_schema(void **state)
 {
-    struct sync_error error;
+    struct blocking_error error;
     (void)state;
 
-    struct sync *sync = open_as("root", NULL, false, &error);
+    struct blocking *db = open_as("root", NULL, false, &error);
     assert_int_equal(
-        sync_exec(sync, "INSERT INTO galera_lease.schema_version VALUES (99, NOW())", NULL, &error), 0);
+        blocking_exec(db, "INSERT INTO galera_lease.schema_version VALUES (99, NOW())", NULL, &error), 0);
     assert_null(open_as("root", NULL, true, &error));
     assert_int_equal(error.error, WORKER_ERROR_SCHEMA);
     assert_int_equal(
-        sync_exec(sync, "DELETE FROM galera_lease.schema_version WHERE version = 99", NULL, &error), 0);
-    sync_close(sync);
+        blocking_exec(db, "DELETE FROM galera_lease.schema_version WHERE version = 99", NULL, &error), 0);
+    blocking_close(db);
 }
 
 static void test_rights(void **state)
 {
-    struct sync_error error;
+    struct blocking_error error;
     (void)state;
 
-    struct sync *sync = open_as("sc", "it's\\secret", true, &error);
-    exec_expect(sync, "UPDATE galera_lease.epoch SET epoch = 9", 1142);
-    exec_expect(sync, "INSERT INTO galera_lease.epoch VALUES ('x', 1)", 1142);
-    exec_expect(sync, "DELETE FROM galera_lease.epoch", 1142);
-    exec_expect(sync, "DELETE FROM galera_lease.lease", 1142);
-    exec_expect(sync, "INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)", 1142);
-    exec_expect(sync, "UPDATE galera_lease.lease SET name = 'x'", 1143);
-    exec_expect(sync, "DELETE FROM galera_lease.request", 1142);
-    exec_expect(sync, "INSERT INTO galera_lease.guard VALUES ('1', 'cmon', 0)", 1142);
-    exec_expect(sync, "CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", 1142);
-    sync_close(sync);
-    sync = open_as("rd", "r", true, &error);
-    assert_non_null(sync);
-    exec_expect(sync, "CALL galera_lease.step_down('cmon', '')", 1370);
-    exec_expect(sync, "UPDATE galera_lease.member SET heartbeat = 0", 1142);
-    sync_close(sync);
+    struct blocking *db = open_as("sc", "it's\\secret", true, &error);
+    exec_expect(db, "UPDATE galera_lease.epoch SET epoch = 9", 1142);
+    exec_expect(db, "INSERT INTO galera_lease.epoch VALUES ('x', 1)", 1142);
+    exec_expect(db, "DELETE FROM galera_lease.epoch", 1142);
+    exec_expect(db, "DELETE FROM galera_lease.lease", 1142);
+    exec_expect(db, "INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)", 1142);
+    exec_expect(db, "UPDATE galera_lease.lease SET name = 'x'", 1143);
+    exec_expect(db, "DELETE FROM galera_lease.request", 1142);
+    exec_expect(db, "INSERT INTO galera_lease.guard VALUES ('1', 'cmon', 0)", 1142);
+    exec_expect(db, "CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", 1142);
+    blocking_close(db);
+    db = open_as("rd", "r", true, &error);
+    assert_non_null(db);
+    exec_expect(db, "CALL galera_lease.step_down('cmon', '')", 1370);
+    exec_expect(db, "UPDATE galera_lease.member SET heartbeat = 0", 1142);
+    blocking_close(db);
 }
 
 /* How many bytes go out for a heartbeat. */
-static uint64_t heartbeat_bytes(struct sync *root)
+static uint64_t heartbeat_bytes(struct blocking *root)
 {
     struct client_heartbeat beat = {.heartbeat = 1, .role = "follower", .take_over = true};
     struct seen seen = {};
-    struct sync_error error;
+    struct blocking_error error;
     struct client *client = client_open(&seen, 1);
     uint64_t sent[2];
 
@@ -94,8 +94,8 @@ static uint64_t heartbeat_bytes(struct sync *root)
         assert_int_equal(client_heartbeat(client, &beat), 0);
         wait_answer(client, &seen);
         assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
-        assert_int_equal(sync_query(root, false, "SHOW STATUS LIKE 'wsrep_replicated_bytes'", &t, &error),
-                         SYNC_OK);
+        assert_int_equal(blocking_query(root, false, "SHOW STATUS LIKE 'wsrep_replicated_bytes'", &t, &error),
+                         BLOCKING_OK);
         assert_true(table_u64(t, 0, 1, &sent[i]));
         table_free(t);
     }
@@ -107,8 +107,8 @@ static uint64_t heartbeat_bytes(struct sync *root)
 static void test_little_is_logged(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     char step[128];
     (void)state;
 
@@ -120,7 +120,7 @@ static void test_little_is_logged(void **state)
     assert_true(with > 0 && with < 600 && without > 3 * with);
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_OK);
     assert_int_equal(heartbeat_bytes(root), with);
-    sync_close(root);
+    blocking_close(root);
 }
 
 /* What it has replaced until then is of its revision: an earlier init leaves it alone, the next one goes on.
@@ -128,8 +128,8 @@ static void test_little_is_logged(void **state)
 static void test_an_init_that_ends_half_way(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     struct table *t = NULL;
     char step[128], sql[160];
     uint64_t replaced;
@@ -143,20 +143,20 @@ static void test_an_init_that_ends_half_way(void **state)
              "SELECT COUNT(*) FROM galera_lease.schema_code WHERE object IN ('PROCEDURE guard', 'VIEW "
              "controllers') AND revision = %u AND source = ''",
              (unsigned)SCHEMA_REVISION);
-    assert_int_equal(sync_query(root, false, sql, &t, &error), SYNC_OK);
+    assert_int_equal(blocking_query(root, false, sql, &t, &error), BLOCKING_OK);
     assert_true(table_u64(t, 0, 0, &replaced) && replaced == 2);
     table_free(t);
     exec_expect(root, "DROP TABLE galera_lease.leader", 0);
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_OK);
-    sync_close(root);
+    blocking_close(root);
 }
 
 /* Without SUPER a server that replicates lets nobody make triggers: nothing is begun. */
 static void test_who_may_not_make_triggers(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     char step[128];
     (void)state;
 
@@ -165,7 +165,7 @@ static void test_who_may_not_make_triggers(void **state)
     exec_expect(root, "REVOKE SUPER ON *.* FROM dba@localhost", 0);
     exec_expect(root, "DROP VIEW galera_lease.alarms", 0);
     exec_expect(root, "DROP TRIGGER galera_lease.lease_makes_epoch", 0);
-    struct sync *dba = open_as("dba", "d", false, &error);
+    struct blocking *dba = open_as("dba", "d", false, &error);
 
     assert_non_null(dba);
     assert_int_equal(schema_apply(dba, &plan, step, &error), SCHEMA_RIGHTS);
@@ -174,17 +174,17 @@ static void test_who_may_not_make_triggers(void **state)
     exec_expect(root, "SET GLOBAL log_bin_trust_function_creators = 1", 0);
     assert_int_equal(schema_apply(dba, &plan, step, &error), SCHEMA_OK);
     exec_expect(root, "SET GLOBAL log_bin_trust_function_creators = 0", 0);
-    sync_close(dba);
+    blocking_close(dba);
     exec_expect(root, "DROP USER dba@localhost", 0);
-    sync_close(root);
+    blocking_close(root);
 }
 
 /* An administrator who may not grant the right to it: the rest is made all the same. */
 static void test_who_may_not_log_less(void **state)
 {
     struct schema_plan plan = {.lease = "second", .ttl_ms = 20000};
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     char step[128];
     (void)state;
 
@@ -193,7 +193,7 @@ static void test_who_may_not_log_less(void **state)
     exec_expect(root, "CREATE USER dba@localhost IDENTIFIED BY 'd'", 0);
     exec_expect(root, "GRANT ALL ON galera_lease.* TO dba@localhost WITH GRANT OPTION", 0);
     exec_expect(root, "GRANT SELECT ON mysql.* TO dba@localhost", 0);
-    struct sync *dba = open_as("dba", "d", false, &error);
+    struct blocking *dba = open_as("dba", "d", false, &error);
 
     assert_non_null(dba);
     int r = schema_apply(dba, &plan, step, &error);
@@ -201,11 +201,11 @@ static void test_who_may_not_log_less(void **state)
     if (r != SCHEMA_OK)
         print_error("%s: %u %s\n", step, error.error, error.text);
     assert_int_equal(r, SCHEMA_OK);
-    sync_close(dba);
+    blocking_close(dba);
     exec_expect(root, "DELETE FROM galera_lease.lease WHERE name = 'second'", 0);
     exec_expect(root, "DROP USER dba@localhost", 0);
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_OK);
-    sync_close(root);
+    blocking_close(root);
 }
 
 int db_live_schema(void)

@@ -34,7 +34,7 @@ static const char *const defaults[] = {
 };
 
 /* As they were before the test; root's own sessions get them, too. */
-static void reset(struct sync *root)
+static void reset(struct blocking *root)
 {
     exec_expect(root,
                 "SET GLOBAL autocommit = 1, GLOBAL completion_type = 0, GLOBAL tx_read_only = 0, GLOBAL "
@@ -52,8 +52,8 @@ static void reset(struct sync *root)
 /* The lease can be taken, and what was written is committed: another session sees it. */
 static void test_defaults(void **state)
 {
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     char sql[256];
     (void)state;
 
@@ -71,15 +71,15 @@ static void test_defaults(void **state)
         client_free(second);
         reset(root);
     }
-    sync_close(root);
+    blocking_close(root);
 }
 
 /* What a session cannot lift is said, with what to do, for as long as it lasts. */
 static void test_limits_of_the_account(void **state)
 {
     struct seen seen = {};
-    struct sync_error error;
-    struct sync *root = open_as("root", NULL, false, &error);
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
     (void)state;
 
     exec_expect(root, "ALTER USER sc@localhost WITH MAX_UPDATES_PER_HOUR 1", 0);
@@ -103,7 +103,7 @@ static void test_limits_of_the_account(void **state)
     take(client, &seen);
     assert_null(client_kept(client));
     client_free(client);
-    sync_close(root);
+    blocking_close(root);
 }
 
 int db_live_session(void)

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/options.h"
+#include "config/options.h"
 #include "db/schema.h"
 #include "kit.h"
 

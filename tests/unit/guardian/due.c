@@ -57,7 +57,7 @@ static void test_order_without_arming(void **state)
     begin();
     start();
     page_order_fence(page, 5);
-    keeper_wake(&keeper);
+    guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
     assert_true(page_stopped(page, &epoch) && epoch == 5);
     assert_string_equal(contents("log"), "fence epoch=5 reason=ordered\n");
@@ -126,16 +126,16 @@ static void test_guardian_dies(void **state)
     start();
     arm(7, 0);
     wait_until("a fence", fence_tried);
-    kill(keeper.pid, SIGKILL);
-    keeper_reap(&keeper);
+    kill(guardian_process.pid, SIGKILL);
+    guardian_process_reap(&guardian_process);
     touch("may");
     start();
     wait_until("stopped", is_stopped);
-    kill(keeper.pid, SIGKILL);
-    keeper_reap(&keeper);
-    assert_true(read(keeper.notify_fd, &count, sizeof count) < 0 || count > 0);
+    kill(guardian_process.pid, SIGKILL);
+    guardian_process_reap(&guardian_process);
+    assert_true(read(guardian_process.notify_fd, &count, sizeof count) < 0 || count > 0);
     start();
-    struct pollfd news = {.fd = keeper.notify_fd, .events = POLLIN};
+    struct pollfd news = {.fd = guardian_process.notify_fd, .events = POLLIN};
 
     assert_int_equal(poll(&news, 1, 5000), 1);
     assert_true(is_stopped());

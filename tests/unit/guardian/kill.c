@@ -44,7 +44,7 @@ static void fence_now(uint64_t promote)
 {
     atomic_store(&page->promotes[0], promote);
     page_order_fence(page, 7);
-    keeper_wake(&keeper);
+    guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
     assert_int_equal(page_disarm(page), PAGE_OK);
     page_promote_over(page);
@@ -223,7 +223,7 @@ static void test_running_promote_is_killed(void **state)
     assert_int_equal(hook_dispatch(&run), HOOK_RUNNING);
     assert_true(run.child.supervisor != 0 && atomic_load(&page->promotes[0]) == run.child.supervisor);
     page_order_fence(page, 7);
-    keeper_wake(&keeper);
+    guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
     bool lives_on = strstr(contents("log"), "promote-lives") != NULL;
 
@@ -238,7 +238,7 @@ static void test_running_promote_is_killed(void **state)
     hook_deinit(&run);
     /* And now nothing starts. */
     unlink(in_folder("promoting"));
-    assert_int_equal(hook_run_sync(&spec, &facts, NULL, NULL), HOOK_FAILED);
+    assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_FAILED);
     assert_false(exists("promoting"));
 }
 
@@ -269,10 +269,10 @@ static void test_without_its_cgroup(void **state)
     spec.path = path;
     spec.cgroup = nowhere;
     spec.page_fd = page_fd;
-    assert_int_equal(hook_run_sync(&spec, &facts, NULL, NULL), HOOK_FAILED);
+    assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_FAILED);
     assert_false(exists("promoted"));
     page_order_fence(page, 7);
-    keeper_wake(&keeper);
+    guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
     assert_true(exists("fenced"));
 }

@@ -14,7 +14,7 @@
 static char home[] = "/tmp/galera-lease-guardian-XXXXXX";
 struct page_config config;
 struct page *page;
-struct keeper keeper;
+struct guardian_process guardian_process;
 struct clocks sidecar_clock;
 int page_fd = -1, lock_fd = -1;
 char folder[128];
@@ -87,7 +87,7 @@ void begin(void)
     assert_int_equal(page_create(&config, &page, &page_fd), 0);
     lock_fd = open(in_folder("lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(flock(lock_fd, LOCK_EX | LOCK_NB), 0);
-    assert_int_equal(keeper_init(&keeper, getenv("GUARDIAN"), page_fd, lock_fd), 0);
+    assert_int_equal(guardian_process_init(&guardian_process, getenv("GUARDIAN"), page_fd, lock_fd), 0);
 }
 
 void arm(uint64_t epoch, uint64_t ns)
@@ -95,17 +95,17 @@ void arm(uint64_t epoch, uint64_t ns)
     clocks_sample(&sidecar_clock);
     page_arm(page, epoch, sidecar_clock.fast_ns + config.kill_budget_ns + config.margin_ns + ns,
              &sidecar_clock);
-    keeper_wake(&keeper);
+    guardian_process_wake(&guardian_process);
 }
 
 void start(void)
 {
-    assert_int_equal(keeper_start(&keeper), 0);
+    assert_int_equal(guardian_process_start(&guardian_process), 0);
 }
 
 bool running(void)
 {
-    struct pollfd ended = {.fd = keeper.pidfd, .events = POLLIN};
+    struct pollfd ended = {.fd = guardian_process.pidfd, .events = POLLIN};
 
     return poll(&ended, 1, 0) == 0;
 }
@@ -118,7 +118,7 @@ void wait_until(const char *what, bool (*done)(void))
         if (hook_now_ns() > end)
             fail_msg("not within %llu s: %s; log:\n%s", (unsigned long long)(PATIENCE / S), what,
                      contents("log"));
-        poll(&(struct pollfd){.fd = keeper.notify_fd, .events = POLLIN}, 1, 5);
+        poll(&(struct pollfd){.fd = guardian_process.notify_fd, .events = POLLIN}, 1, 5);
     }
 }
 
@@ -147,8 +147,8 @@ bool is_over(void)
 int tear_down(void **state)
 {
     (void)state;
-    keeper_kill(&keeper);
-    keeper_deinit(&keeper);
+    guardian_process_kill(&guardian_process);
+    guardian_process_deinit(&guardian_process);
     page = page_unmap(page);
     close(page_fd);
     if (lock_fd >= 0)

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "guardian/keeper.h"
+#include "guardian/process.h"
 #include "guardian/page.h"
 
 #define MS       UINT64_C(1000000)
@@ -30,7 +30,7 @@ extern struct page_config config; /* what the next page is made of: set_up() fil
 extern struct page *page;
 extern int page_fd, lock_fd;
 extern char folder[128]; /* the test's own */
-extern struct keeper keeper;
+extern struct guardian_process guardian_process;
 extern struct clocks sidecar_clock;
 
 /* Once for all tests, and around each: a folder of its own, the two hooks, a controller that runs. */

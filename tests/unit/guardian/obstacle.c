@@ -91,7 +91,7 @@ static void test_unwatched(void **state)
         count++;
     while (waitpid(-1, NULL, WNOHANG) > 0) /* of earlier tests */
         ;
-    int r = keeper_start(&keeper);
+    int r = guardian_process_start(&guardian_process);
     pid_t left = waitpid(-1, NULL, WNOHANG);
     int error = errno;
 
@@ -99,8 +99,8 @@ static void test_unwatched(void **state)
         close(held[--count]);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
     assert_int_equal(r, -EMFILE);
-    assert_int_equal(keeper.pid, 0);
-    assert_int_equal(keeper.pidfd, -1);
+    assert_int_equal(guardian_process.pid, 0);
+    assert_int_equal(guardian_process.pidfd, -1);
     assert_int_equal(left, -1);
     assert_int_equal(error, ECHILD);
     start(); /* and now it can */
@@ -118,7 +118,7 @@ static void test_memory(void **state)
     start();
     arm(7, 0);
     wait_until("stopped", is_stopped);
-    snprintf(path, sizeof path, "/proc/%d/status", (int)keeper.pid);
+    snprintf(path, sizeof path, "/proc/%d/status", (int)guardian_process.pid);
     assert_int_equal(fsio_read(path, text, sizeof text, NULL), 0);
     assert_non_null(strstr(text, "RssAnon:"));
     assert_int_equal(sscanf(strstr(text, "RssAnon:"), "RssAnon: %ld kB", &anon), 1);

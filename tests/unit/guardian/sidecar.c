@@ -23,9 +23,9 @@ static void watch_stand_in(void)
         pause();
         _exit(0);
     }
-    close(keeper.self_fd);
-    keeper.self_fd = (int)syscall(SYS_pidfd_open, stand_in, 0);
-    assert_true(keeper.self_fd >= 0);
+    close(guardian_process.self_fd);
+    guardian_process.self_fd = (int)syscall(SYS_pidfd_open, stand_in, 0);
+    assert_true(guardian_process.self_fd >= 0);
 }
 
 static void kill_stand_in(void)
@@ -91,12 +91,12 @@ static void test_keeps_only_what_it_was_given(void **state)
     start();
     touch("runs");
     arm(1, 3600 * S);
-    kill(keeper.pid, SIGTERM); /* it has begun when it obeys */
+    kill(guardian_process.pid, SIGTERM); /* it has begun when it obeys */
     wait_until("stopped", is_stopped);
     for (int fd = 0; fd <= high; fd++) {
         char path[64], target[512] = "";
 
-        snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)keeper.pid, fd);
+        snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)guardian_process.pid, fd);
         if (readlink(path, target, sizeof target - 1) > 0)
             assert_null(strstr(target, "/theirs"));
     }
@@ -118,14 +118,14 @@ static void test_early_sigterm(void **state)
         touch("runs");
         arm(i, 3600 * S);
         start();
-        kill(keeper.pid, signals[i / 2 % 2]);
+        kill(guardian_process.pid, signals[i / 2 % 2]);
         signal(signals[i / 2 % 2], SIG_DFL);
         signal(SIGCHLD, SIG_DFL);
         wait_until("stopped", is_stopped);
         assert_true(running());
         assert_int_equal(page_disarm(page), PAGE_OK);
-        kill(keeper.pid, SIGKILL);
-        keeper_reap(&keeper);
+        kill(guardian_process.pid, SIGKILL);
+        guardian_process_reap(&guardian_process);
     }
     assert_non_null(strstr(contents("log"), "fence epoch=0 reason=sigterm\nfence epoch=1 reason=sigterm\n"));
 }
@@ -138,9 +138,9 @@ static void test_sighup_is_no_order(void **state)
     touch("runs");
     arm(1, 3600 * S);
     start();
-    kill(keeper.pid, SIGHUP); /* maybe before its main has begun ... */
+    kill(guardian_process.pid, SIGHUP); /* maybe before its main has begun ... */
     poll(NULL, 0, 200);
-    kill(keeper.pid, SIGHUP); /* ... and surely afterwards */
+    kill(guardian_process.pid, SIGHUP); /* ... and surely afterwards */
     poll(NULL, 0, 200);
     assert_true(running());
     assert_string_equal(contents("log"), "");
@@ -153,7 +153,7 @@ static void test_sigterm_disarmed(void **state)
     (void)state;
     begin();
     start();
-    kill(keeper.pid, SIGTERM);
+    kill(guardian_process.pid, SIGTERM);
     poll(NULL, 0, 200);
     assert_true(running());
     arm(7, 3600 * S); /* the order was for nothing, and is not kept for later */

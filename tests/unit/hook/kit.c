@@ -69,7 +69,7 @@ enum hook_outcome go(enum hook_kind kind, const char *name, uint64_t budget_ns, 
     lines = 0;
     if (running)
         return hook_start(running, &spec, &facts, line_fn, NULL) == 0 ? HOOK_RUNNING : HOOK_NOT_RUN;
-    return hook_run_sync(&spec, &facts, line_fn, NULL);
+    return hook_run_blocking(&spec, &facts, line_fn, NULL);
 }
 
 enum hook_outcome run(enum hook_kind kind, const char *name, uint64_t budget_ns)

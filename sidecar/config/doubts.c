@@ -1,0 +1,58 @@
+/* Values that are valid, but are read in another way than they were probably meant. */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "config/reader.h"
+#include "util/address.h"
+
+/* The resolver reads 10.0.0.070 as 10.0.0.56, and 10.0.2 as 10.0.0.2. */
+void config_doubt_host(struct config_reader *r, const struct option_row *o, const char *text,
+                       const config_setting_t *where)
+{
+    char host[CONFIG_TEXT_MAX], taken[INET_ADDRSTRLEN];
+    struct in_addr v4;
+    struct address exact;
+
+    snprintf(host, sizeof host, "%.*s", (int)strcspn(text, ":/?#"), text);
+    if (!host[0] || host[strspn(host, "0123456789.")] || address_parse(host, &exact))
+        return;
+    if (inet_aton(host, &v4) && inet_ntop(AF_INET, &v4, taken, sizeof taken))
+        config_warn(r, where, "%s: %s is read as %s: write four numbers without leading zeros", o->name, host,
+                    taken);
+    else
+        config_flaw(r, where, "%s: %s is no IP address: write four numbers up to 255 without leading zeros",
+                    o->name, host);
+}
+
+static void doubt_address(struct config_reader *r, const struct option_row *o, const char *text,
+                          const config_setting_t *where)
+{
+    struct address network;
+    unsigned bits;
+    bool v6 = strchr(text, ':') != strrchr(text, ':');
+
+    if (strstr(text, "//") || address_parse_network(text, &network, &bits)) /* a URL has its own message */
+        return;
+    if (strpbrk(text, ",; /"))
+        config_warn(r, where, "%s: \"%s\" is neither one host nor one network", o->name, text);
+    else if (!v6)
+        config_doubt_host(r, o, text, where);
+}
+
+void config_doubt_text(struct config_reader *r, const struct option_row *o, const char *text,
+                       const config_setting_t *where)
+{
+    const char *scheme_end = strstr(text, "://");
+    bool free_text = strcmp(o->name, "health_text") == 0 || strcmp(o->name, "controller_command") == 0;
+
+    if (!text[0] || free_text)
+        return;
+    if (text[0] == ' ' || text[strlen(text) - 1] == ' ')
+        config_warn(r, where, "%s: \"%s\" begins or ends with a blank: it is taken as a part of the value",
+                    o->name, text);
+    else if (strcmp(o->name, "address") == 0)
+        doubt_address(r, o, text, where);
+    else if (o->type == OPTION_URL && scheme_end)
+        config_doubt_host(r, o, scheme_end + strlen("://"), where);
+}

@@ -1,0 +1,79 @@
+/* One configuration for all hosts: what it means on this one. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "config/reader.h"
+#include "util/address.h"
+
+/* A server that is only down has left the folder of its socket. */
+static bool has_server(const char *socket)
+{
+    char folder[sizeof((struct access_endpoint *)0)->socket];
+
+    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(socket, '/') - socket), socket);
+    return access(folder[0] ? folder : "/", F_OK) == 0;
+}
+
+/* Hosts without a server of their own do not all begin with the same one. */
+static size_t spread(const char *member, size_t count)
+{
+    size_t sum = 0;
+
+    for (; *member; member++)
+        sum = sum * 31 + (unsigned char)*member;
+    return sum % count;
+}
+
+/* The own node comes once, by its socket where there is one. The others follow in turn. */
+static void own_node_first(struct config *c)
+{
+    char listed[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX], nodes[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
+    size_t count = c->endpoint_count, node_count = 0, own = CONFIG_ENDPOINTS_MAX;
+    struct access_endpoint e;
+
+    memcpy(listed, c->endpoints, sizeof listed);
+    c->endpoint_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        access_endpoint_parse(listed[i], &e);
+        if (e.socket[0] && (has_server(e.socket) || strcmp(listed[i], c->controller_endpoint) == 0))
+            strcpy(c->endpoints[c->endpoint_count++], listed[i]);
+        if (e.socket[0])
+            continue;
+        if (own == CONFIG_ENDPOINTS_MAX && address_is_this_host(e.host))
+            own = node_count;
+        strcpy(nodes[node_count++], listed[i]);
+    }
+    bool has_socket = c->endpoint_count > 0, has_node = own < node_count;
+    size_t first = has_node ? own : node_count > 0 ? spread(c->member, node_count) : 0;
+
+    for (size_t i = 0; i < node_count; i++) {
+        const char *text = nodes[(first + i) % node_count];
+
+        if (i > 0 || !has_node || !has_socket || strcmp(text, c->controller_endpoint) == 0)
+            strcpy(c->endpoints[c->endpoint_count++], text);
+    }
+    if (c->endpoint_count == 0) { /* one socket, and no server yet */
+        memcpy(c->endpoints, listed, sizeof listed);
+        c->endpoint_count = count;
+    }
+}
+
+static void own_address(struct config *c)
+{
+    struct address network;
+    unsigned bits;
+
+    if (!address_parse_network(c->address, &network, &bits))
+        return;
+    strcpy(c->address_network, c->address);
+    if (!address_here(&network, bits, c->address, sizeof c->address))
+        c->address[0] = '\0';
+}
+
+void config_here(struct config *c)
+{
+    if (c->own_node_first)
+        own_node_first(c);
+    own_address(c);
+}

@@ -1,0 +1,201 @@
+#include "config/pem.h"
+
+#include <errno.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+#include <openssl/x509.h>
+#include <stdio.h>
+#include <string.h>
+
+#define MARK     "\xef\xbb\xbf"
+#define BEGIN    "-----BEGIN "
+#define LOOK_MAX (4L << 20) /* bytes; a bundle of all public authorities has 0.2 MB */
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL says what it is given */
+static int no_phrase(char *buf, int size, int rwflag, void *userdata)
+{
+    (void)buf, (void)size, (void)rwflag;
+    *(bool *)userdata = true;
+    return -1;
+}
+
+/* The first certificate, or the key, with @ret_locked: a pass phrase was asked for. */
+static X509 *read_cert(BIO *file)
+{
+    BIO_reset(file);
+    return PEM_read_bio_X509(file, NULL, NULL, NULL);
+}
+
+static EVP_PKEY *read_key(BIO *file, bool *ret_locked)
+{
+    BIO_reset(file);
+    return PEM_read_bio_PrivateKey(file, NULL, no_phrase, ret_locked);
+}
+
+/* Takes the ownership of nothing but what it makes itself. */
+static bool is_der_cert(BIO *file)
+{
+    BIO_reset(file);
+    X509 *cert = d2i_X509_bio(file, NULL);
+
+    X509_free(cert);
+    return cert != NULL;
+}
+
+static bool is_der_key(BIO *file)
+{
+    BIO_reset(file);
+    EVP_PKEY *key = d2i_PrivateKey_bio(file, NULL);
+
+    EVP_PKEY_free(key);
+    return key != NULL;
+}
+
+static bool is_pkcs12(BIO *file)
+{
+    BIO_reset(file);
+    PKCS12 *store = d2i_PKCS12_bio(file, NULL);
+
+    PKCS12_free(store);
+    return store != NULL;
+}
+
+static bool is_utf16(BIO *file)
+{
+    unsigned char begin[2] = {0};
+
+    BIO_reset(file);
+    return BIO_read(file, begin, 2) == 2 &&
+           (memcmp(begin, "\xff\xfe", 2) == 0 || memcmp(begin, "\xfe\xff", 2) == 0);
+}
+
+/* Of the block at offset @at. Only a certificate's length is checked: parsing a whole bundle is slow. */
+static bool is_whole(BIO *file, long at)
+{
+    char *name = NULL, *header = NULL;
+    unsigned char *data = NULL;
+    long length = 0, inner, back = BIO_tell(file);
+    int tag, class;
+    bool whole = BIO_seek(file, at) >= 0 && PEM_read_bio(file, &name, &header, &data, &length) == 1;
+    const unsigned char *der = data;
+
+    if (whole && strcmp(name, PEM_STRING_X509) == 0)
+        whole = ASN1_get_object(&der, &inner, &tag, &class, length) == V_ASN1_CONSTRUCTED;
+    OPENSSL_free(name);
+    OPENSSL_free(header);
+    OPENSSL_clear_free(data, (size_t)length);
+    return BIO_seek(file, back) >= 0 && whole;
+}
+
+/* OpenSSL skips a byte-order mark only where it begins to read: at the top, and right behind a block. */
+static bool begins_block(const char *line, bool first)
+{
+    const char *begin = line + (first && strncmp(line, MARK, strlen(MARK)) == 0 ? strlen(MARK) : 0);
+    const char *end =
+        strncmp(begin, BEGIN, strlen(BEGIN)) == 0 ? strstr(begin + strlen(BEGIN), "-----") : NULL;
+
+    return end && end[strspn(end, "- \t\r\n")] == '\0';
+}
+
+/* The libraries skip a damaged block in silence, or refuse the whole file. NULL: there is none. */
+static const char *find_damage(BIO *file, unsigned *ret_line)
+{
+    char line[1024];
+    const char *wrong = NULL;
+    bool first = true;
+
+    BIO_reset(file);
+    *ret_line = 1;
+    for (long at = 0; at < LOOK_MAX && BIO_gets(file, line, sizeof line) > 0; at = BIO_tell(file)) {
+        if (line[0] != '#' && strstr(line, BEGIN))
+            wrong = !begins_block(line, first)
+                        ? "-----BEGIN ...----- must stand alone on its line, with nothing before it"
+                    : !is_whole(file, at)
+                        ? "the block is incomplete, or its -----END ...----- is not alone on its line"
+                        : NULL;
+        if (wrong)
+            break;
+        first = strncmp(line, "-----END ", strlen("-----END ")) == 0;
+        *ret_line += strchr(line, '\n') != NULL;
+    }
+    explicit_bzero(line, sizeof line);
+    return wrong;
+}
+
+static bool has_cert(BIO *file)
+{
+    X509 *cert = read_cert(file);
+
+    X509_free(cert);
+    return cert != NULL;
+}
+
+static bool has_key(BIO *file, bool *ret_locked)
+{
+    EVP_PKEY *key = read_key(file, ret_locked);
+
+    EVP_PKEY_free(key);
+    return key != NULL;
+}
+
+/* NULL: it is fine. "%s" is for the path. */
+static const char *judge(BIO *file, bool key)
+{
+    bool locked = false;
+
+    if (is_utf16(file))
+        return "is UTF-16: save it as UTF-8";
+    if (key ? has_key(file, &locked) : has_cert(file))
+        return NULL;
+    if (locked)
+        return "is encrypted, and the sidecar cannot ask for its pass phrase: openssl pkey -in %s -out NEW "
+               "writes it without one";
+    if (is_pkcs12(file))
+        return key ? "is PKCS #12, not PEM: openssl pkcs12 -in %s -nocerts -nodes -out NEW converts it"
+                   : "is PKCS #12, not PEM: openssl pkcs12 -in %s -nokeys -out NEW converts it";
+    if (is_der_cert(file))
+        return key ? "contains a certificate, and no key"
+                   : "is DER, not PEM: openssl x509 -inform DER -in %s -out NEW converts it";
+    if (is_der_key(file))
+        return key ? "is DER, not PEM: openssl pkey -inform DER -in %s -out NEW converts it"
+                   : "contains a key, and no certificate";
+    if (key ? has_cert(file) : has_key(file, &locked) || locked)
+        return key ? "contains a certificate, and no key" : "contains a key, and no certificate";
+    return key ? "contains no private key as PEM (-----BEGIN PRIVATE KEY-----)"
+               : "contains no certificate as PEM (-----BEGIN CERTIFICATE-----)";
+}
+
+int pem_check(const char *path, bool key, char *reason, size_t size)
+{
+    BIO *file = BIO_new_file(path, "rb");
+    const char *wrong = file ? judge(file, key) : NULL;
+    unsigned line = 0;
+    const char *damage = file ? find_damage(file, &line) : NULL;
+
+    if (!file)
+        snprintf(reason, size, "cannot be read: %s", strerror(errno));
+    else if (damage)
+        snprintf(reason, size, "is damaged at line %u: %s", line, damage);
+    else if (wrong)
+        snprintf(reason, size, wrong, path);
+    BIO_free(file);
+    ERR_clear_error();
+    return !file || damage || wrong;
+}
+
+bool pem_pair(const char *cert_path, const char *key_path)
+{
+    BIO *cert_file = BIO_new_file(cert_path, "rb"), *key_file = BIO_new_file(key_path, "rb");
+    bool locked;
+    X509 *cert = cert_file ? read_cert(cert_file) : NULL;
+    EVP_PKEY *key = key_file ? read_key(key_file, &locked) : NULL;
+    bool fit = !cert || !key || X509_check_private_key(cert, key) == 1;
+
+    X509_free(cert);
+    EVP_PKEY_free(key);
+    BIO_free(cert_file);
+    BIO_free(key_file);
+    ERR_clear_error();
+    return fit;
+}

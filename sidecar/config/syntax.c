@@ -1,0 +1,218 @@
+/*
+ * What is wrong with a text that libconfig refuses: it only says "syntax error", and often a line too late.
+ * So the text is gone through once more, up to the first thing that a person would call the mistake.
+ */
+#include <regex.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "config/reader.h"
+#include "config/tokens.h"
+
+#define DEPTH_MAX 32
+#define SHOWN     60 /* bytes of a word, which may be a whole file */
+
+struct reading {
+    struct config_reader *r;
+    struct token token, sign; /* ... and the last "=" */
+    int line;
+    unsigned depth;
+    bool over; /* the mistake was named, or there is too much to look at */
+};
+
+static void next(struct reading *p)
+{
+    p->token = token_next(p->token.at + p->token.length);
+}
+
+/* One sentence about the place of the token. */
+__attribute__((format(printf, 2, 3))) static void say(struct reading *p, const char *format, ...)
+{
+    char text[300];
+    va_list args;
+
+    if (p->over)
+        return;
+    for (const char *at = p->r->text.text; at < p->token.at; at++)
+        p->line += *at == '\n';
+    struct config_line at = config_text_line(&p->r->text, p->line);
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    config_complain_at(p->r, at.file, at.line, "%s", text);
+    p->over = true;
+}
+
+static bool matches(const struct token *t, const char *pattern)
+{
+    char word[SHOWN + 2];
+    regex_t compiled;
+    bool found = false;
+
+    snprintf(word, sizeof word, "%.*s", (int)t->length, t->at);
+    if (regcomp(&compiled, pattern, REG_EXTENDED | REG_NOSUB | REG_ICASE) == 0) {
+        found = regexec(&compiled, word, 0, NULL, 0) == 0;
+        regfree(&compiled);
+    }
+    return found;
+}
+
+static bool is_name(const struct token *t)
+{
+    return t->kind == TOKEN_WORD && matches(t, "^[a-z*][-a-z0-9_*]*$");
+}
+
+static int shown(const struct token *t)
+{
+    return t->length < SHOWN ? (int)t->length : SHOWN;
+}
+
+/* The quotes that a word processor makes of ", and others that are none here. Bytes of the one at @text. */
+static size_t odd_quote(const char *text)
+{
+    static const char *const quotes[] = {"\xe2\x80\x9c",
+                                         "\xe2\x80\x9d",
+                                         "\xe2\x80\x9e",
+                                         "\xe2\x80\x9f",
+                                         "\xe2\x80\x98",
+                                         "\xe2\x80\x99",
+                                         "\xe2\x80\x9a",
+                                         "\xe2\x80\x9b",
+                                         "\xc2\xab",
+                                         "\xc2\xbb",
+                                         "\xe2\x80\xb9",
+                                         "\xe2\x80\xba",
+                                         "\xef\xbc\x82",
+                                         "'",
+                                         "`",
+                                         "\x93",
+                                         "\x94",
+                                         "\x84"};
+
+    for (size_t i = 0; i < sizeof quotes / sizeof quotes[0]; i++)
+        if (strncmp(text, quotes[i], strlen(quotes[i])) == 0)
+            return strlen(quotes[i]);
+    return 0;
+}
+
+/* A word where a value should be. */
+static void check_word(struct reading *p, const char *name)
+{
+    const struct token *t = &p->token;
+    const struct option_row *o = option_find(name);
+    size_t quote = odd_quote(t->at);
+
+    if (matches(t, "^(true|false|[-+]?([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(e[-+]?[0-9]+)?L?L?|0x[0-9a-f]+L?L?)$"))
+        return;
+    struct token behind = token_next(t->at + t->length);
+
+    if (is_name(t) && (token_is(&behind, '=') || token_is(&behind, ':'))) { /* the next option */
+        p->token = p->sign;
+        say(p, "%s: its value is missing", name);
+    } else if (quote > 0)
+        say(p, "%s: %.*s is the wrong kind of quote: write \"...\"", name, (int)quote, t->at);
+    else if (o && o->type == OPTION_SWITCH)
+        say(p, "%s: %.*s is neither true nor false", name, shown(t), t->at);
+    else
+        say(p, "%s: %.*s needs quotes around it: \"%.*s\"", name, shown(t), t->at, shown(t), t->at);
+}
+
+/* NOLINTBEGIN(misc-no-recursion): DEPTH_MAX bounds it */
+static void check_settings(struct reading *p, char end);
+
+static void check_value(struct reading *p, const char *name);
+
+/* Behind the bracket that opens it. */
+static void check_list(struct reading *p, const char *name, char end)
+{
+    while (!p->over && !token_is(&p->token, end)) {
+        check_value(p, name);
+        if (p->over || token_is(&p->token, end))
+            break;
+        if (p->token.kind == TOKEN_END)
+            say(p, "%s: the \"%c\" that ends its list is missing", name, end);
+        else if (!token_is(&p->token, ','))
+            say(p, "%s: a \",\" or the \"%c\" that ends its list is missing before \"%.*s\"", name, end,
+                shown(&p->token), p->token.at);
+        next(p);
+    }
+    next(p);
+}
+
+static void check_value(struct reading *p, const char *name)
+{
+    if (++p->depth > DEPTH_MAX)
+        p->over = true;
+    if (p->token.kind == TOKEN_WORD) {
+        check_word(p, name);
+        next(p);
+    } else if (p->token.kind == TOKEN_TEXT) {
+        while (p->token.kind == TOKEN_TEXT)
+            next(p);
+    } else if (token_is(&p->token, '(') || token_is(&p->token, '[')) {
+        char end = token_is(&p->token, '(') ? ')' : ']';
+
+        next(p);
+        check_list(p, name, end);
+    } else if (token_is(&p->token, '{')) {
+        next(p);
+        check_settings(p, '}');
+        next(p);
+    } else {
+        say(p, "%s: its value is missing", name);
+    }
+    p->depth--;
+}
+
+/* Up to the bracket @end; '\0': to the end of the text. */
+static void check_settings(struct reading *p, char end)
+{
+    char name[SHOWN + 1];
+
+    while (!p->over && !token_is(&p->token, end) && p->token.kind != TOKEN_END) {
+        if (matches(&p->token, "^@include$")) {
+            say(p, "write it alone on its line: @include \"FILE\"");
+            return;
+        }
+        if (end != '\0' && (token_is(&p->token, ')') || token_is(&p->token, ']'))) {
+            say(p, "a \"%c\" is missing before the \"%c\"", end, *p->token.at);
+            return;
+        }
+        if (token_is(&p->token, ';') || token_is(&p->token, ',')) {
+            say(p, "there is an extra \"%c\"", *p->token.at);
+            return;
+        }
+        if (!is_name(&p->token)) {
+            say(p, "\"%.*s\" is found where an option name is expected, as in: ttl = \"10s\";",
+                shown(&p->token), p->token.at);
+            return;
+        }
+        snprintf(name, sizeof name, "%.*s", (int)p->token.length, p->token.at);
+        next(p);
+        if (!token_is(&p->token, '=') && !token_is(&p->token, ':')) {
+            say(p, "%s: a \"=\" is missing after it", name);
+            return;
+        }
+        p->sign = p->token;
+        next(p);
+        check_value(p, name);
+        if (token_is(&p->token, ';') || token_is(&p->token, ','))
+            next(p);
+    }
+    if (end != '\0' && p->token.kind == TOKEN_END)
+        say(p, "a \"%c\" is missing", end);
+}
+
+/* NOLINTEND(misc-no-recursion) */
+
+void config_explain(struct config_reader *r, int line)
+{
+    struct reading p = {.r = r, .line = 1, .token = token_next(r->text.text)};
+    struct config_line at = config_text_line(&r->text, line);
+
+    check_settings(&p, '\0');
+    if (r->errors->count == 0)
+        config_complain_at(r, at.file, at.line, "syntax error");
+}

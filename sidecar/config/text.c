@@ -1,0 +1,300 @@
+#include "config/text.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "config/reader.h"
+#include "config/tokens.h"
+#include "util/fsio.h"
+
+/* One file on its way into the text. */
+struct source {
+    const char *name;
+    char *text;
+    const char *at; /* as far as it was taken */
+    int line;       /* there */
+    unsigned depth;
+    char open[256]; /* brackets that are open: their signs */
+    size_t open_count;
+    bool after_text; /* the last token was one */
+};
+
+static bool add_line(struct config_text *t, const char *file, int line)
+{
+    if (t->line_count == t->line_room) {
+        size_t room = t->line_room ? 2 * t->line_room : 256;
+        struct config_line *more = realloc(t->lines, room * sizeof *more);
+
+        if (!more)
+            return false;
+        t->lines = more;
+        t->line_room = room;
+    }
+    t->lines[t->line_count++] = (struct config_line){file, line};
+    return true;
+}
+
+static bool add(struct config_text *t, const char *text, size_t length)
+{
+    if (t->length + length >= t->room) {
+        size_t room = 2 * t->room + length + 1024;
+        char *more = realloc(t->text, room);
+
+        if (!more)
+            return false;
+        t->text = more;
+        t->room = room;
+    }
+    memcpy(t->text + t->length, text, length);
+    t->length += length;
+    t->text[t->length] = '\0';
+    return true;
+}
+
+static bool new_line(struct config_text *t, const struct source *s)
+{
+    return add(t, "\n", 1) && add_line(t, s->name, s->line);
+}
+
+/* Goes on to @end. Of what is passed over only the line ends are taken. */
+static bool pass(struct config_text *t, struct source *s, const char *end)
+{
+    bool ok = add(t, " ", 1);
+
+    for (; ok && s->at < end; s->at++)
+        if (*s->at == '\n') {
+            s->line++;
+            ok = new_line(t, s);
+        }
+    return ok;
+}
+
+/* ---- one file as it was saved ---- */
+
+/* In place: nothing grows. NULL, or what is wrong with it. */
+static const char *decode(char *text, size_t length)
+{
+    const unsigned char *b = (const unsigned char *)text;
+    size_t from = length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, to = 0;
+
+    if ((length >= 2 && ((b[0] == 0xff && b[1] == 0xfe) || (b[0] == 0xfe && b[1] == 0xff))) ||
+        memchr(text, '\0', length))
+        return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
+    for (; from < length; from++)
+        if (text[from] != '\r')
+            text[to++] = text[from];
+        else if (text[from + 1] != '\n')
+            text[to++] = '\n';
+    text[to] = '\0';
+    return NULL;
+}
+
+/* The whole file at @path, or NULL with what is wrong. */
+static char *load(const char *path, const char **ret_wrong)
+{
+    char *text = malloc(CONFIG_FILE_MAX + 1);
+    size_t length = 0;
+    int r = text ? fsio_read(path, text, CONFIG_FILE_MAX + 1, &length) : -ENOMEM;
+
+    *ret_wrong = text && r == 0 ? decode(text, length)
+                 : r == -EFBIG  ? "is larger than 1 MB"
+                                : "cannot be read";
+    if (!*ret_wrong)
+        return text;
+    free(text);
+    return NULL;
+}
+
+static const char *keep_name(struct config_text *t, const char *name)
+{
+    char **more = realloc(t->files, (t->file_count + 1) * sizeof *more);
+
+    if (!more)
+        return NULL;
+    t->files = more;
+    more[t->file_count] = strdup(name);
+    return more[t->file_count] ? more[t->file_count++] : NULL;
+}
+
+/* ---- and those that it includes ---- */
+
+/* NOLINTBEGIN(misc-no-recursion): CONFIG_DEPTH_MAX bounds it */
+
+static int take_file(struct config_reader *r, struct config_text *t, struct source *s);
+
+/* Where the file is that @s calls @name. */
+static void find(struct config_reader *r, const struct source *s, const char *name, char *ret, size_t size)
+{
+    const char *slash = strrchr(s->name, '/');
+
+    snprintf(ret, size, "%.*s%s", name[0] != '/' && slash ? (int)(slash - s->name) + 1 : 0, s->name, name);
+    if (strcmp(ret, name) == 0 || access(ret, F_OK) == 0 || access(name, F_OK) < 0)
+        return;
+    config_warn_at(
+        r, s->name, s->line,
+        "@include \"%s\": there is no %s, so the one in the working folder is read: write its full path",
+        name, ret);
+    snprintf(ret, size, "%s", name);
+}
+
+/* @text in its quotes. */
+static int include(struct config_reader *r, struct config_text *t, struct source *s, const struct token *text)
+{
+    char name[PATH_MAX], path[2 * PATH_MAX];
+    struct source in = {.line = 1, .depth = s->depth + 1};
+    const char *wrong = NULL;
+
+    snprintf(name, sizeof name, "%.*s", (int)text->length - 2, text->at + 1);
+    find(r, s, name, path, sizeof path);
+    if (in.depth > CONFIG_DEPTH_MAX)
+        wrong = "exceeds the limit of included files: do the files include each other?";
+    else
+        in.text = load(path, &wrong);
+    if (wrong) {
+        config_complain_at(r, s->name, s->line, "@include: %s %s", path, wrong);
+        return 1;
+    }
+    in.name = keep_name(t, path);
+    int result = in.name ? take_file(r, t, &in) : -ENOMEM;
+
+    free(in.text);
+    return result == 0 && !new_line(t, s) ? -ENOMEM : result;
+}
+
+/* Does the token at @at begin its line? */
+static bool begins_line(const struct source *s, const char *at)
+{
+    while (at > s->text && (at[-1] == ' ' || at[-1] == '\t'))
+        at--;
+    return at == s->text || at[-1] == '\n';
+}
+
+static void note_brackets(struct source *s, const struct token *token)
+{
+    if (token->kind != TOKEN_SIGN)
+        return;
+    if (strchr("([{", *token->at) && s->open_count < sizeof s->open)
+        s->open[s->open_count++] = *token->at;
+    else if (strchr(")]}", *token->at) && s->open_count > 0)
+        s->open_count--;
+}
+
+static bool in_list(const struct source *s)
+{
+    return s->open_count > 0 && s->open[s->open_count - 1] != '{';
+}
+
+/* ("a", "b",): from version 1.7 on libconfig takes commas with nothing behind them. All hosts shall read a
+ * file alike, so no version sees them. */
+static bool spare_comma(const struct source *s, const struct token *token, const struct token *next)
+{
+    return token_is(token, ',') && in_list(s) &&
+           (token_is(next, ',') || token_is(next, ')') || token_is(next, ']'));
+}
+
+static bool is_number(const struct token *token)
+{
+    size_t sign = *token->at == '-' || *token->at == '+';
+
+    return token->kind == TOKEN_WORD && token->length > sign &&
+           sign + strspn(token->at + sign, "0123456789") == token->length;
+}
+
+/* libconfig 1.5 cuts a number to 32 bits unless it ends with L. Leading zeros are dropped, so that no version
+ * can read it as octal. */
+static bool add_number(struct config_text *t, const char *text, size_t length)
+{
+    for (; length > 1 && *text == '0'; length--)
+        text++;
+    return add(t, text, length) && (length < strlen("2147483648") || add(t, "L", 1));
+}
+
+static bool take_token(struct config_text *t, struct source *s, const struct token *token,
+                       const struct token *next)
+{
+    static const char joint[] = {'"', CONFIG_JOINT};
+    bool joined = token->kind == TOKEN_TEXT && s->after_text && in_list(s),
+         spare = spare_comma(s, token, next);
+
+    note_brackets(s, token);
+    s->after_text = token->kind == TOKEN_TEXT;
+    s->at = token->at + token->length;
+    if (spare)
+        return true;
+    if (is_number(token))
+        return add_number(t, token->at, token->length);
+    return add(t, joined ? joint : token->at, joined ? 2 : 1) && add(t, token->at + 1, token->length - 1);
+}
+
+static int take_file(struct config_reader *r, struct config_text *t, struct source *s)
+{
+    int result = new_line(t, s) ? 0 : -ENOMEM;
+
+    s->at = s->text;
+    while (result == 0) {
+        struct token token = token_next(s->at), next;
+
+        if (token.comment && pass(t, s, token.comment))
+            config_warn_at(r, s->name, s->line, "a comment is not closed: nothing after its \"/*\" is read");
+        if (!pass(t, s, token.at))
+            return -ENOMEM;
+        if (token.kind == TOKEN_END)
+            return 0;
+        if (token.kind == TOKEN_UNCLOSED) {
+            config_complain_at(r, s->name, s->line, "a quote is opened and not closed on this line");
+            return 1;
+        }
+        next = token_next(token.at + token.length);
+        if (token.length == strlen("@include") && strncmp(token.at, "@include", token.length) == 0 &&
+            next.kind == TOKEN_TEXT && begins_line(s, token.at)) {
+            s->at = next.at + next.length;
+            result = include(r, t, s, &next);
+        } else if (!take_token(t, s, &token, &next)) {
+            result = -ENOMEM;
+        }
+    }
+    return result;
+}
+
+/* NOLINTEND(misc-no-recursion) */
+
+int config_text_read(struct config_reader *r, const char *path, struct config_text *ret)
+{
+    struct source s = {.line = 1};
+    const char *wrong;
+    int result;
+
+    *ret = (struct config_text){0};
+    s.text = load(path, &wrong);
+    if (wrong) {
+        config_complain_at(r, path, 0, "%s", wrong);
+        return 1;
+    }
+    s.name = keep_name(ret, path);
+    result = s.name ? take_file(r, ret, &s) : -ENOMEM;
+    free(s.text);
+    if (result < 0)
+        config_complain_at(r, path, 0, "cannot be read: %s", strerror(-result));
+    return result != 0;
+}
+
+void config_text_free(struct config_text *t)
+{
+    for (size_t i = 0; i < t->file_count; i++)
+        free(t->files[i]);
+    free(t->files);
+    free(t->lines);
+    free(t->text);
+    *t = (struct config_text){0};
+}
+
+struct config_line config_text_line(const struct config_text *t, int line)
+{
+    /* The first line end stands before the first line. */
+    return line >= 2 && (size_t)line - 2 < t->line_count ? t->lines[line - 2] : (struct config_line){NULL, 0};
+}

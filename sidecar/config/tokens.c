@@ -1,0 +1,73 @@
+#include "config/tokens.h"
+
+#include <string.h>
+
+static const char signs[] = "=:,;()[]{}";
+
+/* Bytes of the blank at @text, line ends included; 0: there is none. */
+static size_t blank(const char *text)
+{
+    static const char *const wide[] = {
+        "\xc2\xa0",     "\xe2\x80\x80", "\xe2\x80\x81", "\xe2\x80\x82", "\xe2\x80\x83", "\xe2\x80\x84",
+        "\xe2\x80\x85", "\xe2\x80\x86", "\xe2\x80\x87", "\xe2\x80\x88", "\xe2\x80\x89", "\xe2\x80\x8a",
+        "\xe2\x80\x8b", "\xe2\x80\xaf", "\xe3\x80\x80", "\xef\xbb\xbf", "\xa0"};
+
+    if (*text && strchr(" \t\n\r\f\v", *text))
+        return 1;
+    for (size_t i = 0; *text & 0x80 && i < sizeof wide / sizeof wide[0]; i++)
+        if (strncmp(text, wide[i], strlen(wide[i])) == 0)
+            return strlen(wide[i]);
+    return 0;
+}
+
+static bool begins_comment(const char *text)
+{
+    return text[0] == '#' || (text[0] == '/' && (text[1] == '/' || text[1] == '*'));
+}
+
+/* Behind the comment at @text. One that is not closed goes on to the end: @ret_open is where it begins. */
+static const char *skip_comment(const char *text, const char **ret_open)
+{
+    bool block = text[0] == '/' && text[1] == '*';
+    const char *end = block ? strstr(text + 2, "*/") : strchr(text, '\n');
+
+    if (end)
+        return block ? end + 2 : end;
+    if (block)
+        *ret_open = text;
+    return text + strlen(text);
+}
+
+static struct token text_at(const char *text)
+{
+    const char *end = text + 1;
+
+    while (*end && *end != '"' && *end != '\n')
+        end += end[0] == '\\' && end[1] && end[1] != '\n' ? 2 : 1;
+    bool closed = *end == '"';
+
+    return (struct token){closed ? TOKEN_TEXT : TOKEN_UNCLOSED, text, (size_t)(end - text) + closed, NULL};
+}
+
+struct token token_next(const char *text)
+{
+    const char *open = NULL, *end;
+    size_t step;
+
+    while ((step = blank(text)) > 0 || begins_comment(text))
+        text = step > 0 ? text + step : skip_comment(text, &open);
+    if (*text == '\0')
+        return (struct token){TOKEN_END, text, 0, open};
+    if (*text == '"')
+        return text_at(text);
+    if (strchr(signs, *text))
+        return (struct token){TOKEN_SIGN, text, 1, NULL};
+    for (end = text; *end && *end != '"' && !strchr(signs, *end) && blank(end) == 0 && !begins_comment(end);)
+        end++;
+    return (struct token){TOKEN_WORD, text, (size_t)(end - text), NULL};
+}
+
+bool token_is(const struct token *token, char sign)
+{
+    return token->kind == TOKEN_SIGN && *token->at == sign;
+}

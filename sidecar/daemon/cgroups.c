@@ -1,0 +1,50 @@
+#include "daemon/cgroups.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "util/log.h"
+
+void cgroups_init(struct cgroups *g, const struct config *c)
+{
+    char name[CONFIG_PATH_MAX];
+    struct stat state_dir = {0};
+
+    if (strcmp(c->cgroup, "off") == 0) {
+        log_info("containment", "Hooks run without a cgroup", NULL,
+                 "lease=%s kind=session why=\"cgroup = off\"", c->name);
+        return;
+    }
+    /* Two databases may have a lease and a member of the same names: the folder tells them apart. */
+    stat(c->state_dir, &state_dir);
+    snprintf(name, sizeof name, "%s@%s.%jx-%jx", c->name, c->member, (uintmax_t)state_dir.st_dev,
+             (uintmax_t)state_dir.st_ino);
+    int r = cgroup_base(name, g->base);
+
+    if (r == 0)
+        r = cgroup_slot(g->base, "controller", g->controller);
+    if (r == 0)
+        r = cgroup_slot(g->base, "hook", g->hook);
+    if (r == 0)
+        r = cgroup_slot(g->base, "guardian", g->guardian);
+    if (r == 0)
+        r = cgroup_slot(g->base, "notify", g->notify);
+    if (r == 0)
+        r = cgroup_slot(g->base, "precheck", g->precheck);
+    if (r < 0) {
+        *g = (struct cgroups){0};
+        log_warning(
+            "containment",
+            "Hooks run without a cgroup. A process that leaves its session is found by its environment only",
+            NULL, "lease=%s kind=session why=\"no writable cgroup v2: %s\"", c->name, strerror(-r));
+    } else {
+        /* Hooks of a sidecar that is gone: nobody would hear of their end. */
+        cgroup_kill(g->guardian);
+        cgroup_kill(g->hook);
+        cgroup_kill(g->notify);
+        cgroup_kill(g->precheck);
+        log_info("containment", "Hooks run in a cgroup", NULL, "lease=%s kind=cgroup path=%s", c->name,
+                 g->base);
+    }
+}

@@ -1,0 +1,20 @@
+#pragma once
+/* The cgroups in which the controller and the hooks run. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "config/config.h"
+#include "proc/cgroup.h"
+
+/* All paths are empty if there are no cgroups. */
+struct cgroups {
+    char base[CGROUP_PATH_MAX];
+    char controller[CGROUP_PATH_MAX];
+    char hook[CGROUP_PATH_MAX];
+    char guardian[CGROUP_PATH_MAX];
+    char notify[CGROUP_PATH_MAX];
+    char precheck[CGROUP_PATH_MAX];
+};
+
+/* Creates them, and kills the hooks that a previous sidecar left there. */
+void cgroups_init(struct cgroups *cgroups, const struct config *config);

@@ -1,0 +1,208 @@
+#include "daemon/controller.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <sys/inotify.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "proc/cgroup.h"
+#include "proc/kill.h"
+#include "proc/unit.h"
+#include "util/log.h"
+
+#define MINUTE_NS UINT64_C(60000000000)
+
+static void on_line(void *userdata, const char *line)
+{
+    const struct controller_tree *t = userdata;
+    char quoted[HOOK_LINE_MAX * 2];
+
+    log_info("controller-output", "The controller printed a line", NULL, "lease=%s line=%s", t->owner->lease,
+             log_quote(line, quoted, sizeof quoted));
+}
+
+static void on_output(void *userdata)
+{
+    struct controller_tree *t = userdata;
+    struct controller *c = t->owner;
+    uint64_t now = hook_now_ns();
+
+    if (now - c->minute_ns >= MINUTE_NS) {
+        c->minute_ns = now;
+        for (unsigned i = 0; i < TREE_MAX; i++)
+            c->trees[i].output.lines = 0;
+    }
+    int fd = t->child.out_fd;
+
+    loop_unwatch(c->loop, fd); /* before it may be closed: the number may be used again at once */
+    hook_output_read(&t->output, &t->child.out_fd);
+    if (t->child.out_fd >= 0)
+        loop_watch(c->loop, t->child.out_fd, on_output, t);
+}
+
+static void drop(struct controller_tree *t)
+{
+    struct controller *c = t->owner;
+
+    if (t->child.out_fd >= 0) {
+        loop_unwatch(c->loop, t->child.out_fd);
+        hook_output_read(&t->output, &t->child.out_fd);
+        hook_output_end(&t->output);
+    }
+    if (t->child.pidfd >= 0)
+        loop_unwatch(c->loop, t->child.pidfd);
+    if (t->child.pid > 0)
+        waitpid(t->child.pid, NULL, WNOHANG);
+    const int fds[] = {t->child.out_fd, t->child.pidfd, t->child.report_fd};
+
+    for (unsigned i = 0; i < sizeof fds / sizeof fds[0]; i++)
+        if (fds[i] >= 0)
+            close(fds[i]);
+    *t = (struct controller_tree){.owner = c, .child = CHILD_NONE};
+}
+
+static void on_end(void *userdata)
+{
+    struct controller_tree *t = userdata;
+    struct controller *c = t->owner;
+
+    drop(t);
+    c->ended(c->userdata);
+}
+
+static void watch(struct controller_tree *t)
+{
+    t->output = (struct hook_output){.line_fn = on_line, .userdata = t};
+    loop_watch(t->owner->loop, t->child.pidfd, on_end, t);
+    if (t->child.out_fd >= 0)
+        loop_watch(t->owner->loop, t->child.out_fd, on_output, t);
+}
+
+/* Its output has gone nowhere since that sidecar ended. */
+static void adopt(struct controller *c, unsigned part)
+{
+    struct controller_tree *t = &c->trees[part];
+    struct tree tree;
+
+    if (tree_look(c->run_dir, part, &tree) != TREE_RUNNING)
+        return;
+    t->child.pidfd = (int)syscall(SYS_pidfd_open, kill_pid(tree.standby), 0);
+    if (t->child.pidfd < 0)
+        return;
+    t->child.supervisor = tree.supervisor;
+    t->standby = tree.standby;
+    watch(t);
+    log_info("controller", "The controller of the previous sidecar still runs", NULL,
+             "lease=%s supervisor=%d", c->lease, (int)kill_pid(tree.supervisor));
+}
+
+static void on_unit(void *userdata)
+{
+    struct controller *c = userdata;
+    struct inotify_event e[8];
+
+    while (read(c->unit_fd, e, sizeof e) > 0)
+        ;
+    if (!unit_lives(c->run_dir))
+        c->ended(c->userdata);
+}
+
+static void forget_unit(struct controller *c)
+{
+    if (c->unit_fd < 0)
+        return;
+    loop_unwatch(c->loop, c->unit_fd);
+    close(c->unit_fd);
+    c->unit_fd = -1;
+}
+
+/* The kernel changes this file when the first process comes and when the last one has gone. Where it cannot
+ * be watched, the next routine check sees it. */
+static void watch_unit(struct controller *c)
+{
+    char cgroup[CGROUP_PATH_MAX], events[CGROUP_PATH_MAX + 16];
+
+    forget_unit(c);
+    if (!unit_cgroup(c->run_dir, cgroup, sizeof cgroup))
+        return;
+    snprintf(events, sizeof events, "%s/cgroup.events", cgroup);
+    c->unit_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    if (c->unit_fd < 0)
+        return;
+    if (inotify_add_watch(c->unit_fd, events, IN_MODIFY) < 0 ||
+        loop_watch(c->loop, c->unit_fd, on_unit, c) < 0) {
+        close(c->unit_fd);
+        c->unit_fd = -1;
+    }
+}
+
+void controller_init(struct controller *c, const char *lease, const char *run_dir, struct loop *loop,
+                     void (*ended)(void *userdata), void *userdata)
+{
+    *c = (struct controller){.lease = lease,
+                             .run_dir = run_dir,
+                             .loop = loop,
+                             .ended = ended,
+                             .userdata = userdata,
+                             .unit_fd = -1};
+    for (unsigned i = 0; i < TREE_MAX; i++) {
+        c->trees[i] = (struct controller_tree){.owner = c, .child = CHILD_NONE};
+        adopt(c, i);
+    }
+    watch_unit(c);
+}
+
+void controller_forget(struct controller *c)
+{
+    for (unsigned i = 0; i < TREE_MAX; i++)
+        drop(&c->trees[i]);
+    tree_forget_all(c->run_dir);
+    forget_unit(c);
+}
+
+void controller_take(struct controller *c, struct hook_run *run)
+{
+    for (unsigned i = 0; i < TREE_MAX; i++) {
+        struct controller_tree *t = &c->trees[i];
+
+        if (run->trees[i].pid <= 0)
+            continue;
+        t->child = run->trees[i];
+        run->trees[i] = CHILD_NONE;
+        t->standby = kill_identity(t->child.pid);
+        watch(t);
+    }
+    watch_unit(c);
+}
+
+void controller_look(struct controller *c)
+{
+    if (c->unit_fd < 0)
+        watch_unit(c);
+}
+
+bool controller_lives(const struct controller *c)
+{
+    for (unsigned i = 0; i < TREE_MAX; i++) {
+        const struct controller_tree *t = &c->trees[i];
+
+        /* Either of the two does not end before the tree is empty. */
+        if (t->child.pidfd >= 0 && (kill_alive(t->standby) || kill_alive(t->child.supervisor)))
+            return true;
+    }
+    return unit_lives(c->run_dir);
+}
+
+void controller_kill(const struct controller *c)
+{
+    if (unit_lives(c->run_dir))
+        unit_kill(c->run_dir);
+    for (unsigned i = 0; i < TREE_MAX; i++) {
+        const struct controller_tree *t = &c->trees[i];
+
+        if (t->child.pidfd >= 0)
+            tree_kill(&(struct tree){.supervisor = t->child.supervisor, .standby = t->standby});
+    }
+}

@@ -1,0 +1,108 @@
+/*
+ * What a sidecar that is gone leaves behind: a promote that was never finished (R9), and a fence that its
+ * guardian ended after it.
+ *
+ * The supervisors of an unfinished promote kill all of it as soon as its sidecar is gone. What runs then may
+ * lack a part, though: a resume must not take it for a controller that was started. So a running promote is
+ * written down in run_dir, and the next start makes sure that nothing of it is left.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon/node.h"
+#include "proc/kill.h"
+#include "proc/unit.h"
+#include "util/fsio.h"
+#include "util/log.h"
+
+#define END_NS LEASE_NS_PER_S /* far more than it takes */
+
+#define FENCE_REASON_MAX 31
+
+static void path_of_record(const struct node *n, char ret_path[CONFIG_PATH_MAX + 16])
+{
+    snprintf(ret_path, CONFIG_PATH_MAX + 16, "%s/promoting", n->config->run_dir);
+}
+
+void crash_cleanup_begun(const struct node *n)
+{
+    char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE];
+    int r = clocks_boot_id(boot);
+
+    path_of_record(n, path);
+    if (r == 0)
+        r = fsio_replace(path, boot, strlen(boot), 0600, false);
+    if (r < 0)
+        log_warning("hook-record",
+                    "Cannot record the running promote hook. If the sidecar is killed now, the next one does "
+                    "not know that the hook was unfinished",
+                    "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
+}
+
+void crash_cleanup_over(const struct node *n)
+{
+    char path[CONFIG_PATH_MAX + 16];
+
+    path_of_record(n, path);
+    unlink(path);
+}
+
+/* Both supervisors were killed as well: all that carries the marks of that promote. */
+static void kill_by_marks(const struct node *n)
+{
+    char lease[LEASE_NAME_MAX + 32], member[LEASE_NAME_MAX + 32], run_dir[CONFIG_PATH_MAX + 32];
+    const char *const marks[] = {"GALERA_LEASE_HOOK=promote", lease, member, run_dir, NULL};
+
+    snprintf(lease, sizeof lease, "GALERA_LEASE_NAME=%s", n->config->name);
+    snprintf(member, sizeof member, "GALERA_LEASE_MEMBER=%s", n->config->member);
+    snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", n->config->run_dir);
+    kill_marked(marks);
+}
+
+bool crash_cleanup_kill(const struct node *n)
+{
+    char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE], ours[CLOCKS_BOOT_ID_SIZE];
+
+    path_of_record(n, path);
+    int r = fsio_read(path, boot, sizeof boot, NULL);
+
+    if (r == -ENOENT)
+        return false;
+    if (r < 0 || clocks_boot_id(ours) < 0 || strcmp(boot, ours) != 0) {
+        crash_cleanup_over(n); /* of another boot, or never written: nothing of it can be left */
+        return false;
+    }
+    log_warning("hook-kill",
+                "Sidecar and guardian ended during the promote hook. Its remaining processes are killed",
+                NULL, "lease=%s hook=promote", n->config->name);
+    if (n->cgroups.controller[0])
+        cgroup_kill(n->cgroups.controller);
+    unit_kill(n->config->run_dir);
+    if (tree_end(n->config->run_dir, END_NS) != TREE_STOPPED)
+        kill_by_marks(n);
+    crash_cleanup_over(n);
+    return true;
+}
+
+/* Under the time when it happened: the history is ordered by that. */
+void crash_cleanup_tell(struct node *n)
+{
+    char path[CONFIG_PATH_MAX + 16], text[128], reason[FENCE_REASON_MAX + 1];
+    struct client_event event = {.what = "fenced", .reason = reason};
+    uint64_t at_s;
+
+    snprintf(path, sizeof path, "%s/" PAGE_FENCE_FILE, n->config->run_dir);
+    if (fsio_read(path, text, sizeof text, NULL) < 0)
+        return;
+    unlink(path);
+    if (sscanf(text, "%" SCNu64 " %" SCNu64 " %31[a-z-]", &event.epoch, &at_s, reason) != 3)
+        return;
+    event.at_ms = at_s * 1000;
+    log_warning("fenced", "The guardian fenced the controller after the previous sidecar had ended",
+                "See the log of that sidecar for the cause", "lease=%s member=%s reason=%s epoch=%" PRIu64,
+                n->config->name, n->config->member, reason, event.epoch);
+    history_add(n, &event);
+}

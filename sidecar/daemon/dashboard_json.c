@@ -1,0 +1,358 @@
+/* The JSON of the page. Texts of people stay as they were typed; whoever shows them has to escape them. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "daemon/dashboard.h"
+#include "db/client.h"
+#include "db/standing.h"
+#include "util/cleanup.h"
+
+#define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_NEWS)
+#define TIME_MAX   32
+
+/* Columns of statement_history(). */
+enum { KIND, AT, MEMBER, EPOCH, WHAT, REASON, WHO, ALARM, NUMBER, COLUMNS };
+
+struct scene {
+    const struct dashboard *d;
+    const struct handler_site *site;
+    const struct view *v;
+    const struct handler_now *now;
+    json_t *status;           /* as /status has it; NULL: none yet */
+    struct rows_member *list; /* as last read, this member as it is now */
+    size_t count;
+    struct standing standing;
+};
+
+/* jansson takes UTF-8 only. */
+static json_t *text_json(const char *text)
+{
+    json_t *s = json_string(text);
+    char clean[TABLE_CELL_MAX + 1];
+
+    if (s)
+        return s;
+    table_sanitise(clean, sizeof clean, text);
+    return json_string(clean);
+}
+
+/* As the database prints it, in UTC. */
+static void time_text(uint64_t at_ms, char buf[TIME_MAX])
+{
+    time_t s = (time_t)(at_ms / 1000);
+    struct tm utc;
+    size_t n = gmtime_r(&s, &utc) ? strftime(buf, TIME_MAX, "%Y-%m-%d %H:%M:%S", &utc) : 0;
+
+    snprintf(buf + n, TIME_MAX - n, ".%03u", (unsigned)(at_ms % 1000));
+}
+
+/* Seconds since then; null: never. */
+static json_t *age_json(const struct scene *s, uint64_t then_fast_ns)
+{
+    uint64_t now = s->now->clocks.fast_ns;
+
+    if (then_fast_ns == 0)
+        return json_null();
+    return json_integer((json_int_t)((now > then_fast_ns ? now - then_fast_ns : 0) / LEASE_NS_PER_S));
+}
+
+static json_t *read_age(const struct scene *s, const struct dashboard_table *part)
+{
+    return age_json(s, part ? part->at_fast_ns : 0);
+}
+
+/* ---------------------------------------------------------------- members */
+
+/* What a member says of itself in the database is older than what it knows. */
+static void fill_self(const struct scene *s, struct rows_member *m)
+{
+    const char *why = json_string_value(json_object_get(s->status, "why_not_leader"));
+    bool starts = json_is_true(json_object_get(s->status, "starting"));
+
+    snprintf(m->member.name, sizeof m->member.name, "%s", s->site->member);
+    snprintf(m->role, sizeof m->role, "%s", lease_role_name(s->v->role));
+    snprintf(m->why_not, sizeof m->why_not, "%s", starts ? ROWS_LEADER_STARTS : why ? why : "");
+    snprintf(m->sidecar, sizeof m->sidecar, "%s", s->site->version);
+    m->member.epoch_seen = s->v->epoch_seen;
+    m->seen_ms = 0;
+}
+
+static void read_members(struct scene *s)
+{
+    const struct table *t = s->d->members ? s->d->members->table : NULL;
+    bool self = false;
+
+    s->list = calloc((t ? t->rows : 0) + 1, sizeof *s->list);
+    if (!s->list)
+        return;
+    for (size_t i = 0; t && i < t->rows; i++) {
+        struct rows_member *m = &s->list[s->count];
+
+        if (!rows_member_decode(t, i, m))
+            continue;
+        if (strcmp(m->member.name, s->site->member) == 0) {
+            fill_self(s, m);
+            self = true;
+        }
+        s->count++;
+    }
+    if (!self) /* the table was never read, or this member has only begun */
+        fill_self(s, &s->list[s->count++]);
+}
+
+static const struct rows_member *find(const struct scene *s, const char *name)
+{
+    for (size_t i = 0; i < s->count; i++)
+        if (strcmp(s->list[i].member.name, name) == 0)
+            return &s->list[i];
+    return NULL;
+}
+
+static json_t *member_json(const struct scene *s, const struct rows_member *m)
+{
+    char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "",
+                                           state[2] = {standing_sign(&s->standing, m)};
+    const char *url = s->site->tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
+
+    standing_comment(&s->standing, m, comment, sizeof comment);
+    if (redirect_url(url, m->address, m->http_port, page, sizeof page) < 0)
+        page[0] = '\0';
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:I, s:I, s:i, s:s, s:b}", "state", state,
+                     "name", m->member.name, "role", m->role, "version", m->version, "address", m->address,
+                     "port", (int)m->port, "page", page, "sidecar", m->sidecar, "epoch",
+                     (json_int_t)standing_epoch(&s->standing, m), "seen_ms", (json_int_t)m->seen_ms,
+                     "priority", (int)m->member.priority, "comment", comment, "starting",
+                     standing_starts(&s->standing, m));
+}
+
+static json_t *members_json(const struct scene *s)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < s->count; i++)
+        json_array_append_new(list, member_json(s, &s->list[i]));
+    return list;
+}
+
+/* ---------------------------------------------------------------- who leads */
+
+static const char *holder_state(const struct scene *s)
+{
+    const struct lease_row *row = &s->v->row;
+    const struct rows_member *m = find(s, row->holder);
+    /* What it renews itself it does not watch. */
+    bool ours = strcmp(row->holder, s->site->member) == 0 && s->v->role != LEASE_FOLLOWER;
+
+    if (row->state == LEASE_ROW_HANDOVER)
+        return "stopping";
+    if (handler_somebody_leads(s->v, s->now))
+        return "leads";
+    if (!ours && handler_row_stands(s->v, s->now))
+        return "silent";
+    if (m && (strcmp(m->role, lease_role_name(LEASE_DEMOTING)) == 0 ||
+              strcmp(m->role, lease_role_name(LEASE_FENCED)) == 0))
+        return "stopping";
+    return "starting";
+}
+
+/*
+ * leads; starting, stopping: its holder is at it; silent: its holder does not renew, and another member will
+ * take it; nobody; unknown: this sidecar cannot tell.
+ */
+static const char *lease_state(const struct scene *s)
+{
+    if (handler_leads(s->v, s->now))
+        return "leads";
+    if (handler_hangs(s->v, s->now) || handler_database_silent(s->v, s->now))
+        return "unknown";
+    return s->v->row.state == LEASE_ROW_FREE ? "nobody" : holder_state(s);
+}
+
+/* ---------------------------------------------------------------- history */
+
+static bool is_kind(const struct table *t, size_t row, const char *kind)
+{
+    return strcmp(table_text(t, row, KIND), kind) == 0;
+}
+
+static const struct table *history(const struct scene *s)
+{
+    const struct table *t = s->d->history ? s->d->history->table : NULL;
+
+    return t && t->columns == COLUMNS ? t : NULL;
+}
+
+static json_t *event_json(const struct table *t, size_t row)
+{
+    uint64_t epoch = 0;
+
+    table_u64(t, row, EPOCH, &epoch);
+    return json_pack("{s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:b}", "at", text_json(table_text(t, row, AT)),
+                     "member", text_json(table_text(t, row, MEMBER)), "epoch", (json_int_t)epoch, "what",
+                     text_json(table_text(t, row, WHAT)), "reason", text_json(table_text(t, row, REASON)),
+                     "who", text_json(table_text(t, row, WHO)), "alarm",
+                     strcmp(table_text(t, row, ALARM), "1") == 0, "stored", true);
+}
+
+static json_t *alarms_json(const struct scene *s)
+{
+    const struct table *t = history(s);
+    json_t *list = json_array();
+
+    for (size_t i = 0; t && i < t->rows; i++)
+        if (is_kind(t, i, "alarm"))
+            json_array_append_new(list, event_json(t, i));
+    return list;
+}
+
+struct event {
+    char at[TIME_MAX];
+    uint64_t number;
+    json_t *json; /* owned */
+};
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct event *x = a, *y = b;
+    int order = strcmp(y->at, x->at);
+
+    return order != 0 ? order : (y->number > x->number) - (y->number < x->number);
+}
+
+/* Does the history have it? What is older than all that was read was left out there. */
+static bool is_stored(const struct scene *s, const char *at, const char *what)
+{
+    const struct table *t = history(s);
+    bool older = false;
+
+    for (size_t i = 0; t && i < t->rows; i++) {
+        if (!is_kind(t, i, "event"))
+            continue;
+        int order = strcmp(table_text(t, i, AT), at);
+
+        if (order == 0 && strcmp(table_text(t, i, WHAT), what) == 0 &&
+            strcmp(table_text(t, i, MEMBER), s->site->member) == 0)
+            return true;
+        older = older || order < 0;
+    }
+    return t && t->rows >= CLIENT_HISTORY_MAX && !older;
+}
+
+/* What the database has, and what this member has not been able to tell it. */
+static json_t *events_json(const struct scene *s)
+{
+    _cleanup_(freep) struct event *list = calloc(EVENTS_MAX, sizeof *list);
+    const struct table *t = history(s);
+    const struct dashboard_news *news = s->d->told;
+    json_t *sorted = json_array();
+    size_t count = 0;
+
+    for (size_t i = 0; list && t && i < t->rows && count < CLIENT_HISTORY_MAX; i++) {
+        if (!is_kind(t, i, "event"))
+            continue;
+        snprintf(list[count].at, TIME_MAX, "%s", table_text(t, i, AT));
+        table_u64(t, i, NUMBER, &list[count].number);
+        list[count++].json = event_json(t, i);
+    }
+    for (size_t i = 0; list && news && i < news->count; i++) {
+        struct event *e = &list[count];
+
+        time_text(news->list[i].at_ms, e->at);
+        if (is_stored(s, e->at, news->list[i].what))
+            continue;
+        e->number = UINT64_MAX - i;
+        e->json = json_pack("{s:s, s:s, s:I, s:s, s:o, s:s, s:b, s:b}", "at", e->at, "member",
+                            s->site->member, "epoch", (json_int_t)news->list[i].epoch, "what",
+                            news->list[i].what, "reason", text_json(news->list[i].reason), "who", "", "alarm",
+                            news->list[i].alarm, "stored", false);
+        count++;
+    }
+    if (list)
+        qsort(list, count, sizeof *list, newest_first);
+    for (size_t i = 0; list && i < count; i++)
+        json_array_append_new(sorted, list[i].json);
+    return sorted;
+}
+
+/* Of a lease that somebody lengthened. The leader knows it at once, why stands in the database. */
+static json_t *hold_json(const struct scene *s)
+{
+    const struct table *t = history(s);
+
+    for (size_t i = 0; t && i < t->rows; i++)
+        if (is_kind(t, i, "lease") && table_text(t, i, WHO)[0])
+            return json_pack("{s:o, s:o}", "until", text_json(table_text(t, i, WHO)), "reason",
+                             text_json(table_text(t, i, REASON)));
+    if (s->v->hold_left_ns == 0)
+        return json_null();
+    char until[TIME_MAX];
+
+    time_text(((uint64_t)s->now->wall_s + s->v->hold_left_ns / LEASE_NS_PER_S) * 1000, until);
+    return json_pack("{s:s, s:s}", "until", until, "reason", "");
+}
+
+/* When the holder took it, if that was read of the same epoch. */
+static json_t *since_json(const struct scene *s)
+{
+    const struct table *t = history(s);
+    uint64_t epoch;
+
+    for (size_t i = 0; t && i < t->rows; i++)
+        if (is_kind(t, i, "lease") && table_u64(t, i, EPOCH, &epoch) && epoch == s->v->row.version.epoch)
+            return text_json(table_text(t, i, AT));
+    return json_string("");
+}
+
+/* ---------------------------------------------------------------- all of it */
+
+static json_t *whole(const struct scene *s)
+{
+    const char *unwell = handler_unwell(s->v, s->now), *state = lease_state(s);
+    bool held = handler_leads(s->v, s->now) || s->v->row.state != LEASE_ROW_FREE;
+    char at[TIME_MAX], url[REDIRECT_URL_MAX];
+    json_t *root = json_object();
+
+    time_text((uint64_t)s->now->wall_s * 1000, at);
+    at[strlen("2026-01-02 03:04:05")] = '\0';
+    json_object_set_new(root, "lease", json_string(s->site->lease));
+    json_object_set_new(root, "member", json_string(s->site->member));
+    json_object_set_new(root, "version", json_string(s->site->version));
+    json_object_set_new(root, "now", json_string(at));
+    json_object_set_new(root, "state", json_string(state));
+    json_object_set_new(root, "holder", json_string(held ? s->v->row.holder : ""));
+    json_object_set_new(root, "epoch", json_integer((json_int_t)s->v->row.version.epoch));
+    json_object_set_new(root, "since", since_json(s));
+    json_object_set_new(
+        root, "redirect",
+        json_boolean(strcmp(state, "leads") == 0 && redirect_url(s->site->redirect_url, s->v->leader_address,
+                                                                 s->v->leader_port, url, sizeof url) == 0));
+    json_object_set_new(root, "unwell", json_string(unwell ? unwell : ""));
+    json_object_set_new(root, "database_heard_s", age_json(s, s->v->heard_fast_ns));
+    json_object_set_new(root, "members_read_s", read_age(s, s->d->members));
+    json_object_set_new(root, "history_read_s", read_age(s, s->d->history));
+    json_object_set_new(root, "members", members_json(s));
+    json_object_set_new(root, "hold", hold_json(s));
+    json_object_set_new(root, "alarms", alarms_json(s));
+    json_object_set_new(root, "events", events_json(s));
+    json_object_set(root, "status", s->status ? s->status : json_null());
+    return root;
+}
+
+char *dashboard_json(const struct dashboard *d, const struct handler_site *site, const struct view *v,
+                     const struct handler_now *now)
+{
+    struct scene s = {.d = d, .site = site, .v = v, .now = now, .status = handler_status(v, now)};
+
+    s.standing = (struct standing){.row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS};
+    read_members(&s);
+    json_t *root = whole(&s);
+    char *text = json_dumps(root, JSON_COMPACT);
+
+    json_decref(root);
+    json_decref(s.status);
+    free(s.list);
+    return text;
+}

@@ -1,0 +1,69 @@
+#include "daemon/errors.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "daemon/node.h"
+#include "db/answer.h"
+#include "db/worker.h"
+#include "util/log.h"
+#include "util/parse.h"
+
+#define ERROR_REPEAT_NS (30 * LEASE_NS_PER_S)
+
+/* For the status page; it stands there until the next one, with its time. */
+void errors_remember(struct node *n, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(n->errors.last, sizeof n->errors.last, format, args);
+    parse_sanitise(n->errors.last);
+    va_end(args);
+    n->errors.last_at = (int64_t)time(NULL);
+}
+
+/* What fails again and again is said once in a while, not at every try. */
+bool errors_logged_lately(struct node *n, const char *text)
+{
+    uint64_t now = hook_now_ns();
+    unsigned oldest = 0;
+
+    for (unsigned i = 0; i < ERRORS_RECENT; i++) {
+        if (strcmp(n->errors.recent[i].text, text) == 0 && now - n->errors.recent[i].at_ns < ERROR_REPEAT_NS)
+            return true;
+        if (n->errors.recent[i].at_ns < n->errors.recent[oldest].at_ns)
+            oldest = i;
+    }
+    snprintf(n->errors.recent[oldest].text, sizeof n->errors.recent[oldest].text, "%s", text);
+    n->errors.recent[oldest].at_ns = now;
+    return false;
+}
+
+void errors_answer(struct node *n, const struct client_answer *a)
+{
+    char quoted[2 * CLIENT_TEXT_MAX + 3];
+
+    if (a->error == 0)
+        return;
+    n->errors.database_code = a->error;
+    errors_remember(n, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
+    if (!errors_logged_lately(n, n->errors.last))
+        log_warning("database", "A database statement failed", NULL,
+                    "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
+                    a->endpoint ? a->endpoint : "-", a->error,
+                    log_quote(a->text ? a->text : "", quoted, sizeof quoted), lease_answer_name(a->answer));
+}
+
+void errors_silent(struct node *n, const char *endpoint)
+{
+    if (!endpoint)
+        return;
+    n->errors.database_code = ERROR_NO_ANSWER;
+    errors_remember(n, "%s: no answer in time", endpoint);
+    if (!errors_logged_lately(n, n->errors.last))
+        log_warning("database", "The endpoint is silent. Trying another one", NULL,
+                    "lease=%s endpoint=%s error=0 text=\"no answer in time\"", n->config->name, endpoint);
+}

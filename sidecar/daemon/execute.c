@@ -1,0 +1,93 @@
+/* Performs what the core returned. It decides nothing: each command has one meaning. */
+#include "daemon/node.h"
+#include "util/log.h"
+
+static void answer_refused(struct node *n, uint32_t op, bool is_write)
+{
+    struct lease_event e = {.type = is_write ? LEASE_EVENT_WRITE : LEASE_EVENT_READ};
+
+    /* Not accepted by the router: certainly not sent. */
+    if (is_write) {
+        counters_written(&n->counters, LEASE_ANSWER_REFUSED, hook_now_ns());
+        e.write.op = op;
+        e.write.answer = LEASE_ANSWER_REFUSED;
+    } else {
+        e.read.op = op;
+        e.read.answer = LEASE_ANSWER_REFUSED;
+    }
+    node_queue(n, &e);
+}
+
+static void save_record(struct node *n, const struct lease_command *c)
+{
+    struct state_record r = {.epoch_seen = c->save.epoch_seen,
+                             .nonce = c->save.nonce,
+                             .next = c->save.next,
+                             .epoch = c->save.epoch};
+    struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = c->save.id, .ok = false}};
+
+    /* Both readings together: a freeze in between must not lengthen what is stored. */
+    clocks_instant_now(&r.at);
+    clocks_sample(&n->clocks);
+    if (c->save.deadline_ns > n->clocks.fast_ns)
+        r.remaining_ns = c->save.deadline_ns - n->clocks.fast_ns;
+    if (saver_submit(n->saver, c->save.id, &r, c->save.durable) < 0 && c->save.durable)
+        node_queue(n, &e);
+}
+
+static void perform(struct node *n, const struct lease_command *c)
+{
+    switch (c->type) {
+    case LEASE_COMMAND_READ:
+        if (client_read(n->client, c->read.op, c->read.causal, c->read.controller_endpoint) < 0)
+            answer_refused(n, c->read.op, false);
+        break;
+    case LEASE_COMMAND_WRITE:
+        log_debug("write", "Writing the lease", NULL, "lease=%s kind=%s epoch=%llu counter=%llu",
+                  n->config->name, lease_write_name(c->write.kind),
+                  (unsigned long long)c->write.wanted.version.epoch,
+                  (unsigned long long)c->write.wanted.version.counter);
+        counters_write(&n->counters, c->write.kind, hook_now_ns());
+        if (client_write(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
+                         requests_hold_reason(n, &c->write.wanted)) < 0)
+            answer_refused(n, c->write.op, true);
+        break;
+    case LEASE_COMMAND_CANCEL:
+        counters_silent(&n->counters);
+        errors_silent(n, client_cancel(n->client, c->cancel.op));
+        break;
+    case LEASE_COMMAND_HOOK: hooks_start(n, c); break;
+    case LEASE_COMMAND_HOOK_KILL: hooks_kill(n, c->hook_kill.id); break;
+    case LEASE_COMMAND_ARM: guardian_arm(n, c); break;
+    case LEASE_COMMAND_EXTEND: guardian_extend(n, c); break;
+    case LEASE_COMMAND_FENCE: guardian_fence(n, c->guard.epoch); break;
+    case LEASE_COMMAND_DISARM: guardian_disarm(n); break;
+    case LEASE_COMMAND_SAVE: save_record(n, c); break;
+    case LEASE_COMMAND_NOTE: report_note(n, c); break;
+    case LEASE_COMMAND_EXIT:
+        report_exit(n);
+        loop_exit(n->loop, 0);
+        break;
+    }
+}
+
+static bool for_guardian(const struct lease_command *c)
+{
+    return c->type == LEASE_COMMAND_ARM || c->type == LEASE_COMMAND_EXTEND ||
+           c->type == LEASE_COMMAND_FENCE || c->type == LEASE_COMMAND_DISARM;
+}
+
+/*
+ * What the guardian must hear waits for nothing (R2: fence *now*). What stands before it may: a note writes
+ * to the log and to run_dir, where a disk can hang for as long as it likes, and killing a hook looks through
+ * /proc.
+ */
+void execute(struct node *n, const struct lease_commands *commands)
+{
+    for (size_t i = 0; i < commands->count; i++)
+        if (for_guardian(&commands->list[i]))
+            perform(n, &commands->list[i]);
+    for (size_t i = 0; i < commands->count; i++)
+        if (!for_guardian(&commands->list[i]))
+            perform(n, &commands->list[i]);
+}

@@ -1,0 +1,147 @@
+#include "daemon/folders.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/daemon.h"
+#include "state/state.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/log.h"
+
+#define OWNER_TRIES 50 /* 1 s: a child of a killed sidecar may have the lock until its exec */
+
+static const struct timespec pause_20ms = {.tv_nsec = 20000000};
+
+/* What is needed is not to be had. */
+int not_started(const struct config *c, const char *path, const char *what, int r)
+{
+    log_error("start", "The sidecar cannot start", NULL, "lease=%s path=%s error=\"%s\" what=\"%s\"", c->name,
+              path, strerror(-r), what);
+    return EXIT_RUN_FAILED;
+}
+
+/* A guardian of the previous run may still be making sure of a stop: it has the lock until then (R7). */
+static int take_lock(const struct config *c, int *ret_fd)
+{
+    bool said = false;
+    sigset_t stop, reload;
+
+    sigemptyset(&reload);
+    sigaddset(&reload, SIGHUP); /* kept until there is something to reload */
+    sigprocmask(SIG_BLOCK, &reload, NULL);
+    sigemptyset(&stop);
+    sigaddset(&stop, SIGTERM);
+    sigaddset(&stop, SIGINT);
+    sigprocmask(SIG_BLOCK, &stop, NULL);
+    for (;;) {
+        int r = state_lock(c->state_dir, ret_fd);
+
+        if (r != STATE_LOCKED)
+            return r;
+        if (!said)
+            log_warning("lock",
+                        "Another sidecar or guardian of this lease runs on this host. Waiting for it to end",
+                        "A guardian without a sidecar ends when its check hook says stopped, or when it gets "
+                        "SIGTERM and no process of the controller is left",
+                        "lease=%s folder=%s", c->name, c->state_dir);
+        said = true;
+        if (sigtimedwait(&stop, NULL, &pause_20ms) > 0)
+            return STATE_LOCKED;
+    }
+}
+
+/* Whether a sidecar or its guardian lives that has the lock in @state_dir. */
+static bool is_alive(const char *state_dir)
+{
+    char path[PATH_MAX];
+    int fd = -1;
+
+    if (snprintf(path, sizeof path, "%s/lock", state_dir) >= (int)sizeof path || access(path, F_OK) < 0)
+        return false;
+    int r = state_lock(state_dir, &fd);
+
+    if (fd >= 0)
+        close(fd);
+    return r == STATE_LOCKED;
+}
+
+static int open_owner(const char *path)
+{
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+    if (fd < 0)
+        return -errno;
+    for (unsigned i = 0; i < OWNER_TRIES; i++) {
+        if (flock(fd, LOCK_EX | LOCK_NB) == 0)
+            return fd;
+        nanosleep(&pause_20ms, NULL);
+    }
+    close(fd);
+    return -EWOULDBLOCK;
+}
+
+/*
+ * A sidecar stops at its start what the records in run_dir name. With a state_dir of its own and the run_dir
+ * of another lease, that would be the other one's controller. run_dir/owner is locked as long as the sidecar
+ * lives, and names its state_dir, whose lock the guardian may still have. A sidecar may lead
+ * also when this folder is full or cannot be written to.
+ */
+static int claim_run_dir(const struct config *c)
+{
+    char path[PATH_MAX], own[PATH_MAX], other[PATH_MAX] = "";
+
+    snprintf(path, sizeof path, "%s/owner", c->run_dir);
+    if (!realpath(c->state_dir, own))
+        return not_started(c, c->state_dir, "state_dir cannot be found", -errno);
+    int fd = open_owner(path), r = fd < 0 ? fd : 0; /* open until this process ends */
+
+    if (fd >= 0 && pread(fd, other, sizeof other - 1, 0) < 0)
+        r = -errno;
+    if (r == -EWOULDBLOCK || (strcmp(other, own) != 0 && is_alive(other))) {
+        log_error(
+            "lock",
+            "The sidecar cannot start: this run_dir is used by the sidecar of another lease or database",
+            "Give each configuration on this host its own run_dir", "lease=%s folder=%s", c->name,
+            c->run_dir);
+        return EXIT_RUN_CONFIG;
+    }
+    errno = 0; /* a short write sets none */
+    if (r == 0 && strcmp(other, own) != 0 &&
+        (ftruncate(fd, 0) < 0 || pwrite(fd, own, strlen(own), 0) != (ssize_t)strlen(own)))
+        r = errno ? -errno : -ENOSPC;
+    if (r < 0)
+        log_warning("lock",
+                    "Cannot mark run_dir as used. A second sidecar with this run_dir would not be refused",
+                    "Free some space, or let this user write there", "lease=%s path=%s error=\"%s\"", c->name,
+                    path, strerror(-r));
+    return 0;
+}
+
+int folders_take(const struct config *c, int *ret_lock_fd)
+{
+    int r = fsio_mkdir_p(c->state_dir, 0700);
+
+    if (r < 0)
+        return not_started(c, c->state_dir, "state_dir cannot be made", r);
+    r = fsio_mkdir_p(c->run_dir, 0755);
+    if (r < 0)
+        return not_started(c, c->run_dir, "run_dir cannot be made", r);
+    r = take_lock(c, ret_lock_fd);
+    if (r < 0)
+        return not_started(c, c->state_dir, "the lock in it cannot be taken", r);
+    if (r != STATE_OK) {
+        log_error("lock", "The sidecar was told to end while it waited for the lock", NULL,
+                  "lease=%s folder=%s", c->name, c->state_dir);
+        return EXIT_RUN_FAILED;
+    }
+    return claim_run_dir(c);
+}

@@ -1,0 +1,268 @@
+#include "daemon/guardian.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "daemon/folders.h"
+#include "daemon/node.h"
+#include "guardian/device.h"
+#include "guardian/feed.h"
+#include "util/log.h"
+
+#define GUARDIAN_RETRY_NS (100 * LEASE_NS_PER_MS)
+
+static int make_page(struct node *n)
+{
+    const struct config *c = n->config;
+    struct page_config p = {.kill_budget_ns = c->timing.kill_budget_ns,
+                            .margin_ns = c->timing.margin_ns,
+                            .check_budget_ns = c->timing.check_budget_ns};
+
+    snprintf(p.lease, sizeof p.lease, "%s", c->name);
+    snprintf(p.member, sizeof p.member, "%s", c->member);
+    snprintf(p.fence_hook, sizeof p.fence_hook, "%s", c->fence);
+    snprintf(p.check_hook, sizeof p.check_hook, "%s", c->check);
+    snprintf(p.launcher, sizeof p.launcher, "%s", n->launcher_path);
+    snprintf(p.cgroup_base, sizeof p.cgroup_base, "%s", n->cgroups.base);
+    snprintf(p.promote_cgroup, sizeof p.promote_cgroup, "%s", n->cgroups.controller);
+    snprintf(p.guardian_cgroup, sizeof p.guardian_cgroup, "%s", n->cgroups.guardian);
+    snprintf(p.run_dir, sizeof p.run_dir, "%s", c->run_dir);
+    snprintf(p.state_dir, sizeof p.state_dir, "%s", c->state_dir);
+    snprintf(p.unit, sizeof p.unit, "%s", c->controller_unit);
+    snprintf(p.watchdog_device, sizeof p.watchdog_device, "%s", c->watchdog_device);
+    if (config_wants_watchdog(c))
+        p.watchdog = config_needs_watchdog(c) ? PAGE_WATCHDOG_REQUIRED : PAGE_WATCHDOG_AUTOMATIC;
+    p.watchdog_least_s =
+        feed_least_s(c->timing.margin_ns, c->timing.ttl_ns - c->timing.ttl_ns / 100 - c->timing.renew_ns);
+    return page_create(&p, &n->guardian.page, &n->guardian.page_fd);
+}
+
+int guardian_init(struct node *n)
+{
+    const struct config *c = n->config;
+    int r = make_page(n);
+
+    if (r < 0)
+        return not_started(c, "-", "no memory to share with the guardian", r);
+    r = guardian_process_init(&n->guardian.process, n->guardian_path, n->guardian.page_fd, n->lock_fd);
+    if (r < 0)
+        return not_started(c, "-", "no descriptors to talk to the guardian", r);
+    return 0;
+}
+
+static void on_guardian_end(void *userdata)
+{
+    struct node *n = userdata;
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_DOWN}};
+
+    loop_unwatch(n->loop, n->guardian.process.pidfd);
+    int status = guardian_process_reap(&n->guardian.process);
+
+    errors_remember(n, "the guardian ended: %s %d", WIFEXITED(status) ? "exit" : "signal",
+                    WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+    if (!errors_logged_lately(n, n->errors.last))
+        log_error("guardian",
+                  "The guardian ended and is restarted. Until then only the sidecar can stop the controller. "
+                  "If it dies repeatedly, the lease is released",
+                  NULL, "lease=%s status=\"%s\"", n->config->name, strchr(n->errors.last, ':') + 2);
+    node_feed(n, &e);
+    if (hook_now_ns() - n->guardian.started_ns > GUARDIAN_RETRY_NS)
+        guardian_start(n);
+    else
+        loop_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, n);
+}
+
+void guardian_start(void *userdata)
+{
+    struct node *n = userdata;
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_UP}};
+    int r = guardian_process_start(&n->guardian.process);
+
+    n->guardian.started_ns = hook_now_ns();
+    n->counters.guardian_starts += r == 0;
+    if (r == 0)
+        r = loop_watch(n->loop, n->guardian.process.pidfd, on_guardian_end, n);
+    if (r < 0) {
+        guardian_process_kill(
+            &n->guardian.process); /* one whose end nobody would hear of; the core was not told of it */
+        errors_remember(n, "guardian: %s", strerror(-r));
+        if (!errors_logged_lately(n, n->errors.last))
+            log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
+                      "Check libexec_dir and the limit on processes", "lease=%s path=%s error=\"%s\"",
+                      n->config->name, n->guardian_path, strerror(-r));
+        loop_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
+        return;
+    }
+    node_feed(n, &e);
+}
+
+static void say_watchdog(struct node *n)
+{
+    const struct config *c = n->config;
+    const char *fault = guardian_watchdog_fault(n);
+    bool current;
+    unsigned state = page_watchdog(n->guardian.page, &current);
+
+    if (state == n->guardian.watchdog_logged)
+        return;
+    n->guardian.watchdog_logged = state;
+    if (fault)
+        log_warning("watchdog",
+                    config_needs_watchdog(c)
+                        ? "The watchdog cannot be used: this member does not lead"
+                        : "The watchdog cannot be used: a host that cannot stop its controller is not reset",
+                    "See watchdog in galera-lease.conf(5)", "lease=%s device=%s armed=no why=\"%s\"", c->name,
+                    c->watchdog_device, fault);
+    else
+        log_info("watchdog", "The watchdog is usable", NULL, "lease=%s device=%s armed=%s", c->name,
+                 c->watchdog_device, guardian_watchdog_armed(n) ? "yes" : "no");
+}
+
+void guardian_heard(void *userdata)
+{
+    struct node *n = userdata;
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
+    uint64_t count, epoch;
+
+    if (read(n->guardian.process.notify_fd, &count, sizeof count) < 0)
+        return;
+    say_watchdog(n);
+    monitors_watchdog(n);
+    if (!page_fencing(n->guardian.page))
+        return;
+    if (!n->lease.fencing) {
+        e.guardian.news = LEASE_GUARDIAN_FENCING;
+        node_feed(n, &e);
+    }
+    if (page_stopped(n->guardian.page, &epoch)) {
+        e.guardian.news = LEASE_GUARDIAN_STOPPED;
+        e.guardian.epoch = epoch;
+        node_feed(n, &e);
+    }
+}
+
+/* Fitness counts in elections only. A leader that has lost a required watchdog steps down. */
+static void leave_without_watchdog(struct node *n)
+{
+    struct lease_event e = {.type = LEASE_EVENT_REQUEST,
+                            .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
+
+    if (!n->monitors.unguarded || n->guardian.watchdog_logged == DEVICE_UNTRIED ||
+        n->lease.role != LEASE_LEADER || n->lease.handover)
+        return;
+    log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,
+                "lease=%s device=%s", n->config->name, n->config->watchdog_device);
+    node_feed(n, &e);
+}
+
+/* A second each: how long it may give no sign of life, with some for a crowded machine. */
+static uint64_t quiet_limit(const struct lease_timing *t)
+{
+    return PAGE_ATTEMPT_TIMES_MAX * (t->kill_budget_ns + t->check_budget_ns) / LEASE_NS_PER_S + 3;
+}
+
+/*
+ * A guardian that is stopped (a debugger, SIGSTOP, a frozen cgroup) looks alive, and nobody would stop the
+ * controller as long as it stands still. SIGKILL reaches it all the same; the next one finds the order in the
+ * page (R5). Ticks are counted, not time: this process may have been stopped with it.
+ */
+void guardian_watch(struct node *n)
+{
+    uint64_t attempts = atomic_load(&n->guardian.page->attempts), epoch;
+
+    leave_without_watchdog(n);
+    if (!page_fencing(n->guardian.page) || page_stopped(n->guardian.page, &epoch) ||
+        n->guardian.process.pid == 0 || attempts != n->guardian.attempts) {
+        n->guardian.attempts = attempts;
+        n->guardian.quiet_ticks = 0;
+        return;
+    }
+    if (++n->guardian.quiet_ticks < quiet_limit(&n->config->timing))
+        return;
+    n->guardian.quiet_ticks = 0;
+    log_error("guardian",
+              "The guardian is frozen during a fence, so the controller may still run. A new guardian "
+              "replaces it and stops the controller",
+              NULL, "lease=%s pid=%d", n->config->name, (int)n->guardian.process.pid);
+    kill(n->guardian.process.pid, SIGKILL);
+}
+
+/* ---------------------------------------------------------------- the core's commands */
+
+static void guardian_news(struct node *n, enum lease_guardian_news news)
+{
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = news}};
+
+    node_queue(n, &e);
+}
+
+void guardian_arm(struct node *n, const struct lease_command *c)
+{
+    n->guardian.deadline_ns = c->guard.deadline_ns;
+    if (page_arm(n->guardian.page, c->guard.epoch, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
+        guardian_news(n, LEASE_GUARDIAN_FENCING);
+    guardian_process_wake(&n->guardian.process);
+}
+
+void guardian_extend(struct node *n, const struct lease_command *c)
+{
+    bool earlier = c->guard.deadline_ns < n->guardian.deadline_ns;
+
+    n->guardian.deadline_ns = c->guard.deadline_ns;
+    if (page_extend(n->guardian.page, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
+        guardian_news(n, LEASE_GUARDIAN_FENCING);
+    if (earlier)
+        guardian_process_wake(&n->guardian.process); /* it sleeps until the old one */
+}
+
+void guardian_disarm(struct node *n)
+{
+    if (page_disarm(n->guardian.page) == PAGE_FENCING)
+        guardian_news(n, LEASE_GUARDIAN_FENCING);
+    guardian_process_wake(&n->guardian.process);
+}
+
+void guardian_fence(struct node *n, uint64_t epoch)
+{
+    page_order_fence(n->guardian.page, epoch);
+    guardian_process_wake(&n->guardian.process);
+}
+
+/* ---------------------------------------------------------------- the watchdog */
+
+static enum device_state watchdog_state(const struct node *n)
+{
+    bool current;
+
+    return (enum device_state)page_watchdog(n->guardian.page, &current);
+}
+
+bool guardian_watchdog_armed(const struct node *n)
+{
+    return watchdog_state(n) == DEVICE_ARMED;
+}
+
+const char *guardian_watchdog_fault(const struct node *n)
+{
+    enum device_state state = watchdog_state(n);
+
+    return config_wants_watchdog(n->config) && state != DEVICE_USABLE && state != DEVICE_ARMED
+               ? device_state_text(state)
+               : NULL;
+}
+
+const char *guardian_watchdog_fault_name(const struct node *n)
+{
+    return guardian_watchdog_fault(n) ? device_state_name(watchdog_state(n)) : "";
+}
+
+void guardian_nothing_left(struct node *n)
+{
+    atomic_store(&n->guardian.page->nothing_left, true);
+    if (config_wants_watchdog(n->config))
+        guardian_process_wake(&n->guardian.process);
+}

@@ -1,0 +1,40 @@
+#pragma once
+/* The sidecar's link to its guardian: starts and restarts it, passes on commands, and reports its fences. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/lease.h"
+#include "guardian/process.h"
+#include "guardian/page.h"
+
+struct node;
+
+struct guardian_link {
+    struct page *page;
+    int page_fd;
+    struct guardian_process process;
+    uint64_t started_ns, deadline_ns;
+    uint64_t attempts, quiet_ticks; /* during a fence: its last sign of life, and the ticks since */
+    unsigned watchdog_logged;       /* enum device_state */
+};
+
+int guardian_init(struct node *node); /* 0 or an exit code */
+
+void guardian_arm(struct node *node, const struct lease_command *command);
+void guardian_extend(struct node *node, const struct lease_command *command);
+void guardian_disarm(struct node *node);
+void guardian_fence(struct node *node, uint64_t epoch);
+
+/* Callbacks of the loop. A start that fails is retried. */
+void guardian_start(void *node);
+void guardian_heard(void *node);
+/* Every second: one that was told to fence and does nothing is killed, so that another one does it. A leader
+ * without its required watchdog steps down. */
+void guardian_watch(struct node *node);
+
+bool guardian_watchdog_armed(const struct node *node);
+/* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
+const char *guardian_watchdog_fault(const struct node *node);
+const char *guardian_watchdog_fault_name(const struct node *node); /* one word; empty: no fault */
+/* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
+void guardian_nothing_left(struct node *node);

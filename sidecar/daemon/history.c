@@ -1,0 +1,39 @@
+#include "daemon/history.h"
+
+#include <errno.h>
+
+#include "daemon/node.h"
+#include "util/log.h"
+
+#define FORGET_TICKS 600 /* a leader clears some of the old history this often, in small parts */
+
+void history_add(struct node *n, struct client_event *event)
+{
+    event->number = ++n->history.events;
+    if (event->what && n->client && client_event(n->client, event) == -ENOBUFS)
+        log_warning("history", "The queue to the database is full. This history entry is only in the log",
+                    NULL, "lease=%s what=\"%s\"", n->config->name, event->what);
+}
+
+void history_answered(struct node *n, const struct client_answer *a)
+{
+    char quoted[2 * CLIENT_TEXT_MAX + 3];
+
+    if (a->answer == LEASE_ANSWER_REFUSED)
+        log_warning(
+            "history", "The database refused a history entry or the outcome of a request. It is not stored",
+            NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name, a->endpoint ? a->endpoint : "-",
+            a->error, log_quote(a->text ? a->text : "", quoted, sizeof quoted));
+}
+
+void history_tick(struct node *n)
+{
+    if (n->lease.role == LEASE_LEADER && n->history.forget_ticks++ % FORGET_TICKS == 0)
+        client_forget(n->client, (uint32_t)n->config->history_days);
+}
+
+void history_pruned(struct node *n, const struct client_answer *a)
+{
+    if (a->answer == LEASE_ANSWER_ROW) /* there may be more: the next part follows at the next tick */
+        n->history.forget_ticks = 0;
+}

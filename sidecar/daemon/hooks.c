@@ -1,0 +1,334 @@
+#include "daemon/hooks.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/node.h"
+#include "util/log.h"
+
+#define HOOK_EVERY 12 /* checks of a follower: once a minute */
+
+static void on_hook_ready(void *userdata);
+
+static void on_hook_line(void *userdata, const char *line)
+{
+    struct node *n = userdata;
+    char quoted[HOOK_LINE_MAX * 2];
+
+    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
+             n->config->name, hook_kind_name(n->hooks.run.kind), hook_step(&n->hooks.run),
+             log_quote(line, quoted, sizeof quoted));
+}
+
+static enum counters_hook counted_as(enum lease_hook hook)
+{
+    switch (hook) {
+    case LEASE_HOOK_PROMOTE: return COUNTERS_PROMOTE;
+    case LEASE_HOOK_DEMOTE: return COUNTERS_DEMOTE;
+    case LEASE_HOOK_CHECK: return COUNTERS_CHECK;
+    }
+    return COUNTERS_CHECK;
+}
+
+static enum hook_kind kind_of(enum lease_hook hook)
+{
+    switch (hook) {
+    case LEASE_HOOK_PROMOTE: return HOOK_PROMOTE;
+    case LEASE_HOOK_DEMOTE: return HOOK_DEMOTE;
+    case LEASE_HOOK_CHECK: return HOOK_CHECK;
+    }
+    return HOOK_CHECK;
+}
+
+static const char *path_of(const struct node *n, enum lease_hook hook)
+{
+    switch (hook) {
+    case LEASE_HOOK_PROMOTE: return n->config->promote;
+    case LEASE_HOOK_DEMOTE: return n->config->demote;
+    case LEASE_HOOK_CHECK: return n->config->check;
+    }
+    return n->config->check;
+}
+
+/* Whoever fences from now on finds what this one starts, and nothing older. */
+static void promote_begins(struct node *n)
+{
+    controller_forget(&n->controller);
+    page_promote_over(n->guardian.page);
+    crash_cleanup_begun(n);
+}
+
+static void unwatch_hook(struct node *n)
+{
+    if (n->hooks.end_fd >= 0)
+        loop_unwatch(n->loop, n->hooks.end_fd);
+    if (n->hooks.out_fd >= 0)
+        loop_unwatch(n->loop, n->hooks.out_fd);
+    n->hooks.end_fd = -1;
+    n->hooks.out_fd = -1;
+}
+
+/* A hook of several steps has new descriptors at every step. */
+static void watch_hook(struct node *n)
+{
+    n->hooks.end_fd = hook_end_fd(&n->hooks.run);
+    n->hooks.out_fd = n->hooks.run.child.out_fd;
+    if (n->hooks.end_fd >= 0)
+        loop_watch(n->loop, n->hooks.end_fd, on_hook_ready, n);
+    if (n->hooks.out_fd >= 0)
+        loop_watch(n->loop, n->hooks.out_fd, on_hook_ready, n);
+}
+
+static void log_outcome(struct node *n, enum hook_outcome outcome)
+{
+    bool checked = n->hooks.kind == LEASE_HOOK_CHECK;
+    bool quiet = checked && (outcome == HOOK_OK || outcome == HOOK_STOPPED);
+
+    log_emit(quiet                ? LOG_LEVEL_DEBUG
+             : outcome == HOOK_OK ? LOG_LEVEL_INFO
+                                  : LOG_LEVEL_WARNING,
+             "hook-end", "The hook ended", NULL, "lease=%s hook=%s step=%s outcome=%s code=%d epoch=%llu%s%s",
+             n->config->name, hook_kind_name(n->hooks.run.kind), hook_step(&n->hooks.run),
+             hook_outcome_name(outcome), n->hooks.run.code, (unsigned long long)n->hooks.run.epoch,
+             n->hooks.run.mixed ? " why=\"one part of the folder says running, another stopped\"" : "",
+             checked && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXPECTED "\"" : "");
+    if (checked)
+        n->hooks.check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
+}
+
+static enum lease_hook_result result_of(enum hook_outcome outcome)
+{
+    return outcome == HOOK_OK        ? LEASE_HOOK_DONE
+           : outcome == HOOK_STOPPED ? LEASE_HOOK_STOPPED
+                                     : LEASE_HOOK_FAILED;
+}
+
+/* A check has found the controller running. */
+static void look_for_unit(struct node *n)
+{
+    if (n->config->controller_unit[0])
+        controller_look(&n->controller);
+}
+
+static void hook_ended(struct node *n, enum hook_outcome outcome)
+{
+    struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = n->hooks.id}};
+
+    log_outcome(n, outcome);
+    counters_hook_ended(&n->counters, counted_as(n->hooks.kind),
+                        outcome != HOOK_OK && outcome != HOOK_STOPPED, hook_now_ns());
+    if (n->hooks.kind == LEASE_HOOK_PROMOTE) {
+        controller_take(&n->controller, &n->hooks.run);
+        crash_cleanup_over(n);
+    }
+    if (n->hooks.kind == LEASE_HOOK_CHECK && outcome == HOOK_OK)
+        look_for_unit(n);
+    e.hook.result = result_of(outcome);
+    hook_deinit(&n->hooks.run);
+    n->hooks.id = 0;
+    node_feed(n, &e);
+}
+
+/*
+ * "Stopped" is what the check hook and the trees both say. What is left when the hook says so is no
+ * controller that it knows: it is killed. If that takes longer than the check may, the core ends the check:
+ * not stopped.
+ */
+static void end_rest(void *userdata)
+{
+    struct node *n = userdata;
+
+    if (!n->hooks.killing_rest)
+        return;
+    n->hooks.killing_rest = controller_lives(&n->controller);
+    if (!n->hooks.killing_rest) {
+        hook_ended(n, HOOK_STOPPED);
+        return;
+    }
+    controller_kill(&n->controller);
+    loop_timer(n->loop, NODE_TIMER_REST, LEASE_NS_PER_MS, end_rest, n);
+}
+
+static void on_hook_ready(void *userdata)
+{
+    struct node *n = userdata;
+
+    if (n->hooks.id == 0 || n->hooks.killing_rest || n->hooks.checking_quickly)
+        return;
+    unwatch_hook(n); /* before dispatch closes them: a number may be used again at once */
+    enum hook_outcome outcome = hook_dispatch(&n->hooks.run);
+
+    if (outcome == HOOK_RUNNING) {
+        watch_hook(n);
+    } else if (outcome == HOOK_STOPPED) {
+        n->hooks.killing_rest = true;
+        end_rest(n);
+    } else {
+        hook_ended(n, outcome);
+    }
+}
+
+static const char *why_not_started(const struct hook_run *run, int r, char buf[HOOK_LINE_MAX])
+{
+    if (!run->copy[0])
+        return strerror(-r);
+    snprintf(
+        buf, HOOK_LINE_MAX,
+        "the folder holds %s, which is named like a backup, without its original: rename it if it is the "
+        "hook, else move it out of the folder",
+        run->copy);
+    return buf;
+}
+
+static struct hook_facts facts_for(const struct node *n, const struct lease_command *c)
+{
+    return (struct hook_facts){.lease = n->config->name,
+                               .member = n->config->member,
+                               .role = lease_role_name(n->lease.role),
+                               .reason = lease_reason_name(c->hook.reason),
+                               .previous = c->hook.previous,
+                               .run_dir = n->config->run_dir,
+                               .state_dir = n->config->state_dir,
+                               .promote_cgroup = n->cgroups.controller,
+                               .unit = n->config->controller_unit,
+                               .command =
+                                   c->hook.hook == LEASE_HOOK_PROMOTE ? n->config->controller_command : NULL,
+                               .epoch = c->hook.epoch,
+                               .nonce = c->hook.nonce.bytes};
+}
+
+static void run_hook_command(struct node *n, const struct lease_command *c)
+{
+    bool promote = c->hook.hook == LEASE_HOOK_PROMOTE;
+    struct hook_facts facts = facts_for(n, c);
+    const char *cgroup = promote ? n->cgroups.controller : n->cgroups.hook;
+    struct hook_spec spec = {.kind = kind_of(c->hook.hook),
+                             .path = path_of(n, c->hook.hook),
+                             .launcher = n->launcher_path,
+                             .cgroup = cgroup[0] ? cgroup : NULL,
+                             .page_fd = promote ? n->guardian.page_fd : -1,
+                             .budget_ns = c->hook.budget_ns};
+
+    if (c->hook.hook != LEASE_HOOK_CHECK)
+        log_info("hook-start", "The hook starts", NULL,
+                 "lease=%s hook=%s path=%s epoch=%llu reason=%s budget_ms=%llu", n->config->name,
+                 hook_kind_name(spec.kind), spec.path, (unsigned long long)c->hook.epoch, facts.reason,
+                 (unsigned long long)(c->hook.budget_ns / LEASE_NS_PER_MS));
+    if (promote)
+        promote_begins(n);
+    int r = hook_start(&n->hooks.run, &spec, &facts, on_hook_line, n);
+
+    if (r < 0) {
+        struct lease_event e = {.type = LEASE_EVENT_HOOK,
+                                .hook = {.id = c->hook.id, .result = LEASE_HOOK_FAILED}};
+
+        char why[HOOK_LINE_MAX], quoted[HOOK_LINE_MAX * 2];
+
+        counters_hook_ended(&n->counters, counted_as(c->hook.hook), true, hook_now_ns());
+        log_error("hook-start",
+                  "Cannot start the hook, so it has failed. After promote the lease is released. After "
+                  "demote or check the guardian may fence the controller",
+                  "Check the path, libexec_dir and the limit on processes",
+                  "lease=%s hook=%s path=%s launcher=%s error=%s", n->config->name, hook_kind_name(spec.kind),
+                  spec.path, spec.launcher,
+                  log_quote(why_not_started(&n->hooks.run, r, why), quoted, sizeof quoted));
+        node_feed(n, &e);
+        return;
+    }
+    n->hooks.id = c->hook.id;
+    watch_hook(n);
+}
+
+/*
+ * Nearly all checks are: the leader's controller runs, a follower has none. Now and then a follower runs the
+ * hook all the same: who could not run it must not lead.
+ */
+static bool is_routine(struct node *n, const struct lease_command *c)
+{
+    return c->hook.hook == LEASE_HOOK_CHECK &&
+           ((n->lease.role == LEASE_FOLLOWER && n->lease.check_failures == 0 &&
+             ++n->hooks.follower_checks % HOOK_EVERY != 0) ||
+            (n->lease.role == LEASE_LEADER && controller_lives(&n->controller)));
+}
+
+void hooks_start(struct node *n, const struct lease_command *c)
+{
+    n->hooks.kind = c->hook.hook;
+    n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
+    counters_hook_begun(&n->counters, counted_as(c->hook.hook), hook_now_ns());
+    if (is_routine(n, c)) {
+        struct hook_facts facts = facts_for(n, c);
+
+        facts.previous = NULL; /* they do not last as long as the thread may */
+        facts.nonce = NULL;
+        n->hooks.checking_quickly =
+            quick_check_begin(&n->hooks.quick_check, c->hook.id, n->config->check, &facts);
+    }
+    if (!n->hooks.checking_quickly) {
+        run_hook_command(n, c);
+        return;
+    }
+    n->hooks.deferred = *c;
+    n->hooks.id = c->hook.id;
+}
+
+static void on_quick_check(void *userdata)
+{
+    struct node *n = userdata;
+    struct lease_command c = n->hooks.deferred;
+    enum hook_outcome outcome;
+    uint32_t id;
+
+    if (!quick_check_take(&n->hooks.quick_check, &id, &outcome) || !n->hooks.checking_quickly ||
+        id != n->hooks.id)
+        return; /* it came too late, and was given up */
+    n->hooks.checking_quickly = false;
+    n->hooks.id = 0;
+    if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_lives(&n->controller))) {
+        struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = result_of(outcome)}};
+
+        counters_hook_ended(&n->counters, COUNTERS_CHECK, false, hook_now_ns());
+        n->hooks.check_code = 0;
+        if (outcome == HOOK_OK)
+            look_for_unit(n);
+        node_feed(n, &e);
+        return;
+    }
+    clocks_sample(&n->clocks);
+    c.hook.budget_ns =
+        n->hooks.until_fast_ns > n->clocks.fast_ns ? n->hooks.until_fast_ns - n->clocks.fast_ns : 0;
+    run_hook_command(n, &c);
+}
+
+void hooks_kill(struct node *n, uint32_t id)
+{
+    if (n->hooks.id == 0 || n->hooks.id != id)
+        return;
+    bool late = n->lease.now.fast_ns >= n->hooks.until_fast_ns;
+
+    if (n->hooks.kind != LEASE_HOOK_CHECK)
+        log_warning("hook-kill", "The hook was killed", NULL,
+                    "lease=%s hook=%s step=%s epoch=%llu why=\"%s\"", n->config->name,
+                    hook_kind_name(n->hooks.run.kind), hook_step(&n->hooks.run),
+                    (unsigned long long)n->hooks.run.epoch,
+                    late ? "its budget is used up" : "something else is more urgent");
+    /* That something else is more urgent is no failure of the hook's. */
+    counters_hook_ended(&n->counters, counted_as(n->hooks.kind), late, hook_now_ns());
+    if (!n->hooks.checking_quickly) {
+        unwatch_hook(n);
+        hook_deinit(&n->hooks.run); /* kills it and all that it left */
+    }
+    n->hooks.checking_quickly = false;
+    if (n->hooks.kind == LEASE_HOOK_PROMOTE)
+        crash_cleanup_over(n);
+    n->hooks.killing_rest = false;
+    n->hooks.id = 0;
+}
+
+int hooks_init(struct node *n)
+{
+    int r = quick_check_init(&n->hooks.quick_check);
+
+    n->hooks.end_fd = n->hooks.out_fd = -1;
+    return r < 0 ? r : loop_watch(n->loop, n->hooks.quick_check.fd, on_quick_check, n);
+}

@@ -1,0 +1,32 @@
+#pragma once
+/* Runs the promote, demote and check hooks for the core, one at a time. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "daemon/quick_check.h"
+#include "core/lease.h"
+#include "hook/hook.h"
+
+struct node;
+
+/* What a check hook must answer, for people. */
+#define CHECK_EXPECTED "exit code 0: the controller runs; 3: nothing of it is left"
+
+struct hooks {
+    uint32_t id; /* the core's number of the running hook; 0: none runs */
+    enum lease_hook kind;
+    struct hook_run run;
+    uint64_t until_fast_ns; /* the end of its budget */
+    int end_fd, out_fd;
+    bool killing_rest; /* the check said "stopped", and the remaining processes are being killed */
+    int check_code;    /* the last check's exit code if that was neither 0 nor 3; else 0 */
+
+    struct quick_check quick_check;
+    bool checking_quickly;         /* the hook runs only if the quick check cannot tell */
+    struct lease_command deferred; /* the command for that hook */
+    unsigned follower_checks;
+};
+
+int hooks_init(struct node *node); /* 0 or -errno */
+void hooks_start(struct node *node, const struct lease_command *command);
+void hooks_kill(struct node *node, uint32_t id);

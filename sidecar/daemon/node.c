@@ -1,0 +1,312 @@
+#include "daemon/node.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "db/worker.h"
+#include "util/log.h"
+#include "util/service.h"
+
+#define TICK_NS      LEASE_NS_PER_S
+#define STOP_MORE_US UINT64_C(10000000) /* for bookkeeping, and a busy host */
+
+static void on_wake(void *userdata);
+
+void node_queue(struct node *n, const struct lease_event *event)
+{
+    if (n->queued == NODE_QUEUE) /* the core answers one statement at a time: this can't fill up ... */
+        lease_assert_failed("n->queued < NODE_QUEUE", __FILE__, __LINE__); /* ... and none may be missing */
+    n->queue[n->queued++] = *event;
+}
+
+/* R1, R7: between the state file and this moment the process may have been held up for any length of time. */
+static void run_out(const struct node *n, struct lease_memory *memory)
+{
+    struct clocks_instant now;
+
+    clocks_instant_now(&now);
+    memory->remaining_ns = clocks_left_ns(memory->remaining_ns, &n->loaded, &now);
+}
+
+static void step(struct node *n, struct lease_event *event)
+{
+    struct lease_commands commands;
+
+    clocks_sample(&n->clocks);
+    event->now = (struct lease_now){.fast_ns = n->clocks.fast_ns, .slow_ns = n->clocks.slow_ns};
+    if (getrandom(event->entropy, sizeof event->entropy, 0) != (ssize_t)sizeof event->entropy)
+        lease_assert_failed("getrandom", __FILE__, __LINE__);
+    clocks_salt(n->clocks.boot_ns, event->entropy);
+    machine_sign(&n->machine, event->entropy);
+    if (event->type == LEASE_EVENT_START)
+        run_out(n, &event->start); /* after the sample that its deadline will count from */
+    n->tracing.told = event;
+    lease_step(&n->lease, event, &commands);
+    counters_fencing(&n->counters, n->lease.fencing, hook_now_ns());
+    http_view_step(n); /* who asks /leader hears no before a hook or the guardian acts */
+    tracing_step(&n->tracing, &n->lease, event, &commands);
+    execute(n, &commands);
+}
+
+/* The nearer of both clocks' times. Far ones are approached in steps: CLOCK_BOOTTIME may be slewed. */
+static void set_wake(struct node *n)
+{
+    struct lease_now wake = lease_wake(&n->lease);
+    uint64_t fast = wake.fast_ns == LEASE_NEVER ? LEASE_NEVER : wake.fast_ns - n->lease.now.fast_ns;
+    uint64_t slow = wake.slow_ns == LEASE_NEVER ? LEASE_NEVER : wake.slow_ns - n->lease.now.slow_ns;
+    uint64_t delay = fast < slow ? fast : slow;
+
+    if (delay == LEASE_NEVER)
+        return;
+    if (delay > LEASE_NS_PER_S)
+        delay = delay / 10 * 9;
+    loop_timer(n->loop, NODE_TIMER_WAKE, delay, on_wake, n);
+}
+
+void node_feed(struct node *n, struct lease_event *event)
+{
+    node_queue(n, event);
+    if (n->stepping || n->lease.exited)
+        return;
+    n->stepping = true;
+    while (n->queued > 0 && !n->lease.exited) {
+        struct lease_event next = n->queue[0];
+
+        memmove(n->queue, n->queue + 1, --n->queued * sizeof next);
+        step(n, &next);
+    }
+    n->stepping = false;
+    monitors_stepped(n);
+    members_stepped(n);
+    set_wake(n);
+}
+
+static void on_wake(void *userdata)
+{
+    struct lease_event e = {.type = LEASE_EVENT_TICK};
+
+    node_feed(userdata, &e);
+}
+
+/* Longer than its unit may allow: the controller has its own time. */
+static void tell_stopping(const struct node *n)
+{
+    const struct config *c = n->config;
+    char text[96];
+
+    snprintf(text, sizeof text, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
+             (c->stop_timeout_ns + 2 * c->timing.ttl_ns) / 1000 + STOP_MORE_US);
+    service_tell(text);
+}
+
+static void on_signal(void *userdata, int signal)
+{
+    struct node *n = userdata;
+    struct lease_event e = {.type = LEASE_EVENT_STOP};
+
+    log_info("signal",
+             n->exiting ? "The sidecar is already shutting down"
+                        : "Shutting down: the controller is stopped, then the lease is released",
+             NULL, "lease=%s signal=%d", n->config->name, signal);
+    if (!n->exiting)
+        tell_stopping(n);
+    n->exiting = true;
+    node_feed(n, &e);
+}
+
+static void on_saved(void *userdata)
+{
+    struct node *n = userdata;
+    struct lease_event e = {.type = LEASE_EVENT_SAVED};
+    uint32_t id;
+    int error;
+
+    while (saver_take(n->saver, &id, &error)) {
+        if (error < 0) {
+            errors_remember(n, "state file: %s", strerror(-error));
+            if (!errors_logged_lately(n, n->errors.last)) /* it is tried again and again */
+                log_error(
+                    "state",
+                    "Cannot write the state file. Nothing is started or released until it can be written",
+                    "Check the space and the permissions of state_dir", "lease=%s folder=%s error=\"%s\"",
+                    n->config->name, n->config->state_dir, strerror(-error));
+        }
+        e.saved.id = id;
+        e.saved.ok = error >= 0;
+        node_feed(n, &e);
+    }
+}
+
+/* ---------------------------------------------------------------- database */
+
+/*
+ * At start a schema of another version is a mistake in what is installed, which no waiting mends. Later it is
+ * somebody's doing in the database: this member keeps out, says so, and goes on when it is put right.
+ */
+static void judge_schema(struct node *n, const struct client_answer *a)
+{
+    struct lease_event e = {.type = LEASE_EVENT_STOP};
+
+    if (a->answer == LEASE_ANSWER_ROW || a->answer == LEASE_ANSWER_NO_ROW ||
+        a->answer == LEASE_ANSWER_MISMATCH)
+        n->schema_known = true;
+    if (a->error != WORKER_ERROR_SCHEMA || n->schema_known || n->schema_foreign)
+        return;
+    n->schema_foreign = n->exiting = true;
+    log_error("schema", "The schema version is unknown, so this sidecar ends and does not lead",
+              "Install the galera-lease that made the schema, on every host",
+              "lease=%s endpoint=%s what=\"%s\"", n->config->name, a->endpoint ? a->endpoint : "-",
+              a->text ? a->text : "");
+    node_feed(n, &e);
+}
+
+static void on_answer(const struct client_answer *a, void *userdata)
+{
+    struct node *n = userdata;
+    struct lease_event e = {0};
+
+    errors_answer(n, a);
+    judge_schema(n, a);
+    if (a->kind == CLIENT_READ || a->kind == CLIENT_WRITE)
+        http_view_answer(n, a);
+    switch (a->kind) {
+    case CLIENT_READ:
+        e.type = LEASE_EVENT_READ;
+        e.read.op = a->id;
+        e.read.answer = a->answer;
+        e.read.non_primary = a->non_primary;
+        e.read.instance = a->instance;
+        e.read.instance_up_ns = a->instance_up_ns;
+        e.read.row = a->row;
+        node_feed(n, &e);
+        break;
+    case CLIENT_WRITE:
+        e.type = LEASE_EVENT_WRITE;
+        e.write.op = a->id;
+        e.write.answer = a->answer;
+        counters_written(&n->counters, a->answer, hook_now_ns());
+        node_feed(n, &e);
+        requests_told(n, a);
+        break;
+    case CLIENT_MEMBERS: members_answered(n, a); break;
+    case CLIENT_HISTORY: break;
+    case CLIENT_REQUESTS:
+        if (a->answer == LEASE_ANSWER_ROW)
+            requests_read(n, a);
+        break;
+    case CLIENT_LEFT:
+        if (a->answer == LEASE_ANSWER_ROW)
+            requests_left(n, a);
+        break;
+    case CLIENT_CLAIM: requests_claimed(n, a); break;
+    case CLIENT_FINISH:
+    case CLIENT_EVENT: history_answered(n, a); break;
+    case CLIENT_FORGET: history_pruned(n, a); break;
+    case CLIENT_HEARTBEAT:
+    case CLIENT_ABANDON: break;
+    }
+    if (a->kind == CLIENT_MEMBERS || a->kind == CLIENT_HISTORY)
+        dashboard_answer(n, a);
+}
+
+static void on_client(void *userdata)
+{
+    struct node *n = userdata;
+
+    client_dispatch(n->client);
+    monitors_reach(n);
+}
+
+static void on_beat(void *userdata)
+{
+    struct node *n = userdata;
+
+    members_heartbeat(n);
+    members_read(n);
+    status_write(n);
+    warnings_servers(n);
+    loop_timer_about(n->loop, NODE_TIMER_BEAT, lease_timing_heartbeat_ns(&n->config->timing), on_beat, n);
+}
+
+static void on_tick(void *userdata)
+{
+    struct node *n = userdata;
+
+    status_measure(n);
+    client_tick(n->client, hook_now_ns());
+    monitors_reach(n);
+    http_view_tick(n);
+    guardian_watch(n);
+    tracing_tick(&n->tracing, n->config->name);
+    history_tick(n);
+    loop_timer_about(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
+}
+
+static int start_client(struct node *n)
+{
+    const struct config *c = n->config;
+    struct client_config k = {.incarnation = n->incarnation,
+                              .hedge_ns = c->timing.poll_ns,
+                              .silence_ns = lease_timing_endpoint_limit_ns(&c->timing)};
+
+    strcpy(k.lease, c->name);
+    strcpy(k.member, c->member);
+    snprintf(k.user, sizeof k.user, "%s", c->user);
+    for (size_t i = 0; i < c->endpoint_count; i++) {
+        if (access_endpoint_parse(c->endpoints[i], &k.endpoints[i]) != ACCESS_OK)
+            return -EINVAL;
+        if (strcmp(c->endpoints[i], c->controller_endpoint) == 0)
+            k.controller = i;
+    }
+    k.endpoint_count = c->endpoint_count;
+    k.standalone = c->standalone;
+    strcpy(k.password_file, c->password_file);
+    config_tls(c, &k.tls);
+    return client_new(&k, on_answer, n, &n->client);
+}
+
+static void on_controller_ended(void *userdata)
+{
+    struct node *n = userdata;
+    struct lease_event e = {.type = LEASE_EVENT_ENDED, .ended = {.left = controller_lives(&n->controller)}};
+
+    node_feed(n, &e);
+}
+
+int node_start(struct node *n, const struct lease_memory *memory)
+{
+    struct lease_event e = {.type = LEASE_EVENT_START, .start = *memory};
+    int r = loop_signal(n->loop, SIGTERM, on_signal, n);
+
+    if (r >= 0)
+        r = loop_signal(n->loop, SIGINT, on_signal, n);
+    if (r >= 0)
+        r = saver_new(n->config->state_dir, &n->saver);
+    if (r >= 0)
+        r = loop_watch(n->loop, saver_fd(n->saver), on_saved, n);
+    if (r >= 0)
+        r = hooks_init(n);
+    if (r >= 0)
+        r = start_client(n);
+    if (r >= 0)
+        r = loop_watch(n->loop, client_fd(n->client), on_client, n);
+    if (r >= 0)
+        r = loop_watch(n->loop, n->guardian.process.notify_fd, guardian_heard, n);
+    if (r < 0)
+        return r;
+    controller_init(&n->controller, n->config->name, n->config->run_dir, n->loop, on_controller_ended, n);
+    http_view_start(n);
+    notifications_start(n);
+    monitors_start(n);
+    crash_cleanup_tell(n);
+    node_feed(n, &e);
+    guardian_start(n);
+    on_beat(n);
+    on_tick(n);
+    return 0;
+}

@@ -1,0 +1,97 @@
+#pragma once
+/*
+ * The node: everything a running sidecar owns, and the only caller of lease_step().
+ *
+ * Events from the loop go through node_feed(); it samples the clocks, steps the core, has execute.c perform
+ * the commands, and sets the timer for the core's next wake. An event that a command produces at once is
+ * queued, never stepped from within.
+ */
+#include "daemon/cgroups.h"
+#include "config/config.h"
+#include "daemon/controller.h"
+#include "daemon/crash_cleanup.h"
+#include "daemon/dashboard.h"
+#include "daemon/errors.h"
+#include "daemon/guardian.h"
+#include "daemon/history.h"
+#include "daemon/hooks.h"
+#include "daemon/http_view.h"
+#include "daemon/members.h"
+#include "daemon/monitors.h"
+#include "daemon/notifications.h"
+#include "daemon/reload.h"
+#include "daemon/report.h"
+#include "daemon/requests.h"
+#include "daemon/status.h"
+#include "daemon/tracing.h"
+#include "daemon/warnings.h"
+#include "core/lease.h"
+#include "db/client.h"
+#include "http/counters.h"
+#include "state/machine.h"
+#include "state/state.h"
+#include "util/clocks.h"
+#include "util/loop.h"
+
+#define NODE_QUEUE 32
+
+enum node_timer {
+    NODE_TIMER_WAKE,
+    NODE_TIMER_BEAT,
+    NODE_TIMER_REQUESTS,
+    NODE_TIMER_TICK,
+    NODE_TIMER_GUARDIAN,
+    NODE_TIMER_REST
+};
+
+struct node {
+    const struct config *config; /* a reload changes it: the loop's thread only */
+    struct loop *loop;
+    struct lease lease;
+    struct clocks clocks;
+    struct clocks_instant loaded; /* before the state file was read: what remained then is less by now */
+    struct lease_nonce incarnation;
+    struct machine_mark machine; /* of this host, for nonces */
+
+    struct lease_event queue[NODE_QUEUE];
+    unsigned queued;
+    bool stepping, exiting;
+    bool schema_known;   /* a lease statement was answered, so this program knows the schema */
+    bool schema_foreign; /* it does not know the schema, and ends */
+
+    int lock_fd;
+    char guardian_path[CONFIG_PATH_MAX + 32], launcher_path[CONFIG_PATH_MAX + 32];
+
+    /* The parts. Each is changed by the functions of its own header. */
+    struct client *client;
+    struct saver *saver;
+    struct reload *reload;
+    struct guardian_link guardian;
+    struct cgroups cgroups;
+    struct controller controller;
+    struct hooks hooks;
+    struct members members;
+    struct requests requests;
+    struct history history;
+    struct status status;
+    struct errors errors;
+    struct warnings warnings;
+    struct notifications notifications;
+    struct monitors monitors;
+    struct counters counters;
+    struct http_view http_view;
+    struct dashboard dashboard;
+    struct tracing tracing;
+};
+
+/* Connects the parts to the loop and sends the first event. Returns 0 or -errno. */
+int node_start(struct node *node, const struct lease_memory *memory);
+
+/* Queues @event, fills in its clocks and entropy, and steps until the queue is empty. */
+void node_feed(struct node *node, struct lease_event *event);
+
+/* Only queues @event. For use during a step. */
+void node_queue(struct node *node, const struct lease_event *event);
+
+/* Performs the commands of one step (execute.c). */
+void execute(struct node *node, const struct lease_commands *commands);

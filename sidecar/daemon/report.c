@@ -1,0 +1,250 @@
+#include "daemon/report.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/node.h"
+#include "util/log.h"
+#include "util/parse.h"
+
+static enum log_level level_of(enum lease_note note)
+{
+    switch (note) {
+    case LEASE_NOTE_ROGUE:
+    case LEASE_NOTE_REGRESSION:
+    case LEASE_NOTE_NO_ROW:
+    case LEASE_NOTE_DOUBLE:
+    case LEASE_NOTE_UNSTOPPED: return LOG_LEVEL_ERROR;
+    case LEASE_NOTE_START_TIMEOUT:
+    case LEASE_NOTE_LOST: return LOG_LEVEL_WARNING;
+    case LEASE_NOTE_STARTING:
+    case LEASE_NOTE_STARTED:
+    case LEASE_NOTE_ROLE:
+    case LEASE_NOTE_ACQUIRED:
+    case LEASE_NOTE_RELEASED:
+    case LEASE_NOTE_HOLD:
+    case LEASE_NOTE_UNHOLD:
+    case LEASE_NOTE_STOPPED: return LOG_LEVEL_INFO;
+    }
+    return LOG_LEVEL_INFO;
+}
+
+struct meaning {
+    const char *msg, *hint;
+};
+
+static struct meaning meaning_of(enum lease_note note)
+{
+    switch (note) {
+    case LEASE_NOTE_ROGUE:
+        return (struct meaning){
+            "A controller runs here although this member does not lead. It is being stopped",
+            "Find what starts it: an enabled unit, cron, a person"};
+    case LEASE_NOTE_REGRESSION:
+        return (struct meaning){
+            "The database went back to an older epoch. The next start takes an epoch above all known ones",
+            "Find the restore or crash, then run galera-lease alarm ack --lease NAME --reason TEXT"};
+    case LEASE_NOTE_NO_ROW:
+        return (struct meaning){"The row of this lease is gone. No member can lead",
+                                "Find the cause, then run galera-lease init --lease NAME"};
+    case LEASE_NOTE_UNSTOPPED:
+        return (struct meaning){
+            "The stop is not confirmed. The guardian fences the controller before the lease is released",
+            "See the line event=hook-end of the check hook. Expected is " CHECK_EXPECTED};
+    case LEASE_NOTE_LOST:
+        return (struct meaning){
+            "The lease is lost, and another member may lead. The controller is stopped by force",
+            "galera-lease history shows who took it"};
+    case LEASE_NOTE_STARTING:
+        return (struct meaning){
+            "The controller runs, but check or health_url does not pass yet. It has start_timeout for that",
+            NULL};
+    case LEASE_NOTE_START_TIMEOUT:
+        return (struct meaning){"check or health_url did not pass within start_timeout. The controller is "
+                                "stopped, and another member may lead",
+                                "See event=controller-output and event=health. If it only needs more time, "
+                                "raise start_timeout and reload"};
+    case LEASE_NOTE_STARTED: return (struct meaning){"The controller is healthy", NULL};
+    case LEASE_NOTE_ACQUIRED: return (struct meaning){"This member has acquired the lease", NULL};
+    case LEASE_NOTE_RELEASED: return (struct meaning){"This member has released the lease", NULL};
+    case LEASE_NOTE_HOLD: return (struct meaning){"The hold is in effect", NULL};
+    case LEASE_NOTE_UNHOLD: return (struct meaning){"The hold has ended", NULL};
+    case LEASE_NOTE_STOPPED: return (struct meaning){"The controller has stopped", NULL};
+    case LEASE_NOTE_DOUBLE:
+    case LEASE_NOTE_ROLE: break; /* they have their own lines */
+    }
+    return (struct meaning){"", NULL};
+}
+
+/* Lasts in the database until somebody acknowledges it. */
+static bool is_alarm(const struct lease_command *c)
+{
+    switch (c->note.note) {
+    case LEASE_NOTE_ROGUE:
+    case LEASE_NOTE_REGRESSION:
+    case LEASE_NOTE_NO_ROW:
+    case LEASE_NOTE_DOUBLE: return true;
+    case LEASE_NOTE_LOST:
+        return c->note.reason == LEASE_REASON_TWIN || c->note.reason == LEASE_REASON_ROW_MISSING;
+    case LEASE_NOTE_UNSTOPPED:
+    case LEASE_NOTE_ROLE:
+    case LEASE_NOTE_ACQUIRED:
+    case LEASE_NOTE_RELEASED:
+    case LEASE_NOTE_HOLD:
+    case LEASE_NOTE_UNHOLD:
+    case LEASE_NOTE_STARTING:
+    case LEASE_NOTE_STARTED:
+    case LEASE_NOTE_START_TIMEOUT:
+    case LEASE_NOTE_STOPPED: return false;
+    }
+    return false;
+}
+
+/* What the history says of a change of role; NULL: nothing that another note does not say. */
+static const char *role_event(enum lease_role role)
+{
+    switch (role) {
+    case LEASE_PROMOTING: return "promoting";
+    case LEASE_LEADER: return "leading";
+    case LEASE_DEMOTING: return "demoting";
+    case LEASE_FENCED: return "fenced";
+    case LEASE_BOOT:
+    case LEASE_FOLLOWER:
+    case LEASE_ACQUIRING:
+    case LEASE_ROLES: return NULL;
+    }
+    return NULL;
+}
+
+/* Both hosts of one name (R10). An address need not be configured; this host has a name all the same. */
+static void name_hosts(const struct node *n, char *here, size_t size, const char **ret_there)
+{
+    if (n->config->address[0])
+        snprintf(here, size, "%s", n->config->address);
+    else if (gethostname(here, size) < 0)
+        snprintf(here, size, "this host");
+    *ret_there = n->members.namesake[0] ? n->members.namesake : "a host whose configuration has no address";
+}
+
+/* Why, and who asked for it. */
+static void fill_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
+{
+    enum lease_reason reason = c->note.reason;
+    bool asked = n->requests.id != 0 && (reason == LEASE_REASON_STEP_DOWN ||
+                                         reason == LEASE_REASON_SWITCHOVER || reason == LEASE_REASON_HOLD);
+
+    if (asked)
+        snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.asked.who,
+                 n->requests.asked.why[0] ? ": " : "", n->requests.asked.why);
+    else if (c->note.note == LEASE_NOTE_DOUBLE) {
+        char here[sizeof n->config->address];
+        const char *there;
+
+        name_hosts(n, here, sizeof here, &there);
+        snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), here, there);
+    } else {
+        snprintf(buf, size, "%s", lease_reason_name(reason));
+    }
+    parse_sanitise(buf); /* a character may have been cut */
+}
+
+static void log_double(const struct node *n)
+{
+    char here[sizeof n->config->address], quoted_here[2 * sizeof here + 3],
+        quoted_there[2 * sizeof n->members.namesake + 3];
+    const char *there;
+
+    name_hosts(n, here, sizeof here, &there);
+    log_error("double",
+              n->lease.name == LEASE_NAME_DOUBLE
+                  ? "Another sidecar has this member's name. This one ends"
+                  : "Another sidecar has this member's name. This one leads and keeps the name",
+              "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
+              n->config->name, n->config->member, log_quote(here, quoted_here, sizeof quoted_here),
+              log_quote(there, quoted_there, sizeof quoted_there));
+}
+
+/* It had the lease, or its controller ran, and nobody asked for an end. */
+static bool unasked_end(const struct lease_command *c)
+{
+    bool asked = c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER ||
+                 c->note.reason == LEASE_REASON_SHUTDOWN || c->note.reason == LEASE_REASON_START;
+
+    return (c->note.role == LEASE_DEMOTING || c->note.role == LEASE_FENCED) && !asked;
+}
+
+static void log_role(const struct node *n, const struct lease_command *c)
+{
+    bool unasked = unasked_end(c);
+
+    log_emit(unasked ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "role",
+             unasked ? "This member must stop its controller" : "The role changed",
+             unasked ? "Run galera-lease check. galera-lease-sql(7) explains the reasons" : NULL,
+             "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
+             lease_role_name(c->note.from), lease_role_name(c->note.role), lease_reason_name(c->note.reason),
+             c->note.epoch);
+}
+
+static void log_note(const struct node *n, const struct lease_command *c)
+{
+    const struct meaning m = meaning_of(c->note.note);
+
+    if (c->note.note == LEASE_NOTE_ROLE)
+        log_role(n, c);
+    else if (c->note.note == LEASE_NOTE_DOUBLE)
+        log_double(n);
+    else
+        log_emit(level_of(c->note.note), lease_note_name(c->note.note), m.msg, m.hint,
+                 "lease=%s member=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
+                 lease_reason_name(c->note.reason), c->note.epoch);
+}
+
+static uint64_t wall_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+void report_note(struct node *n, const struct lease_command *c)
+{
+    bool role = c->note.note == LEASE_NOTE_ROLE;
+    char reason[ROWS_TEXT_MAX + 1];
+    struct client_event event = {.at_ms = wall_ms(),
+                                 .epoch = c->note.epoch != 0 ? c->note.epoch : n->lease.epoch_seen,
+                                 .what = role ? role_event(c->note.role) : lease_note_name(c->note.note),
+                                 .reason = reason,
+                                 .alarm = is_alarm(c)};
+
+    log_note(n, c);
+    counters_note(&n->counters, c->note.note, c->note.role, event.alarm);
+    fill_reason(n, c, reason, sizeof reason);
+    history_add(n, &event);
+    if (event.what)
+        dashboard_event(n, &event);
+    notifications_note(n, c, &event);
+    bool starts = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
+
+    if (role || starts)
+        members_heartbeat(n);
+    if (role || starts || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
+        status_write(n); /* before a request is answered: who waits for that looks here next */
+    requests_noted(n, c);
+    if (c->note.note == LEASE_NOTE_STOPPED)
+        guardian_nothing_left(n);
+}
+
+/* Nothing was started here, so nobody waits longer for a check hook that cannot tell. */
+void report_exit(const struct node *n)
+{
+    if (!n->lease.controller_stopped)
+        log_error("unstopped",
+                  "The sidecar ends as requested. It has started no controller, but its check hook never "
+                  "confirmed that none runs",
+                  "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXPECTED "\"",
+                  n->config->name, n->config->check, n->hooks.check_code);
+}

@@ -1,0 +1,311 @@
+/*
+ * What operators ask for through the request table: read while the controller is started and while it runs,
+ * as soon as the answer to a renewal says that there is something; claimed before acting, so that none acts
+ * twice, and answered with an outcome once the core has done it. A claim whose answer is lost may be applied
+ * at any later time: it is settled by another one, since only one of them can be.
+ *
+ * What an earlier run of this sidecar has claimed and left without an outcome nobody else would answer: that
+ * is done at the start of the next one.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/node.h"
+#include "util/log.h"
+#include "util/parse.h"
+
+#define LEFT_OUTCOME "unknown: the sidecar that had begun it ended; the history tells what came of it"
+
+#define TOLD_POLLS 4 /* who is told of requests only looks whether that goes on */
+
+static bool hears(const struct node *n)
+{
+    return (n->lease.role == LEASE_LEADER || n->lease.role == LEASE_PROMOTING) && !n->lease.handover;
+}
+
+/*
+ * A promote hook that hangs would keep the lease for its whole budget: whoever wants to end that must be
+ * heard. A hold is for a controller that runs: it is left as it is, and taken as soon as this one does.
+ */
+static const struct rows_request *next_of(const struct node *n, const struct client_answer *a)
+{
+    for (size_t i = 0; i < a->request_count; i++) {
+        bool leave = action_specs[a->requests[i].action].hands_over;
+
+        if (leave || n->lease.role == LEASE_LEADER)
+            return &a->requests[i];
+    }
+    return NULL;
+}
+
+static void finish(struct node *n, const char *outcome)
+{
+    client_finish(n->client, n->requests.id, outcome);
+    n->requests.id = 0;
+}
+
+/*
+ * The core says nothing of a hold that ended before any write with it was confirmed: there is no news in it.
+ * But while a request is open no other one is looked at.
+ */
+static void end_unconfirmed(struct node *n)
+{
+    bool hold = n->requests.asked.action == ACTION_HOLD || n->requests.asked.action == ACTION_UNHOLD;
+
+    if (n->requests.state != REQUEST_ACTED_ON || !hold || n->lease.hold_confirmed ||
+        lease_hold_left_ns(&n->lease) != 0)
+        return;
+    finish(n, n->requests.asked.action == ACTION_HOLD
+                  ? "refused: the hold was over before the database confirmed it"
+                  : "done: the hold is over, the database had never confirmed it");
+}
+
+/*
+ * An unhold has to wait until the disk has heard of the shorter lease (R1), which may be never: then the
+ * others who ask for something are not to wait with it.
+ */
+static void end_overdue(struct node *n)
+{
+    if (n->requests.state == REQUEST_ACTED_ON && n->requests.asked.action == ACTION_UNHOLD &&
+        hook_now_ns() - n->requests.acted_ns > 2 * n->config->timing.ttl_ns)
+        finish(
+            n,
+            "refused: not confirmed in time, because the state file or the database cannot be written; the "
+            "hold ends as soon as they can");
+}
+
+static void look(struct node *n)
+{
+    if (n->requests.id == 0 && hears(n))
+        client_requests(n->client);
+}
+
+void requests_told(struct node *n, const struct client_answer *a)
+{
+    if (!a->requests_known)
+        return;
+    n->requests.told_ns = hook_now_ns();
+    if (a->requests_open)
+        look(n);
+}
+
+/* Renewals tell as often as we would ask. */
+static bool is_told(const struct node *n)
+{
+    const struct lease_timing *t = &n->config->timing;
+
+    return t->renew_ns <= t->poll_ns && hook_now_ns() - n->requests.told_ns < 2 * t->poll_ns;
+}
+
+static void poll_in(struct node *n, unsigned polls)
+{
+    loop_timer_about(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, requests_poll, n);
+}
+
+void requests_poll(void *userdata)
+{
+    struct node *n = userdata;
+
+    if (n->requests.id != 0 && n->requests.state == REQUEST_UNSETTLED && !n->requests.claiming)
+        n->requests.claiming = client_claim(n->client, n->requests.id) == 0;
+    if (n->requests.id != 0)
+        end_unconfirmed(n);
+    if (n->requests.id != 0)
+        end_overdue(n);
+    if (!is_told(n))
+        look(n);
+    if (n->requests.id != 0 || hears(n)) /* else from the next start on: requests_noted() */
+        poll_in(n, n->requests.id == 0 && is_told(n) ? TOLD_POLLS : 1);
+}
+
+void requests_read(struct node *n, const struct client_answer *a)
+{
+    const struct rows_request *q = n->requests.id == 0 && hears(n) ? next_of(n, a) : NULL;
+
+    if (!q || client_claim(n->client, q->id) < 0)
+        return;
+    char who[2 * sizeof q->who + 3], why[2 * sizeof q->why + 3];
+
+    n->requests.id = q->id;
+    n->requests.released = false;
+    n->requests.asked = *q;
+    n->requests.state = REQUEST_CLAIMING;
+    n->requests.claiming = true;
+    poll_in(n, 1);
+    /* Whoever may ask wrote these: quoted, or they could pass for fields of this log. */
+    log_info("request", "An operator made a request", NULL,
+             "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,
+             (unsigned long long)q->id, action_specs[q->action].verb, log_quote(q->who, who, sizeof who),
+             log_quote(q->why, why, sizeof why), (unsigned long long)q->epoch);
+}
+
+static const struct lease_peer *find_peer(const struct lease *l, const char *name)
+{
+    for (uint32_t i = 0; i < l->peer_count; i++)
+        if (strcmp(l->peers[i].member.name, name) == 0)
+            return &l->peers[i];
+    return NULL;
+}
+
+/* Who just began to lead may not have seen two heartbeats of the other one yet. */
+static bool surely_silent(const struct lease *l, const struct lease_peer *p)
+{
+    return !lease_alive(l, p) &&
+           (p->moved_slow_ns != 0 || l->now.fast_ns - l->role_since_fast_ns > l->config.timing.ttl_ns);
+}
+
+/* The members that could take the lease now: "m2, m3". */
+static void name_others(const struct lease *l, char *buf, size_t size)
+{
+    size_t used = 0;
+
+    snprintf(buf, size, "none");
+    for (uint32_t i = 0; i < l->peer_count && used < size; i++) {
+        const struct lease_peer *p = &l->peers[i];
+
+        if (p->member.priority != 0 && lease_alive(l, p) && strcmp(p->member.name, l->config.member) != 0)
+            used += (size_t)snprintf(buf + used, size - used, "%s%s", used > 0 ? ", " : "", p->member.name);
+    }
+}
+
+/*
+ * Its controller would be stopped here for one that cannot start there. The procedure has refused what it
+ * could be sure of; whether a heartbeat still moves only a sidecar can tell, because the nodes' clocks may
+ * differ.
+ */
+static bool refuse_silent(struct node *n, const char *target)
+{
+    const struct lease_peer *p = find_peer(&n->lease, target);
+    const struct client_place *place = client_place(n->client, target);
+    char others[ROWS_TEXT_MAX / 2], outcome[ROWS_TEXT_MAX + 1];
+
+    if (!p || !surely_silent(&n->lease, p))
+        return false;
+    name_others(&n->lease, others, sizeof others);
+    snprintf(outcome, sizeof outcome,
+             "refused: %s is not alive: last seen at %s (UTC). Alive and able to lead: %s", target,
+             place ? place->seen_at : "?", others);
+    finish(n, outcome);
+    return true;
+}
+
+static void act(struct node *n)
+{
+    const struct rows_request *q = &n->requests.asked;
+    struct lease_event e = {.type = LEASE_EVENT_REQUEST, .request = {.id = q->id}};
+
+    switch (q->action) {
+    case ACTION_STEP_DOWN: e.request.reason = LEASE_REASON_STEP_DOWN; break;
+    case ACTION_SWITCHOVER:
+        if (refuse_silent(n, q->target))
+            return;
+        e.request.reason = LEASE_REASON_SWITCHOVER;
+        break;
+    case ACTION_HOLD:
+        e.request.kind = LEASE_REQUEST_HOLD;
+        e.request.hold_ns = q->hold_ms * LEASE_NS_PER_MS;
+        n->requests.hold_id = q->id;
+        snprintf(n->requests.hold_reason, sizeof n->requests.hold_reason, "%s: %s", q->who, q->why);
+        parse_sanitise(n->requests.hold_reason); /* a character may have been cut */
+        break;
+    case ACTION_UNHOLD:
+        if (lease_hold_left_ns(&n->lease) == 0) {
+            finish(n, "refused: there is no hold to end");
+            return;
+        }
+        e.request.kind = LEASE_REQUEST_UNHOLD;
+        break;
+    case ACTION_ACK:
+    case ACTION_RELEASE: finish(n, "refused: no sidecar does this"); return;
+    }
+    memcpy(e.request.target, q->target, sizeof e.request.target);
+    n->requests.state = REQUEST_ACTED_ON;
+    n->requests.acted_ns = hook_now_ns();
+    node_feed(n, &e);
+}
+
+void requests_claimed(struct node *n, const struct client_answer *a)
+{
+    bool unsettled = n->requests.state == REQUEST_UNSETTLED;
+    bool tells = a->answer == LEASE_ANSWER_ROW || a->answer == LEASE_ANSWER_MISMATCH;
+
+    if (a->request != n->requests.id)
+        return;
+    n->requests.claiming = false;
+    if (a->answer == LEASE_ANSWER_UNKNOWN || (unsettled && !tells))
+        n->requests.state = REQUEST_UNSETTLED; /* claimed once more by requests_poll() */
+    else if (a->answer == LEASE_ANSWER_MISMATCH && unsettled)
+        finish(n, "refused: the database did not say in time that it was claimed: ask again");
+    else if (a->answer != LEASE_ANSWER_ROW)
+        n->requests.id = 0; /* somebody was quicker, or it was not sent: it is read again */
+    else if (!hears(n))
+        finish(n, "refused: this member does not lead any more");
+    else if (n->requests.asked.epoch != 0 && n->requests.asked.epoch != n->lease.own.epoch)
+        finish(n, "refused: it was meant for another epoch");
+    else
+        act(n);
+}
+
+/* What the core reports may be what was asked for. */
+void requests_noted(struct node *n, const struct lease_command *c)
+{
+    bool hold = n->requests.asked.action == ACTION_HOLD || n->requests.asked.action == ACTION_UNHOLD;
+    bool follows = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
+    char outcome[ROWS_TEXT_MAX + 1];
+
+    if (c->note.note == LEASE_NOTE_ROLE && hears(n))
+        requests_poll(n);
+    if (n->requests.id == 0 || n->requests.state != REQUEST_ACTED_ON)
+        return;
+    n->requests.released = n->requests.released || c->note.note == LEASE_NOTE_RELEASED;
+    if (follows && hold) {
+        finish(n, "refused: the lease was given up before the database confirmed it");
+    } else if (follows && !n->requests.released) {
+        finish(n, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
+    } else if (follows) {
+        finish(n, "done: the controller is stopped and the lease is given back");
+    } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.asked.action == ACTION_HOLD) {
+        snprintf(outcome, sizeof outcome, "done: the lease lasts for %llu s at least",
+                 (unsigned long long)(lease_hold_left_ns(&n->lease) / LEASE_NS_PER_S));
+        finish(n, outcome);
+    } else if (c->note.note == LEASE_NOTE_UNHOLD && n->requests.asked.action == ACTION_UNHOLD) {
+        finish(n, "done: the hold is over, the lease is as long as configured");
+    }
+}
+
+/*
+ * Only once our own heartbeat stands in the row of our name: until then a living namesake may have claimed
+ * them (R10).
+ */
+void requests_look_back(struct node *n)
+{
+    if (!n->requests.none_left && lease_name_right(&n->lease) == LEASE_NAME_KEEP)
+        client_left(n->client);
+}
+
+/*
+ * The one at work is not among what is left; an outcome of ours that still waits to be said stands before
+ * this in the queue. Whatever the answer, or none: the next look tells what is still left.
+ */
+void requests_left(struct node *n, const struct client_answer *a)
+{
+    uint64_t left[CLIENT_REQUESTS_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < a->request_count; i++)
+        if (a->requests[i].id != n->requests.id)
+            left[count++] = a->requests[i].id;
+    n->requests.none_left = count == 0;
+    if (count == 0 || client_abandon(n->client, left, count, LEFT_OUTCOME) < 0)
+        return;
+    log_info("request", "Closing the requests that the previous sidecar left open", NULL,
+             "lease=%s count=%zu first=%llu outcome=\"%s\"", n->config->name, count,
+             (unsigned long long)left[0], LEFT_OUTCOME);
+}
+
+/* Of a hold that an earlier run began the reason stands in the row already. */
+const char *requests_hold_reason(const struct node *n, const struct lease_row *wanted)
+{
+    return wanted->hold_request != 0 && wanted->hold_request == n->requests.hold_id ? n->requests.hold_reason
+                                                                                    : NULL;
+}

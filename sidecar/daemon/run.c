@@ -1,0 +1,273 @@
+/* Start and end of the sidecar: the lock, the state file, the page, the loop. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/daemon.h"
+#include "daemon/folders.h"
+#include "daemon/node.h"
+#include "proc/priority.h"
+#include "util/fsio.h"
+#include "util/journal.h"
+#include "util/log.h"
+#include "util/service.h"
+#include "http/client.h"
+
+#define BOOT_ID_LENGTH   (CLOCKS_BOOT_ID_SIZE - 1)
+#define INCARNATION_SIZE (BOOT_ID_LENGTH + LEASE_NONCE_SIZE)
+
+#define LAST_WORDS_NS LEASE_NS_PER_S /* for bookkeeping at the end, while the database is there ... */
+#define LAST_TRY_NS   (200 * LEASE_NS_PER_MS) /* ... and while it is not */
+#define LAST_PAUSE_NS (100 * LEASE_NS_PER_MS) /* from one try to the next */
+#define LAST_POLL_MS  10
+
+static void load_memory(const struct config *c, struct lease_memory *ret, struct clocks_instant *ret_at)
+{
+    clocks_instant_now(ret_at);
+    int r = state_load(c->state_dir, ret);
+
+    if (r < 0 || r == STATE_DAMAGED || r == STATE_OTHER_VERSION)
+        log_error(
+            "state",
+            "The state file can't be used and is ignored. The controller is stopped, and no lease is resumed",
+            NULL, "lease=%s folder=%s why=\"%s\"", c->name, c->state_dir, state_result_text(r));
+    else
+        log_info("state",
+                 ret->rebooted ? "This host was restarted while it held the lease. The lease is released, "
+                                 "unless another member has taken it"
+                               : "The saved state was loaded",
+                 NULL, "lease=%s found=%s epoch_seen=%" PRIu64 " resume=%s", c->name,
+                 r == STATE_OK       ? "yes"
+                 : r == STATE_ABSENT ? "no"
+                                     : "other-boot",
+                 ret->epoch_seen, ret->remaining_ns > 0 ? "maybe" : "no");
+}
+
+/*
+ * A package manager may put another build there while this one runs: then the old one goes on until the
+ * sidecar is started again. A script is left where it is: its interpreter opens it by that path.
+ */
+static void pin_helper(char *path, size_t size, int as)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    char begin[2] = "";
+
+    if (fd >= 0 && read(fd, begin, sizeof begin) == sizeof begin && memcmp(begin, "#!", 2) != 0 &&
+        dup3(fd, as, O_CLOEXEC) == as)
+        snprintf(path, size, "/proc/self/fd/%d", as);
+    if (fd >= 0)
+        close(fd);
+}
+
+/* Without the guardian this member never leads, and without the launcher no hook runs: said at once. */
+static bool find_helpers(struct node *n)
+{
+    const struct config *c = n->config;
+    const char *libexec = c->libexec_dir[0] ? c->libexec_dir : GALERA_LEASE_LIBEXECDIR;
+    const char *paths[] = {n->guardian_path, n->launcher_path};
+    bool found = true;
+
+    snprintf(n->guardian_path, sizeof n->guardian_path, "%s/galera-lease-guardian", libexec);
+    snprintf(n->launcher_path, sizeof n->launcher_path, "%s/galera-lease-launch", libexec);
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        if (access(paths[i], X_OK) == 0)
+            continue;
+        log_error("libexec", "The sidecar cannot start without this program",
+                  "Install it again, or fix libexec_dir", "lease=%s path=%s error=\"%s\"", c->name, paths[i],
+                  strerror(errno));
+        found = false;
+    }
+    if (found) {
+        pin_helper(n->guardian_path, sizeof n->guardian_path, GUARDIAN_PROGRAM_FD);
+        pin_helper(n->launcher_path, sizeof n->launcher_path, LAUNCHER_PROGRAM_FD);
+    }
+    return found;
+}
+
+static void fill_lease_config(const struct config *c, struct lease_config *ret)
+{
+    *ret = (struct lease_config){.timing = c->timing,
+                                 .priority = (uint32_t)c->priority,
+                                 .restarts = (uint32_t)c->restarts,
+                                 .check_failures = (uint32_t)c->check_failures,
+                                 .restart_window_ns = c->restart_window_ns,
+                                 .start_timeout_ns = c->start_timeout_ns,
+                                 .has_health_url = c->health_url[0] != '\0',
+                                 .stop_timeout_ns = c->stop_timeout_ns,
+                                 .prechecked = true,
+                                 .require_match = c->require_match};
+    memcpy(ret->member, c->member, sizeof ret->member);
+}
+
+/* Behind the boot's id, so that the file of another boot is known. */
+static int write_incarnation(const struct node *n, const char *path)
+{
+    char text[INCARNATION_SIZE + 1];
+    int r = clocks_boot_id(text);
+
+    if (r < 0)
+        return r;
+    memcpy(text + BOOT_ID_LENGTH, n->incarnation.bytes, LEASE_NONCE_SIZE);
+    return fsio_replace(path, text, INCARNATION_SIZE, 0600, false);
+}
+
+/*
+ * The incarnation before ours is kept in run_dir: with the lock in our hands its writer is gone, so its name
+ * is ours at once (R10). Unless that was another boot: a run_dir that lies on a disk is in its image too, and
+ * there the writer may be the living original of this clone.
+ */
+static void hand_over_incarnation(const struct node *n, struct lease_memory *memory)
+{
+    char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE];
+    char old[INCARNATION_SIZE + 1];
+    size_t length = 0;
+
+    snprintf(path, sizeof path, "%s/incarnation", n->config->run_dir);
+    if (fsio_read(path, old, sizeof old, &length) == 0 && length == INCARNATION_SIZE &&
+        clocks_boot_id(boot) == 0 && memcmp(old, boot, BOOT_ID_LENGTH) == 0)
+        memcpy(memory->incarnation.bytes, old + BOOT_ID_LENGTH, LEASE_NONCE_SIZE);
+    int r = write_incarnation(n, path);
+
+    if (r < 0)
+        log_warning(
+            "identity",
+            "Cannot save this sidecar's identity. The next one waits before it takes the member's name",
+            "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
+}
+
+/* 0 or an exit code. */
+static int prepare(struct node *n, struct lease_memory *memory)
+{
+    const struct config *c = n->config;
+
+    if (!find_helpers(n))
+        return EXIT_RUN_CONFIG;
+    service_tell("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
+    int r = folders_take(c, &n->lock_fd);
+
+    if (r != 0)
+        return r;
+    n->machine = machine_mark(MACHINE_SYS, c->state_dir);
+    load_memory(c, memory, &n->loaded);
+    hand_over_incarnation(n, memory);
+    cgroups_init(&n->cgroups, c);
+    memory->unfinished = crash_cleanup_kill(n);
+    r = guardian_init(n);
+    if (r != 0)
+        return r;
+    r = loop_new(&n->loop);
+    return r < 0 ? not_started(c, "-", "no event loop", r) : 0;
+}
+
+/*
+ * The last bookkeeping goes out if it can do so soon. After an outage all of its history may wait here for
+ * the next try, and nobody comes after us who knows it; a database that is away is not waited for.
+ */
+static void say_last_words(struct node *n)
+{
+    uint64_t begun = hook_now_ns(), hurried = 0;
+
+    while (!client_idle(n->client)) {
+        uint64_t now = hook_now_ns();
+
+        if (now - begun >= (client_connected(n->client) ? LAST_WORDS_NS : LAST_TRY_NS))
+            break;
+        if (now - hurried >= LAST_PAUSE_NS) {
+            client_hurry(n->client);
+            hurried = now;
+        }
+        poll(&(struct pollfd){.fd = client_fd(n->client), .events = POLLIN}, 1, LAST_POLL_MS);
+        client_dispatch(n->client);
+    }
+    if (client_untold(n->client) > 0)
+        log_warning("history",
+                    "The sidecar ends before the database has stored all history entries, alarms and "
+                    "outcomes of requests. The lease is not affected",
+                    "Read them in the log above", "lease=%s dropped=%zu", n->config->name,
+                    client_untold(n->client));
+}
+
+/* Nothing depends on it. */
+static void end_run(struct node *n)
+{
+    /* Nothing was started, and the check hook cannot confirm it: the guardian would try for ever. */
+    if (!n->lease.controller_stopped && !n->lease.owes_stop)
+        guardian_process_kill(&n->guardian.process);
+    members_heartbeat(n);
+    status_write(n);
+    notifications_end(&n->notifications);
+    monitors_end(&n->monitors);
+    http_view_end(n);
+    say_last_words(n);
+    tracing_end(&n->tracing);
+    saver_free(n->saver);
+    client_free(n->client);
+    log_info("end", "The sidecar has ended", NULL, "lease=%s member=%s", n->config->name, n->config->member);
+}
+
+static void begin_log(const struct config *c)
+{
+    signal(SIGPIPE, SIG_IGN); /* whoever reads our log may go */
+    log_unblock();
+    journal_init(c->name, JOURNAL_SOCKET);
+    log_set_level_named(c->log_level);
+    log_info("start", "The sidecar starts", NULL, "version=%s lease=%s member=%s ttl_ms=%" PRIu64,
+             GALERA_LEASE_VERSION, c->name, c->member, c->timing.ttl_ns / LEASE_NS_PER_MS);
+    warnings_config(c);
+}
+
+int daemon_run(struct config *c, const char *trace)
+{
+    static struct node node; /* one a process; its trail alone is 128 KiB */
+    struct node *n = &node;
+    struct lease_config lease_config;
+    struct lease_memory memory = {0};
+
+    signal(SIGCHLD, SIG_DFL); /* who ignores it never learns how a hook ended */
+    begin_log(c);
+    priority_raise(); /* before there are other threads */
+    /* libcurl brings its libraries to life: 0.3 MB that most do without. Neither option is reloaded. */
+    if ((c->health_url[0] || c->webhooks.count > 0) && http_client_init() < 0)
+        log_error("web", "Cannot set up libcurl. Webhooks and health_url will fail", NULL, "lease=%s",
+                  c->name);
+    n->config = c;
+    n->lock_fd = -1;
+    if (getrandom(n->incarnation.bytes, sizeof n->incarnation.bytes, 0) !=
+        (ssize_t)sizeof n->incarnation.bytes)
+        return not_started(c, "-", "no random numbers", -errno);
+    clocks_salt(clocks_boot_ns(), n->incarnation.bytes);
+    fill_lease_config(c, &lease_config);
+    lease_config.incarnation = n->incarnation;
+    lease_init(&n->lease, &lease_config);
+    clocks_init(&n->clocks);
+    int r = prepare(n, &memory);
+
+    if (r != 0)
+        return r;
+    if (tracing_begin(n, trace) < 0)
+        return EXIT_RUN_CONFIG;
+    r = reload_start(n, c);
+    if (r == 0)
+        r = node_start(n, &memory);
+    if (r < 0) {
+        log_error("start", "The sidecar cannot start its threads or connections",
+                  "Check the limits on processes and open files", "lease=%s error=\"%s\"", c->name,
+                  strerror(-r));
+        return r == -EINVAL ? EXIT_RUN_CONFIG : EXIT_RUN_FAILED;
+    }
+    r = loop_run(n->loop);
+    end_run(n);
+    if (n->lease.name == LEASE_NAME_DOUBLE)
+        return EXIT_RUN_DOUBLE;
+    if (n->schema_foreign)
+        return EXIT_RUN_CONFIG;
+    return r < 0 || !n->lease.controller_stopped ? EXIT_RUN_FAILED : 0;
+}

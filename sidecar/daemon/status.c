@@ -1,0 +1,206 @@
+#include "daemon/status.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/node.h"
+#include "db/advice.h"
+#include "util/fsio.h"
+#include "util/log.h"
+#include "util/parse.h"
+#include "util/service.h"
+
+void status_measure(struct node *n)
+{
+    uint64_t stall = loop_stall_ns(n->loop), own = loop_stall_own_ns(n->loop);
+
+    if (stall > n->status.stall_max_ns)
+        n->status.stall_max_ns = stall;
+    if (own > n->status.stall_own_max_ns)
+        n->status.stall_own_max_ns = own;
+}
+
+/*
+ * The core knows that this member is not fit to lead; we know why. And of a holder that is silent people want
+ * to know for how long yet. Where no endpoint will do although it answers, nothing else matters.
+ */
+static bool hook_is_odd(const struct node *n)
+{
+    return n->hooks.check_code != 0 && n->lease.stop == LEASE_STOP_FENCE;
+}
+
+const char *status_why_not(const struct node *n, char *buf, size_t size)
+{
+    const char *why = lease_why_not(&n->lease), *kept = n->client ? client_kept(n->client) : NULL;
+    uint64_t stood_ns, left_ns;
+
+    if (kept && n->lease.role != LEASE_LEADER && strcmp(why, LEASE_WHY_HELD) != 0)
+        return kept;
+
+    if (strcmp(why, LEASE_WHY_HELD) == 0 && lease_waiting(&n->lease, &stood_ns, &left_ns)) {
+        snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(why) - 1, why,
+                 (double)stood_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
+        return buf;
+    }
+    bool unread = strcmp(why, LEASE_WHY_UNREAD) == 0 || strcmp(why, LEASE_WHY_SILENT) == 0;
+
+    if (unread && n->errors.last[0]) {
+        snprintf(buf, size, "%.*s: %s", (int)strlen(why) - 1, why, n->errors.last);
+        return buf;
+    }
+    const struct poller_answer *health = &n->monitors.healthy;
+
+    if (n->lease.now.fast_ns < n->lease.backoff_fast_ns && health->tag != 0 && !health->good) {
+        snprintf(buf, size, "%s health_url said last: %s", why, health->text);
+        return buf;
+    }
+    if (hook_is_odd(n)) {
+        snprintf(buf, size,
+                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".", why,
+                 n->hooks.check_code);
+        return buf;
+    }
+    if (strcmp(why, LEASE_WHY_UNFIT) != 0)
+        return why;
+    monitors_why_unfit(n, buf, size);
+    parse_sanitise(buf);
+    return buf;
+}
+
+/* The first thing to do about status_why_not(); "": nothing, or that text says it. */
+static const char *what_to_do(const struct node *n)
+{
+    const char *advice = n->client ? client_advice(n->client) : NULL, *why = lease_why_not(&n->lease);
+
+    if (!advice && (strcmp(why, LEASE_WHY_UNREAD) == 0 || strcmp(why, LEASE_WHY_SILENT) == 0 ||
+                    (strcmp(why, LEASE_WHY_UNFIT) == 0 && n->client && client_unreachable(n->client))))
+        advice = advice_for(n->errors.database_code);
+
+    if (n->lease.role == LEASE_LEADER || strcmp(why, LEASE_WHY_HELD) == 0)
+        return "";
+    if (advice)
+        return advice;
+    return hook_is_odd(n) ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
+                          : "";
+}
+
+static json_t *endpoints(const struct node *n)
+{
+    struct client_status *s = calloc(1, sizeof *s);
+    json_t *list = json_array();
+
+    if (!s)
+        return list;
+    client_status(n->client, s);
+    for (size_t i = 0; i < s->endpoint_count; i++) {
+        bool in_use = s->connections[CLIENT_LEASE].connected && s->connections[CLIENT_LEASE].endpoint == i;
+
+        json_array_append_new(
+            list,
+            json_pack("{s:s, s:b, s:I, s:s}", "endpoint", s->endpoints[i].text, "in_use", in_use, "failures",
+                      (json_int_t)s->endpoints[i].failures, "error",
+                      s->endpoints[i].error_text[0] ? s->endpoints[i].error_text : s->endpoints[i].kept));
+    }
+    free(s);
+    return list;
+}
+
+/* An old file makes `status` and `check` suspect this process, while it does what it should. */
+static void say_unwritten(struct node *n, const char *path, int error)
+{
+    bool full = error == -ENOSPC || error == -EDQUOT;
+    char text[ERRORS_TEXT_SIZE];
+
+    snprintf(text, sizeof text, "status.json: %s", strerror(-error));
+    if (errors_logged_lately(n, text))
+        return;
+    errors_remember(n, "%s", text);
+    log_warning("status",
+                "Cannot write the status file. The lease is not affected. On this host, status and check "
+                "show old data and cannot tell whether the sidecar runs",
+                full ? "Free some space in run_dir. If controller.log grows there, set LOG of the process "
+                       "hook to another file"
+                     : "Fix run_dir",
+                "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-error));
+}
+
+/* One line in `systemctl status`. */
+static void tell_service(struct node *n, const char *why)
+{
+    const struct lease *l = &n->lease;
+    char text[sizeof n->status.service_text];
+
+    if (l->role == LEASE_LEADER)
+        snprintf(text, sizeof text, "STATUS=leader, epoch %" PRIu64, l->own.epoch);
+    else
+        snprintf(text, sizeof text, "STATUS=%s%s%s", lease_role_name(l->role), why[0] ? ": " : "", why);
+    if (strcmp(text, n->status.service_text) == 0)
+        return;
+    strcpy(n->status.service_text, text);
+    service_tell(text);
+}
+
+static json_t *watchdog_status(const struct node *n)
+{
+    const char *fault = guardian_watchdog_fault(n);
+
+    return json_pack("{s:s, s:b, s:s}", "device", n->config->watchdog_device, "armed",
+                     guardian_watchdog_armed(n), "fault", fault ? fault : "");
+}
+
+/* For `galera-lease status` on this host. In run_dir, which is memory: writing it is no disk access. */
+void status_write(struct node *n)
+{
+    const struct lease *l = &n->lease;
+    char path[CONFIG_PATH_MAX + 16];
+    uint64_t now = n->clocks.fast_ns;
+    char why[ROWS_TEXT_MAX + 1];
+    json_int_t left = l->deadline_ns > now ? (json_int_t)((l->deadline_ns - now) / LEASE_NS_PER_MS) : 0;
+
+    status_measure(n);
+    tell_service(n, status_why_not(n, why, sizeof why));
+    json_t *status = json_pack(
+        "{s:s, s:s, s:i, s:I, s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:b, s:b, s:s, s:i, s:I, s:o, "
+        "s:I, s:s, s:o, s:o}",
+        "lease", n->config->name, "member", n->config->member, "pid", (int)getpid(), "written",
+        (json_int_t)time(NULL), "role", lease_role_name(l->role), "reason", lease_reason_name(l->reason),
+        "why_not_leader", status_why_not(n, why, sizeof why), "epoch",
+        (json_int_t)(l->own.epoch != 0 ? l->own.epoch : l->epoch_seen), "time_left_ms", left, "hold_left_ms",
+        (json_int_t)(lease_hold_left_ns(l) / LEASE_NS_PER_MS), "holder",
+        l->row_known && l->row.state != LEASE_ROW_FREE ? l->row.holder : "", "guardian", l->guardian_up,
+        "regression", l->regression, "last_error", n->errors.last, "guardian_pid",
+        (int)n->guardian.process.pid, "loop_stall_max_us", (json_int_t)(n->status.stall_max_ns / 1000),
+        "endpoints", endpoints(n), "loop_stall_own_max_us", (json_int_t)(n->status.stall_own_max_ns / 1000),
+        "containment", n->cgroups.base[0] ? "cgroup" : "session", "receivers",
+        notifications_status(&n->notifications), "reload", reload_status(n->reload));
+    json_t *health = monitors_health_status(n);
+
+    if (!status)
+        return;
+    json_object_set_new(status, "action", json_string(what_to_do(n)));
+    json_object_set_new(status, "starting", json_boolean(lease_starting(l)));
+    json_object_set_new(status, "rank", json_integer(lease_rank(l)));
+    json_object_set_new(status, "last_error_at", json_integer(n->errors.last_at));
+    json_object_set_new(status, "drift", json_string(n->monitors.drifted));
+    if (health)
+        json_object_set_new(status, "health_url", health);
+    if (config_wants_watchdog(n->config))
+        json_object_set_new(status, "watchdog", watchdog_status(n));
+    char *text = json_dumps(status, JSON_INDENT(2));
+
+    snprintf(path, sizeof path, "%s/status.json", n->config->run_dir);
+    if (text)
+        http_view_status(n, text);
+    int r = text ? fsio_replace(path, text, strlen(text), 0644, false) : 0;
+
+    if (r < 0)
+        say_unwritten(n, path, r);
+    free(text);
+    json_decref(status);
+}

@@ -1,0 +1,173 @@
+#include "daemon/tracing.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/node.h"
+#include "trace/replay.h"
+#include "util/log.h"
+
+#define LAST_LINES      12
+#define LAST_WIDTH      512
+#define END_PATIENCE_NS LEASE_NS_PER_S
+
+static struct node *running; /* whose core an assertion is of */
+
+static const char *error_text(int error)
+{
+    switch (error) {
+    case -EINVAL: return "this is no recording, or not a file of this user: give another name";
+    case -EEXIST:
+        return "with .1 after this name there is no recording, or a file of another user: give another name";
+    case -EWOULDBLOCK: return "another sidecar records in this file";
+    default: return strerror(-error);
+    }
+}
+
+/* Of the command line, and for people to mend. All else may pass, and is no reason to have nobody who leads.
+ */
+static bool wrong_path(int error)
+{
+    switch (error) {
+    case -EINVAL:
+    case -EEXIST:
+    case -EWOULDBLOCK:
+    case -ENOENT:
+    case -ENOTDIR:
+    case -EISDIR:
+    case -ELOOP:
+    case -ENAMETOOLONG:
+    case -EACCES:
+    case -EPERM: return true;
+    default: return false;
+    }
+}
+
+int tracing_begin(struct node *n, const char *path)
+{
+    const char *lease = n->config->name;
+
+    ring_init(&n->tracing.ring, lease, &n->lease);
+    running = n;
+    if (!path)
+        return 0;
+    int r = trace_writer_new(path, TRACE_WRITER_BOUND, lease, &n->lease, &n->tracing.trace_writer);
+
+    if (r == 0)
+        log_info("trace", "The trace is written to a file", NULL, "lease=%s path=%s", lease, path);
+    else if (wrong_path(r))
+        log_error("trace", "The sidecar cannot start", "Give --trace another file",
+                  "lease=%s path=%s what=\"--trace: not started: %s\"", lease, path, error_text(r));
+    else
+        log_error("trace", "Cannot write the trace. The lease is not affected",
+                  "Fix the disk, then restart the sidecar", "lease=%s path=%s error=\"%s\"", lease, path,
+                  strerror(-r));
+    return wrong_path(r) ? r : 0;
+}
+
+void tracing_step(struct tracing *t, const struct lease *after, const struct lease_event *event,
+                  const struct lease_commands *commands)
+{
+    static char text[TRACE_STEP_MAX];
+    int length = trace_step_print(event, commands, text, sizeof text);
+
+    t->told = NULL;
+    if (length < 0)
+        ring_gap(&t->ring, after);
+    else
+        ring_put(&t->ring, text, (size_t)length, after);
+    if (t->trace_writer)
+        trace_writer_put(t->trace_writer, length < 0 ? NULL : text, length < 0 ? 0 : (size_t)length, after);
+}
+
+void tracing_tick(struct tracing *t, const char *lease)
+{
+    struct trace_writer_counts counts;
+
+    if (!t->trace_writer)
+        return;
+    trace_writer_counts(t->trace_writer, &counts);
+    if (counts.error != t->error_said && counts.error < 0)
+        log_warning("trace", "Cannot write the trace. The lease is not affected", "Check the disk",
+                    "lease=%s error=\"%s\"", lease, error_text(counts.error));
+    else if (counts.error != t->error_said)
+        log_info("trace", "The trace continues", NULL, "lease=%s dropped=%" PRIu64, lease, counts.dropped);
+    else if (counts.error == 0 && counts.dropped != t->dropped_said)
+        log_warning("trace", "The trace has a gap", NULL,
+                    "lease=%s dropped=%" PRIu64 " why=\"the disk is too slow\"", lease,
+                    counts.dropped - t->dropped_said);
+    t->error_said = counts.error;
+    t->dropped_said = counts.dropped;
+}
+
+void tracing_end(struct tracing *t)
+{
+    trace_writer_end(t->trace_writer, END_PATIENCE_NS);
+    t->trace_writer = NULL;
+}
+
+/* ---------------------------------------------------------------- when the core stops */
+
+/* The guardian would fence as well when it sees us die armed: it need not wait for that. */
+static void order_fence(struct node *n)
+{
+    struct page_clock clock = {0};
+
+    if (page_look(n->guardian.page, &clock).state != PAGE_STATE_ARMED)
+        return;
+    page_order_fence(n->guardian.page, atomic_load(&n->guardian.page->epoch));
+    guardian_process_wake(&n->guardian.process);
+}
+
+static void say_last(const struct node *n)
+{
+    struct ring_line lines[LAST_LINES];
+    char text[LAST_WIDTH], quoted[2 * LAST_WIDTH];
+    unsigned count = ring_last(&n->tracing.ring, LAST_LINES, lines);
+
+    for (unsigned i = 0; i < count; i++) {
+        snprintf(text, sizeof text, "%.*s", (int)lines[i].length, lines[i].text);
+        log_error("assert-trace", "A step before the failed assertion", NULL, "lease=%s line=%s",
+                  n->config->name, log_quote(text, quoted, sizeof quoted));
+    }
+    if (n->tracing.told && trace_event_print(n->tracing.told, text, sizeof text) > 0)
+        log_error("assert-trace", "The assertion failed in this step", NULL, "lease=%s line=%s",
+                  n->config->name, log_quote(text, quoted, sizeof quoted));
+}
+
+static void save(const struct node *n, const char *expression, const char *file, int line)
+{
+    struct ring_assertion a = {
+        .event = n->tracing.told, .expression = expression, .file = file, .line = line};
+    char path[CONFIG_PATH_MAX + 16];
+
+    snprintf(path, sizeof path, "%s/assert.trace", n->config->run_dir);
+    int r = ring_save(&n->tracing.ring, &a, path);
+
+    if (r < 0)
+        log_error("assert-trace", "Cannot save the trace", NULL, "lease=%s path=%s error=\"%s\"",
+                  n->config->name, path, strerror(-r));
+    else
+        log_error("assert-trace", "The trace was saved", "Run galera-lease replay on it, and report the bug",
+                  "lease=%s path=%s", n->config->name, path);
+}
+
+_Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
+{
+    struct node *n = running;
+
+    replay_assertion(expression, file, line); /* of the verb: goes on from there */
+    running = NULL;                           /* once is enough */
+    if (n)
+        order_fence(n);
+    log_error("assert", "An assertion failed. The sidecar aborts, and the guardian stops the controller",
+              NULL, "expression=\"%s\" file=%s line=%d", expression, file, line);
+    if (n) {
+        say_last(n);
+        save(n, expression, file, line);
+    }
+    abort();
+}

@@ -1,0 +1,74 @@
+/* What is allowed and yet nobody should run without knowing it: said in the log, once. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/node.h"
+#include "db/schema.h"
+#include "db/version.h"
+#include "util/log.h"
+
+void warnings_config(const struct config *c)
+{
+    if (config_in_clear(c))
+        log_warning("tls", "tls = false: traffic to other hosts can be read and changed",
+                    "Set tls_ca instead", "lease=%s endpoint=%s", c->name, config_in_clear(c));
+    if (c->address_network[0] && !c->address[0])
+        log_warning("address", "This host has no address in the network, so the list shows none",
+                    "Fix the option address, or reload once the host has one", "lease=%s network=%s", c->name,
+                    c->address_network);
+    if (c->standalone)
+        log_warning(
+            "standalone",
+            "standalone = true: one server decides, without a quorum. While it is down, no member leads",
+            NULL, "lease=%s endpoint=%s", c->name, c->endpoints[0]);
+}
+
+static void warnings_server(struct node *n, const char *endpoint, const char *version)
+{
+    enum version_result r = version_judge(version);
+    char quoted[2 * sizeof n->warnings.versions[0] + 3];
+
+    log_quote(version, quoted, sizeof quoted);
+
+    if (r == VERSION_OLD)
+        log_warning(
+            "server", "The server is older than " VERSION_WANTED ", and has known bugs that affect leases",
+            "Upgrade the server", "lease=%s endpoint=%s version=%s", n->config->name, endpoint, quoted);
+    else if (r == VERSION_FOREIGN)
+        log_warning("server",
+                    "The server is not a known MariaDB version. galera-lease is tested with MariaDB only",
+                    NULL, "lease=%s endpoint=%s version=%s", n->config->name, endpoint, quoted);
+}
+
+static void warnings_schema(struct node *n, const char *endpoint, uint32_t revision)
+{
+    if (revision >= SCHEMA_REVISION || n->warnings.old_schema_logged)
+        return;
+    n->warnings.old_schema_logged = true;
+    log_warning("schema", "The database schema is old or incomplete. The lease still works",
+                "On any host, run galera-lease init once, with the same --account-host as before",
+                "lease=%s endpoint=%s revision=%u wanted=%u", n->config->name, endpoint, revision,
+                (unsigned)SCHEMA_REVISION);
+}
+
+void warnings_servers(struct node *n)
+{
+    struct client_status *s = calloc(1, sizeof *s);
+
+    if (!s)
+        return;
+    client_status(n->client, s);
+    for (unsigned role = 0; role < CLIENT_CONNECTIONS; role++) {
+        size_t endpoint = s->connections[role].endpoint;
+        const char *version = s->connections[role].version;
+
+        if (s->connections[role].connected)
+            warnings_schema(n, s->endpoints[endpoint].text, s->connections[role].revision);
+        if (!s->connections[role].connected || strcmp(n->warnings.versions[endpoint], version) == 0)
+            continue;
+        snprintf(n->warnings.versions[endpoint], sizeof n->warnings.versions[endpoint], "%s", version);
+        warnings_server(n, s->endpoints[endpoint].text, version);
+    }
+    free(s);
+}

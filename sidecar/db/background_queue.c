@@ -1,0 +1,267 @@
+#include "db/background_queue.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define RETRIES_MAX 60 /* of an event or outcome that a working server refuses, about a second apart */
+#define RESERVED    8  /* places that history leaves to the rest */
+
+void background_queue_init(struct background_queue *background, struct route *route, client_callback callback,
+                           void *userdata)
+{
+    background->route = route;
+    background->config = route->config;
+    background->callback = callback;
+    background->userdata = userdata;
+}
+
+/* ------------------------------------------------------------------ the queue */
+
+static struct background_queue_entry take_first(struct background_queue *background)
+{
+    struct background_queue_entry first = background->queue[0];
+
+    memmove(background->queue, background->queue + 1, --background->count * sizeof(first));
+    background->queue[background->count] = (struct background_queue_entry){};
+    background->sent = false;
+    return first;
+}
+
+/* Late ones last; @again: first among those. Never before one that is under way. There is room. */
+static void insert(struct background_queue *background, const struct background_queue_entry *entry,
+                   bool again)
+{
+    size_t at = background->sent ? 1 : 0;
+
+    while (at < background->count && (!background->queue[at].late || (entry->late && !again)))
+        at++;
+    memmove(background->queue + at + 1, background->queue + at, (background->count++ - at) * sizeof(*entry));
+    background->queue[at] = *entry;
+}
+
+static bool kind_reads(enum client_kind kind)
+{
+    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_LEFT || kind == CLIENT_HISTORY;
+}
+
+static bool kind_single(enum client_kind kind)
+{
+    return kind == CLIENT_HEARTBEAT || kind == CLIENT_ABANDON || kind_reads(kind);
+}
+
+/* What has not left yet is said as it is now: the last word of a sidecar is that it has ended. */
+static int say_instead(struct background_queue_entry *entry, const char *sql)
+{
+    char *now = strdup(sql);
+
+    if (!now)
+        return -ENOMEM;
+    free(entry->sql);
+    entry->sql = now;
+    return 0;
+}
+
+int background_queue_push(struct background_queue *background, enum client_kind kind, uint64_t request,
+                          bool causal, const char *sql)
+{
+    struct background_queue_entry entry = {.kind = kind,
+                                           .request = request,
+                                           .causal = causal,
+                                           .late = kind == CLIENT_EVENT || kind == CLIENT_FORGET ||
+                                                   kind == CLIENT_ABANDON || kind == CLIENT_HISTORY};
+
+    for (size_t i = 0; kind_single(kind) && i < background->count; i++) {
+        if (background->queue[i].kind != kind)
+            continue;
+        if (kind != CLIENT_HEARTBEAT)
+            return -EALREADY;
+        if (i > 0 || !background->sent)
+            return say_instead(&background->queue[i], sql);
+    }
+    if (background->count >= CLIENT_QUEUE_MAX - (entry.late ? RESERVED : 0)) {
+        background->dropped++;
+        return -ENOBUFS;
+    }
+    entry.sql = strdup(sql);
+    if (!entry.sql)
+        return -ENOMEM;
+    insert(background, &entry, false);
+    return 0;
+}
+
+void background_queue_deinit(struct background_queue *background)
+{
+    while (background->count)
+        free(take_first(background).sql);
+}
+
+void background_queue_send(struct background_queue *background)
+{
+    struct background_queue_entry *first = &background->queue[0];
+
+    if (background->count == 0 || background->sent || background->wait ||
+        (first->late && background->late_wait))
+        return;
+    int r = route_submit(background->route, CLIENT_BACKGROUND, 0,
+                         kind_reads(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
+    background->sent = r == 0;
+    if (r < 0 && r != -EBUSY)
+        background->wait = true; /* no thread or descriptor left: later */
+}
+
+/* ------------------------------------------------------------------ answers and time */
+
+static void keep_place(struct background_queue *background, size_t index, const struct rows_member *member)
+{
+    struct client_place *place = &background->places[index];
+
+    memcpy(place->address, member->address, sizeof(place->address));
+    place->port = member->port;
+    place->leads = strcmp(member->role, "leader") == 0;
+    memcpy(place->seen_at, member->seen_at, sizeof(place->seen_at));
+}
+
+/* Written by us, or by a namesake. */
+static void decode_own(struct background_queue *background, const struct rows_member *own)
+{
+    background->drift_known =
+        memcmp(&own->member.incarnation, &background->config->incarnation, LEASE_NONCE_SIZE) == 0;
+    background->stranger = !background->drift_known;
+    if (background->drift_known)
+        memcpy(background->drift, own->drift, sizeof(background->drift));
+    else
+        memcpy(background->namesake, own->address, sizeof(background->namesake));
+}
+
+static size_t decode_members(struct background_queue *background, const struct table *table)
+{
+    struct rows_member member;
+    size_t count = 0;
+
+    for (size_t i = 0; i < table->rows && count < LEASE_MEMBERS_MAX; i++)
+        if (rows_member_decode(table, i, &member)) { /* one bad row must not hide the others */
+            if (strcmp(member.member.name, background->config->member) == 0)
+                decode_own(background, &member);
+            keep_place(background, count, &member);
+            background->members[count++] = member.member;
+        }
+    background->member_count = count;
+    return count;
+}
+
+static size_t decode_requests(struct background_queue *background, const struct table *table)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < table->rows && count < CLIENT_REQUESTS_MAX; i++)
+        if (rows_request_decode(table, i, &background->requests[count]))
+            count++;
+    return count;
+}
+
+/* What people will want to read. */
+static bool worth_keeping(enum client_kind kind)
+{
+    return kind == CLIENT_EVENT || kind == CLIENT_FINISH;
+}
+
+/*
+ * It is told again until the database has it: an outage is just what they ask about. Both kinds may be said
+ * twice, so a lost answer is no reason to give up either.
+ */
+static bool worth_again(struct background_queue_entry *entry, const struct worker_result *result)
+{
+    if (!worth_keeping(entry->kind))
+        return false;
+    if (result->answer == LEASE_ANSWER_UNKNOWN)
+        return true;
+    if (result->answer != LEASE_ANSWER_REFUSED || answer_permanent(result->error))
+        return false;
+    return answer_closes(result->error) || entry->tries++ < RETRIES_MAX;
+}
+
+static void answer_first(struct background_queue *background, size_t endpoint, struct worker_result *result)
+{
+    struct background_queue_entry entry = take_first(background);
+    struct client_answer answer = {.kind = entry.kind, .request = entry.request, .causal = entry.causal};
+
+    if (worth_again(&entry, result)) {
+        entry.late = true;
+        background->late_wait = true;
+        insert(background, &entry, true);
+        return;
+    }
+    free(entry.sql);
+    route_answer_fill(background->route, endpoint, result, &answer);
+    answer.table = &result->table;
+    if (result->table && entry.kind == CLIENT_MEMBERS) {
+        answer.members = background->members;
+        background->namesake[0] = '\0';
+        background->drift_known = background->stranger = false;
+        answer.member_count = decode_members(background, result->table);
+        answer.stranger = background->stranger;
+        answer.namesake = background->namesake[0] ? background->namesake : NULL;
+        answer.drift = background->drift_known ? background->drift : NULL;
+    } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_LEFT)) {
+        answer.requests = background->requests;
+        answer.request_count = decode_requests(background, result->table);
+    }
+    background->callback(&answer, background->userdata);
+}
+
+void background_queue_result(struct background_queue *background, struct worker_result *result)
+{
+    size_t endpoint = background->route->connections[CLIENT_BACKGROUND].endpoint;
+
+    bool moves = answer_closes(result->error) && worker_error_blame(result->error) == WORKER_BLAME_ENDPOINT;
+
+    route_note(background->route, endpoint, result);
+    if (result->answer == LEASE_ANSWER_UNKNOWN || moves) {
+        route_drop(background->route, CLIENT_BACKGROUND);
+        background->route->connections[CLIENT_BACKGROUND].endpoint = route_next(background->route, endpoint);
+        background->wait = true; /* all endpoints may be gone: no storm */
+    }
+    if (background->sent)
+        answer_first(background, endpoint, result);
+}
+
+const struct client_place *background_queue_place(const struct background_queue *background,
+                                                  const char *member)
+{
+    for (size_t i = 0; i < background->member_count; i++)
+        if (strcmp(background->members[i].name, member) == 0)
+            return &background->places[i];
+    return NULL;
+}
+
+void background_queue_hurry(struct background_queue *background)
+{
+    background->wait = background->late_wait = false;
+    background_queue_send(background);
+}
+
+size_t background_queue_untold(const struct background_queue *background)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < background->count; i++)
+        count += worth_keeping(background->queue[i].kind);
+    return count;
+}
+
+void background_queue_tick(struct background_queue *background)
+{
+    struct route_connection *own = &background->route->connections[CLIENT_BACKGROUND];
+    struct worker_result result = {.error = 2013};
+
+    background->wait = background->late_wait = false;
+    if (background->sent && background->route->now_ns - own->since_ns > background->config->silence_ns) {
+        result.answer = kind_reads(background->queue[0].kind) ? LEASE_ANSWER_REFUSED : LEASE_ANSWER_UNKNOWN;
+        snprintf(result.text, sizeof(result.text), "no answer in time");
+        background->dropped++;
+        background_queue_result(background, &result);
+        background->wait = false;
+    }
+    background_queue_send(background);
+}

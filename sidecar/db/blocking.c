@@ -1,0 +1,381 @@
+#include "db/blocking.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "db/statement.h"
+
+struct blocking {
+    struct worker *worker;
+    uint64_t end_ns; /* CLOCK_MONOTONIC */
+};
+
+static uint64_t monotonic_ns(void)
+{
+    struct timespec ts;
+    clock_gettime(CLOCK_MONOTONIC, &ts);
+    return (uint64_t)ts.tv_sec * LEASE_NS_PER_S + (uint64_t)ts.tv_nsec;
+}
+
+static void error_fill(struct blocking_error *error, const struct worker *worker,
+                       const struct worker_result *result)
+{
+    *error = (struct blocking_error){
+        .error = result->error, .answer = result->answer, .non_primary = result->non_primary};
+    memcpy(error->endpoint, worker_config(worker)->endpoint.text, sizeof(error->endpoint));
+    memcpy(error->text, result->text, sizeof(error->text));
+}
+
+bool blocking_conflict(const struct blocking_error *error)
+{
+    return error->error == 1213 || error->error == 1205 || error->error == 1020;
+}
+
+/* One operation within the limit. The worker is gone after BLOCKING_TIMEOUT: it may be stuck. */
+static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal, const char *sql,
+                   struct worker_result *ret_result, struct blocking_error *ret_error)
+{
+    if (!db->worker)
+        return BLOCKING_TIMEOUT;
+    int r = worker_submit(db->worker, 0, kind, causal, sql);
+    if (r < 0)
+        return r;
+    struct pollfd fd = {.fd = worker_fd(db->worker), .events = POLLIN};
+    while (worker_take(db->worker, ret_result) == 0) {
+        uint64_t now_ns = monotonic_ns();
+        if (now_ns >= end_ns) {
+            struct worker_result late = {.error = 2013};
+            bool writes = kind == WORKER_WRITE || kind == WORKER_CALL;
+            late.answer = writes ? LEASE_ANSWER_UNKNOWN : LEASE_ANSWER_REFUSED;
+            table_sanitise(late.text, sizeof(late.text), "no answer in time");
+            error_fill(ret_error, db->worker, &late);
+            db->worker = worker_abandon(db->worker);
+            return BLOCKING_TIMEOUT;
+        }
+        poll(&fd, 1, (int)((end_ns - now_ns + LEASE_NS_PER_MS - 1) / LEASE_NS_PER_MS));
+    }
+    if (!ret_result->error)
+        return BLOCKING_OK;
+    error_fill(ret_error, db->worker, ret_result);
+    r = ret_result->error == WORKER_ERROR_SHAPE ? BLOCKING_MALFORMED : BLOCKING_FAILED;
+    worker_result_deinit(ret_result);
+    return r;
+}
+
+static int try_endpoint(struct blocking *db, const struct blocking_config *config, size_t i, uint64_t end_ns,
+                        struct blocking_error *ret_error)
+{
+    struct worker_config wc = {.endpoint = config->endpoints[i],
+                               .lease_rules = config->lease_rules,
+                               .standalone = config->standalone,
+                               .dirty_reads = config->dirty_reads};
+    uint64_t limit_s = config->limit_ns / LEASE_NS_PER_S + 1;
+    struct worker_result result = {};
+
+    if (strlen(config->user) > ACCESS_USER_MAX ||
+        (config->password && strlen(config->password) > ACCESS_PASSWORD_MAX))
+        return -EINVAL;
+    strcpy(wc.user, config->user);
+    strcpy(wc.password, config->password ? config->password : "");
+    if (config->tls)
+        wc.tls = *config->tls;
+    wc.connect_timeout_s = wc.io_timeout_s = (uint32_t)(limit_s > 3600 ? 3600 : limit_s);
+    int r = worker_new(&wc, &db->worker);
+    explicit_bzero(wc.password, sizeof(wc.password));
+    if (r < 0)
+        return r;
+    r = perform(db, end_ns, WORKER_CONNECT, false, NULL, &result, ret_error);
+    if (r != BLOCKING_OK)
+        db->worker = worker_abandon(db->worker);
+    return r;
+}
+
+/* A write would be refused there, or may meet one that lags. */
+static bool fit(const struct blocking_config *config, const struct worker_facts *facts)
+{
+    return !config->writes || (facts->writable && (facts->synced || !facts->galera));
+}
+
+/* Of those that are not fit, for want of another: the first that may be written to, else the first. */
+static void set_aside(struct blocking *db, struct worker **spare)
+{
+    bool better = *spare && worker_facts(db->worker)->writable && !worker_facts(*spare)->writable;
+
+    if (*spare && !better) {
+        db->worker = worker_abandon(db->worker);
+        return;
+    }
+    worker_abandon(*spare);
+    *spare = db->worker;
+    db->worker = NULL;
+}
+
+static int connect_first(struct blocking *db, const struct blocking_config *config,
+                         struct blocking_error *ret_error)
+{
+    struct worker *spare = NULL;
+    int r = BLOCKING_UNREACHABLE;
+
+    for (size_t i = 0; i < config->endpoint_count; i++) {
+        /* A silent endpoint takes at most its share: the last one, and the spare, get a chance, too. */
+        size_t shares = config->endpoint_count - i + (spare ? 1 : 0);
+        uint64_t now_ns = monotonic_ns();
+        uint64_t left_ns = db->end_ns > now_ns ? db->end_ns - now_ns : 0;
+        r = try_endpoint(db, config, i, now_ns + left_ns / shares, ret_error);
+        if (r < 0 || (r == BLOCKING_OK && fit(config, blocking_facts(db)))) {
+            worker_abandon(spare);
+            return r;
+        }
+        if (r == BLOCKING_OK)
+            set_aside(db, &spare);
+        else if (config->errors)
+            config->errors[i] = *ret_error;
+    }
+    db->worker = spare;
+    return spare ? BLOCKING_OK : BLOCKING_UNREACHABLE;
+}
+
+int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
+                  struct blocking_error *ret_error)
+{
+    *ret_error = (struct blocking_error){.answer = LEASE_ANSWER_REFUSED};
+    struct blocking *db = calloc(1, sizeof(*db));
+    if (!db)
+        return -ENOMEM;
+    db->end_ns = monotonic_ns() + config->limit_ns;
+    int r = connect_first(db, config, ret_error);
+    if (r == BLOCKING_OK)
+        *ret_db = db;
+    else
+        blocking_close(db);
+    return r;
+}
+
+struct blocking *blocking_close(struct blocking *db)
+{
+    if (db) {
+        db->worker = worker_abandon(db->worker);
+        free(db);
+    }
+    return NULL;
+}
+
+const struct worker_facts *blocking_facts(const struct blocking *db)
+{
+    static const struct worker_facts none;
+    return db->worker ? worker_facts(db->worker) : &none;
+}
+
+const char *blocking_endpoint(const struct blocking *db)
+{
+    return db->worker ? worker_config(db->worker)->endpoint.text : "";
+}
+
+static int query(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal, const char *sql,
+                 struct table **ret_table, struct blocking_error *ret_error)
+{
+    struct worker_result result = {};
+
+    *ret_error = (struct blocking_error){.answer = LEASE_ANSWER_REFUSED};
+    int r = perform(db, end_ns, kind, causal, sql, &result, ret_error);
+    if (r == BLOCKING_OK)
+        *ret_table = result.table;
+    return r;
+}
+
+int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
+                   struct blocking_error *ret_error)
+{
+    int r;
+
+    do /* an applier that needed a lock ends any statement, a read as well */
+        r = query(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
+    while (r == BLOCKING_FAILED && ret_error->error == 1213);
+    return r;
+}
+
+int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
+                  struct blocking_error *ret_error)
+{
+    struct worker_result result = {};
+
+    *ret_error = (struct blocking_error){.answer = LEASE_ANSWER_REFUSED};
+    int r = perform(db, db->end_ns, WORKER_WRITE, false, sql, &result, ret_error);
+    if (r == BLOCKING_OK && ret_changed)
+        *ret_changed = result.changed;
+    return r;
+}
+
+int blocking_replicates(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error)
+{
+    uint64_t end_ns = monotonic_ns() + limit_ns;
+    struct worker_result result = {};
+
+    *ret_error = (struct blocking_error){.answer = LEASE_ANSWER_REFUSED};
+    return perform(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_LEASE, false, "DO 0", &result,
+                   ret_error);
+}
+
+int blocking_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
+                   bool *ret_found, struct blocking_error *ret_error)
+{
+    __attribute__((cleanup(table_freep))) struct table *table = NULL;
+    char sql[1024];
+
+    int r = statement_read(sql, sizeof(sql), lease);
+    if (r < 0)
+        return r;
+    r = blocking_query(db, causal, sql, &table, ret_error);
+    if (r != BLOCKING_OK)
+        return r;
+    if (table->rows > 0 && !rows_lease_decode(table, 0, ret_row))
+        return BLOCKING_MALFORMED;
+    *ret_found = table->rows > 0;
+    return BLOCKING_OK;
+}
+
+int blocking_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret_members,
+                     size_t *ret_count, struct blocking_error *ret_error)
+{
+    __attribute__((cleanup(table_freep))) struct table *table = NULL;
+    struct rows_member *members;
+    size_t count = 0;
+    char sql[2048];
+
+    int r = statement_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX);
+    if (r < 0)
+        return r;
+    r = blocking_query(db, causal, sql, &table, ret_error);
+    if (r != BLOCKING_OK)
+        return r;
+    members = calloc(table->rows + 1, sizeof(*members));
+    if (!members)
+        return -ENOMEM;
+    for (size_t i = 0; i < table->rows; i++)
+        if (rows_member_decode(table, i, &members[count]))
+            count++;
+    *ret_members = members;
+    *ret_count = count;
+    return BLOCKING_OK;
+}
+
+static int ask(struct blocking *db, const char *sql, uint64_t *ret_request, struct blocking_error *ret_error)
+{
+    __attribute__((cleanup(table_freep))) struct table *table = NULL;
+
+    int r = query(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
+    if (r != BLOCKING_OK)
+        return r;
+    return table_u64(table, 0, 0, ret_request) ? BLOCKING_OK : BLOCKING_MALFORMED;
+}
+
+int blocking_request(struct blocking *db, const struct blocking_ask *wanted, uint64_t *ret_request,
+                     struct blocking_error *ret_error)
+{
+    const struct action_spec *a = &action_specs[wanted->action];
+    struct statement s;
+    char sql[1024];
+
+    if (!rows_name_ok(wanted->lease) || (a->target && !rows_name_ok(wanted->target)))
+        return -EINVAL;
+    statement_init(&s, sql, sizeof(sql));
+    statement_add(&s, "CALL galera_lease.%s('%s'", a->procedure, wanted->lease);
+    if (a->target)
+        statement_add(&s, ", '%s'", wanted->target);
+    if (a->duration)
+        statement_add(&s, ", %llu", (unsigned long long)wanted->hold_s);
+    if (a->epoch)
+        statement_add(&s, ", %llu", (unsigned long long)wanted->epoch);
+    if (a->reason) {
+        statement_add(&s, ", ");
+        statement_quote(&s, wanted->why, ROWS_TEXT_MAX);
+    }
+    statement_add(&s, ")");
+    return statement_end(&s) < 0 ? statement_end(&s) : ask(db, sql, ret_request, ret_error);
+}
+
+int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *why,
+                           struct blocking_error *ret_error)
+{
+    struct statement s;
+    char sql[1024];
+    uint64_t forgotten;
+
+    if (!rows_name_ok(lease) || !rows_name_ok(member))
+        return -EINVAL;
+    statement_init(&s, sql, sizeof(sql));
+    statement_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
+    statement_quote(&s, why, ROWS_TEXT_MAX);
+    statement_add(&s, ")");
+    return statement_end(&s) < 0 ? statement_end(&s) : ask(db, sql, &forgotten, ret_error);
+}
+
+void blocking_prolong(struct blocking *db, uint64_t limit_ns)
+{
+    db->end_ns = monotonic_ns() + limit_ns;
+}
+
+int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
+                             char *ret_outcome, struct blocking_error *ret_error)
+{
+    uint64_t end_ns = monotonic_ns() + limit_ns;
+    __attribute__((cleanup(table_freep))) struct table *table = NULL;
+    struct statement s;
+    char sql[256];
+
+    statement_init(&s, sql, sizeof(sql));
+    statement_add(&s, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %llu",
+                  (unsigned long long)request);
+    int r = query(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_READ, false, sql, &table, ret_error);
+    if (r != BLOCKING_OK)
+        return r;
+    if (table->rows != 1)
+        return BLOCKING_MALFORMED;
+    table_sanitise(ret_claimed_by, ROWS_WORD_MAX + 1, table_text(table, 0, 0));
+    table_sanitise(ret_outcome, ROWS_TEXT_MAX + 1, table_text(table, 0, 1));
+    return BLOCKING_OK;
+}
+
+/*
+ * The gap is -1 where the old epoch never led: its start was ended, so who acted before it is not looked for.
+ * The history is read only once a member leads, and only its newest events: no index has the epoch.
+ */
+#define SUCCESSOR_SQL                                                                                        \
+    "SELECT l.holder, l.epoch, (SELECT IF(SUM(e.epoch = r.epoch AND e.what = 'promoting') > "                \
+    "SUM(e.epoch = r.epoch AND e.what = 'leading'), -1, TIMESTAMPDIFF(MICROSECOND, "                         \
+    "MAX(IF(e.epoch = r.epoch AND e.what = 'stopped', e.at, NULL)), "                                        \
+    "MIN(IF(e.epoch > r.epoch AND e.what = 'leading', e.at, NULL))) DIV 1000) "                              \
+    "FROM (SELECT epoch, what, at FROM galera_lease.event WHERE lease = "                                    \
+    "(SELECT lease FROM galera_lease.request WHERE id = %llu) ORDER BY at DESC LIMIT 1000) e) "              \
+    "FROM galera_lease.request r "                                                                           \
+    "JOIN galera_lease.lease l ON l.name = r.lease AND l.epoch > r.epoch AND l.state <> 'free' "             \
+    "JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "            \
+    "WHERE r.id = %llu"
+
+int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
+                       struct blocking_successor *ret, struct blocking_error *ret_error)
+{
+    uint64_t end_ns = monotonic_ns() + limit_ns;
+    __attribute__((cleanup(table_freep))) struct table *table = NULL;
+    struct statement s;
+    char sql[sizeof SUCCESSOR_SQL + 64];
+
+    *ret = (struct blocking_successor){0};
+    statement_init(&s, sql, sizeof sql);
+    statement_add(&s, SUCCESSOR_SQL, (unsigned long long)request, (unsigned long long)request);
+    int r = query(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_READ, false, sql, &table, ret_error);
+    if (r != BLOCKING_OK || table->rows == 0)
+        return r;
+    const char *member = table_text(table, 0, 0);
+
+    if (!rows_name_ok(member) || !table_u64(table, 0, 1, &ret->epoch))
+        return BLOCKING_MALFORMED;
+    snprintf(ret->member, sizeof ret->member, "%s", member);
+    ret->told = table_cell(table, 0, 2) != NULL;
+    ret->gap_known = table_u64(table, 0, 2, &ret->gap_ms);
+    return BLOCKING_OK;
+}

@@ -1,0 +1,115 @@
+#pragma once
+/*
+ * Blocking database access for the verbs of the command line; the daemon never uses it.
+ * Same connection rules as worker.h, same time limits, in the caller's thread.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/lease.h"
+#include "db/access.h"
+#include "db/rows.h"
+#include "db/table.h"
+#include "db/worker.h"
+
+struct blocking_error {
+    unsigned error;
+    enum lease_answer answer; /* REFUSED or UNKNOWN */
+    bool non_primary;
+    char endpoint[ACCESS_ENDPOINT_MAX + 1];
+    char text[WORKER_TEXT_MAX + 1]; /* sanitised */
+};
+
+struct blocking_config {
+    const struct access_endpoint *endpoints;
+    size_t endpoint_count;
+    const char *user;
+    const char *password;          /* NULL: none (unix_socket authentication) */
+    const struct access_tls *tls;  /* NULL: none */
+    uint64_t limit_ns;             /* for everything together: connecting and all queries */
+    bool lease_rules;              /* demand a Galera node with a schema that this program knows */
+    bool standalone;               /* ... but it need not be a Galera node */
+    bool dirty_reads;              /* read also where there is no quorum; what is read may be old */
+    bool writes;                   /* prefer an endpoint that is writable and has caught up */
+    struct blocking_error *errors; /* NULL, or room for one an endpoint: why it will not do */
+};
+
+/* The statement lost a conflict with another one, and changed nothing: it may be sent again. */
+bool blocking_conflict(const struct blocking_error *error);
+
+enum blocking_result {
+    BLOCKING_OK = 0,
+    BLOCKING_UNREACHABLE, /* no endpoint answered; @ret_error is of the last */
+    BLOCKING_FAILED,      /* the statement failed */
+    BLOCKING_TIMEOUT,     /* the limit passed; a write may be applied or not */
+    BLOCKING_MALFORMED,   /* the answer had not the expected shape */
+};
+
+struct blocking;
+
+/* Connects to the first endpoint that answers; if none of them is as wanted, to one that is not. 0, enum
+ * blocking_result, or -errno. */
+int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
+                  struct blocking_error *ret_error);
+struct blocking *blocking_close(struct blocking *db); /* takes NULL, returns NULL */
+static inline void blocking_closep(struct blocking **db)
+{
+    *db = blocking_close(*db);
+}
+
+const struct worker_facts *blocking_facts(const struct blocking *db);
+const char *blocking_endpoint(const struct blocking *db);
+
+/* A statement with rows. @causal waits until the node has applied what came before. */
+int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
+                   struct blocking_error *ret_error);
+
+/* A statement without rows; @ret_changed may be NULL. */
+int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
+                  struct blocking_error *ret_error);
+
+/* Would a write of the lease through this endpoint reach the cluster (replication.h)? Leaves nothing behind.
+ * Needs lease_rules; waits for @limit_ns at most, for commits may stand still. BLOCKING_FAILED with
+ * WORKER_ERROR_NOT_REPLICATED or WORKER_ERROR_ENGINE: no, and why. */
+int blocking_replicates(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
+
+/* What `list`, `status` and `step-down` need, decoded; @causal as above. Lists are malloc'ed: free(). */
+int blocking_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
+                   bool *ret_found, struct blocking_error *ret_error);
+int blocking_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret_members,
+                     size_t *ret_count, struct blocking_error *ret_error);
+/* Writes a request of that kind (CALL step_down, switchover, hold…); the leader, or the database, acts on it.
+ */
+struct blocking_ask {
+    enum action action;
+    const char *lease;
+    const char *target; /* of a switchover */
+    uint64_t hold_s;    /* of a hold */
+    uint64_t epoch;     /* of a release: whose controller is stopped */
+    const char *why;    /* all but unhold */
+};
+int blocking_request(struct blocking *db, const struct blocking_ask *wanted, uint64_t *ret_request,
+                     struct blocking_error *ret_error);
+/* Takes a member out of the list that does not live; the database looks for some seconds whether it does. */
+int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *why,
+                           struct blocking_error *ret_error);
+/* From now on statements may take so long, whatever was left of the time that it was opened with. */
+void blocking_prolong(struct blocking *db, uint64_t limit_ns);
+/* How a request stands: @ret_claimed_by and @ret_outcome (ROWS_*_MAX + 1 bytes) are "" until it is.
+ * @limit_ns: of this look; BLOCKING_TIMEOUT after it. BLOCKING_MALFORMED also where the request is not
+ * applied yet.
+ */
+int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
+                             char *ret_outcome, struct blocking_error *ret_error);
+
+/* Who leads after a step-down or switchover. */
+struct blocking_successor {
+    char member[LEASE_NAME_MAX + 1]; /* "": nobody leads yet */
+    uint64_t epoch;
+    bool told;       /* the history has the old controller's stop and the new one's start */
+    bool gap_known;  /* ... and they make sense together */
+    uint64_t gap_ms; /* between the two; each is of its own host's wall clock */
+};
+/* @limit_ns as above. A member leads as soon as its promote hook has ended. */
+int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
+                       struct blocking_successor *ret, struct blocking_error *ret_error);

@@ -1,0 +1,284 @@
+#include "trace/writer.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "trace/file.h"
+#include "util/thread.h"
+
+static const char end_line[] = "end\n";
+
+struct buffer {
+    size_t length;
+    size_t turn; /* from here on it belongs into a new file; SIZE_MAX: nothing does */
+    char text[TRACE_WRITER_QUEUE];
+};
+
+struct trace_writer {
+    struct thread thread;
+    char *path, *old_path, *lease;
+    uint64_t bound;
+
+    /* under the lock */
+    struct buffer *filling;
+    bool broken;      /* something was lost: the next step can only follow on a new opening */
+    bool wants_turn;  /* the file is full: the next segment begins a new one */
+    uint64_t missing; /* steps lost since the last opening; the next one that finds room says so */
+    struct trace_writer_counts counts;
+
+    /* the thread's, once it runs */
+    struct buffer *writing;
+    int fd; /* -1: to be opened */
+    uint64_t size;
+};
+
+/* ------------------------------------------------------------------ the files */
+
+static int open_file(struct trace_writer *r)
+{
+    int fd = trace_file_open(r->path, &r->size);
+
+    if (fd < 0)
+        return fd;
+    r->fd = fd;
+    return 0;
+}
+
+static int turn_file(struct trace_writer *r)
+{
+    int s = trace_file_check_old(r->old_path);
+
+    if (s < 0)
+        return s;
+    if (r->fd >= 0)
+        close(r->fd);
+    r->fd = -1;
+    if (rename(r->path, r->old_path) < 0 && errno != ENOENT)
+        return -errno;
+    return open_file(r);
+}
+
+/* All of it, or nothing. */
+static int append(struct trace_writer *r, const char *text, size_t length)
+{
+    size_t done = 0;
+
+    if (length == 0)
+        return 0;
+    if (r->fd < 0) {
+        int s = open_file(r);
+
+        if (s < 0)
+            return s;
+    }
+    while (done < length) {
+        ssize_t n = write(r->fd, text + done, length - done);
+
+        if (n < 0 && errno != EINTR) {
+            int s = -errno;
+
+            if (done > 0 && ftruncate(r->fd, (off_t)r->size) < 0) {
+                close(r->fd); /* trimmed when it is opened again */
+                r->fd = -1;
+            }
+            return s;
+        }
+        done += n < 0 ? 0 : (size_t)n;
+    }
+    r->size += length;
+    return 0;
+}
+
+/* 0, or negative errno with what is lost. */
+static int write_buffer(struct trace_writer *r, const struct buffer *b, struct trace_loss *ret_lost)
+{
+    size_t before = b->turn < b->length ? b->turn : b->length, done = 0;
+    int s = append(r, b->text, before);
+
+    if (s == 0 && b->turn != SIZE_MAX) {
+        done = before;
+        s = turn_file(r);
+    }
+    if (s == 0)
+        s = append(r, b->text + before, b->length - before);
+    *ret_lost = (struct trace_loss){0};
+    if (s < 0)
+        trace_lose(b->text + done, b->length - done, ret_lost);
+    return s;
+}
+
+/* ------------------------------------------------------------------ the thread */
+
+/* What waits follows on what was lost: it is lost too, and a new segment begins. The lock is held. */
+static void lose(struct trace_writer *r, const struct buffer *failed, struct trace_loss *lost)
+{
+    trace_lose(r->filling->text, r->filling->length, lost);
+    r->broken = true;
+    r->missing += lost->steps + lost->said;
+    r->counts.dropped += lost->steps;
+    r->wants_turn |= failed->turn != SIZE_MAX || r->filling->turn != SIZE_MAX;
+    r->filling->length = 0;
+    r->filling->turn = SIZE_MAX;
+}
+
+static void work(void *userdata)
+{
+    struct trace_writer *r = userdata;
+
+    thread_lock(&r->thread);
+    for (;;) {
+        while (r->filling->length == 0 && !r->thread.stopping)
+            thread_wait(&r->thread);
+        if (r->filling->length == 0)
+            break;
+        struct buffer *b = r->filling;
+        struct trace_loss lost;
+
+        r->filling = r->writing;
+        r->writing = b;
+        thread_unlock(&r->thread);
+        int s = write_buffer(r, b, &lost);
+
+        thread_lock(&r->thread);
+        r->counts.error = s;
+        if (s < 0)
+            lose(r, b, &lost);
+        else if (r->size > r->bound / 2 && r->filling->turn == SIZE_MAX)
+            r->wants_turn = true;
+        b->length = 0;
+        b->turn = SIZE_MAX;
+    }
+    thread_unlock(&r->thread);
+}
+
+/* ------------------------------------------------------------------ the loop's side */
+
+/* The lock is held. Where there is no room the next step tries again. */
+static void open_segment(struct trace_writer *r, enum trace_why why, const struct lease *state)
+{
+    struct buffer *b = r->filling;
+    size_t room = sizeof b->text - b->length;
+    int n = room < TRACE_OPENING_MAX
+                ? -ENOSPC
+                : trace_opening_print(r->lease, why, r->missing, state, b->text + b->length, room);
+
+    if (n < 0)
+        return;
+    if (r->wants_turn && b->turn == SIZE_MAX) {
+        b->turn = b->length;
+        r->wants_turn = false;
+    }
+    b->length += (size_t)n;
+    r->broken = false;
+    r->missing = 0;
+}
+
+void trace_writer_put(struct trace_writer *r, const char *text, size_t length, const struct lease *after)
+{
+    thread_lock(&r->thread);
+    struct buffer *b = r->filling;
+
+    r->counts.recorded++;
+    if (!text || r->broken || length > sizeof b->text - b->length) {
+        r->broken = true;
+        r->missing++;
+        r->counts.dropped++;
+    } else {
+        memcpy(b->text + b->length, text, length);
+        b->length += length;
+    }
+    if (r->broken || r->wants_turn)
+        open_segment(r, r->broken ? TRACE_GAP : TRACE_SIZE, after);
+    thread_wake(&r->thread);
+    thread_unlock(&r->thread);
+}
+
+void trace_writer_counts(struct trace_writer *r, struct trace_writer_counts *ret)
+{
+    thread_lock(&r->thread);
+    *ret = r->counts;
+    thread_unlock(&r->thread);
+}
+
+/* ------------------------------------------------------------------ begin and end */
+
+static struct trace_writer *let_go(struct trace_writer *r)
+{
+    if (r->fd >= 0)
+        close(r->fd);
+    free(r->path);
+    free(r->old_path);
+    free(r->lease);
+    free(r->filling);
+    free(r->writing);
+    free(r);
+    return NULL;
+}
+
+static struct buffer *new_buffer(void)
+{
+    struct buffer *b = malloc(sizeof *b);
+
+    if (b) {
+        b->length = 0;
+        b->turn = SIZE_MAX;
+    }
+    return b;
+}
+
+static int prepare(struct trace_writer *r, const char *path, uint64_t bound, const char *lease)
+{
+    r->fd = -1;
+    r->bound = bound;
+    r->path = strdup(path);
+    r->lease = strdup(lease);
+    r->filling = new_buffer();
+    r->writing = new_buffer();
+    if (asprintf(&r->old_path, "%s.1", path) < 0)
+        r->old_path = NULL;
+    if (!r->path || !r->old_path || !r->lease || !r->filling || !r->writing)
+        return -ENOMEM;
+    int s = trace_file_check_old(r->old_path); /* now, not only when there is a need to turn */
+
+    if (s == 0)
+        s = open_file(r);
+    return s == 0 && r->size > bound / 2 ? turn_file(r) : s;
+}
+
+int trace_writer_new(const char *path, uint64_t bound, const char *lease, const struct lease *state,
+                     struct trace_writer **ret)
+{
+    struct trace_writer *r = calloc(1, sizeof *r);
+
+    if (!r)
+        return -ENOMEM;
+    int s = prepare(r, path, bound, lease);
+
+    if (s == 0) {
+        open_segment(r, TRACE_START, state);
+        s = thread_start(&r->thread, work, r, THREAD_DEFAULT_STACK);
+    }
+    if (s < 0) {
+        let_go(r);
+        return s;
+    }
+    *ret = r;
+    return 0;
+}
+
+void trace_writer_end(struct trace_writer *r, uint64_t patience_ns)
+{
+    if (!r)
+        return;
+    thread_lock(&r->thread);
+    if (!r->broken && sizeof r->filling->text - r->filling->length >= sizeof end_line) {
+        memcpy(r->filling->text + r->filling->length, end_line, sizeof end_line - 1);
+        r->filling->length += sizeof end_line - 1;
+    }
+    thread_unlock(&r->thread);
+    if (thread_end(&r->thread, patience_ns))
+        let_go(r);
+}

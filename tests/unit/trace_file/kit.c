@@ -1,0 +1,146 @@
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "kit.h"
+
+static char folder[64];
+char path[96], old_path[100];
+pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
+static int disk_room = -1;
+struct member member;
+char text[TRACE_STEP_MAX];
+struct replay replay;
+struct replay_error error;
+static unsigned line_number;
+
+ssize_t __real_write(int fd, const void *data, size_t length);
+ssize_t __wrap_write(int fd, const void *data, size_t length);
+ssize_t __wrap_write(int fd, const void *data, size_t length)
+{
+    pthread_mutex_lock(&gate);
+    if (disk_room == 0) {
+        pthread_mutex_unlock(&gate);
+        errno = ENOSPC;
+        return -1;
+    }
+    if (disk_room > 0 && (size_t)disk_room < length)
+        length = (size_t)disk_room;
+    if (disk_room > 0)
+        disk_room -= (int)length;
+    pthread_mutex_unlock(&gate);
+    return __real_write(fd, data, length);
+}
+
+void set_disk_room(int room)
+{
+    pthread_mutex_lock(&gate);
+    disk_room = room;
+    pthread_mutex_unlock(&gate);
+}
+
+size_t step(struct member *m)
+{
+    struct lease_commands commands;
+    struct lease_event e;
+
+    member_event(m, &e);
+    lease_step(&m->lease, &e, &commands);
+    int length = trace_step_print(&e, &commands, text, sizeof text);
+
+    assert_true(length > 0);
+    return (size_t)length;
+}
+
+struct trace_writer *record(uint64_t bound)
+{
+    struct trace_writer *r = NULL;
+
+    assert_int_equal(trace_writer_new(path, bound, "cmon", &member.lease, &r), 0);
+    return r;
+}
+
+void put(struct trace_writer *r, unsigned steps)
+{
+    for (unsigned i = 0; i < steps; i++) {
+        size_t length = step(&member);
+
+        trace_writer_put(r, text, length, &member.lease);
+    }
+}
+
+char *slurp(const char *from)
+{
+    FILE *f = fopen(from, "re");
+    char *all = NULL;
+    size_t size = 0;
+
+    if (!f || getdelim(&all, &size, '\0', f) < 0)
+        fail_msg("%s: %s", from, strerror(errno));
+    fclose(f);
+    return all;
+}
+
+enum replay_result replay_lines(char *all)
+{
+    enum replay_result result = REPLAY_OK;
+
+    for (char *line = all, *next; result == REPLAY_OK && *line; line = next) {
+        next = strchr(line, '\n');
+        if (!next)
+            return REPLAY_DAMAGED;
+        *next++ = '\0';
+        line_number++;
+        result = replay_line(&replay, line, &error);
+    }
+    return result;
+}
+
+static enum replay_result replay_files(void)
+{
+    const char *const files[] = {old_path, path};
+    enum replay_result result = REPLAY_OK;
+
+    replay_init(&replay);
+    line_number = 0;
+    for (unsigned i = 0; i < 2 && result == REPLAY_OK; i++) {
+        if (i == 0 && access(old_path, F_OK) < 0)
+            continue;
+        char *all = slurp(files[i]);
+
+        result = replay_lines(all);
+        free(all);
+    }
+    return result == REPLAY_OK ? replay_end(&replay, &error) : result;
+}
+
+void assert_as_recorded(void)
+{
+    if (replay_files() != REPLAY_OK)
+        fail_msg("line %u: %s\nrecorded: %s\nnow:      %s", line_number, error.what, error.recorded,
+                 error.now);
+}
+
+int setup(void **state)
+{
+    (void)state;
+    snprintf(folder, sizeof folder, "/tmp/test_record.XXXXXX");
+    if (!mkdtemp(folder))
+        return -1;
+    snprintf(path, sizeof path, "%s/trace", folder);
+    snprintf(old_path, sizeof old_path, "%s.1", path);
+    member_begin(&member);
+    set_disk_room(-1);
+    return 0;
+}
+
+int teardown(void **state)
+{
+    char command[128];
+
+    (void)state;
+    snprintf(command, sizeof command, "rm -rf %s", folder);
+    return system(command);
+}

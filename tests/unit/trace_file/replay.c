@@ -1,0 +1,140 @@
+/* What replay says of a recording that was changed or cut, or that another core made. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kit.h"
+
+/* One change to a recording of 200 steps, and what replay says. */
+static void test_changes(void **state)
+{
+    static const struct {
+        const char *from, *to;
+        enum replay_result result;
+        const char *what;
+    } changes[] = {
+        {"  READ op=1", "  READ op=9", REPLAY_DIFFERS, "the core answers differently"},
+        {"read at=1s entropy=03 op=", "read at=1s entropy=04 op=", REPLAY_OK, NULL},
+        {"answer=row", "answer=maybe", REPLAY_DAMAGED, "this is no value for the field"},
+        {"tick at=", "tock at=", REPLAY_DAMAGED, "there is no such event"},
+        {"state build=", "state of=", REPLAY_DAMAGED, "this state is of another build"},
+        {"segment format=1", "segment format=2", REPLAY_DAMAGED, "this recording has an unsupported format"},
+        {"segment format=1", "sediment format=1", REPLAY_DAMAGED,
+         "this is not a recording: it does not begin with a segment"},
+        {"\nend\n", "\nend\nend\n", REPLAY_DAMAGED, "a line after the end"},
+        {"start at=1s", "  READ op=1\nstart at=1s", REPLAY_DAMAGED, "a command without an event"},
+        {"result=stopped", "result=failed", REPLAY_DIFFERS, NULL},
+    };
+    struct trace_writer *r = record(WIDE);
+
+    (void)state;
+    put(r, 200);
+    trace_writer_end(r, PATIENCE);
+    char *all = slurp(path);
+
+    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+        char *at = strstr(all, changes[i].from), *changed;
+
+        if (!at)
+            fail_msg("%s is not in %.1500s", changes[i].from, strstr(all, "start "));
+        assert_true(asprintf(&changed, "%.*s%s%s", (int)(at - all), all, changes[i].to,
+                             at + strlen(changes[i].from)) > 0);
+        replay_init(&replay);
+        enum replay_result result = replay_lines(changed);
+
+        if (result == REPLAY_OK)
+            result = replay_end(&replay, &error);
+        if (result != changes[i].result)
+            fail_msg("\"%s\" to \"%s\": %d: %s", changes[i].from, changes[i].to, result, error.what);
+        if (changes[i].what)
+            assert_string_equal(error.what, changes[i].what);
+        free(changed);
+    }
+    free(all);
+}
+
+/* Every command left out, one after the other; and one too many. */
+static void test_commands_missing(void **state)
+{
+    struct trace_writer *r = record(WIDE);
+    unsigned found = 0;
+
+    (void)state;
+    put(r, 60);
+    trace_writer_end(r, PATIENCE);
+    char *all = slurp(path);
+
+    for (char *at = all; (at = strstr(at, "\n  ")); at++) {
+        char *next = strchr(at + 1, '\n'), *changed;
+
+        assert_true(asprintf(&changed, "%.*s%s", (int)(at - all), all, next) > 0);
+        replay_init(&replay);
+        assert_int_equal(replay_lines(changed), REPLAY_DIFFERS);
+        free(changed);
+        assert_true(asprintf(&changed, "%.*s\n  EXIT%s", (int)(next - all), all, next) > 0);
+        replay_init(&replay);
+        assert_int_equal(replay_lines(changed), REPLAY_DIFFERS);
+        free(changed);
+        found++;
+    }
+    assert_true(found > 20);
+    free(all);
+}
+
+/* Cut after every byte: never a difference, at most damage. */
+static void test_cut_anywhere(void **state)
+{
+    struct trace_writer *r = record(WIDE);
+
+    (void)state;
+    put(r, 25);
+    trace_writer_end(r, PATIENCE);
+    char *all = slurp(path);
+
+    for (size_t length = 0; length < strlen(all); length++) {
+        char *part = strndup(all, length);
+
+        replay_init(&replay);
+        enum replay_result result = replay_lines(part);
+
+        if (result == REPLAY_OK)
+            result = replay_end(&replay, &error);
+        if (result == REPLAY_DIFFERS)
+            fail_msg("cut at %zu: %s: %s", length, error.what, error.now);
+        free(part);
+    }
+    free(all);
+}
+
+static void test_other_core(void **state)
+{
+    struct trace_writer *r = record(WIDE);
+
+    (void)state;
+    put(r, 25);
+    trace_writer_end(r, PATIENCE);
+    char *all = slurp(path), *core = strstr(all, "core=");
+
+    core[5] = core[5] == '0' ? '1' : '0';
+    char *read = strstr(all, "READ op=1");
+
+    read[8] = '9'; /* what it decided is its own affair */
+    replay_init(&replay);
+    assert_int_equal(replay_lines(all), REPLAY_OK);
+    assert_int_equal(replay_end(&replay, &error), REPLAY_OK);
+    assert_int_equal(replay.other_core, 1);
+    assert_int_equal(replay.steps, 0);
+    free(all);
+}
+
+int trace_file_replay(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_changes, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_commands_missing, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_cut_anywhere, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_other_core, setup, teardown),
+    };
+
+    return cmocka_run_group_tests_name("replay", tests, NULL, NULL);
+}

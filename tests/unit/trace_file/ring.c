@@ -1,0 +1,117 @@
+/* The last steps, kept in memory: what is saved of them replays, a failed assertion of the core too. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "trace/ring.h"
+#include "kit.h"
+
+static struct ring ring;
+
+_Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
+{
+    struct ring_assertion a = {.expression = expression, .file = file, .line = line};
+    struct lease_event e;
+
+    replay_assertion(expression, file, line);
+    /* the child of test_assertion(): the event is the one that it was told */
+    member.steps--;
+    member_event(&member, &e);
+    a.event = &e;
+    _exit(ring_save(&ring, &a, path) == 0 ? 42 : 1);
+}
+
+static void test_ring(void **state)
+{
+    struct ring_assertion a = {.expression = "x > 0", .file = "somewhere/else.c", .line = 7};
+    struct ring_line lines[12];
+
+    (void)state;
+    for (unsigned turn = 0; turn < 2; turn++) {
+        member_begin(&member);
+        member.others = turn == 1 ? LEASE_MEMBERS_MAX : 3;
+        ring_init(&ring, "cmon", &member.lease);
+        for (unsigned i = 0; i < 3000; i++) {
+            size_t length = step(&member);
+
+            ring_put(&ring, text, length, &member.lease);
+        }
+        assert_int_equal(member.lease.role, LEASE_LEADER);
+        assert_int_equal(ring_last(&ring, 12, lines), 12);
+        text[strlen(text) - 1] = '\0';
+        const char *last = strrchr(text, '\n');
+
+        last = last ? last + 1 : text;
+        assert_int_equal(lines[11].length, strlen(last));
+        assert_memory_equal(lines[11].text, last, strlen(last));
+        assert_int_equal(ring_save(&ring, &a, path), 0);
+        assert_as_recorded();
+        assert_int_equal(replay.segments, 2);
+        assert_int_equal(replay.gaps, 0);
+        assert_true(replay.steps > (turn == 1 ? 10 : 100));
+        assert_memory_equal(&replay.lease.own, &member.lease.own, sizeof member.lease.own);
+    }
+}
+
+static void test_ring_of_few(void **state)
+{
+    struct ring_assertion a = {.expression = "x > 0", .file = "else.c", .line = 7};
+    struct ring_line lines[12];
+
+    (void)state;
+    ring_init(&ring, "cmon", &member.lease);
+    assert_int_equal(ring_last(&ring, 12, lines), 2); /* its opening */
+    ring_put(&ring, text, step(&member), &member.lease);
+    ring_gap(&ring, &member.lease); /* as if it had been too long */
+    ring_put(&ring, text, step(&member), &member.lease);
+    assert_int_equal(ring_save(&ring, &a, path), 0);
+    assert_as_recorded();
+    assert_int_equal(replay.steps, 2);
+    assert_int_equal(replay.gaps, 1);
+    assert_int_equal(replay.dropped, 1);
+}
+
+/* A state that should not exist: what was saved fails in the same step, and in no other core. */
+static void test_assertion(void **state)
+{
+    int status;
+
+    (void)state;
+    while (member.lease.role != LEASE_LEADER)
+        step(&member);
+    member.lease.armed = false;
+    ring_init(&ring, "cmon", &member.lease);
+    pid_t child = fork();
+
+    if (child == 0) {
+        for (;;)
+            step(&member);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 42);
+    assert_as_recorded();
+    assert_int_equal(replay.steps, 1);
+    char *all = slurp(path), *last = strstr(all, "\nassert in_step file=invariant.c line=");
+
+    assert_non_null(last);
+    /* as a core would find it that no longer stops there */
+    char *armed = strstr(all, "expression=");
+
+    armed[11] = 'X';
+    replay_init(&replay);
+    assert_int_equal(replay_lines(all), REPLAY_DIFFERS);
+    assert_string_equal(error.what, "the core stops on another assertion");
+    free(all);
+}
+
+int trace_file_ring(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_ring, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_ring_of_few, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_assertion, setup, teardown),
+    };
+
+    return cmocka_run_group_tests_name("ring", tests, NULL, NULL);
+}
