@@ -21,11 +21,11 @@ from collections import Counter
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
-import plan  # noqa: E402
-from faults import Act  # noqa: E402
-from judge import Judge  # noqa: E402
-from sidecars import BUILD  # noqa: E402
-from world import PROMOTE_S, STOP_S, TTL_S, World, new_lab  # noqa: E402
+import plan
+from faults import Act
+from judge import Judge
+from sidecars import BUILD
+from world import PROMOTE_S, STOP_S, TTL_S, World, new_lab
 
 LEAD_LIMIT_S = (2 * TTL_S + PROMOTE_S) * 1.1
 HOLD_S = 12  # as long as faults.py asks for

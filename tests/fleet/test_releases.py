@@ -43,7 +43,7 @@ def furnished(fleet):
     yield hosts
     hosts.purge()  # first: the sidecars still use the old hooks
     hosts.together(lambda m: m.run(f"systemctl disable --now {SERVICE}; rm -f /etc/systemd/system/{SERVICE}.service; "
-                                     "find /usr/local -name '*galera-lease*' -prune -exec rm -rf {} +", check=False))
+                                   "find /usr/local -name '*galera-lease*' -prune -exec rm -rf {} +", check=False))
     hosts.renew()
 
 

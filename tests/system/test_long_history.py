@@ -28,7 +28,7 @@ def reads(server):
     return sum(int(value) for _, value in server.query("SHOW GLOBAL STATUS LIKE 'Handler_read%'"))
 
 
-def test_a_long_history(made, group):  # noqa: F811
+def test_a_long_history(made, group):  # noqa: F811 (the fixture)
     server, member = made
     fill(server, group.lease)
     member.options["http_listen"] = f"{member.node.address}:{PORT}"
@@ -62,7 +62,7 @@ def test_a_long_history(made, group):  # noqa: F811
     assert done(member, "list").count("gone-") == 300
 
 
-def test_old_history_goes_as_fast_as_it_came(made, group):  # noqa: F811
+def test_old_history_goes_as_fast_as_it_came(made, group):  # noqa: F811 (the fixture)
     """More than one part of it, and no part is large."""
     server, member = made
     server.query("INSERT INTO event (lease, epoch, member, what, at) SELECT %s, 0, 'm1', 'leading', UTC_TIMESTAMP(3) - INTERVAL 1 YEAR "

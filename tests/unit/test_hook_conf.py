@@ -3,7 +3,6 @@
 ip, arping and mariadb are played by scripts that keep an address, or a server's scheduler, in a file. The controller of the hook
 process is a real one that writes down how it was called.
 """
-import os
 import pathlib
 import subprocess
 import time
@@ -215,7 +214,7 @@ UNCLEAR = {
         "small_letters": (b'socket="DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
         "empty": (b'SOCKET=""\n', "CONF: SOCKET is empty"),
         "nothing_there": (b'SOCKET="/nowhere/mysqld.sok"\n', "CONF: no server has ever answered at SOCKET /nowhere/mysqld.sok: "
-                                                            "it is misspelt, or its server has not run yet"),
+                          "it is misspelt, or its server has not run yet"),
     },
     "process": {
         "missing": (None, "CONF cannot be read: No such file or directory"),

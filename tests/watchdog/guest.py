@@ -6,7 +6,6 @@ network of a node of the lab, and reaches the database by its address. What is t
 import fcntl
 import json
 import os
-import pathlib
 import re
 import shutil
 import subprocess
