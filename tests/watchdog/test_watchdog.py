@@ -141,13 +141,6 @@ def test_no_orderly_end_is_a_reset(member, guest):
     assert not guest.was_reset()
 
 
-def test_both_are_frozen(member, guest, group):
-    guest.boot()
-    member.start().leads()
-    guest.type(member.signal_both("STOP"))
-    assert_reset_before_the_deadline(guest, group)
-
-
 def test_controller_in_the_hands_of_the_kernel(member, guest, group):
     """Its disk takes no writes any more: not even SIGKILL ends it. Then the database is lost."""
     guest.boot()
@@ -157,7 +150,7 @@ def test_controller_in_the_hands_of_the_kernel(member, guest, group):
     assert_reset_before_the_deadline(guest, group)
 
 
-def test_devices(member, guest, group):
+def test_devices_then_both_are_frozen(member, guest, group):
     """A fault is named everywhere. With "required" the member does not lead, with "automatic" it does."""
     other = Member(group, guest, "automatic", group.lease + ".2", 8002)
     group.add(3, name="other").options["name"] = group.lease + ".2"
@@ -185,11 +178,18 @@ def test_devices(member, guest, group):
 
     # It goes away under a leader.
     guest.run(f"cd {DRIVER}; echo 0000:* >unbind; cd /")
+    gone = time.monotonic()
     member.wait("a step-down", lambda s: s["role"] == "follower")
     member.assert_says("missing")
     assert row(group, "state") == "free" and guest.run("pidof ticker") == ""
-    time.sleep(TTL_S)
+    time.sleep(max(0, gone + TTL_S - time.monotonic()))
     assert not guest.was_reset()
+
+    # It comes back, and does its work.
+    guest.run("rmmod i6300esb; insmod /modules/i6300esb.ko")
+    member.leads()
+    guest.type(member.signal_both("STOP"))
+    assert_reset_before_the_deadline(guest, group)
 
 
 def test_both_are_killed(member, guest, group):
