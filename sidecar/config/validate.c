@@ -86,6 +86,23 @@ static void check_timing(struct config_reader *r, const config_t *file)
     r->config->timing = asked;
 }
 
+static void check_watchdog_ttl(struct config_reader *r, const config_t *file)
+{
+    const struct lease_timing *t = &r->config->timing;
+    uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
+    char left[32], early[32];
+
+    /* A renew that is longer than the lease has its own message. */
+    if (valid_ns <= t->renew_ns || feed_least_s(t->margin_ns, valid_ns - t->renew_ns) > 0)
+        return;
+    format_duration(valid_ns - t->renew_ns, left, sizeof left);
+    format_duration(FEED_EARLY_NS, early, sizeof early);
+    config_complain(r, config_lookup(file, "ttl"),
+                    "ttl: too short for a watchdog: ttl - ttl/100 - renew is %s, and it needs twice its "
+                    "shortest timeout (%ds) and %s",
+                    left, WATCHDOG_LEAST_S, early);
+}
+
 /* The host must not be reset while the controller may still be stopped by force, and must be by the deadline.
  */
 static void check_watchdog(struct config_reader *r, const config_t *file)
@@ -94,8 +111,12 @@ static void check_watchdog(struct config_reader *r, const config_t *file)
     uint64_t needed_ns = feed_margin_ns(WATCHDOG_LEAST_S);
     char margin[32], needed[32], early[32];
 
-    if (!config_wants_watchdog(c) || c->timing.margin_ns >= needed_ns)
+    if (!config_wants_watchdog(c))
         return;
+    if (c->timing.margin_ns >= needed_ns) {
+        check_watchdog_ttl(r, file);
+        return;
+    }
     format_duration(c->timing.margin_ns, margin, sizeof margin);
     format_duration(needed_ns, needed, sizeof needed);
     format_duration(FEED_EARLY_NS, early, sizeof early);

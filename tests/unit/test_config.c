@@ -96,6 +96,9 @@ static const struct mistake mistakes[] = {
      {":3: margin: 1s is too short for a watchdog: its shortest timeout (1s) and 300ms before the deadline "
       "add up to"
       " 1300ms"}},
+    {GOOD "watchdog = \"required\";\nttl = \"2s\";\n",
+     {":3: ttl: too short for a watchdog: ttl - ttl/100 - renew is 1880ms, and it needs twice its shortest "
+      "timeout (1s) and 300ms"}},
     /* Each fits alone, together they do not: the first is blamed, once. */
     {GOOD "demote_budget = \"9s\";\nkill_budget = \"7s\";\n",
      {":2: demote_budget: ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least "
