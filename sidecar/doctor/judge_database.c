@@ -153,7 +153,7 @@ void judge_schema(const struct doctor_facts *facts, struct findings *f)
 /* ---- rights ---- */
 
 /* What the role galera_lease_sidecar of sql/004_roles.sql comes to. */
-static const struct {
+static const struct need {
     const char *right, *object, *column; /* column NULL: of the whole object */
 } needed[] = {
     {"SELECT", "lease_and_epoch", NULL},
@@ -183,12 +183,6 @@ static const struct {
     {"UPDATE", "request", "finished_at"},
     {"INSERT", "event", NULL},
     {"DELETE", "event", NULL},
-    {"EXECUTE", "step_down", NULL},
-    {"EXECUTE", "switchover", NULL},
-    {"EXECUTE", "hold", NULL},
-    {"EXECUTE", "unhold", NULL},
-    {"EXECUTE", "alarm_ack", NULL},
-    {"EXECUTE", "release_stopped", NULL},
     {"EXECUTE", "request_outcome", NULL},
     {"EXECUTE", "file_drift", NULL},
 };
@@ -242,18 +236,18 @@ static bool lists(const char *grant, const char *right, const char *column)
     return false;
 }
 
-static bool granted(const struct doctor_database *d, size_t need)
+static bool granted(const struct doctor_database *d, const struct need *need)
 {
     char object[72];
 
     for (size_t i = 0; i < d->grant_count; i++) {
         enum scope scope = scope_of(d->grants[i], object, sizeof object);
 
-        if (scope == SCOPE_NONE || (scope == SCOPE_OBJECT && strcmp(object, needed[need].object) != 0))
+        if (scope == SCOPE_NONE || (scope == SCOPE_OBJECT && strcmp(object, need->object) != 0))
             continue;
         if (scope != SCOPE_OBJECT && strncmp(d->grants[i], "GRANT ALL PRIVILEGES ", 21) == 0)
             return true;
-        if (lists(d->grants[i], needed[need].right, needed[need].column))
+        if (lists(d->grants[i], need->right, need->column))
             return true;
     }
     return false;
@@ -270,15 +264,18 @@ static bool has_role(const struct doctor_database *d)
 static size_t judge_too_few(const struct doctor_database *d, struct findings *f)
 {
     char missing[500] = "";
-    size_t count = 0;
+    size_t count = 0, listed = sizeof needed / sizeof needed[0];
 
-    for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++) {
-        if (granted(d, i))
+    for (size_t i = 0; i < listed + ACTION_COUNT; i++) {
+        struct need need =
+            i < listed ? needed[i] : (struct need){"EXECUTE", action_specs[i - listed].procedure, NULL};
+
+        if (granted(d, &need))
             continue;
         count++;
         snprintf(missing + strlen(missing), sizeof missing - strlen(missing), "%s%s on %s%s%s%s",
-                 missing[0] ? ", " : "", needed[i].right, needed[i].object, needed[i].column ? " (" : "",
-                 needed[i].column ? needed[i].column : "", needed[i].column ? ")" : "");
+                 missing[0] ? ", " : "", need.right, need.object, need.column ? " (" : "",
+                 need.column ? need.column : "", need.column ? ")" : "");
     }
     if (count > 0)
         findings_add(f, FINDING_FAIL, "rights", NULL,
