@@ -117,7 +117,7 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	cannot show in time what was committed through the others.
 
 *forget* [*--timeout* _40s_] [*--json*] [*--member* _NAME_] [*--reason* _TEXT_]
-	Takes a member whose host is gone for good out of the list, and out of what *check* says. *--member* must be given. Refused while its sidecar
+	Takes a member whose host is gone for good out of the list, and out of what *check* says. *forget* _NAME_ and *member forget* _NAME_ do the same. Refused while its sidecar
 	lives, which is watched for up to 25 s (12 s at a ttl of 10 s), while it holds the lease, and while it remembers a higher epoch than the
 	lease has. If its sidecar starts again, it is back in the list.
 

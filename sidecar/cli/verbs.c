@@ -288,6 +288,8 @@ static int parse(const struct cli_verb *v, int argc, char *argv[], struct cli_op
     for (int letter; r == CLI_OK && (letter = getopt_long(argc, argv, "h", known, NULL)) != -1;)
         r = letter == 'h' ? -1 : take(v, o, letter, optarg);
     argv[0] = verb;
+    if (r == CLI_OK && strchr(v->options, 'm') && !o->member && optind < argc)
+        r = take(v, o, 'm', argv[optind++]);
     if (r == CLI_OK && v->argument && optind < argc)
         o->file = argv[optind++];
     if (r == CLI_OK && v->argument && !o->file)
@@ -391,6 +393,10 @@ int cli_main(int argc, char *argv[])
         return finish(verb_dump_fsm());
     if (strcmp(word, "alarm") == 0 && argc > 2 && strcmp(argv[2], "ack") == 0) {
         word = argv[2] = alarm_ack; /* one verb of two words */
+        argv++;
+        argc--;
+    } else if (strcmp(word, "member") == 0 && argc > 2 && strcmp(argv[2], "forget") == 0) {
+        word = argv[2];
         argv++;
         argc--;
     }
