@@ -43,6 +43,7 @@ dep_crypto = dependency('libcrypto', version: '>= 3.0')
 dep_smartcols = dependency('smartcols')
 dep_cmocka = dependency('cmocka', required: get_option('tests'))
 
+unitdir = get_option('prefix') / 'lib/systemd/system'
 pkglibexecdir = get_option('prefix') / get_option('libexecdir') / 'galera-lease'
 pkgdatadir = get_option('prefix') / get_option('datadir') / 'galera-lease'
 

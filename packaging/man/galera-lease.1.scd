@@ -53,7 +53,8 @@ Each takes *--lease* or *--config* (but *replay* and *version*) and *--help*. Wh
 	/etc/galera-lease first, and give no options.
 	A unit that runs already is not stopped if the lease is free and no other member lives: this member leads then, with
 	the same process, which has no epoch in its environment until its next start. On the other hosts it is stopped.
-	Changes nothing while the lease cannot be read.
+	Changes nothing while the lease cannot be read. After an installation into a prefix that systemd does not search, it links
+	galera-lease@.service into /usr/local/lib/systemd/system. That prefix must be on the root file system.
 
 *disable* [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--dry-run*]
 	Ends that. The controller goes to another member, and its unit stays stopped and disabled on this host. If no other member lives, the unit is started once more without the
@@ -312,6 +313,9 @@ A new member
 	Copy /etc/galera-lease from another host. What *enable* wrote serves all hosts; in a configuration of your own change _member_, _address_ and the order of _endpoints_. The
 	new host's address must be within the *--account-host* of *init*; with protected tables it needs a writer of its own (*galera-lease-sql*(7)). Then *enable*; no *init*. Never
 	copy _state_dir_ of another host.
+
+A reinstalled host
+	Install and enable galera-lease first, as for a new member. Install the controller second: then its package cannot start it beside the leader's.
 
 A member that goes, or gets another name
 	End its sidecar first; with protected tables *forget_writer* of its accounts. It stays in *list* until *forget --member node3*.

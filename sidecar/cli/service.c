@@ -14,6 +14,8 @@
 
 #define DROP_IN_MAX 2048
 #define NEEDRESTART "/etc/needrestart/conf.d"
+#define LOCAL_UNITS "/usr/local/lib/systemd/system"
+#define TEMPLATE    "/galera-lease@.service"
 
 int service_config(const struct cli_options *o, bool verify, struct config *ret, char *service, size_t size)
 {
@@ -189,10 +191,36 @@ bool service_is_installed(const char *unit)
     return false;
 }
 
+/* Not into /etc: "systemctl disable" of one lease would remove the link for all leases. */
+int service_link(const struct cli_options *o, const char *service)
+{
+    static const char file[] = GALERA_LEASE_UNITDIR TEMPLATE, path[] = LOCAL_UNITS TEMPLATE;
+
+    if (service_is_installed(service))
+        return CLI_OK;
+    if (access(file, F_OK) < 0) {
+        fprintf(stderr, "galera-lease: %s is missing: install the package, or run ninja install\n", file);
+        return o->dry_run ? CLI_OK : CLI_FAILED;
+    }
+    printf("link %s to %s\n", path, file);
+    if (o->dry_run)
+        return CLI_OK;
+    int r = fsio_mkdir_p(LOCAL_UNITS, 0755);
+
+    unlink(path); /* a link into a prefix that is gone */
+    if (r == 0 && symlink(file, path) < 0)
+        r = -errno;
+    if (r < 0)
+        fprintf(stderr, "galera-lease: %s cannot be written: %s\n", path, strerror(-r));
+    return r == 0 ? CLI_OK : CLI_FAILED;
+}
+
 int service_take(const struct cli_options *o, const struct config *c, const char *unit)
 {
     char path[PATH_MAX], text[DROP_IN_MAX], found[DROP_IN_MAX];
 
+    if (!service_is_installed(unit))
+        printf("%s is not installed here. This host cannot run the controller until you install it\n", unit);
     drop_in_path(unit, path, sizeof path);
     drop_in_text(c, text, sizeof text);
     if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, text) == 0) {

@@ -18,6 +18,9 @@ bool service_is_active(const char *unit);
 /* Has it a file of its own? A drop-in alone makes no unit. */
 bool service_is_installed(const char *unit);
 
+/* Links the sidecar's unit if it is in a prefix that systemd does not search. CLI_OK or CLI_FAILED. */
+int service_link(const struct cli_options *options, const char *service);
+
 /* After an upgrade of a library needrestart restarts what uses it: here that would move the controller.
  * @unit: the controller's, or NULL. */
 void service_spare(const struct config *config, const char *unit);

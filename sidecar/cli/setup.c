@@ -450,12 +450,13 @@ int setup_rest(const struct cli_options *o)
 {
     static struct config c;
     char unit[CONFIG_PATH_MAX], service[CONFIG_PATH_MAX];
-    int r = CLI_OK;
 
     name_of(o, c.name, sizeof c.name);
     snprintf(c.run_dir, sizeof c.run_dir, "/run/galera-lease/%s", c.name);
     snprintf(service, sizeof service, "galera-lease@%s.service", c.name);
-    if (o->unit && service_unit(o->unit, unit, sizeof unit))
+    int r = service_link(o, service);
+
+    if (r == CLI_OK && o->unit && service_unit(o->unit, unit, sizeof unit))
         r = service_take(o, &c, unit);
     return r == CLI_OK ? service_manage(o, "enable", "--now", service) : r;
 }

@@ -249,7 +249,7 @@ static int check_sidecar(const struct config *c, const char *service)
 
 static int start(const struct cli_options *o, const struct config *c, const char *service)
 {
-    if (check_sidecar(c, service) != CLI_OK)
+    if (check_sidecar(c, service) != CLI_OK || service_link(o, service) != CLI_OK)
         return CLI_FAILED;
     if (c->controller_unit[0])
         return enable_unit(o, c, service);
