@@ -4,11 +4,11 @@ import collections
 Span = collections.namedtuple("Span", "begin end host epoch run")
 
 
-def spans(machines):
+def spans(machines, log="acts"):
     """One for each start, in the order of their begin. Microseconds."""
     found = []
     for machine in machines:
-        path = machine.root / "var/log/acts"
+        path = machine.root / "var/log" / log
         by_run = {}
         for line in path.read_text().splitlines() if path.exists() else ():
             at, run, epoch = line.split()
@@ -29,9 +29,9 @@ def number(epoch):
     return 0 if epoch == "-" else int(epoch)
 
 
-def problems(machines, also_without_lease=False):
+def problems(machines, also_without_lease=False, log="acts"):
     """Two at once, or an epoch that did not rise. ALSO_WITHOUT_LEASE: the controller may have run without one, before or after."""
-    all_ = spans(machines)
+    all_ = spans(machines, log)
     told = []
     for before, after in zip(all_, all_[1:]):
         if after.begin <= before.end:

@@ -46,6 +46,9 @@ wsrep_provider_options="gcache.size=16M;gcache.page_size=16M"
 ssl_ca=/etc/mysql/tls/ca.pem
 ssl_cert=/etc/mysql/tls/server.pem
 ssl_key=/etc/mysql/tls/server.key
+[sst]
+# MariaDB 11.8 would need stunnel to copy the database to a new node.
+ssl-mode=DISABLED
 """
 SCHEMA_OF_NOBODY = "DROP DATABASE IF EXISTS galera_lease; " + "; ".join(
     f"DROP ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")) + \
@@ -91,7 +94,7 @@ def furnish(machine, addresses):
     subprocess.run(["gcc", "-O1", "-static", "-o", str(machine.root / "usr/local/sbin/vendor"), str(HERE / "vendor.c")], check=True)
     write(machine, "etc/systemd/system/cmon.service", UNIT)
     write(machine, "etc/mysql/mariadb.conf.d/60-galera.cnf", GALERA.format(all=",".join(addresses), own=machine.address, name=machine.name))
-    subprocess.run(["chroot", str(machine.root), "systemctl", "disable", "mariadb.service", "mariadb.socket"], check=True, capture_output=True)
+    subprocess.run(["chroot", str(machine.root), "systemctl", "disable", "mariadb.service", "mariadb.socket", "haproxy.service"], check=True, capture_output=True)
 
 
 def give_package(machine, package):
@@ -102,6 +105,13 @@ def give_package(machine, package):
 def controller(machine):
     """Its process; "0": none."""
     return machine.run("systemctl show -p MainPID --value cmon").stdout.strip()
+
+
+def switch_over(leader, successor, lease="cmon"):
+    """Waits until the successor's heartbeat has reached the leader's database node."""
+    follows = re.compile(rf"(?m)^f .* {successor.name} .*Accepting heartbeats")
+    wait_for(f"{successor.name} as follower", lambda: follows.search(leader.run(f"galera-lease list --lease {lease}", check=False).stdout), 60)
+    leader.run(f"galera-lease switchover --lease {lease} --to {successor.name}")
 
 
 class Hosts:
@@ -178,14 +188,28 @@ class Hosts:
 
 
 @pytest.fixture(scope="session")
-def package(tmp_path_factory):
-    """GALERA_LEASE_FLEET_PACKAGE: one that is there already."""
+def builds(request, tmp_path_factory):
+    """They run in the background, while the machines boot and the first tests wait. GALERA_LEASE_FLEET_PACKAGE: a package that is there already."""
     given = os.environ.get("GALERA_LEASE_FLEET_PACKAGE")
-    return pathlib.Path(given) if given else product.build(tmp_path_factory.mktemp("package"))
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        started = {"package": pool.submit(pathlib.Path, given) if given else pool.submit(product.build, tmp_path_factory.mktemp("package"))}
+        if any("built_for_opt" in test.fixturenames for test in request.session.items):
+            started["opt"] = pool.submit(product.install_from_clone, tmp_path_factory.mktemp("clone"), "/opt/lease")
+        yield started
 
 
 @pytest.fixture(scope="session")
-def fleet(tmp_path_factory, package):
+def package(builds):
+    return builds["package"].result()
+
+
+@pytest.fixture(scope="session")
+def built_for_opt(builds):
+    return builds["opt"].result()
+
+
+@pytest.fixture(scope="session")
+def fleet(tmp_path_factory, builds):
     fleet = Fleet(tmp_path_factory.mktemp("fleet"), pathlib.Path(os.environ.get("GALERA_LEASE_FLEET_BASE", BUILD / "fleet-base")))
     try:
         fleet.make()
@@ -194,7 +218,6 @@ def fleet(tmp_path_factory, package):
         for machine in fleet.machines:
             furnish(machine, [m.address for m in fleet.machines])
             give_certificate(machine, authority)
-            give_package(machine, package)
             machine.boot()
         first, *others = fleet.machines
         for machine in fleet.machines:
@@ -204,6 +227,7 @@ def fleet(tmp_path_factory, package):
             machine.run("systemctl start mariadb", timeout=300)  # it copies the whole database
         for machine in fleet.machines:
             machine.run("systemctl enable --quiet mariadb")
+            give_package(machine, builds["package"].result())
         first.run("systemctl enable --quiet --now cmon")
         fleet.install_seconds = Hosts(fleet).install()
         yield fleet

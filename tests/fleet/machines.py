@@ -7,8 +7,11 @@ import subprocess
 import time
 
 ADDRESS = "10.78.0."
-PACKAGES = ("systemd", "systemd-sysv", "dbus", "iproute2", "procps", "mariadb-server", "galera-4", "rsync", "libpam-systemd", "libmariadb3", "libconfig9",
-            "libcurl4", "libmicrohttpd12", "libsystemd0", "libjansson4", "libsmartcols1", "openssl", "openssh-client", "openssh-server")
+RELEASE = os.environ.get("GALERA_LEASE_FLEET_RELEASE", "bookworm")
+# The machines reach no mirror, so they need the package's libraries beforehand.
+LIBRARIES = {"bookworm": ("libconfig9", "libcurl4", "libmicrohttpd12"), "trixie": ("libconfig11", "libcurl4t64", "libmicrohttpd12t64")}
+PACKAGES = ("systemd", "systemd-sysv", "dbus", "iproute2", "procps", "mariadb-server", "galera-4", "rsync", "libpam-systemd", "libmariadb3", "libsystemd0",
+            "libjansson4", "libsmartcols1", "openssl", "openssh-client", "openssh-server", "haproxy", "curl", *LIBRARIES[RELEASE])
 BOOT_S = 180  # a busy host; an idle one needs 5
 DEBIAN = pathlib.Path(__file__).resolve().parent.parent / "lib/debian"
 
@@ -17,9 +20,14 @@ def command(*words):
     return subprocess.run(words, capture_output=True, text=True, check=True).stdout
 
 
+def is_of_release(root):
+    return f"VERSION_CODENAME={RELEASE}\n" in (root / "etc/os-release").read_text()
+
+
 def make_base(folder):
     """What all machines begin with."""
-    command(str(DEBIAN), "make", str(folder), "bookworm", *PACKAGES)
+    assert not folder.exists() or is_of_release(folder), f"{folder} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
+    command(str(DEBIAN), "make", str(folder), RELEASE, *PACKAGES)
 
 
 def cgroup_root():

@@ -28,6 +28,15 @@ def build(folder):
     return next(folder.glob("galera-lease_*.deb"))
 
 
+def install_from_clone(folder, prefix):
+    """Builds the last commit. Returns a folder that holds the prefix."""
+    for words in (["git", "clone", "--quiet", "--depth=1", ROOT.as_uri(), "src"],
+                  ["meson", "setup", "build", "src", "-Dtests=false", "-Ddebug=false", "-Doptimization=g", f"--prefix={prefix}"],
+                  ["meson", "install", "-C", "build", "--destdir", folder / "root"]):
+        subprocess.run(["nice", *words], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    return folder / "root"
+
+
 def next_version(package, folder):
     """The same files as a later version."""
     tree, later = folder / "tree", folder / "galera-lease_later.deb"

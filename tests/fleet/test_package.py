@@ -1,8 +1,10 @@
 """The Debian package on hosts that are in use: what its scripts do to a controller that runs."""
 import shutil
+import subprocess
 
+import acts
 import product
-from conftest import controller, wait_for
+from conftest import UNIT, controller, switch_over, wait_for, write
 
 LEFT = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
 
@@ -118,4 +120,42 @@ def test_removed_with_a_mistake_in_the_configuration(hosts):
     config.write_text(good)
     apt(leader, "install ./build-deb/galera-lease_*.deb")
     leader.run("galera-lease enable")
+    hosts.wait_whole()
+
+
+def test_reinstalled_host(hosts):
+    """It has lost its state. galera-lease comes first, so the vendor's package cannot start a second controller."""
+    leader, machine = hosts.leader(), hosts.followers()[0]
+    machine.run("dpkg --purge galera-lease && rm /etc/systemd/system/cmon.service && systemctl daemon-reload")
+    try:
+        machine.run(f"cd && dpkg --install build-deb/galera-lease_*.deb && scp -rp {leader.address}:/etc/galera-lease /etc/")
+        said = machine.run("galera-lease enable").stdout
+        hosts.wait_whole()
+    finally:
+        write(machine, "etc/systemd/system/cmon.service", UNIT)
+    machine.run("systemctl daemon-reload && systemctl enable --now cmon")
+    assert controller(machine) == "0" and acts.spans([machine]) == []
+    switch_over(leader, machine)
+    wait_controller(machine)
+    assert "cmon.service is not installed here" in said
+
+
+def test_built_from_a_clone_into_another_prefix(hosts, built_for_opt):
+    """systemd does not search that prefix for units."""
+    program = "/opt/lease/bin/galera-lease"
+    leader, machine = hosts.leader(), hosts.followers()[0]
+    machine.run("dpkg --remove galera-lease")
+    try:
+        subprocess.run(["cp", "-a", built_for_opt / "opt", machine.root], check=True)
+        machine.run("mv /opt/lease/lib /opt/lease/away")
+        assert "galera-lease@.service is missing" in machine.run(f"{program} enable", check=False).stderr
+        is_free(machine)
+        machine.run(f"mv /opt/lease/away /opt/lease/lib && {program} enable")
+        switch_over(leader, machine)
+        wait_controller(machine)
+        machine.run(f"{program} disable")
+        is_stopped_and_free(machine)
+    finally:
+        machine.run("systemctl disable --now galera-lease@cmon; rm -rf /opt/lease /usr/local/lib/systemd/system/galera-lease@.service")
+        machine.run("cd && dpkg --install build-deb/galera-lease_*.deb && galera-lease enable")
     hosts.wait_whole()

@@ -1,8 +1,10 @@
 """A new user: a controller runs alone on one host, and is made highly available without a stop."""
 import concurrent.futures
+import json
 
 import pytest
-from conftest import SCHEMA_OF_NOBODY, controller, wait_for
+from conftest import SCHEMA_OF_NOBODY, controller, switch_over, wait_for, write
+from machines import ADDRESS
 
 KILLED_AFTER_S = (0.01, 0.05, 0.1, 0.2, 0.4, 0.8)
 
@@ -17,6 +19,35 @@ def test_install_section(hosts, fleet):
         around = [m.address for m in hosts.machines * 2][hosts.machines.index(machine) + 1:][:2]
         assert 'endpoints = ("unix:/run/mysqld/mysqld.sock", ' + ", ".join(f'"{a}:3306"' for a in around) + ")" in effective
         assert " 0 failed" in machine.run("galera-lease check", check=False).stdout
+
+
+def test_list_page_and_haproxy(hosts):
+    """HAProxy runs the package's example. The sidecar's page stands in for the controller's user interface."""
+    hosts.together(lambda m: m.run("""echo 'http_listen = "0.0.0.0:8008";' >>/etc/galera-lease/cmon.conf && systemctl restart galera-lease@cmon"""))
+    hosts.wait_whole()
+    leader, (successor, client) = hosts.leader(), hosts.followers()
+
+    def listed():
+        return {row[2]: row[0] for row in map(str.split, client.run("galera-lease list", check=False).stdout.splitlines()[1:4])}
+
+    def get(path):
+        return client.run(f"curl --silent --fail --max-time 5 http://127.0.0.1:8080{path}", check=False).stdout
+
+    def reaches(machine):
+        status = json.loads(get("/status.json") or "{}")
+        return status.get("member") == status.get("holder") == machine.name and len(status["members"]) == 3
+
+    wait_for("the list", lambda: listed() == {leader.name: "l", successor.name: "f", client.name: "f"}, 30)
+    example = client.run("cat $(dpkg -L galera-lease | grep 'haproxy.*cfg$')").stdout
+    write(client, "etc/haproxy/haproxy.cfg", example.replace("10.0.0.", ADDRESS).replace(":9501", ":8008"))
+    client.run("systemctl start haproxy")
+    try:
+        wait_for("the leader behind HAProxy", lambda: reaches(leader), 30)
+        wait_for("the page", lambda: "<title>galera-lease</title>" in get("/"), 30)
+        switch_over(leader, successor)
+        wait_for("the next leader behind HAProxy", lambda: reaches(successor), 30)
+    finally:
+        client.run("systemctl stop haproxy")
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ import signal
 import time
 
 import acts
-from conftest import wait_for
+from conftest import switch_over, wait_for
 
 REASON = "only-galera-lease-starts-it"
 
@@ -60,6 +60,19 @@ def test_handed_over(hosts):
     wait_started(leader, 1)
     leader.run("galera-lease step-down")
     assert hosts.wait_leader(10, other_than=leader)
+
+
+def test_dbus_hangs(hosts):
+    """On all hosts: one must stop the unit, and another must start it."""
+    leader, successor = hosts.leader(), hosts.followers()[0]
+    wait_started(leader, 1)
+    hosts.together(lambda m: m.run("systemctl start dbus && systemctl kill --signal STOP dbus"))
+    try:
+        assert leader.run("timeout 0.5 busctl list", check=False).returncode == 124
+        switch_over(leader, successor)
+        wait_started(successor, 1)
+    finally:
+        hosts.together(lambda m: m.run("systemctl kill --signal CONT dbus"))
 
 
 def test_service_manager_hangs_and_host_is_cut_off(hosts):

@@ -4,8 +4,8 @@
  *     vendor [--pidfile FILE]         goes into the background with FILE, as Type=forking wants it
  *     vendor --gentle                 its child ends on SIGTERM, too
  *
- * An act is a line "MICROSECONDS RUN EPOCH" in /var/log/acts. RUN is the main process, also where the child
- * acts; EPOCH is "-" where the lease has told none.
+ * An act is a line "MICROSECONDS RUN EPOCH" in $ACTS, or in /var/log/acts. RUN is the main process, also
+ * where the child acts; EPOCH is "-" where the lease has told none.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -58,7 +58,8 @@ static void go_into_background(const char *pidfile)
 
 int main(int argc, char *argv[])
 {
-    int log = open("/var/log/acts", O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+    const char *path = getenv("ACTS");
+    int log = open(path ? path : "/var/log/acts", O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
 
     if (argc == 3 && strcmp(argv[1], "--pidfile") == 0)
         go_into_background(argv[2]);
