@@ -29,8 +29,12 @@ def build(folder):
 
 
 def install_from_clone(folder, prefix):
-    """Builds the last commit. Returns a folder that holds the prefix."""
-    for words in (["git", "clone", "--quiet", "--depth=1", ROOT.as_uri(), "src"],
+    """Commits the working tree to a new repository, and builds a clone of that. Returns a folder that holds the prefix."""
+    origin = folder / "origin"
+    subprocess.run(["sh", "-c", 'tests/lint/list-sources | rsync -pt --files-from=- ./ "$0"', origin], cwd=ROOT, check=True)
+    git = ["git", "-C", origin, "-c", "user.name=test", "-c", "user.email=test@test.invalid"]
+    for words in ([*git, "init", "--quiet"], [*git, "add", "."], [*git, "commit", "--quiet", "--message=snapshot"],
+                  ["git", "clone", "--quiet", origin.as_uri(), "src"],
                   ["meson", "setup", "build", "src", "-Dtests=false", "-Ddebug=false", "-Doptimization=g", f"--prefix={prefix}"],
                   ["meson", "install", "-C", "build", "--destdir", folder / "root"]):
         subprocess.run(["nice", *words], cwd=folder, check=True, stdout=subprocess.DEVNULL)
