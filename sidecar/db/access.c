@@ -108,7 +108,7 @@ bool access_endpoint_remote(const struct access_endpoint *endpoint)
 #define MARK       "\xef\xbb\xbf" /* the byte-order mark that some editors put before UTF-8 */
 #define BUFFER_MAX (sizeof MARK - 1 + ACCESS_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
 
-/* A copy from a web page brings no-break spaces and marks of no width. Old editors save Latin-1. */
+/* Text copied from a website may have no-break spaces or zero-width marks. Old editors save Latin-1. */
 static bool has_hidden(const char *text)
 {
     for (size_t step; *text; text += step) {
@@ -133,7 +133,7 @@ static bool in_quotes(const char *text, size_t length)
     return false;
 }
 
-/* What is taken as it is, and yet may not be meant so. */
+/* Returns a warning if the password is accepted but probably has a mistake. */
 static const char *doubt(const char *password, const char *rest)
 {
     size_t length = strlen(password);
@@ -183,7 +183,7 @@ static int password_check(int fd, char *buffer, char *ret_password, const char *
 int access_password_look(const char *path, char *ret_password, const char **ret_doubt)
 {
     char buffer[BUFFER_MAX];
-    /* NONBLOCK: a FIFO in its place must not hang us. */
+    /* O_NONBLOCK: do not hang if the path is a FIFO. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     *ret_doubt = NULL;
     if (fd < 0)

@@ -15,17 +15,17 @@
 #define ACCESS_PORT_DEFAULT 3306
 
 struct access_endpoint {
-    char text[ACCESS_ENDPOINT_MAX + 1]; /* as written, for people */
+    char text[ACCESS_ENDPOINT_MAX + 1]; /* as written, for display */
     char socket[108];                   /* path; empty: TCP */
     char host[ACCESS_ENDPOINT_MAX + 1];
     uint16_t port;
 };
 
-/* How connections to other hosts are protected. Sockets and loopback do without. */
+/* TLS for connections to other hosts. Unix sockets and loopback do not use it. */
 #define ACCESS_PATH_MAX 256
 struct access_tls {
-    char ca[ACCESS_PATH_MAX];                         /* who may vouch for a server; empty: no TLS at all */
-    char cert[ACCESS_PATH_MAX], key[ACCESS_PATH_MAX]; /* what we show a server; empty: nothing */
+    char ca[ACCESS_PATH_MAX];                         /* the trusted CA; empty: no TLS */
+    char cert[ACCESS_PATH_MAX], key[ACCESS_PATH_MAX]; /* client certificate; empty: none */
 };
 
 enum access_result {
@@ -41,17 +41,17 @@ enum access_result {
 /* ACCESS_OK or ACCESS_MALFORMED. */
 int access_endpoint_parse(const char *text, struct access_endpoint *ret_endpoint);
 
-/* Is it on another host, as far as its text tells? Not so: sockets, localhost, 127.0.0.0/8, ::1. */
+/* Does the text name another host? False for sockets, localhost, 127.0.0.0/8 and ::1. */
 bool access_endpoint_remote(const struct access_endpoint *endpoint);
 
 /*
- * Reads the first line of @path into @ret_password (ACCESS_PASSWORD_MAX + 1 bytes), without a byte-order mark
- * and the line end of any system. The mode is checked on the opened file, so that it cannot be swapped in
- * between. Positive: enum access_result.
+ * Reads the first line of @path into @ret_password (ACCESS_PASSWORD_MAX + 1 bytes). Strips a byte-order mark
+ * and the line end (LF or CRLF). Checks the mode after opening, so the file cannot be swapped in between.
+ * Positive: enum access_result.
  */
 int access_password_read(const char *path, char *ret_password);
 
-/* The same, and a sentence about what may not be meant so in @ret_doubt; NULL: nothing. */
+/* The same, and sets @ret_doubt to a warning about a likely mistake, or to NULL. */
 int access_password_look(const char *path, char *ret_password, const char **ret_doubt);
 
 /* A sentence for an operator; never NULL. */

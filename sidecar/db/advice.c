@@ -34,9 +34,9 @@ static const struct {
     {1226, "remove the account's limits: ALTER USER ... WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 "
            "MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 0"},
     {1290, "SET GLOBAL read_only = 0, once it may be written to"},
-    {1305, MAKE_AGAIN},  /* a procedure */
-    {1356, MAKE_AGAIN},  /* what a view reads */
-    {1370, GIVE_RIGHTS}, /* to a procedure */
+    {1305, MAKE_AGAIN},  /* a procedure is missing */
+    {1356, MAKE_AGAIN},  /* a view's table is missing */
+    {1370, GIVE_RIGHTS}, /* no privilege for a procedure */
     {ERROR_NO_OWNER, MAKE_AGAIN},
     {1698, "without password_file the account belongs to an OS user and works on unix sockets only: run as "
            "that user, or galera-lease init with a password_file"},

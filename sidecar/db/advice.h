@@ -1,6 +1,8 @@
 #pragma once
-/* What an operator does first when a server turns a sidecar away. One table for all who show such an error:
- * `check`, `status`, `list` and the log say the same. */
+/*
+ * The first thing that an operator should do when a server rejects a sidecar. `check`, `status`, `list` and
+ * the log all use this table.
+ */
 
 /* NULL: nothing is known about this error. */
 const char *advice_for(unsigned error);

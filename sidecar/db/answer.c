@@ -3,8 +3,8 @@
 #include <stddef.h>
 
 /*
- * Only what is certain stands here. "refused": the statement was not applied and never will be. Server
- * numbers are below 2000 and from 3000 on, the connector's from 2000 (5000 for MariaDB's own).
+ * This table lists only what is certain. "refused": the statement was not applied and never will be. Server
+ * errors are below 2000 or from 3000. Connector errors start at 2000 (5000 for MariaDB's own).
  */
 static const struct {
     unsigned error;
@@ -18,8 +18,8 @@ static const struct {
     {1969, true, false}, /* max_statement_time, on the statement itself */
     {1020, true, false}, /* record has changed since last read */
     {1047, true, true},  /* not executed: no quorum, or the node is not prepared */
-    {1226, true, false}, /* a limit of the account, looked at before the statement */
-    /* the statement never ran: rights, names, shape */
+    {1226, true, false}, /* an account limit, checked before the statement */
+    /* the statement never ran: privileges, names, syntax */
     {1044, true, false, true},
     {1045, true, true},
     {1046, true, false, true},
@@ -46,9 +46,9 @@ static const struct {
     {1406, true, false, true},
     {1452, true, false, true},
     {1644, true, false, true}, /* SIGNAL of a procedure or trigger */
-    /* may be applied, now or seconds later; listed so that nobody "improves" them */
-    {1180, false, true}, /* error during COMMIT: of two such, one had committed (measured) */
-    {1317, false, true}, /* interrupted: KILL QUERY does not bound a commit that waits */
+    /* may be applied, now or seconds later: never mark these as refused */
+    {1180, false, true}, /* error during COMMIT: one of two such writes had committed (measured) */
+    {1317, false, true}, /* interrupted: KILL QUERY does not stop a waiting commit */
     {1053, false, true}, /* shutdown in progress */
     {1927, false, true}, /* connection was killed */
     {1158, false, true},

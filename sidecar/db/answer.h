@@ -1,16 +1,15 @@
 #pragma once
 /*
- * What an error of the server or the connector means for a lease statement (R3), as one table.
+ * Classifies the errors of the server and the connector for a lease statement (R3).
  *
- * The only dangerous mistake is to call something REFUSED that may still be applied; so what the table does
- * not list is UNKNOWN for a write. A read that failed changed nothing: it is always REFUSED. Pure. Thread:
- * any.
+ * The only dangerous mistake is to report REFUSED for a write that may still be applied. So an unlisted error
+ * is UNKNOWN for a write. A failed read changed nothing and is always REFUSED. Pure. Thread: any.
  */
 #include <stdbool.h>
 
 #include "core/lease.h"
 
-#define ERROR_NO_OWNER  1449 /* the account whose rights views and triggers have is gone */
+#define ERROR_NO_OWNER  1449 /* the definer account of the views and triggers is missing */
 #define ERROR_NO_ANSWER 2013
 
 enum answer_stage {
@@ -36,11 +35,13 @@ enum lease_answer answer_class(enum answer_stage stage, unsigned error);
 /* The node says that it has no quorum. */
 bool answer_non_primary(unsigned error);
 
-/* The same statement would be refused again, by every node: wrong in itself, or without the right or the
- * table. What is not listed may pass. */
+/*
+ * Every node would refuse the statement again: it is invalid, or a privilege or table is missing. Unlisted
+ * errors may be temporary.
+ */
 bool answer_permanent(unsigned error);
 
-/* It is the connector's, not the server's: there is no connection any more. */
+/* The error comes from the connector, not the server: the connection is lost. */
 bool answer_disconnected(unsigned error);
 
 /* After this error the connection must not be used again. */

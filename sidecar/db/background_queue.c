@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define RETRIES_MAX 60 /* of an event or outcome that a working server refuses, about a second apart */
-#define RESERVED    8  /* places that history leaves to the rest */
+#define RESERVED    8  /* slots that late entries may not use */
 
 void background_queue_init(struct background_queue *background, struct route *route, client_callback callback,
                            void *userdata)
@@ -29,7 +29,10 @@ static struct background_queue_entry take_first(struct background_queue *backgro
     return first;
 }
 
-/* Late ones last; @again: first among those. Never before one that is under way. There is room. */
+/*
+ * Late entries go last; with @again, before the other late entries. A running entry stays first. The caller
+ * ensures that there is room.
+ */
 static void insert(struct background_queue *background, const struct background_queue_entry *entry,
                    bool again)
 {
@@ -51,7 +54,7 @@ static bool kind_single(enum client_kind kind)
     return kind == CLIENT_HEARTBEAT || kind == CLIENT_ABANDON || kind_reads(kind);
 }
 
-/* What has not left yet is said as it is now: the last word of a sidecar is that it has ended. */
+/* Updates an unsent heartbeat. The last heartbeat of a sidecar must say that it has ended. */
 static int say_instead(struct background_queue_entry *entry, const char *sql)
 {
     char *now = strdup(sql);
@@ -108,7 +111,7 @@ void background_queue_send(struct background_queue *background)
                          kind_reads(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
     background->sent = r == 0;
     if (r < 0 && r != -EBUSY)
-        background->wait = true; /* no thread or descriptor left: later */
+        background->wait = true; /* no thread or descriptor left: retry later */
 }
 
 /* ------------------------------------------------------------------ answers and time */
@@ -123,7 +126,7 @@ static void keep_place(struct background_queue *background, size_t index, const 
     memcpy(place->seen_at, member->seen_at, sizeof(place->seen_at));
 }
 
-/* Written by us, or by a namesake. */
+/* The row with our name. We wrote it, or another sidecar with the same name did. */
 static void decode_own(struct background_queue *background, const struct rows_member *own)
 {
     background->drift_known =
@@ -160,15 +163,15 @@ static size_t decode_requests(struct background_queue *background, const struct 
     return count;
 }
 
-/* What people will want to read. */
+/* Operators will want to read events and outcomes later. */
 static bool worth_keeping(enum client_kind kind)
 {
     return kind == CLIENT_EVENT || kind == CLIENT_FINISH;
 }
 
 /*
- * It is told again until the database has it: an outage is just what they ask about. Both kinds may be said
- * twice, so a lost answer is no reason to give up either.
+ * Events and outcomes are retried until they are stored, because operators need them most after an outage.
+ * Both are safe to send twice, so they are also retried after a lost answer.
  */
 static bool worth_again(struct background_queue_entry *entry, const struct worker_result *result)
 {
@@ -220,7 +223,7 @@ void background_queue_result(struct background_queue *background, struct worker_
     if (result->answer == LEASE_ANSWER_UNKNOWN || moves) {
         route_drop(background->route, CLIENT_BACKGROUND);
         background->route->connections[CLIENT_BACKGROUND].endpoint = route_next(background->route, endpoint);
-        background->wait = true; /* all endpoints may be gone: no storm */
+        background->wait = true; /* all endpoints may be down: avoid a reconnect loop */
     }
     if (background->sent)
         answer_first(background, endpoint, result);

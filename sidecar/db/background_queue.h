@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Bookkeeping: a queue of statements that are not the lease's own (heartbeat, members, requests, history),
- * one after the other on a connection of their own. Nothing here may delay the lease row, and history may not
- * delay the rest. Thread: the loop's.
+ * The queue for all statements except those on the lease row: heartbeat, members, requests, history. They run
+ * one at a time on a separate connection. They must not delay the lease row, and history must not delay the
+ * other entries. Thread: the loop's.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,8 +16,7 @@ struct background_queue_entry {
     uint64_t request;
     unsigned tries;
     bool causal; /* a read that waits for what was committed before it on any node */
-    bool late;   /* waits behind all that is not: an event, an outcome said again or of an earlier run,
-                  what people look at */
+    bool late;   /* low priority: events, retried outcomes or those of an earlier run, history reads */
     char *sql;
 };
 
@@ -27,13 +26,13 @@ struct background_queue {
     client_callback callback;
     void *userdata;
     struct background_queue_entry
-        queue[CLIENT_QUEUE_MAX]; /* the first is next, or under way; late ones are last */
+        queue[CLIENT_QUEUE_MAX]; /* the first entry is next or running; late entries are last */
     size_t count;
-    bool sent;                                      /* the first is with its worker */
-    bool wait;                                      /* not before the next tick */
-    bool late_wait;                                 /* ... but for those that are not late */
-    uint64_t dropped;                               /* found no room, or timed out */
-    struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read ... */
+    bool sent;                                      /* the worker has the first entry */
+    bool wait;                                      /* send nothing until the next tick */
+    bool late_wait;                                 /* the same, for late entries only */
+    uint64_t dropped;                               /* queue full, or timed out */
+    struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read */
     struct client_place places[LEASE_MEMBERS_MAX];
     size_t member_count;
     char namesake[ROWS_ADDRESS_MAX + 1];
@@ -47,26 +46,28 @@ void background_queue_init(struct background_queue *background, struct route *ro
                            void *userdata);
 void background_queue_deinit(struct background_queue *background);
 
-/* Queues one statement; a heartbeat takes the place of one that has not left yet. 0, -EALREADY (one of such a
- * kind is there already), -ENOBUFS, -ENOMEM. */
+/*
+ * Queues one statement. A heartbeat replaces an unsent heartbeat. Returns 0, -EALREADY (this kind is already
+ * queued), -ENOBUFS or -ENOMEM.
+ */
 int background_queue_push(struct background_queue *background, enum client_kind kind, uint64_t request,
                           bool causal, const char *sql);
 
-/* Sends the first if it can go now. */
+/* Sends the first entry, if possible. */
 void background_queue_send(struct background_queue *background);
 
-/* Something was answered on the bookkeeping connection. */
+/* Handles a result from the background connection. */
 void background_queue_result(struct background_queue *background, struct worker_result *result);
 
 /* See client_place(). */
 const struct client_place *background_queue_place(const struct background_queue *background,
                                                   const char *member);
 
-/* No pause any more: the first goes now, if it can. */
+/* Ends any pause and sends the first entry, if possible. */
 void background_queue_hurry(struct background_queue *background);
 
 /* See client_untold(). */
 size_t background_queue_untold(const struct background_queue *background);
 
-/* Limits and retries. */
+/* Handles timeouts and retries. */
 void background_queue_tick(struct background_queue *background);

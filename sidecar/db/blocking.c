@@ -35,7 +35,7 @@ bool blocking_conflict(const struct blocking_error *error)
     return error->error == 1213 || error->error == 1205 || error->error == 1020;
 }
 
-/* One operation within the limit. The worker is gone after BLOCKING_TIMEOUT: it may be stuck. */
+/* Runs one operation until @end_ns. After BLOCKING_TIMEOUT the worker is abandoned: it may be stuck. */
 static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal, const char *sql,
                    struct worker_result *ret_result, struct blocking_error *ret_error)
 {
@@ -94,13 +94,13 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
     return r;
 }
 
-/* A write would be refused there, or may meet one that lags. */
+/* For writes, avoid a node that is read-only or has not caught up. */
 static bool fit(const struct blocking_config *config, const struct worker_facts *facts)
 {
     return !config->writes || (facts->writable && (facts->synced || !facts->galera));
 }
 
-/* Of those that are not fit, for want of another: the first that may be written to, else the first. */
+/* Keeps one unsuitable endpoint as a fallback: the first that is writable, or else the first. */
 static void set_aside(struct blocking *db, struct worker **spare)
 {
     bool better = *spare && worker_facts(db->worker)->writable && !worker_facts(*spare)->writable;
@@ -121,7 +121,7 @@ static int connect_first(struct blocking *db, const struct blocking_config *conf
     int r = BLOCKING_UNREACHABLE;
 
     for (size_t i = 0; i < config->endpoint_count; i++) {
-        /* A silent endpoint takes at most its share: the last one, and the spare, get a chance, too. */
+        /* Share the time, so that a silent endpoint leaves some for the others and the spare. */
         size_t shares = config->endpoint_count - i + (spare ? 1 : 0);
         uint64_t now_ns = monotonic_ns();
         uint64_t left_ns = db->end_ns > now_ns ? db->end_ns - now_ns : 0;
@@ -192,7 +192,7 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
 {
     int r;
 
-    do /* an applier that needed a lock ends any statement, a read as well */
+    do /* an applier that needs a lock can abort any statement, even a read */
         r = query(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
     while (r == BLOCKING_FAILED && ret_error->error == 1213);
     return r;
@@ -341,8 +341,8 @@ int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t lim
 }
 
 /*
- * The gap is -1 where the old epoch never led: its start was ended, so who acted before it is not looked for.
- * The history is read only once a member leads, and only its newest events: no index has the epoch.
+ * The gap is -1 if the old epoch never led because its start was aborted. Earlier leaders are not searched.
+ * The history is read only once a member leads, and only its newest events, because epoch has no index.
  */
 #define SUCCESSOR_SQL                                                                                        \
     "SELECT l.holder, l.epoch, (SELECT IF(SUM(e.epoch = r.epoch AND e.what = 'promoting') > "                \

@@ -31,7 +31,7 @@ struct blocking_config {
     bool standalone;               /* ... but it need not be a Galera node */
     bool dirty_reads;              /* read also where there is no quorum; what is read may be old */
     bool writes;                   /* prefer an endpoint that is writable and has caught up */
-    struct blocking_error *errors; /* NULL, or room for one an endpoint: why it will not do */
+    struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
 };
 
 /* The statement lost a conflict with another one, and changed nothing: it may be sent again. */
@@ -39,16 +39,18 @@ bool blocking_conflict(const struct blocking_error *error);
 
 enum blocking_result {
     BLOCKING_OK = 0,
-    BLOCKING_UNREACHABLE, /* no endpoint answered; @ret_error is of the last */
+    BLOCKING_UNREACHABLE, /* no endpoint answered; @ret_error has the last error */
     BLOCKING_FAILED,      /* the statement failed */
     BLOCKING_TIMEOUT,     /* the limit passed; a write may be applied or not */
-    BLOCKING_MALFORMED,   /* the answer had not the expected shape */
+    BLOCKING_MALFORMED,   /* the answer has an unexpected format */
 };
 
 struct blocking;
 
-/* Connects to the first endpoint that answers; if none of them is as wanted, to one that is not. 0, enum
- * blocking_result, or -errno. */
+/*
+ * Connects to the first suitable endpoint. If there is none, falls back to another endpoint that answers.
+ * Returns 0, enum blocking_result, or -errno.
+ */
 int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
                   struct blocking_error *ret_error);
 struct blocking *blocking_close(struct blocking *db); /* takes NULL, returns NULL */
@@ -68,9 +70,11 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
 int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
                   struct blocking_error *ret_error);
 
-/* Would a write of the lease through this endpoint reach the cluster (replication.h)? Leaves nothing behind.
- * Needs lease_rules; waits for @limit_ns at most, for commits may stand still. BLOCKING_FAILED with
- * WORKER_ERROR_NOT_REPLICATED or WORKER_ERROR_ENGINE: no, and why. */
+/*
+ * Tests whether a lease write through this endpoint would reach the cluster (replication.h). Leaves no rows
+ * behind. Needs lease_rules. Waits at most @limit_ns, because commits may hang. If writes are not replicated,
+ * returns BLOCKING_FAILED with WORKER_ERROR_NOT_REPLICATED or WORKER_ERROR_ENGINE.
+ */
 int blocking_replicates(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
 
 /* What `list`, `status` and `step-down` need, decoded; @causal as above. Lists are malloc'ed: free(). */
@@ -78,26 +82,26 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
                    bool *ret_found, struct blocking_error *ret_error);
 int blocking_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret_members,
                      size_t *ret_count, struct blocking_error *ret_error);
-/* Writes a request of that kind (CALL step_down, switchover, hold…); the leader, or the database, acts on it.
- */
+/* Writes a request (CALL step_down, switchover, hold…). The leader or the database acts on it. */
 struct blocking_ask {
     enum action action;
     const char *lease;
     const char *target; /* of a switchover */
     uint64_t hold_s;    /* of a hold */
-    uint64_t epoch;     /* of a release: whose controller is stopped */
-    const char *why;    /* all but unhold */
+    uint64_t epoch;     /* for a release: the epoch of the stopped controller */
+    const char *why;    /* for all actions except unhold */
 };
 int blocking_request(struct blocking *db, const struct blocking_ask *wanted, uint64_t *ret_request,
                      struct blocking_error *ret_error);
-/* Takes a member out of the list that does not live; the database looks for some seconds whether it does. */
+/* Removes a dead member from the list. The database first checks for some seconds that it is dead. */
 int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *why,
                            struct blocking_error *ret_error);
-/* From now on statements may take so long, whatever was left of the time that it was opened with. */
+/* Sets a new time limit, counted from now. It replaces the limit of blocking_open(). */
 void blocking_prolong(struct blocking *db, uint64_t limit_ns);
-/* How a request stands: @ret_claimed_by and @ret_outcome (ROWS_*_MAX + 1 bytes) are "" until it is.
- * @limit_ns: of this look; BLOCKING_TIMEOUT after it. BLOCKING_MALFORMED also where the request is not
- * applied yet.
+/*
+ * Reads the state of a request. @ret_claimed_by and @ret_outcome (ROWS_*_MAX + 1 bytes) are "" until the
+ * request is claimed or finished. Returns BLOCKING_TIMEOUT after @limit_ns. Returns BLOCKING_MALFORMED also
+ * if this node has not applied the request yet.
  */
 int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
                              char *ret_outcome, struct blocking_error *ret_error);
@@ -107,8 +111,8 @@ struct blocking_successor {
     char member[LEASE_NAME_MAX + 1]; /* "": nobody leads yet */
     uint64_t epoch;
     bool told;       /* the history has the old controller's stop and the new one's start */
-    bool gap_known;  /* ... and they make sense together */
-    uint64_t gap_ms; /* between the two; each is of its own host's wall clock */
+    bool gap_known;  /* ... and they give a valid gap */
+    uint64_t gap_ms; /* from stop to start; each host uses its own wall clock */
 };
 /* @limit_ns as above. A member leads as soon as its promote hook has ended. */
 int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,

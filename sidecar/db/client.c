@@ -18,7 +18,7 @@
 struct row_op {
     bool active;
     bool sent;   /* false: waits for its connection */
-    bool failed; /* could not be handed over at all: answered by dispatch */
+    bool failed; /* submitting failed: client_dispatch() reports it */
     bool is_write, causal;
     enum { HEDGE_NONE, HEDGE_WAITS, HEDGE_SENT } hedge;
     uint32_t id;
@@ -34,7 +34,7 @@ struct client {
     struct route route;
     struct reach reach;
     struct row_op op;
-    bool doubt; /* nobody knows what became of the last lease statement */
+    bool doubt; /* the outcome of the last lease statement is unknown */
     struct background_queue background;
 };
 
@@ -54,9 +54,9 @@ static void hedge_timer(struct client *client, uint64_t ns)
 }
 
 /*
- * A follower may read through the leader's host. If that host dies, the follower must see the last renewal
- * elsewhere, and soon: it counts the ttl from then (R4). A plain read does not wait for the cluster, so a
- * late one points at its endpoint.
+ * A follower may read through the leader's host. If that host dies, the follower must soon see the last
+ * renewal on another node, because it counts the ttl from then (R4). A plain read does not wait for the
+ * cluster, so a slow answer means a problem with the endpoint.
  */
 static void hedge_begin(struct client *client)
 {
@@ -125,7 +125,7 @@ static void lease_send(struct client *client)
 
     if (!op->active || op->sent || op->failed)
         return;
-    /* Connect first: a statement that was not handed over can still go another way. */
+    /* Connect first: an unsent statement can still use another endpoint. */
     bool ready = route_connected(&client->route, op->role);
     int r = route_submit(&client->route, op->role, op->id, ready ? kind : WORKER_CONNECT, op->causal,
                          ready ? op->sql : NULL);
@@ -160,12 +160,12 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     route_note(&client->route, endpoint, result);
     if (role == CLIENT_CONTROLLER)
         reach_result(&client->reach, result);
-    if (role == CLIENT_LEASE && result->connected) /* a ping may be answered by 1213, and all is well */
+    if (role == CLIENT_LEASE && result->connected) /* error 1213 on a ping is harmless */
         client->route.racing = false;
     if (ours && client->op.sent)
         client->doubt = result->answer == LEASE_ANSWER_UNKNOWN;
     if (ours && !client->op.sent && !result->error) {
-        lease_send(client); /* it waited for this connect or ping of a former spare */
+        lease_send(client); /* the statement waited for this connect, or a former spare's ping */
         return;
     }
     if (moves(client, result)) {
@@ -190,7 +190,7 @@ static void on_spare_result(struct client *client, struct worker_result *result)
     }
 }
 
-/* Nothing of the lease's own is under way or in doubt. */
+/* No lease statement is running or in doubt. */
 static bool quiet(const struct client *client)
 {
     return !client->op.active && !client->doubt;

@@ -1,23 +1,25 @@
 #pragma once
 /*
- * The database as the sidecar's loop sees it: ask by calling, hear by callback, never block.
+ * The database client of the sidecar's loop. Calls never block; results arrive by callback.
  *
- * Connections: one for the lease row with a pre-connected spare on the next endpoint, one for bookkeeping
- * (members, requests, events), and one to the controller's own endpoint (reach.h). Endpoints are in order of
- * preference. After an error that is the endpoint's, an UNKNOWN or a cancel, the next lease statement goes to
- * another endpoint at once: the spare's, if it is connected; else to whichever of two connects first. No
- * write is ever repeated here. While things are quiet it goes back to the first endpoint once it is
- * Primary, Synced and writable again; rarer and rarer if it does not stay so.
+ * There is one connection for the lease row, a connected spare on the next endpoint, one connection for the
+ * background queue (members, requests, events), and one to the controller's endpoint (reach.h).
  *
- * It decides nothing about the lease and never logs. The caller's core has one lease statement under way at a
- * time (client_read, client_write: -EBUSY otherwise), and owns its time limit: it calls client_cancel().
- * Bookkeeping is queued and limited here, by client_tick(). Events wait behind all other bookkeeping and find
- * no room (-ENOBUFS) before that is crowded out. An event or outcome that was refused for the time being is
- * tried again, about once a second; one that every node would refuse is answered at once.
+ * Endpoints are in order of preference. After an endpoint error, an UNKNOWN or a cancel, the next lease
+ * statement goes to another endpoint at once. Two endpoints are tried, including the spare's, and the first
+ * to answer is used. The client never repeats a lease write. When idle, it returns to the first endpoint if
+ * that node is Primary, Synced and writable. It waits longer each time that the node fails again.
  *
- * Exactly one callback for every accepted call, always from client_dispatch() or client_tick(), never from
- * the call itself; none any more for an id that was cancelled. A callback may call any function here but
- * client_free().
+ * The client decides nothing about the lease and never logs. The core runs one lease statement at a time
+ * (otherwise client_read and client_write return -EBUSY), and calls client_cancel() on a timeout.
+ *
+ * Background statements are queued, and client_tick() times them out. Events have the lowest priority and get
+ * -ENOBUFS before they can fill the queue. After a temporary error, an event or outcome is retried about once
+ * a second. A permanent error is reported at once.
+ *
+ * Each accepted call gets exactly one callback, unless its id is cancelled. Callbacks come from
+ * client_dispatch() or client_tick(), never from the call itself. A callback may call any function here
+ * except client_free().
  *
  * Thread: the loop's. Texts are bounded and sanitised.
  */
@@ -47,8 +49,7 @@ struct client_config {
     char user[ACCESS_USER_MAX + 1];
     char password_file[ACCESS_PATH_MAX]; /* read at each connect; empty: none */
     struct access_tls tls;
-    uint64_t silence_ns; /* of one endpoint: limit of a connect and of bookkeeping; second line for lease
-                            statements */
+    uint64_t silence_ns; /* per endpoint: connect and background timeout; fallback for lease statements */
     uint64_t hedge_ns;   /* a plain read over TCP goes to the spare, too, after this time; 0: never */
 };
 
@@ -72,8 +73,8 @@ struct client_answer {
     uint32_t id; /* of a read or write: the caller's; else 0 */
     /*
      * read: ROW, NO_ROW, REFUSED. write: ROW, MISMATCH, REFUSED, UNKNOWN.
-     * heartbeat: ROW; MISMATCH: another incarnation has our name. claim: ROW: ours; MISMATCH: somebody was
-     * quicker.
+     * heartbeat: ROW, or MISMATCH if another incarnation has our name.
+     * claim: ROW if we got the request, or MISMATCH if it was already claimed.
      */
     enum lease_answer answer;
     bool non_primary;
@@ -83,21 +84,18 @@ struct client_answer {
     uint64_t instance; /* 0: none answered */
     uint64_t instance_up_ns;
     struct lease_row row;               /* of a read that answered ROW */
-    bool requests_known;                /* of a write: it says ... */
-    bool requests_open;                 /* ... whether there are requests that no member has claimed */
+    bool requests_known;                /* for a write: requests_open is valid */
+    bool requests_open;                 /* there are unclaimed requests */
     uint64_t request;                   /* of a claim or finish: its id */
     const struct lease_member *members; /* during the callback only */
     size_t member_count;
     bool causal;          /* of members: the read waited for what was committed before it on any node */
     bool stranger;        /* ... another incarnation wrote the row of our name */
-    const char *namesake; /* address of the other sidecar that wrote our name's row; NULL: none. As members */
-    const char
-        *drift; /* of members: which of our files differ, as rows_member has it; NULL: our row is not there */
-    const struct rows_request
-        *requests; /* unclaimed ones, or those left, oldest first; during the callback only */
+    const char *namesake; /* address of another sidecar with our name, or NULL; during the callback only */
+    const char *drift;    /* for members: our files that differ (see rows_member); NULL: we have no row */
+    const struct rows_request *requests; /* unclaimed or unfinished, oldest first; during the callback only */
     size_t request_count;
-    struct table *
-        *table; /* of members and history: the answer as it came. To keep it, take it and leave NULL */
+    struct table **table; /* raw result of members and history. To keep it, take it and store NULL */
 };
 
 typedef void (*client_callback)(const struct client_answer *answer, void *userdata);
@@ -109,7 +107,7 @@ struct client_heartbeat {
     uint16_t port;
     uint16_t http_port;
     bool take_over;      /* true: overwrite the row even if another incarnation wrote it (R10) */
-    bool ended;          /* the last one: the row says that nobody is behind it any more */
+    bool ended;          /* the last heartbeat: marks the sidecar as ended */
     const char *address; /* NULL in any text: "" */
     const char *role;
     const char *why_not;
@@ -119,13 +117,12 @@ struct client_heartbeat {
 };
 
 struct client_event {
-    uint64_t
-        number; /* of this run of the sidecar: 1, 2, ...; sent again, it still stands in the history once */
-    uint64_t at_ms; /* when it happened, wall clock: it may be told long after, when the database is back */
+    uint64_t number; /* 1, 2, ... in this run of the sidecar; prevents duplicates on a retry */
+    uint64_t at_ms;  /* wall time of the event; after an outage it is written much later */
     uint64_t epoch;
     const char *what; /* short word: "acquired", "released", "fenced" ... */
     const char *reason;
-    bool alarm; /* it stays open until somebody acknowledges it */
+    bool alarm; /* stays open until an operator acknowledges it */
 };
 
 enum client_connection_role {
@@ -133,7 +130,7 @@ enum client_connection_role {
     CLIENT_SPARE,
     CLIENT_BACKGROUND,
     CLIENT_CONTROLLER,
-    CLIENT_HOME, /* to the first endpoint, while the lease's connection is elsewhere and wants to go back */
+    CLIENT_HOME, /* tests the first endpoint before the lease connection returns to it */
     CLIENT_CONNECTIONS
 };
 
@@ -155,11 +152,11 @@ struct client_status {
         uint64_t failures; /* since the start */
         unsigned error;    /* the last one; 0: it answered last time */
         char error_text[CLIENT_TEXT_MAX + 1];
-        char kept[CLIENT_TEXT_MAX + 1]; /* why nobody could lead through it lately; empty: all was well */
+        char kept[CLIENT_TEXT_MAX + 1]; /* recent reason why it is unusable for leading, or empty */
     } endpoints[CLIENT_ENDPOINTS_MAX];
-    uint64_t statements; /* sent since the start, bookkeeping included */
+    uint64_t statements; /* sent since the start, including background statements */
     uint64_t switches;   /* times the lease connection moved */
-    uint64_t dropped;    /* bookkeeping that found no room, or timed out */
+    uint64_t dropped;    /* background statements dropped: queue full, or timeout */
     size_t queued;
 };
 
@@ -180,8 +177,10 @@ static inline void client_freep(struct client **client)
 int client_fd(const struct client *client);
 int client_dispatch(struct client *client);
 
-/* About once a second, with any monotone clock: limits of bookkeeping, reconnects, way back to a preferred
- * endpoint. */
+/*
+ * Call about once a second, with any monotonic clock. Handles background timeouts, reconnects, and the return
+ * to the preferred endpoint.
+ */
 int client_tick(struct client *client, uint64_t now_ns);
 
 /* The lease row. 0, -EBUSY, -EINVAL. */
@@ -190,11 +189,13 @@ int client_write(struct client *client, uint32_t id, enum lease_write kind,
                  const struct lease_version *expected, const struct lease_row *wanted,
                  const char *hold_reason);
 
-/* Gives up on a lease statement: no callback for it, and another connection for the next. Unknown ids do
- * nothing. Returns the endpoint that was given up on, or NULL. */
+/*
+ * Cancels a lease statement. It gets no callback, and the next statement uses another connection. Unknown ids
+ * are ignored. Returns the abandoned endpoint, or NULL.
+ */
 const char *client_cancel(struct client *client, uint32_t id);
 
-/* Bookkeeping. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
+/* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
 int client_heartbeat(struct client *client, const struct client_heartbeat *heartbeat);
 int client_members(struct client *client, bool causal);
 int client_requests(struct client *client);
@@ -203,31 +204,33 @@ int client_finish(struct client *client, uint64_t request, const char *outcome);
 /* Requests that our name has claimed, still without an outcome. A causal read: the claim may have gone
  * through another node. */
 int client_left(struct client *client);
-/* Gives some of them one, unless it has come meanwhile. Tried once: client_left() tells whether it worked. */
+/* Sets @outcome for those @requests that still have none. No retry: check with client_left(). */
 int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome);
 int client_event(struct client *client, const struct client_event *event);
-int client_forget(struct client *client,
-                  uint32_t days);          /* some of the events older than that; leaders only */
-int client_history(struct client *client); /* for people: see statement_history() */
+int client_forget(struct client *client, uint32_t days); /* deletes some older events; leaders only */
+int client_history(struct client *client);               /* for display: see statement_history() */
 
-/* To end politely. True: no bookkeeping is queued or under way. */
+/* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_idle(const struct client *client);
 
-/* What waits to be tried again is tried now: there may be no next tick. */
+/* Runs pending retries now, because there may be no next tick. */
 void client_hurry(struct client *client);
 
-/* The lease's connection stands and waits for no answer: as far as anybody can tell, the database is there.
- */
+/* The lease connection is open and idle, so the database seems to be available. */
 bool client_connected(const struct client *client);
 
-/* Why the endpoint that the controller uses answers no causal read, so that no controller can be started here
- * (R9); "": it was not asked yet; NULL: it answers. */
+/*
+ * Why causal reads fail on the controller's endpoint; no controller can start here then (R9). Returns "" if
+ * not tested yet, NULL if they work.
+ */
 const char *client_unreachable(const struct client *client);
 
-/* Why nobody can lead from here although endpoints answer: writes stay on their nodes, they are in another
- * cluster, or they turn this account away. NULL: one endpoint will do, or may. */
+/*
+ * Why this member cannot lead although endpoints answer: they do not replicate writes, are in another
+ * cluster, or reject this account. NULL: at least one endpoint may be usable.
+ */
 const char *client_kept(const struct client *client);
-/* ... and what to do about it; NULL: that text says it. */
+/* Advice for that problem; NULL if the text of client_kept() includes it. */
 const char *client_advice(const struct client *client);
 
 /* Entries of the history, and outcomes of requests, that the database does not have yet. */
@@ -235,13 +238,13 @@ size_t client_untold(const struct client *client);
 
 void client_status(const struct client *client, struct client_status *ret_status);
 
-/* What the member table said last of one member. */
+/* One member, as last read from the member table. */
 struct client_place {
     char address[ROWS_ADDRESS_MAX + 1];
     uint16_t port;
-    bool leads;                      /* ... of itself */
-    char seen_at[ROWS_WORD_MAX + 1]; /* its last heartbeat, wall time in UTC: for people */
+    bool leads;                      /* it reports the role leader */
+    char seen_at[ROWS_WORD_MAX + 1]; /* its last heartbeat, in UTC; for display */
 };
 
-/* NULL: the table had no such member. Until the next answer to client_members(). */
+/* NULL: no such member. Valid until the next answer to client_members(). */
 const struct client_place *client_place(const struct client *client, const char *member);

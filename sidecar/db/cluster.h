@@ -1,8 +1,8 @@
 #pragma once
 /*
  * The cluster that the leases belong to, as init accepted it (sql/005_cluster.sql). The row is copied with
- * the data: in a restored copy, or on a node that was bootstrapped as a new cluster, it names another cluster
- * than the one that the node is in. A restart of the whole cluster keeps the uuid.
+ * the data. So its uuid differs from the node's in a restored copy, or on a node that was bootstrapped as a
+ * new cluster. A restart of the whole cluster keeps the uuid.
  */
 #include "db/blocking.h"
 
@@ -11,7 +11,7 @@
 /* The uuid that init accepted last; "": none, or it cannot be read. */
 void cluster_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE]);
 
-/* The accepted cluster is the one that the server is in, or the server is in none: init has nothing to do. */
+/* True if the server is in the accepted cluster, or in no cluster. Then init has nothing to do. */
 bool cluster_is_accepted(struct blocking *db);
 
 /* True if the leases belong to another cluster. Reads once: another init may write the row at any time. */

@@ -18,10 +18,9 @@ static uint64_t hash_text(const char *text)
 }
 
 /*
- * A lower bound of the server's age. Uptime follows the wall clock. The loops of InnoDB's master timer are
- * one at the start and one about every second after (measured: sum = age + 1 at most; the timer re-arms from
- * "now", so a jump of the wall clock adds one, not thousands). A slewed clock may run up to 8 % fast: a tenth
- * is taken off.
+ * A lower bound of the server's age. Uptime follows the wall clock. InnoDB's master timer loops once at the
+ * start, then about once a second (measured: at most age + 1 loops). It re-arms from "now", so a clock jump
+ * adds only one loop. We subtract 10 %, because a slewed clock may run up to 8 % fast.
  */
 static uint64_t age_ns(uint64_t uptime_s, uint64_t loops)
 {
@@ -90,7 +89,7 @@ static bool learn_identity(struct link *link, struct worker_result *result)
     return true;
 }
 
-/* Fails only for what makes the connection useless under the lease rules. */
+/* Fails only if the connection is unusable under the lease rules. */
 static bool learn_schema(struct link *link, struct worker_result *result)
 {
     struct table *table = NULL;
@@ -119,7 +118,7 @@ static bool learn_schema(struct link *link, struct worker_result *result)
     return true;
 }
 
-/* Nothing depends on it: a schema of an earlier revision is told about, and works. */
+/* Only for reporting: a schema of an earlier revision still works. */
 static bool learn_revision(struct link *link, struct worker_result *result)
 {
     struct worker_result asked = {.id = result->id, .kind = result->kind};
@@ -139,8 +138,10 @@ static bool learn_revision(struct link *link, struct worker_result *result)
     return false;
 }
 
-/* No row, no table or no right to read it: nothing is accepted, and every cluster will do. So it is with a
- * schema of an earlier version, until init runs again. */
+/*
+ * Any cluster is allowed if the row, the table or the privilege to read it is missing. That is the case with
+ * a schema of an earlier version, until init runs again.
+ */
 static bool check_cluster(struct link *link, struct worker_result *result)
 {
     struct worker_result asked = {.id = result->id, .kind = result->kind};
@@ -166,8 +167,8 @@ static bool check_cluster(struct link *link, struct worker_result *result)
 }
 
 /*
- * Nothing tells one start of such a server from the next. So each connection counts as one: what its age does
- * not excuse is watched anew (R4).
+ * We cannot detect a restart of a standalone server, so each connection counts as a new instance. The lease
+ * row is then watched again, unless the server's age makes that unnecessary (R4).
  */
 static bool accept_standalone(struct link *link)
 {
@@ -180,9 +181,9 @@ static bool accept_standalone(struct link *link)
 }
 
 /*
- * Most of what is replicated would be the text of our statements. The lease's row goes out whole all the
- * same: so each renewal mends what differs on a node, as after an edit that was not replicated. A schema of
- * an earlier version cannot do it, nor one that was made without the right to.
+ * Reduces replication traffic, which would mostly be the text of our statements. The lease row is still
+ * replicated in full. So each renewal repairs a node whose row differs, such as after an unreplicated edit.
+ * Not available in a schema of an earlier version, or in one that was created without the needed privilege.
  */
 static bool log_less(struct link *link, struct worker_result *result)
 {
@@ -200,11 +201,10 @@ static bool log_less(struct link *link, struct worker_result *result)
 }
 
 /*
- * All that our statements rely on. A server, an account (MAX_STATEMENT_TIME) or init_connect may have set any
- * of it otherwise, and init_connect runs after the options of the connection. The first statement must be
- * understood in every sql_mode. A completion_type of CHAIN would keep the session in a transaction: the lease
- * would be answered OK, and never committed. Lock waits are short: a takeover that meets a lock goes through
- * another node, whose write set aborts the blocker.
+ * The settings that our statements need. The server, the account (MAX_STATEMENT_TIME) or init_connect may
+ * have changed them, and init_connect runs after the connection options. The first statement must work in
+ * every sql_mode. completion_type CHAIN would keep a transaction open: lease writes would get OK and never
+ * commit. Lock waits are short: a blocked takeover moves to another node, whose write set aborts the blocker.
  */
 static const char *const settings[] = {
     "SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', "

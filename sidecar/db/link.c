@@ -65,7 +65,7 @@ static bool fail_mysql(struct link *link, struct worker_result *result, enum ans
 {
     unsigned error = mysql_errno(link->mysql);
 
-    if (error == 1045 && stage == ANSWER_STAGE_READ) { /* not of the login, which was accepted */
+    if (error == 1045 && stage == ANSWER_STAGE_READ) { /* not a login error: we are logged in */
         link_fail(result, stage, ERROR_NO_OWNER,
                   "the account galera_lease_owner@localhost is missing: the views run with its rights");
         return false;
@@ -74,7 +74,7 @@ static bool fail_mysql(struct link *link, struct worker_result *result, enum ans
     return false;
 }
 
-/* One result set into a table; NULL when it is out of bounds or memory, or the connection broke. */
+/* Reads one result set. NULL: it is too large, memory ran out, or the connection broke. */
 static struct table *fetch(MYSQL_RES *res, bool *ret_broken, MYSQL *mysql)
 {
     struct table *table = calloc(1, sizeof(*table));
@@ -104,7 +104,7 @@ static struct table *fetch(MYSQL_RES *res, bool *ret_broken, MYSQL *mysql)
             return table_free(table);
         table->store = more;
         for (size_t i = 0; i < columns; i++) {
-            /* offsets for now: the store still moves; 0 is NULL */
+            /* store offsets for now, because realloc() moves the store; 0 is NULL */
             struct table_cell *cell = &table->cells[cells++];
             *cell = (struct table_cell){};
             if (!row[i])
@@ -128,11 +128,11 @@ static struct table *fetch(MYSQL_RES *res, bool *ret_broken, MYSQL *mysql)
 }
 
 struct outcome {
-    struct table *table; /* of the first statement that has one */
-    bool bad;            /* one of them is not to be used */
+    struct table *table; /* the first result set */
+    bool bad;            /* a result set is unusable */
 };
 
-/* What one of the statements answered; false with @result filled in: the connection broke. */
+/* Reads one statement's result. False: the connection broke, and @result has the error. */
 static bool take_answer(struct link *link, enum answer_stage stage, struct worker_result *result,
                         struct outcome *o)
 {
@@ -205,10 +205,7 @@ static bool link_socket(struct link *link)
     return ok;
 }
 
-/*
- * The connector only trusts what it is told to: our CA, that the name in the certificate is the host's, and
- * nothing in clear.
- */
+/* The connector checks only what we ask for: our CA, the certificate's host name, and encryption. */
 static void set_tls(struct link *link)
 {
     const struct access_tls *tls = &link->config->tls;
@@ -240,14 +237,13 @@ static void set_options(struct link *link)
     mysql_options(link->mysql, MYSQL_OPT_LOCAL_INFILE, &local_infile);
     mysql_options(link->mysql, MYSQL_OPT_MAX_ALLOWED_PACKET, &packet);
     mysql_options(link->mysql, MYSQL_SET_CHARSET_NAME, "utf8mb4");
-    /* From version 3.4 on the connector verifies by default, on a unix socket, too. Where it must: set_tls().
-     */
+    /* Connector 3.4 and later verifies by default, even on a unix socket. Only set_tls() enables it. */
     mysql_options(link->mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
-    /* A false server must not be able to ask for the password in clear. */
+    /* A fake server must not be able to ask for the password in clear text. */
     mysql_options(link->mysql, MARIADB_OPT_RESTRICTED_AUTH, "mysql_native_password,client_ed25519,parsec");
 }
 
-/* The password as it is now. */
+/* Gets the current password. */
 static bool read_password(const struct link *link, char *password, struct worker_result *result)
 {
     const struct worker_config *c = link->config;
@@ -265,7 +261,7 @@ static bool read_password(const struct link *link, char *password, struct worker
     return false;
 }
 
-/* The connector does not say that it was the name: its other refusals of a certificate give their reason. */
+/* The connector gives a reason for each certificate error except a wrong host name. Add that hint. */
 static bool fail_connect(struct link *link, bool secure, struct worker_result *result)
 {
     char text[WORKER_TEXT_MAX + 1];
@@ -291,7 +287,7 @@ static bool shake_hands(struct link *link, const char *password, struct worker_r
                             password[0] ? password : NULL, NULL, in_socket ? 0 : c->endpoint.port,
                             in_socket ? c->endpoint.socket : NULL, 0))
         return fail_connect(link, secure, result);
-    /* Enforcing alone accepts a server without TLS, in some versions of the connector. */
+    /* Some connector versions accept a server without TLS despite MYSQL_OPT_SSL_ENFORCE. */
     if (secure && !mysql_get_ssl_cipher(link->mysql)) {
         link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_TLS,
                   "the server does not use TLS, but tls_ca requires it: refused");

@@ -1,9 +1,10 @@
 #pragma once
 /*
- * One connection, with the connector's blocking calls: open, run a statement, close. The only file that
- * speaks the connector's language. It knows no leases and never tries again. Only worker.c owns one.
+ * One connection, with the connector's blocking calls: open, run a statement, close. Only this file sends
+ * statements through the connector. It knows nothing about leases and never retries. Only worker.c owns
+ * links.
  *
- * Thread: the worker's, but for link_cancel() and link_permit(), which may be called from any.
+ * Thread: the worker's. Any thread may call link_cancel() and link_permit().
  */
 #include <mysql.h>
 #include <pthread.h>
@@ -17,10 +18,10 @@ struct link {
     const struct worker_config *config; /* the owner's; outlives the link */
     MYSQL *mysql;                       /* NULL: not connected */
     struct worker_facts facts;          /* of the last connection */
-    bool proven;                        /* what it writes leaves the node (replication.h) */
-    char last_written[64]; /* what Galera said of its last write; empty: another write came after */
+    bool proven;                        /* its writes are replicated (replication.h) */
+    char last_written[64];              /* GTID of its last write; empty: another write followed */
 
-    pthread_mutex_t lock; /* over what follows */
+    pthread_mutex_t lock; /* protects the fields below */
     int cancel_fd;        /* duplicate of the connection's socket; -1: none */
     bool cancelled;       /* connecting is no longer wanted */
 };
@@ -28,7 +29,7 @@ struct link {
 void link_init(struct link *link, const struct worker_config *config);
 void link_deinit(struct link *link);
 
-/* true: connected, the session set up, facts learnt. Else closed, and @result says why. */
+/* Connects, sets up the session and reads the facts. False: the link is closed; @result says why. */
 bool link_open(struct link *link, struct worker_result *result);
 void link_close(struct link *link);
 
@@ -36,7 +37,7 @@ void link_close(struct link *link);
 bool link_run(struct link *link, enum answer_stage stage, const char *sql, struct worker_result *result,
               struct table **ret_table);
 
-/* Ends the call under way, and refuses to connect until link_permit(). */
+/* Aborts the running call, and refuses to connect until link_permit(). */
 void link_cancel(struct link *link);
 void link_permit(struct link *link);
 

@@ -35,7 +35,7 @@ enum login login_compare(struct blocking *db, const char *user, const char *host
     if (password && !native_hash(password, wanted))
         return LOGIN_NONE;
     statement_init(&s, sql, sizeof sql);
-    /* Anywhere in it: an account may have several ways to log in. */
+    /* Search all of Priv: an account may have several ways to log in. */
     statement_add(&s,
                   "SELECT INSTR(Priv, '%s') > 0, INSTR(Priv, 'mysql_native_password') > 0 OR INSTR(Priv, "
                   "'unix_socket') > 0 OR INSTR(Priv, '\"plugin\"') = 0 FROM mysql.global_priv WHERE User = "

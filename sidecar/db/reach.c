@@ -2,12 +2,14 @@
 
 #include <stdio.h>
 
-#define WELL_NS (3 * LEASE_NS_PER_S)  /* one that answers is asked this often, any other once a second */
-#define TOLD_NS (4 * LEASE_NS_PER_S)  /* the same, for what was noted with the time of the tick before */
+#define WELL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
+#define TOLD_NS (4 * LEASE_NS_PER_S)  /* the same for told_ns, which may be one tick early */
 #define IDLE_NS (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
 
-/* The connection to it must stand when a start needs it, which is when the lease goes through another
- * endpoint. */
+/*
+ * A recent write replaces the test read only if the lease uses the same endpoint. Otherwise the connection
+ * must stay open, because a controller start needs it.
+ */
 static bool told_lately(const struct reach *reach, const struct route *route)
 {
     return reach->told_ns != 0 && route->now_ns - reach->told_ns < TOLD_NS &&
@@ -26,7 +28,7 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
         return;
     }
     if (own->worker && worker_busy(own->worker)) {
-        /* It stays: should the answer come late, it counts at once. */
+        /* Keep the connection: a late answer then counts at once. */
         if (route->now_ns - own->since_ns > route->config->silence_ns) {
             reach->asked = true;
             reach->answers = false;
@@ -46,7 +48,7 @@ void reach_result(struct reach *reach, const struct worker_result *result)
     bool conflict = result->error && worker_error_blame(result->error) == WORKER_BLAME_NOBODY;
 
     if (conflict || (!result->error && result->kind != WORKER_READ))
-        return; /* says nothing: a connection alone is no answer to a read */
+        return; /* a conflict or a connect says nothing about reads */
     reach->asked = true;
     reach->answers = !result->error;
     snprintf(reach->why, sizeof(reach->why), "%s", result->text);
@@ -57,7 +59,7 @@ void reach_overhear(struct reach *reach, const struct route *route, const struct
     if (route->connections[CLIENT_BACKGROUND].endpoint != route->config->controller)
         return;
     if (answer_closes(result->error))
-        reach->told_ns = 0; /* asked at the next tick */
+        reach->told_ns = 0; /* test at the next tick */
     if (result->kind != WORKER_WRITE || result->error || result->changed == 0)
         return;
     reach->told_ns = route->now_ns;

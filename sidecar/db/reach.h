@@ -1,12 +1,11 @@
 #pragma once
 /*
- * Can this member start its controller now? Before each start the new epoch must be seen on the endpoint that
- * the controller uses, by a causal read (R9). So the same kind of read is tried there every few seconds: a
- * member for which it fails would hold the lease for a whole ttl, and start nothing.
+ * Checks whether this member could start its controller now. Before each start, a causal read must see the
+ * new epoch on the controller's endpoint (R9). So such a read is tried there every few seconds. If it fails,
+ * an elected member would keep the lease for a whole ttl and start nothing.
  *
- * While heartbeats go through that same endpoint, they answer the question, and there is no extra read:
- * Galera commits in one order, so a node that has committed a heartbeat has applied all that came before it.
- * That is what a causal read waits for.
+ * No extra read is needed while heartbeats use that endpoint. Galera commits in one order, so a node that has
+ * committed a heartbeat has applied all earlier writes. A causal read waits for the same thing.
  *
  * Thread: the loop's.
  */
@@ -16,17 +15,17 @@
 #include "db/route.h"
 
 struct reach {
-    bool asked;   /* there was an answer, or none in time */
+    bool asked;   /* a read was answered or timed out */
     bool answers; /* the endpoint answers causal reads */
     char why[WORKER_TEXT_MAX + 1];
-    uint64_t told_ns; /* when a write was committed there, as of that tick; 0: never */
+    uint64_t told_ns; /* tick time of the last write committed there; 0: never */
 };
 
 /* Once a second. @in_use: the connection is needed for a statement of the lease. */
 void reach_tick(struct reach *reach, struct route *route, bool in_use);
 
-/* Something was answered on the connection to that endpoint. */
+/* Handles a result from the connection to the controller's endpoint. */
 void reach_result(struct reach *reach, const struct worker_result *result);
 
-/* Something was answered on the bookkeeping connection. */
+/* Handles a result from the background connection. */
 void reach_overhear(struct reach *reach, const struct route *route, const struct worker_result *result);

@@ -47,7 +47,7 @@ static bool ask_options(struct link *link, struct worker_result *result, struct 
     return true;
 }
 
-/* False: none of the options that can be seen is at fault. */
+/* Returns false if no visible option explains the failure. */
 static bool blame_option(const struct options *o, struct worker_result *result)
 {
     char text[WORKER_TEXT_MAX + 1];
@@ -67,7 +67,7 @@ static bool blame_option(const struct options *o, struct worker_result *result)
     return false;
 }
 
-/* No right to the history, or another engine: the proof says nothing, the lease's own writes must. */
+/* The event table is not writable for us, or not InnoDB. Skip the test write; lease writes are checked. */
 static bool without_proof(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -110,11 +110,11 @@ bool replication_prove(struct link *link, bool of_lease, struct worker_result *r
         return false;
     }
     if (!of_lease)
-        link->last_written[0] = '\0'; /* it is about to move, and nobody asks what to */
+        link->last_written[0] = '\0'; /* this write changes the GTID, and we do not read it */
     return true;
 }
 
-/* Whatever is wrong with the question aside, the proof does not depend on it. */
+/* If the extra condition (aside) fails, asks again without it. The proof must not depend on it. */
 static bool ask_last_written(struct link *link, struct worker_result *result, struct worker_result *asked,
                              struct table **ret_table)
 {
@@ -153,8 +153,8 @@ bool replication_confirm(struct link *link, struct worker_result *result)
     bool blamed = answered && blame_option(&options, &asked);
 
     if (answered && !blamed && result->changed == 0)
-        return true; /* another version of the row: a mismatch like any other */
-    /* Also a write that Galera had to apply a second time (a replay) does not move what the session says. */
+        return true; /* the row has another version: an ordinary mismatch */
+    /* The session's GTID also stays the same if Galera had to replay the write. */
     if (answered && !blamed)
         link_fail(&asked, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED,
                   "this node does not confirm that the write reached the cluster: it does not count");

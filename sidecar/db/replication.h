@@ -1,15 +1,16 @@
 #pragma once
 /*
- * Does a write leave its node (R3)? Galera answers OK also to a write that it does not replicate: where
- * binlog_ignore_db or binlog_do_db leave the schema out, where wsrep_on is OFF, and for a table that is not
- * InnoDB. Every member would lead on such a row.
+ * Checks that a write is replicated (R3). Galera also answers OK to a write that it does not replicate. This
+ * happens if binlog_ignore_db or binlog_do_db excludes the schema, wsrep_on is OFF, or the table is not
+ * InnoDB. Then every member could lead at the same time.
  *
- * What Galera says of a session's last write, WSREP_LAST_WRITTEN_GTID(), moves exactly when a write was
- * replicated (measured, with and without a binary log and wsrep_gtid_mode). Two designs were weighed: to read
- * the options at each connect, which an account without rights cannot, and which change under a standing
- * connection; and to ask that function after every write of the lease, one more round trip. The second is
- * built. Before its first write a connection also proves itself with a write that leaves nothing behind: rows
- * that one node alone has would throw nodes out of the cluster once the option is gone.
+ * WSREP_LAST_WRITTEN_GTID() changes exactly when a write of the session was replicated (measured, with and
+ * without a binary log and wsrep_gtid_mode). We read it after every lease write, which costs one round trip.
+ * Reading the options at each connect would not work: that needs privileges, and they can change while the
+ * connection is open.
+ *
+ * Before its first write, a connection also makes a test write that leaves no rows. Rows that exist on only
+ * one node would force nodes out of the cluster once the option is corrected.
  *
  * Thread: the worker's.
  */
@@ -27,26 +28,31 @@
     "not reach the cluster, so no member leads through it. Change the option and restart the server"
 
 /*
- * One transaction that makes a row and removes it: it is replicated, and leaves nothing. It answers with what
- * Galera says of the last write before it, and after it: the same means that it stayed here. The handler is
- * there because a session that stayed in a transaction would never commit the lease.
+ * One transaction that inserts a row and deletes it: it is replicated and leaves nothing. It returns the last
+ * written GTID before and after. Equal values mean that it was not replicated. The handler rolls back on
+ * errors, because a session with an open transaction would never commit the lease.
  */
 #define REPLICATION_PROOF(insert, remove)                                                                    \
     "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); "                            \
     "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END; START TRANSACTION; " insert        \
     "; " remove "; COMMIT; SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
 
-/* What a lease write must also find true, to be added to its WHERE: the table is locked then, so it cannot
- * change meanwhile. A raised epoch moves a second row, in another table, and that row may replicate alone. */
+/*
+ * An extra WHERE condition for a lease write. The write locks the table, so the engine cannot change
+ * meanwhile. Needed because a new epoch also changes a row in another table, which may replicate alone.
+ */
 #define REPLICATION_ENGINE                                                                                   \
     " AND (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name " \
     "= 'lease') = 'InnoDB'"
 
-/* Before a write, @of_lease or another; asks once for each connection. False: writes stay on this node, or it
- * could not be asked;
- * @result says why, and the write must not be sent. True at once where there is no cluster. */
+/*
+ * Call before any write; tests once per connection. False: writes are not replicated, or the test failed.
+ * Then @result says why, and the write must not be sent. Always true without a cluster.
+ */
 bool replication_prove(struct link *link, bool of_lease, struct worker_result *result);
 
-/* After a write of the lease that was answered. False: it does not count, and @result says why: REFUSED,
- * nothing was changed; UNKNOWN, it was changed here, and nobody knows where else. */
+/*
+ * Call after a lease write was answered. False: the write does not count. Then @result is REFUSED (nothing
+ * changed) or UNKNOWN (the row changed on this node, and maybe on others).
+ */
 bool replication_confirm(struct link *link, struct worker_result *result);

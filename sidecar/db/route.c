@@ -7,10 +7,10 @@
 
 #include "db/advice.h"
 
-#define PING_NS            (10 * LEASE_NS_PER_S) /* a spare that died unseen would cost a silence */
+#define PING_NS            (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
 #define HOME_DOUBLINGS_MAX 4
 
-/* A few leases long; doubled for a first endpoint that does not stay well. */
+/* The pause before a return to the first endpoint: a few ttl, doubled if that endpoint keeps failing. */
 static uint64_t home_pause_ns(const struct route *route)
 {
     return (route->config->silence_ns * 8) << route->home_doublings;
@@ -48,7 +48,7 @@ static int open_worker(struct route *route, enum client_connection_role role, si
     strcpy(config.aside, route->aside);
     config.tls = route->config->tls;
     config.connect_timeout_s = (uint32_t)(limit_s < 1 ? 1 : limit_s);
-    config.io_timeout_s = config.connect_timeout_s * 3; /* the loop's own limits come first */
+    config.io_timeout_s = config.connect_timeout_s * 3; /* the loop's timeouts expire first */
     int r = worker_new(&config, &c->worker);
     if (r < 0)
         return r;
@@ -93,7 +93,7 @@ static void connect_to(struct route *route, enum client_connection_role role, si
         route_submit(route, role, 0, WORKER_CONNECT, false, NULL);
 }
 
-/* A spare on another endpoint than the lease connection's, where there is one. */
+/* Opens the spare, if possible not on the lease connection's endpoint. */
 static void spare_open(struct route *route, size_t endpoint)
 {
     if (endpoint == route->connections[CLIENT_LEASE].endpoint)
@@ -117,9 +117,8 @@ static void ping(struct route *route, enum client_connection_role role)
 }
 
 /*
- * The spare may be connected to a host that has just died, which is why the other nodes do not answer. So two
- * endpoints are tried at the same time: the spare's and another one. Where there are only two, the other one
- * is the failed one.
+ * The spare's host may have just died, and that may be why the other nodes do not answer. So try the spare's
+ * endpoint and a second endpoint in parallel. With only two endpoints, the second is the failed one.
  */
 static void race(struct route *route, size_t failed)
 {
@@ -139,7 +138,7 @@ static void race(struct route *route, size_t failed)
     route->racing = true;
 }
 
-/* Back at the first endpoint, and off again soon: it shall be tried more rarely. */
+/* If the first endpoint fails again soon after we returned to it, wait longer next time. */
 static void judge_home(struct route *route)
 {
     if (route->home_ns == 0 || route->now_ns - route->home_ns > 2 * home_pause_ns(route))
@@ -148,7 +147,7 @@ static void judge_home(struct route *route)
         route->home_doublings++;
 }
 
-/* Returns the endpoint that is left. */
+/* Returns the endpoint that failed. */
 static size_t leave_endpoint(struct route *route)
 {
     size_t failed = route->connections[CLIENT_LEASE].endpoint;
@@ -158,7 +157,7 @@ static size_t leave_endpoint(struct route *route)
     route_drop(route, CLIENT_LEASE);
     route_drop(route, CLIENT_HOME);
     route->status.switches++;
-    route->moved_ns = route->now_ns; /* not back at once */
+    route->moved_ns = route->now_ns; /* delays the return */
     return failed;
 }
 
@@ -196,7 +195,7 @@ bool route_spare_result(struct route *route, const struct worker_result *result)
 
     route_note(route, endpoint, result);
     if (result->error) {
-        /* The tick opens it again, on the next one. */
+        /* The next tick reopens the spare on the next endpoint. */
         route_drop(route, CLIENT_SPARE);
         route->connections[CLIENT_SPARE].endpoint = route_next(route, endpoint);
         return false;
@@ -210,7 +209,7 @@ bool route_spare_result(struct route *route, const struct worker_result *result)
 
 /* ------------------------------------------------------------------ back to the first one */
 
-/* What served until now is the spare. */
+/* The old lease connection becomes the spare. */
 static void go_home(struct route *route)
 {
     route_drop(route, CLIENT_SPARE);
@@ -225,7 +224,7 @@ void route_home_result(struct route *route, const struct worker_result *result, 
     const struct worker_facts *facts = &result->facts;
 
     route_note(route, 0, result);
-    route->moved_ns = route->now_ns; /* from here on the pause before another try counts */
+    route->moved_ns = route->now_ns; /* the pause before the next try starts now */
     if (!result->error && facts->primary && facts->synced && facts->writable && quiet && !route->racing &&
         route->connections[CLIENT_LEASE].endpoint != 0)
         go_home(route);
@@ -233,8 +232,7 @@ void route_home_result(struct route *route, const struct worker_result *result, 
         route_drop(route, CLIENT_HOME);
 }
 
-/* On a connection of its own: the spare must stay of use while nobody knows whether the first endpoint
- * answers. */
+/* Tests the first endpoint on a separate connection, so that the spare stays available. */
 static void tick_home(struct route *route, bool quiet)
 {
     struct route_connection *home = &route->connections[CLIENT_HOME];
@@ -266,7 +264,7 @@ static void tick_spare(struct route *route)
     }
 }
 
-/* Bookkeeping follows the lease's connection home. */
+/* The background connection follows the lease connection back to the first endpoint. */
 static void tick_background(struct route *route, bool background_queue_busy)
 {
     struct route_connection *background = &route->connections[CLIENT_BACKGROUND];
@@ -281,7 +279,7 @@ static void tick_background(struct route *route, bool background_queue_busy)
 
 void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool background_queue_busy)
 {
-    if (route->now_ns == 0) { /* the first one: the times so far mean nothing */
+    if (route->now_ns == 0) { /* first tick: the stored times are not valid yet */
         route->moved_ns = now_ns;
         for (size_t i = 0; i < CLIENT_CONNECTIONS; i++)
             route->connections[i].since_ns = now_ns;
@@ -300,14 +298,16 @@ static bool stays_there(unsigned error)
            error == WORKER_ERROR_OTHER_CLUSTER;
 }
 
-/* Not for want of an answer or a quorum, which the core sees, and which pass. */
+/* Excludes lost connections and lost quorum. Those are temporary, and the core sees them. */
 static bool turned_away(const struct worker_result *result)
 {
     return !result->non_primary && !answer_disconnected(result->error) && advice_for(result->error) != NULL;
 }
 
-/* Members and history may reach the cluster while the lease's table does not. In another cluster there is no
- * connection, so any answer shows that it is the right one again. */
+/*
+ * Sets or clears the reason why an endpoint is unusable. Members and history may replicate while the lease
+ * table does not. Connecting to another cluster always fails, so any success clears that error.
+ */
 static void note_kept(struct route *route, size_t endpoint, const struct worker_result *result)
 {
     struct route_kept *kept = &route->kept[endpoint];
@@ -329,7 +329,7 @@ static void note_kept(struct route *route, size_t endpoint, const struct worker_
     }
 }
 
-/* Who follows another leader writes no lease: what it found out is forgotten after two ttl. */
+/* The reason expires after two ttl, because a follower makes no lease write that could clear it. */
 static const char *kept_lately(const struct route *route, size_t endpoint)
 {
     const struct route_kept *kept = &route->kept[endpoint];
@@ -345,7 +345,7 @@ void route_note(struct route *route, size_t endpoint, const struct worker_result
     route->status.endpoints[endpoint].failures += result->error != 0;
 }
 
-/* What nobody can lead for; NULL: one endpoint will do, or may. */
+/* Why this member cannot lead; NULL: at least one endpoint may be usable. */
 static const struct route_kept *first_kept(const struct route *route)
 {
     const struct route_kept *first = NULL;

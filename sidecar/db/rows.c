@@ -72,7 +72,7 @@ static bool decode_u32(const struct table *table, size_t row, size_t column, uin
     return true;
 }
 
-/* Epochs and counters: one that nothing can exceed would be the last that this lease ever has. */
+/* Rejects an epoch or counter that is too large: the lease could never get a higher value. */
 static bool decode_version(const struct table *table, size_t row, size_t column, uint64_t *ret_value)
 {
     return table_u64(table, row, column, ret_value) && *ret_value <= LEASE_EPOCH_MAX;
@@ -101,7 +101,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
         !decode_name(table, row, 5, true, out.holder) || !decode_name(table, row, 6, true, out.target) ||
         !decode_version(table, row, 7, &out.epoch_table))
         return false;
-    /* Identity is the nonce: a row that an edit by hand called free under a living nonce is still held. */
+    /* The nonce identifies the holder. A row with a nonce is held, even if it was edited to "free". */
     if (memcmp(&out.version.nonce, &nobody, sizeof(nobody)) != 0 && out.state == LEASE_ROW_FREE)
         out.state = LEASE_ROW_HELD;
     *ret_row = out;

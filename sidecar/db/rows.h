@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Rows of the schema as C values, and back. What comes from the database is untrusted: a row is either in
- * bounds in every column or malformed as a whole. Pure. Thread: any.
+ * Converts between database rows and C values. Rows are untrusted: if one column is out of bounds, the whole
+ * row is malformed. Pure. Thread: any.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,7 +15,7 @@
 #define ROWS_TEXT_MAX    255
 #define ROWS_DIGEST_MAX  1023
 
-/* What a leader says of a controller that has not answered well since its start. */
+/* A leader publishes this until its controller gives the first healthy answer. */
 #define ROWS_LEADER_STARTS "Its controller is starting."
 
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
@@ -32,31 +32,29 @@ struct rows_member {
     char version[ROWS_WORD_MAX + 1]; /* of the controller */
     char sidecar[ROWS_WORD_MAX + 1]; /* of the sidecar */
     char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
-    char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; for people only */
-    uint64_t seen_ms;                /* age by the answering node's wall clock; for people only */
+    char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; display only */
+    uint64_t seen_ms;                /* age by the answering node's wall clock; display only */
 };
 
 struct rows_request {
     uint64_t id;
     enum action action;
     char target[LEASE_NAME_MAX + 1]; /* of a switchover */
-    uint64_t epoch;                  /* for which it was asked */
+    uint64_t epoch;                  /* the epoch that the request applies to */
     char who[ROWS_WORD_MAX + 1];
     char why[ROWS_TEXT_MAX + 1];
-    uint32_t hold_ms; /* of a hold: how long, from its claim on */
+    uint32_t hold_ms; /* duration of a hold, counted from the claim */
     uint64_t age_ms;  /* by the answering node's wall clock */
 };
 
 /*
- * Not seen for a few heartbeats, or ended: by the answering node's wall clock, for people, never for a
- * decision.
- * @ttl_ms: as configured here; 0: not known. That of the row is longer during a hold, and counts if it is
- * shorter.
+ * True if the member has ended or missed a few heartbeats. Uses the answering node's wall clock, so it is for
+ * display only, never for a decision.
+ * @ttl_ms: the configured ttl; 0: unknown. The row's ttl is used if shorter (a hold makes it longer).
  */
 bool rows_member_silent(const struct rows_member *member, uint64_t ttl_ms, const struct lease_row *row);
 
-/* Decoders: true and filled, or false and untouched. Column order is that of the statements in statement.h.
- */
+/* Decoders. On false the output is unchanged. The column order is as in statement.h. */
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row);
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member);
 bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);

@@ -52,7 +52,7 @@ int sink_statement(struct sink *sink, const char *step, const char *sql)
     }
 }
 
-/* One line of a schema file; the shape is ours: a statement ends at the end of a line. */
+/* The length of a line. In our schema files, a statement always ends at the end of a line. */
 static size_t line_length(const char *text)
 {
     return strcspn(text, "\n");
@@ -63,7 +63,7 @@ static bool line_skipped(const char *line, size_t length, const char *statement)
     return length == 0 || (!*statement && strncmp(line, "--", 2) == 0);
 }
 
-/* Hands over each statement of a file. What @each answers other than 0 ends it. */
+/* Calls @each for every statement of a file, until it returns non-zero. */
 static int split(const char *name, const char *text, schema_each_fn each, void *context)
 {
     char sql[WORKER_SQL_MAX] = "", delimiter[8] = ";", step[SCHEMA_STEP_SIZE];
@@ -98,7 +98,7 @@ static int split(const char *name, const char *text, schema_each_fn each, void *
             strcpy(sql + used++, "\n");
         }
     }
-    return used == 0 ? 0 : -EINVAL; /* a file of ours that ends within a statement */
+    return used == 0 ? 0 : -EINVAL; /* the file ends inside a statement */
 }
 
 int schema_file_each(unsigned index, schema_each_fn each, void *context)
@@ -152,7 +152,7 @@ static int note_one(void *context, const char *step, const char *sql)
     return 0;
 }
 
-/* So that the next init, and check, know whose text it is. */
+/* Records the revision and digests of the code, for the next init and for check. */
 static int print_note(FILE *file, unsigned from, unsigned to)
 {
     char sql[WORKER_SQL_MAX];
@@ -171,7 +171,7 @@ static int print_note(FILE *file, unsigned from, unsigned to)
     return r;
 }
 
-/* A file that has code says first that it will be of this revision (schema_work.c). */
+/* If a file has code, its revision is recorded first (see claim() in schema_work.c). */
 static int print_file(FILE *file, unsigned index)
 {
     char claim[WORKER_SQL_MAX];
@@ -183,7 +183,7 @@ static int print_file(FILE *file, unsigned index)
     return 0;
 }
 
-/* What not everybody may do comes last: the client ends at the first statement that fails. */
+/* Statements that need special privileges come last, because the client stops at the first error. */
 int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file)
 {
     struct blocking_error error = {0};

@@ -1,10 +1,10 @@
 #pragma once
 /*
- * The database schema that this program carries, and bringing it into a database (`init`). Idempotent: what
- * is there stays, what is missing is added, and code with another text is replaced. A second run changes
- * nothing. The same plan can be printed instead, for somebody else to run.
+ * The built-in database schema, and how `init` installs it. Idempotent: existing parts stay, missing parts
+ * are added, and code that differs is replaced. A second run changes nothing. The plan can also be printed
+ * for an administrator to run.
  *
- * It runs DDL, which in Galera stops all writes for as long as it takes: milliseconds here, on empty tables.
+ * In Galera, DDL blocks all writes while it runs. On empty tables that takes milliseconds.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,8 +12,10 @@
 
 #include "db/blocking.h"
 
-/* What the tables are like. Sidecars of every release stand aside for another number: so it stays, and tables
- * only gain columns that have defaults. */
+/*
+ * The version of the table layout. Every released sidecar refuses any other number. So it never changes, and
+ * tables only gain columns that have defaults.
+ */
 #define SCHEMA_VERSION 1
 /* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
 #define SCHEMA_REVISION      5
@@ -28,13 +30,12 @@ struct schema_account {
 struct schema_plan {
     const char *lease; /* NULL: no lease row */
     uint32_t ttl_ms;
-    struct schema_account sidecar,
-        sidecar_local; /* the second: for unix sockets, where the first is narrow */
+    struct schema_account sidecar, sidecar_local; /* for unix sockets, if the host of sidecar excludes them */
     struct schema_account operator_, reader;
-    bool change_logins;  /* of accounts that are there, too */
+    bool change_logins;  /* also change the logins of existing accounts */
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
-    bool standalone;     /* one server: nothing has to leave it */
-    /* Hears of each part that was added to a schema that was there, or replaced in it. NULL: nobody. */
+    bool standalone;     /* a single server: no replication needed */
+    /* Called for each part that is added or replaced in an existing schema. May be NULL. */
     void (*mended)(void *context, const char *what);
     void *context;
 };
@@ -43,13 +44,12 @@ enum schema_result {
     SCHEMA_OK = 0,
     SCHEMA_FAILED,   /* see the error and @ret_step */
     SCHEMA_UNKNOWN,  /* the database has a version that this program does not know: nothing was done */
-    SCHEMA_FOREIGN,  /* an account, named in @ret_step, is somebody else's: nothing was done */
-    SCHEMA_LOGIN,    /* an account, named in @ret_step, logs in with something else: nothing was done */
+    SCHEMA_FOREIGN,  /* the account in @ret_step is used for something else: nothing was done */
+    SCHEMA_LOGIN,    /* the account in @ret_step has other credentials: nothing was done */
     SCHEMA_RIGHTS,   /* parts are missing, and the account lacks what @ret_step names: nothing was done */
     SCHEMA_ROLES,    /* the account may not give the role that @ret_step names: nothing was done */
     SCHEMA_CLUSTER,  /* the leases belong to the cluster that @ret_step names: nothing was done */
-    SCHEMA_LOCAL,    /* rows that are written there stay there; the error's text names the option: neither
-                        lease nor account was changed */
+    SCHEMA_LOCAL,    /* rows are not replicated; the error names the option. No lease or account changed */
     SCHEMA_BAD_PLAN, /* a name, user, host or password that may not be used */
 };
 

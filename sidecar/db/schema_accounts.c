@@ -1,4 +1,4 @@
-/* The accounts that a schema_plan names: whose they are, what they lack, and making them. */
+/* Checks and creates the accounts of a schema_plan. */
 #include <errno.h>
 #include <string.h>
 
@@ -7,7 +7,7 @@
 #include "db/statement.h"
 #include "util/cleanup.h"
 
-/* Accounts are quoted, never interpolated; the characters of hosts are those of addresses and masks. */
+/* Account names are always quoted in SQL. A host may have only the characters of addresses and masks. */
 bool schema_account_ok(const struct schema_account *account)
 {
     if (!account->user)
@@ -34,19 +34,20 @@ static void identified(struct statement *s, const struct sink *sink, const struc
         statement_add(s, " IDENTIFIED VIA unix_socket");
     } else {
         statement_add(s, " IDENTIFIED BY ");
-        /* Not in quotes: run as it stands it must fail, and not become a password that everybody knows. */
+        /* No quotes: an unedited script must fail, and not set a publicly known password. */
         if (sink->hide_passwords)
             statement_add(s, "<password>");
         else
             statement_quote(s, account->password, ACCESS_PASSWORD_MAX);
-        /* Else default_password_lifetime would shut all members out on one day. */
+        /* Otherwise default_password_lifetime would lock out all members on the same day. */
         statement_add(s, " PASSWORD EXPIRE NEVER");
     }
 }
 
 /*
- * An account that somebody else uses: it has rights, and not the role that an init gave it. (Whoever made the
- * roles has them too, as their administrator.) To somebody who may not look, none is.
+ * True if the account is used for something else: it has privileges, but init did not give it the role. (The
+ * creator of a role also has it, as its administrator; that does not count.) False if we may not read the
+ * grant tables.
  */
 static bool is_foreign(const struct sink *sink, const struct schema_account *account, const char *role)
 {
@@ -72,7 +73,7 @@ static bool is_foreign(const struct sink *sink, const struct schema_account *acc
            table_u64(t, 0, 0, &count) && count > 0;
 }
 
-/* It is as wanted, or by a plugin that somebody chose. */
+/* True if the login is as configured, or uses a plugin that an administrator chose. */
 static bool login_stays(const struct sink *sink, const struct schema_account *account)
 {
     if (sink->file)
@@ -82,7 +83,7 @@ static bool login_stays(const struct sink *sink, const struct schema_account *ac
     return login == LOGIN_SAME || login == LOGIN_ODD;
 }
 
-/* Nothing is left to do for it. To somebody who may not look, there is. */
+/* True if the account needs no change. False if we may not read the grant tables. */
 static bool account_ready(const struct sink *sink, const struct schema_account *account, const char *role)
 {
     struct blocking_error error;
@@ -105,7 +106,7 @@ static bool account_ready(const struct sink *sink, const struct schema_account *
            (login_stays(sink, account) || is_foreign(sink, account, role));
 }
 
-/* Then nobody has to give it again, which only some may. */
+/* Avoids granting the role again, which not every administrator may do. */
 static bool has_role(const struct sink *sink, const struct schema_account *account, const char *role)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -134,8 +135,7 @@ static int account(struct sink *sink, const struct schema_account *account, cons
 
     if (!account->user)
         return 0;
-    /* Of somebody else's the login is not ours to change. One of the operating system has none of ours,
-     * root's above all. */
+    /* Never change the login of a foreign account, such as that of root or another OS user. */
     bool foreign = is_foreign(sink, account, role);
 
     snprintf(step, sizeof(step), "account %s", account->user);
@@ -144,7 +144,7 @@ static int account(struct sink *sink, const struct schema_account *account, cons
             0)
         return -EIO;
     for (size_t i = 0; i < 2 && r == 0; i++) {
-        /* A new account has its password: a plugin against reuse would refuse the same one again. */
+        /* A new account already has its password. A reuse-check plugin would refuse it again. */
         if (i > 0 && (foreign || (sink->file ? !change_logins : login_stays(sink, account))))
             break;
         statement_init(&s, sql, sizeof(sql));
@@ -181,7 +181,7 @@ static void plan_accounts(const struct schema_plan *plan, struct role_account re
     ret[3] = (struct role_account){&plan->reader, "galera_lease_reader"};
 }
 
-/* Nobody's login is changed in passing: sidecars of other leases may use the account. */
+/* Never change a login as a side effect: sidecars of other leases may use the account. */
 int schema_accounts_refuse(struct sink *sink, const struct schema_plan *plan)
 {
     struct role_account all[PLAN_ACCOUNTS];
@@ -215,7 +215,7 @@ bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *pl
     return ready;
 }
 
-/* A role belongs to who ran init first. One that is not there will be made, and then be ours to give. */
+/* A role belongs to the account that first ran init. If it is missing, we create it and may grant it. */
 bool schema_role_may_give(const struct sink *sink, const char *role)
 {
     _cleanup_(table_freep) struct table *t = NULL;

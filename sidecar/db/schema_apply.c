@@ -1,4 +1,4 @@
-/* Carries a schema_plan out, one init at a time in the whole cluster. */
+/* Runs a schema_plan, one init at a time in the whole cluster. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,9 +6,9 @@
 #include "db/schema_work.h"
 #include "util/cleanup.h"
 
-#define STILL_LOOKS 10 /* an init without the lock has ended when nothing changed for so many looks */
+#define STILL_LOOKS 10 /* an init without the lock counts as finished after this many unchanged polls */
 
-/* 0: there is none, or it is not complete. */
+/* Version 0: the schema is missing or incomplete. */
 static int read_version(struct sink *sink, uint64_t *ret_version)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -23,7 +23,7 @@ static int read_version(struct sink *sink, uint64_t *ret_version)
     return r <= 0 ? r : SCHEMA_FAILED;
 }
 
-/* What changes while an init of an earlier version, which knows no lock, makes the schema. */
+/* Reads values that change while an older init, which takes no lock, creates the schema. */
 static void read_progress(struct sink *sink, char ret[static 128])
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -41,7 +41,7 @@ static void read_progress(struct sink *sink, char ret[static 128])
         table_sanitise(ret, 128, table_text(t, 0, 0));
 }
 
-/* Three looks show whether one is at work; then it is left to end. */
+/* Polls three times to detect an older init. If one is running, waits until it ends. */
 static void let_others_end(struct sink *sink)
 {
     char before[128], now[128];
@@ -64,7 +64,7 @@ static void let_others_end(struct sink *sink)
     }
 }
 
-/* Also where the schema is complete: it may be of a version without this part, or a restored copy. */
+/* Needed even for a complete schema: it may be an older version without this part, or a restored copy. */
 static int accept_cluster(struct sink *sink)
 {
     char accepted[WORKER_CLUSTER_SIZE];
@@ -74,14 +74,14 @@ static int accept_cluster(struct sink *sink)
     cluster_accepted(sink->db, accepted);
     int r = sink_file(sink, SCHEMA_FILE_CLUSTER);
 
-    /* An administrator of accounts alone can make neither table nor row: the leases work without them. */
+    /* An administrator who only manages accounts cannot create the table or row. They are optional. */
     return r == SCHEMA_FAILED && !accepted[0] &&
                    (schema_denied(sink->error) || sink->error->error == ERROR_NO_TABLE)
                ? 0
                : r;
 }
 
-/* It takes a right that not every administrator may grant, and the leases work without it. */
+/* Optional: this part needs a privilege that not every administrator may grant. */
 static int log_less(struct schema_work *w)
 {
     if (!w->logs)
@@ -96,14 +96,14 @@ static int log_less(struct schema_work *w)
                : r;
 }
 
-/* With the lock. The version is written after all else, so a schema that was left half-made is completed. */
+/* Runs under the lock. The version is written last, so the next init completes a partial schema. */
 static int make(struct schema_work *w)
 {
     unsigned from = SCHEMA_FILE_LOCK;
     int r = 0;
 
     if (w->version != SCHEMA_VERSION) {
-        r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* these do no harm when two make them */
+        r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* safe if two inits run them */
         if (r == 0)
             let_others_end(w->sink);
         if (r == 0)
@@ -124,7 +124,7 @@ static int make(struct schema_work *w)
         r = schema_accounts_run(w->sink, w->plan);
     if (r == 0 && !w->leave)
         r = schema_work_guard(w);
-    return r == 0 ? log_less(w) : r; /* last: after its refusal the connection is another one */
+    return r == 0 ? log_less(w) : r; /* last: a refusal replaces the connection */
 }
 
 static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
@@ -147,7 +147,7 @@ static bool ready(const struct schema_work *w)
            schema_accounts_ready(w->sink, w->plan);
 }
 
-/* One attempt to get the lock. The first init on a cluster makes it. */
+/* Tries once to get the lock. The first init on a cluster creates the lock table. */
 static int try_lock(struct sink *sink, struct schema_lock *lock)
 {
     int r = schema_lock_try(lock, sink->error);
@@ -164,7 +164,7 @@ static int try_lock(struct sink *sink, struct schema_lock *lock)
     return r <= 0 ? r : SCHEMA_FAILED;
 }
 
-/* Whether the other cluster still runs, with a controller, only people know. */
+/* Only an operator can know whether the other cluster still runs a controller. */
 static int refuse_cluster(struct schema_work *w)
 {
     char accepted[WORKER_CLUSTER_SIZE];
@@ -175,7 +175,7 @@ static int refuse_cluster(struct schema_work *w)
     return SCHEMA_CLUSTER;
 }
 
-/* All that forbids it is looked for before anything is done. */
+/* Checks all reasons to refuse before anything is changed. */
 static int look(struct schema_work *w)
 {
     int r = read_version(w->sink, &w->version);
@@ -193,7 +193,7 @@ static int look(struct schema_work *w)
     return r == 0 ? schema_accounts_may_give(w->sink, w->plan) : r;
 }
 
-/* Writes only where something is missing: for DDL Galera stops all writes of the cluster. */
+/* Writes only if something is missing, because DDL blocks all writes in a Galera cluster. */
 static int complete(struct schema_work *w, struct schema_lock *lock)
 {
     bool proven = false;
@@ -215,7 +215,7 @@ static int complete(struct schema_work *w, struct schema_lock *lock)
             continue;
         }
         r = try_lock(w->sink, lock);
-        if (r == SCHEMA_FAILED && schema_denied(w->sink->error)) /* an administrator of accounts alone */
+        if (r == SCHEMA_FAILED && schema_denied(w->sink->error)) /* this user only manages accounts */
             return make(w);
         if (r != 0)
             return r;
@@ -234,7 +234,7 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
         return SCHEMA_BAD_PLAN;
     int r = schema_lock_init(&lock, db);
 
-    /* Also where the schema is there already: accounts are made on every node. */
+    /* Needed even if the schema exists: accounts must be created on every node. */
     if (r == 0)
         r = sink_statement(&sink, "session", "SET SESSION wsrep_OSU_method = 'TOI'");
     if (r == 0)

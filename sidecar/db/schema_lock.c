@@ -24,7 +24,7 @@ int schema_lock_init(struct schema_lock *lock, struct blocking *db)
     return 0;
 }
 
-/* Changes the row if it still stands as we know it. */
+/* Updates the row if it is unchanged since we last saw it. */
 static int set(struct schema_lock *lock, const char *nonce, bool *ret_changed,
                struct blocking_error *ret_error)
 {
@@ -42,7 +42,7 @@ static int set(struct schema_lock *lock, const char *nonce, bool *ret_changed,
         return statement_end(&s);
     int r;
 
-    do /* a lost conflict changed nothing; the next attempt sees what won */
+    do /* a lost conflict changed nothing; the next attempt sees the winning write */
         r = blocking_exec(lock->db, sql, &changed, ret_error);
     while (r == BLOCKING_FAILED && blocking_conflict(ret_error));
     *ret_changed = r == BLOCKING_OK && changed > 0;
@@ -95,6 +95,6 @@ void schema_lock_release(struct schema_lock *lock)
     bool changed;
 
     if (lock->held)
-        set(lock, nobody, &changed, &error); /* if it fails, the others wait until they see it stand still */
+        set(lock, nobody, &changed, &error); /* if this fails, the lock times out */
     lock->held = false;
 }

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define SHA256_SIZE 32
-#define GRANT_MAX   4096 /* all rights there are, by name */
+#define GRANT_MAX   4096 /* enough for the names of all privileges */
 
 static const char *after(const char *text, const char *start)
 {
@@ -14,11 +14,11 @@ static const char *after(const char *text, const char *start)
     return strncmp(text, start, length) == 0 ? text + length : NULL;
 }
 
-/* "VIEW galera_lease.leader AS": the word is the kind, and the name ends at the first other character. */
+/* Takes the kind and the name from a text like "VIEW galera_lease.leader AS". */
 static bool name_code(const char *sql, struct schema_part *ret)
 {
     static const char *const kinds[] = {"VIEW", "PROCEDURE", "FUNCTION", "TRIGGER"};
-    const char *dot = strstr(sql, " galera_lease."); /* the owner's name goes on with an underscore */
+    const char *dot = strstr(sql, " galera_lease."); /* the dot excludes galera_lease_owner */
 
     ret->kind = SCHEMA_PART_CODE;
     for (size_t i = 0; dot && i < sizeof kinds / sizeof kinds[0]; i++) {
@@ -78,7 +78,7 @@ bool schema_part_read(const char *sql, struct schema_part *ret)
     return false;
 }
 
-/* A line of its own, indented by four, that begins with a small letter; keys begin with a capital. */
+/* A column has its own line, indented by four, and starts in lowercase. Keys start in uppercase. */
 bool schema_part_column(const char **at, char *ret_name, size_t name_size, const char **ret_text,
                         size_t *ret_length)
 {
@@ -97,7 +97,7 @@ bool schema_part_column(const char **at, char *ret_name, size_t name_size, const
     return false;
 }
 
-/* Without the quotes of SHOW GRANTS, and with single spaces, both are written alike. */
+/* Removes quotes and repeated spaces, so that our GRANTs can be compared with SHOW GRANTS. */
 static bool plain(const char *text, char ret[static GRANT_MAX])
 {
     size_t length = 0;
@@ -119,7 +119,7 @@ static bool plain(const char *text, char ret[static GRANT_MAX])
 
 struct right {
     const char *name, *columns;
-    size_t name_length, columns_length; /* without columns: of the whole object */
+    size_t name_length, columns_length; /* no columns: applies to the whole object */
 };
 
 /* "UPDATE (a, b), INSERT ON ..." */
@@ -199,7 +199,7 @@ bool schema_part_granted(const char *sql, const struct table *lines)
     return false;
 }
 
-/* "*.*", or a pattern for names of schemas that this one matches. */
+/* True if @object is "*.*" or a pattern that matches @schema. */
 static bool on_schema(const char *object, const char *schema)
 {
     size_t length = strcspn(object, ".%");

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * What a statement of the schema files makes, and whether that is there already. The shape of the statements
- * is ours: sql/ is written for this. Pure. Thread: any.
+ * Finds out what a statement in sql/ creates, and whether that already exists. It parses only the statement
+ * forms that sql/ uses. Pure. Thread: any.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@
 #define SCHEMA_FILE_CLUSTER 5
 #define SCHEMA_FILE_LOG     6 /* ... the last one, which is optional */
 
-/* Each statement of that file, in order, until @each answers other than 0. */
+/* Calls @each for every statement of the file, in order, until it returns non-zero. */
 typedef int (*schema_each_fn)(void *context, const char *step, const char *sql);
 int schema_file_each(unsigned index, schema_each_fn each, void *context);
 
@@ -37,19 +37,20 @@ struct schema_part {
     char name[SCHEMA_PART_MAX]; /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
 };
 
-/* false: no statement that is known here. */
+/* Returns false for an unknown form of statement. */
 bool schema_part_read(const char *sql, struct schema_part *ret);
 
-/* The next column of a CREATE TABLE, from *@at on, which begins as the statement. @ret_text is its
- * definition, of @ret_length bytes. false: there is none left. */
+/*
+ * Finds the next column of a CREATE TABLE after *@at. At first, *@at points to the statement. @ret_text is
+ * the column's definition, @ret_length bytes long. False: no more columns.
+ */
 bool schema_part_column(const char **at, char *ret_name, size_t name_size, const char **ret_text,
                         size_t *ret_length);
 
 /* Does a line of SHOW GRANTS (first column of @lines) give all that the GRANT statement @sql gives? */
 bool schema_part_granted(const char *sql, const struct table *lines);
 
-/* Does a line of SHOW GRANTS give this right at least on the whole of @schema (NULL: on *.*)? "GRANT OPTION"
- * is one, too. */
+/* Does a line of SHOW GRANTS give @right on all of @schema (NULL: on *.*)? @right may be "GRANT OPTION". */
 bool schema_part_may(const char *right, const char *schema, const struct table *lines);
 
 /* A digest of the statement that makes a part. false: no memory. */

@@ -1,5 +1,5 @@
 #pragma once
-/* What the files that carry out a schema_plan share; for them only. */
+/* Internal declarations for the files that run a schema_plan. */
 #include <stdio.h>
 
 #include "db/schema.h"
@@ -22,7 +22,7 @@ static inline bool schema_denied(const struct blocking_error *error)
     return error->error == 1044 || error->error == 1142;
 }
 
-/* Where the plan goes: into a database, or onto paper. Returns 0, positive = stop, negative errno. */
+/* The target of a plan: a database or a file. Functions return 0, positive to stop, or -errno. */
 struct sink {
     struct blocking *db;
     struct blocking_error *error;
@@ -38,7 +38,7 @@ int sink_lease_row(struct sink *sink, const struct schema_plan *plan);
 bool schema_plan_ok(const struct schema_plan *plan);
 void schema_nap(void);
 
-/* schema_proof.c: 0, SCHEMA_LOCAL, or what failed. Makes the table of the lock where there is none. */
+/* schema_proof.c: returns 0, SCHEMA_LOCAL or an error. Creates the lock table if it is missing. */
 int schema_prove(struct sink *sink, const struct schema_plan *plan);
 
 /* schema_accounts.c */

@@ -1,6 +1,6 @@
 /*
- * Do rows that this init writes reach the cluster? Its lock is one: where it stays on its node, each node has
- * a lock of its own, and several init make the schema at one time.
+ * Tests that the rows which init writes are replicated. The lock is such a row. Without replication each node
+ * has its own lock, and several inits could change the schema at once.
  */
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 #include "db/schema_plan.h"
 #include "util/cleanup.h"
 
-/* Not the row of the lock itself; most of those who ask at the same time have another number. */
+/* Never the id of the lock row. Concurrent inits usually get different ids. */
 #define ID "2 + CONNECTION_ID() MOD 250"
 #define PROOF                                                                                                \
     REPLICATION_PROOF("INSERT INTO galera_lease.schema_lock (id) VALUES (" ID ")",                           \
@@ -29,7 +29,7 @@ static int make_table(void *context, const char *step, const char *sql)
                                                                          : sink_statement(context, step, sql);
 }
 
-/* Asked again after a conflict with another init; its table is made where there is none. */
+/* Runs the test write. Retries after a conflict with another init, and creates the table if needed. */
 static int ask(struct sink *sink, struct table **ret_table)
 {
     bool made = false;
@@ -52,7 +52,7 @@ static int ask(struct sink *sink, struct table **ret_table)
     }
 }
 
-/* Names the option that keeps rows here. */
+/* Names the option that prevents replication. */
 static int blame(struct sink *sink)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -84,7 +84,7 @@ int schema_prove(struct sink *sink, const struct schema_plan *plan)
     snprintf(sink->step, SCHEMA_STEP_SIZE, "the test that rows reach the cluster");
     int r = ask(sink, &t);
 
-    if (r == SCHEMA_FAILED && schema_denied(sink->error)) /* an administrator of accounts alone */
+    if (r == SCHEMA_FAILED && schema_denied(sink->error)) /* this user only manages accounts */
         return 0;
     if (r != 0)
         return r;

@@ -6,8 +6,10 @@
 #include "db/schema.h"
 #include "util/cleanup.h"
 
-/* The definition as the server keeps it, so that an edit by hand shows. It keeps the text of a view in a form
- * of its own: nobody can tell beforehand what that will be. */
+/*
+ * Digests of the stored definitions, to detect manual edits. The server rewrites the text of a view, so we
+ * cannot compute its digest in advance.
+ */
 #define SHOWN                                                                                                \
     "SELECT CONCAT('VIEW ', table_name) AS object, MD5(CONCAT_WS(' ', definer, security_type, "              \
     "view_definition)) AS shown FROM information_schema.views WHERE table_schema = 'galera_lease' UNION "    \
@@ -28,8 +30,8 @@
     "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
     "'galera_lease'"
 
-/* Where somebody has dropped the owner, and its rights with it, nobody can write to a protected table. */
-#define WRITERS "SELECT 1 FROM galera_lease.writer LIMIT 1" /* without one no table is protected */
+/* If the owner account was dropped, it lost its privileges, and all writes to protected tables fail. */
+#define WRITERS "SELECT 1 FROM galera_lease.writer LIMIT 1" /* no writer: no protected table */
 #define UNGUARDED                                                                                            \
     "SELECT t.s, t.t FROM (SELECT DISTINCT event_object_schema AS s, event_object_table AS t FROM "          \
     "information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%' AND definer = "                \
@@ -142,7 +144,7 @@ static enum schema_need need_columns(const struct schema_survey *s, const struct
     return schema_survey_has(s, part->name) ? SCHEMA_THERE : SCHEMA_MISSING;
 }
 
-/* What init noted of an object: is its text still ours, or a later one? */
+/* True if the object differs from our text, according to schema_code, and is not from a later revision. */
 static bool outdated(const struct table *code, const char *object, const char *sql, const char *shown)
 {
     size_t row = find(code, object);
@@ -302,6 +304,6 @@ void schema_report(struct blocking *db, struct schema_report *ret)
     ret->behind = revision_of(code) < SCHEMA_REVISION;
     struct reporting g = {.report = ret, .objects = table_text(objects, 0, 0), .code = code};
 
-    for (unsigned i = 0; i < SCHEMA_FILE_LOG; i++) /* what comes last is optional */
+    for (unsigned i = 0; i < SCHEMA_FILE_LOG; i++) /* the last file is optional */
         schema_file_each(i, report_one, &g);
 }

@@ -6,14 +6,16 @@
 
 #include "util/cleanup.h"
 
-/* What the rights depend on: SUPER had SET USER until version 11. Triggers and functions want SUPER, also in
- * Galera without a binary log (measured). Tables that are there may lack a column. */
+/*
+ * The facts that decide which privileges init needs. SUPER included SET USER before version 11. Triggers and
+ * functions need SUPER, even in Galera without a binary log (measured). Existing tables may lack a column.
+ */
 #define CIRCUMSTANCES                                                                                        \
     "SELECT VERSION() < '11', (@@GLOBAL.log_bin OR @@wsrep_on) AND NOT "                                     \
     "@@GLOBAL.log_bin_trust_function_creators, EXISTS (SELECT 1 FROM information_schema.tables WHERE "       \
     "table_schema = 'galera_lease' AND table_name = 'lease')"
 
-/* Those that the statements of sql/ need, and the account has neither itself nor by a role that is on. */
+/* Lists the privileges that sql/ needs and that neither the account nor its active role has. */
 static void list_lacking(const struct table *grants, const struct table *circumstances, char *buf,
                          size_t size)
 {
@@ -45,7 +47,7 @@ static void list_lacking(const struct table *grants, const struct table *circums
 
 static bool is_needed(struct schema_work *w, const struct schema_part *part, const char *sql)
 {
-    if (part->kind == SCHEMA_PART_ROWS) /* that of the cluster is written elsewhere */
+    if (part->kind == SCHEMA_PART_ROWS) /* the cluster row is written elsewhere */
         return w->version != SCHEMA_VERSION && strcmp(part->name, "ROWS schema_version") == 0;
     return schema_survey_need(&w->survey, part, sql) != SCHEMA_THERE;
 }
@@ -71,7 +73,7 @@ int schema_work_look(struct schema_work *w)
 {
     int r = BLOCKING_OK;
 
-    do { /* another init may hold what is read */
+    do { /* another init may have locked what we read */
         if (r != BLOCKING_OK)
             schema_nap();
         schema_survey_deinit(&w->survey);
@@ -129,12 +131,12 @@ int schema_work_may(struct schema_work *w)
         return 0;
     if (w->missing > 0)
         return SCHEMA_RIGHTS;
-    w->leave = true; /* it works as it is */
+    w->leave = true; /* the schema works without the update */
     tell_once(w, "left as it is: this account lacks ", w->sink->step);
     return 0;
 }
 
-/* Rows stay: only what is not there is added. */
+/* Adds only the missing columns; rows are kept. */
 static int add_columns(struct schema_work *w, const struct schema_part *part, const char *step,
                        const char *sql)
 {
@@ -185,9 +187,9 @@ static int run_one(void *context, const char *step, const char *sql)
 }
 
 /*
- * Before code is replaced, its new revision is written down, without a digest. Were this init to end half
- * way, one of an earlier revision would otherwise take the new texts for old ones that were edited, and put
- * back its own; one of this revision begins with them anew.
+ * Records the new revision, without a digest, before code is replaced. This matters if init is interrupted.
+ * An older init would otherwise treat the new code as edited and restore its own. An init of this revision
+ * sees the missing digest and replaces the code again.
  */
 static int claim(struct schema_work *w, unsigned file)
 {

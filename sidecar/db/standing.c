@@ -34,7 +34,7 @@ void standing_comment(const struct standing *s, const struct rows_member *m, cha
                      standing_holds(s, m) ? "; it holds the lease" : "");
         break;
     case 'f':
-        /* The normal case of a follower in the words of the list. */
+        /* The member list has its own wording for a normal follower. */
         snprintf(buf, size, "%s%s%s",
                  strcmp(m->why_not, LEASE_WHY_HELD) == 0 ? "Accepting heartbeats." : m->why_not,
                  m->drift[0] ? " " : "", m->drift);

@@ -1,8 +1,5 @@
 #pragma once
-/*
- * How a member stands, for people: its own row beside that of the lease, as both were read. Pure. Thread:
- * any.
- */
+/* A member's status for display, from its member row and the lease row. Pure. Thread: any. */
 #include "db/rows.h"
 
 struct standing {
@@ -10,16 +7,16 @@ struct standing {
     uint64_t ttl_ms; /* as configured: the row's is longer during a hold. 0: the row's */
 };
 
-/* Has it the lease? What one says that is not seen any more may be of a time before it had. */
+/* Does the lease row name this member? A silent member's own row may be older than its lease. */
 bool standing_holds(const struct standing *standing, const struct rows_member *member);
 
 /* l leader, f follower, - not seen lately, ? in transition. */
 char standing_sign(const struct standing *standing, const struct rows_member *member);
 
-/* Leads, and its controller has not answered well since its start. */
+/* The member leads, and its controller has given no healthy answer since its start. */
 bool standing_starts(const struct standing *standing, const struct rows_member *member);
 
-/* One sentence about it. */
+/* Describes the member in one sentence. */
 void standing_comment(const struct standing *standing, const struct rows_member *member, char *buf,
                       size_t size);
 

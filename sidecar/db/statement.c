@@ -85,7 +85,7 @@ static bool nonce_is_zero(const struct lease_nonce *nonce)
     return memcmp(nonce, &nobody, sizeof(nobody)) == 0;
 }
 
-/* The last line of defence: a statement that breaks the protocol is never sent, whoever asked for it. */
+/* The last safety check: a statement that breaks the protocol is never sent. */
 static bool successor_ok(enum lease_write kind, const struct lease_version *from, const struct lease_row *to)
 {
     bool same = memcmp(&from->nonce, &to->version.nonce, LEASE_NONCE_SIZE) == 0;
@@ -121,7 +121,7 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
     statement_nonce(&s, &wanted->version.nonce);
     statement_add(&s, ", holder = '%s', ttl_ms = %" PRIu32 ", state = '%s', target = '%s'", wanted->holder,
                   wanted->ttl_ms, rows_state_name(wanted->state), wanted->target);
-    /* For people; decides nothing. */
+    /* These columns are only for display. */
     if (kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_RESUME)
         statement_add(&s, ", acquired_at = UTC_TIMESTAMP(3)");
     if (kind != LEASE_WRITE_RELEASE)
@@ -144,7 +144,7 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
     return statement_end(&s);
 }
 
-/* Rows of members that are gone stay. Where there are too many, those seen last are taken. */
+/* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
 int statement_members(char *buffer, size_t size, const char *lease, unsigned limit)
 {
     struct statement s;
@@ -166,7 +166,7 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
     return statement_end(&s);
 }
 
-/* Of this lease, without an outcome, claimed by that member: what a leader acts on. */
+/* The requests for a leader: for this lease, claimed by the given member, and without an outcome. */
 #define OPEN_REQUESTS                                                                                        \
     "FROM galera_lease.request WHERE lease = '%s' AND claimed_by = '%s' AND outcome = '' "                   \
     "AND action NOT IN ('ack', 'release')"
@@ -228,7 +228,7 @@ int statement_finish(char *buffer, size_t size, const char *lease, uint64_t requ
     return statement_end(&s);
 }
 
-/* By their numbers: should it be applied late, it must not meet what was claimed meanwhile. */
+/* Selects by id, so that a delayed statement cannot change requests that were claimed meanwhile. */
 int statement_abandon(char *buffer, size_t size, const char *lease, const uint64_t *requests, size_t count,
                       const char *member, const char *outcome)
 {
@@ -249,7 +249,7 @@ int statement_abandon(char *buffer, size_t size, const char *lease, const uint64
 int statement_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
                         const struct lease_nonce *incarnation, const struct client_heartbeat *h)
 {
-    /* incarnation last: assignments run from left to right, and the others look at the stored one. */
+    /* incarnation is last: assignments run left to right, and the others test its old value. */
     static const char *const columns[] = {"heartbeat", "epoch_seen", "priority",   "port",    "http_port",
                                           "role",      "why_not",    "address",    "version", "sidecar",
                                           "digest",    "seen_at",    "incarnation"};
@@ -291,7 +291,7 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
     return statement_end(&s);
 }
 
-/* UTC, as a literal: the connection's time zone has no say. */
+/* A UTC literal, independent of the connection's time zone. */
 static void add_time(struct statement *s, uint64_t at_ms)
 {
     time_t seconds = (time_t)(at_ms / 1000);
@@ -304,7 +304,7 @@ static void add_time(struct statement *s, uint64_t at_ms)
         statement_add(s, "'%s.%03u'", text, (unsigned)(at_ms % 1000));
 }
 
-/* IGNORE: one that is there already (the answer to its first telling was lost) stays as it is. */
+/* IGNORE: the event may already be stored, if the answer to an earlier try was lost. */
 int statement_event(char *buffer, size_t size, const char *lease, const char *member,
                     const struct lease_nonce *incarnation, const struct client_event *event)
 {
@@ -344,7 +344,7 @@ int statement_forget(char *buffer, size_t size, const char *lease, uint32_t days
     return statement_end(&s);
 }
 
-/* Each part by an index, and bounded: however long the history is. */
+/* Each part uses an index and a limit, so a long history does not slow the query. */
 int statement_history(char *buffer, size_t size, const char *lease)
 {
     struct statement s;

@@ -15,7 +15,7 @@
 struct client_heartbeat;
 struct client_event;
 
-/* A text that grows into a caller's buffer; one error sticks. */
+/* Builds a text in the caller's buffer. The first error is kept. */
 struct statement {
     char *text;
     size_t size, length;
@@ -25,9 +25,11 @@ struct statement {
 void statement_init(struct statement *statement, char *buffer, size_t size);
 void statement_add(struct statement *statement, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* 'quoted and escaped', cut after @max bytes, between characters; what cannot be shown becomes '?'. NULL: ''.
- * Needs a session without NO_BACKSLASH_ESCAPES and with a character set that is ASCII-transparent; both are
- * set when we connect. */
+/*
+ * Adds @text quoted and escaped, cut to @max bytes at a character boundary. Unprintable bytes become '?';
+ * NULL becomes ''. The session needs an ASCII-transparent character set, and NO_BACKSLASH_ESCAPES off. We set
+ * both when we connect.
+ */
 void statement_quote(struct statement *statement, const char *text, size_t max);
 void statement_nonce(struct statement *statement, const struct lease_nonce *nonce);
 int statement_end(const struct statement *statement);
@@ -36,35 +38,37 @@ int statement_end(const struct statement *statement);
 int statement_read(char *buffer, size_t size, const char *lease);
 
 /*
- * One conditional autocommit UPDATE (R2). -EINVAL when @wanted is no legal successor of @expected: the
- * counter must be one higher, the epoch must not fall (bump: must rise), the nonce is what the
- * kind says. @hold_reason, of a row with a hold: what people read beside it; NULL: as it stands there.
- * @replicated: changes nothing where Galera would not replicate it (replication.h).
+ * One conditional autocommit UPDATE (R2). Returns -EINVAL if @wanted may not follow @expected: the counter
+ * must rise by one, the epoch must not fall (bump: must rise), and the nonce must fit @kind.
+ * @hold_reason: the reason shown for a hold; NULL: keep the stored reason.
+ * @replicated: change nothing if Galera would not replicate the write (replication.h).
  */
 int statement_write(char *buffer, size_t size, const char *lease, enum lease_write kind,
                     const struct lease_version *expected, const struct lease_row *wanted,
                     const char *hold_reason, bool replicated);
 
 int statement_members(char *buffer, size_t size, const char *lease, unsigned limit);
-/* Those without an outcome that @member has claimed; "": that nobody has. */
+/* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */
 int statement_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
 /* A condition for a SELECT: is there a request that no member has claimed? */
 int statement_asked(char *buffer, size_t size, const char *lease);
 int statement_claim(char *buffer, size_t size, const char *lease, uint64_t request, const char *member);
 int statement_finish(char *buffer, size_t size, const char *lease, uint64_t request, const char *member,
                      const char *outcome);
-/* The same outcome for all that are named here and have none yet. */
+/* Sets @outcome for all @requests that have none yet. */
 int statement_abandon(char *buffer, size_t size, const char *lease, const uint64_t *requests, size_t count,
                       const char *member, const char *outcome);
 int statement_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
                         const struct lease_nonce *incarnation, const struct client_heartbeat *heartbeat);
 int statement_event(char *buffer, size_t size, const char *lease, const char *member,
                     const struct lease_nonce *incarnation, const struct client_event *event);
-/* A bounded number of the events that are older than @days. */
+/* Deletes a limited number of events that are older than @days. */
 int statement_forget(char *buffer, size_t size, const char *lease, uint32_t days);
 /*
- * What people look at: kind, at, member, epoch, what, reason, who, alarm, number. One row of kind lease
- * (taken at, holder, epoch, state, why it is held, and in "who" until when), the newest open ones of kind
- * alarm, and the newest entries of the history, of kind event. In no order.
+ * Selects the history for display, unordered. Columns: kind, at, member, epoch, what, reason, who, alarm,
+ * number. The kinds are:
+ * - lease: one row with the time acquired, holder, epoch, state, hold reason, and the hold's end in "who"
+ * - alarm: the newest open alarms
+ * - event: the newest history entries
  */
 int statement_history(char *buffer, size_t size, const char *lease);

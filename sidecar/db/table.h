@@ -1,7 +1,7 @@
 #pragma once
 /*
- * A small result set, detached from the connection that gave it. Everything in it came from the database and
- * is untrusted: cells are bounded here, and checked by whoever decodes them.
+ * A small result set, independent of its connection. Its contents are untrusted: cell sizes are limited here,
+ * and the decoders check the values.
  *
  * Thread: no locking; it belongs to one thread at a time.
  */
@@ -41,8 +41,7 @@ static inline void table_freep(struct table **table)
 }
 
 /*
- * Copies @text into @dst (@size bytes with the NUL), with a '?' for every byte that cannot be shown safely
- * (util/utf8.h). Cuts what does not fit. For everything that is to reach a log, a terminal or a file name of
- * a person.
+ * Copies @text into @dst (@size bytes with the NUL), and truncates it if needed. Unsafe bytes become '?'
+ * (util/utf8.h). Use it for all text that goes into a log, a terminal or a file name.
  */
 void table_sanitise(char *dst, size_t size, const char *text);

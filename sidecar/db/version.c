@@ -8,7 +8,7 @@ enum version_result version_judge(const char *text)
 {
     unsigned got[3], wanted[3];
 
-    if (strncmp(text, "5.5.5-10.", 9) == 0) /* what old servers put before it for MySQL's replicas */
+    if (strncmp(text, "5.5.5-10.", 9) == 0) /* old servers add this prefix for MySQL replicas */
         text += 6;
     if (!strcasestr(text, "mariadb") || sscanf(text, "%3u.%3u.%5u", &got[0], &got[1], &got[2]) != 3)
         return VERSION_FOREIGN;

@@ -1,7 +1,7 @@
 #pragma once
 /* What a server's version means for a lease. Thread: any. */
 
-/* Faults that concern a lease (prepared statements in a cluster, certification) are mended up to this one. */
+/* Earlier versions have bugs that affect leases (prepared statements in a cluster, certification). */
 #define VERSION_WANTED "10.11.11"
 
 enum version_result {

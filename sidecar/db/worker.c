@@ -22,8 +22,8 @@
 
 struct worker {
     struct worker_config config;
-    struct link link;          /* the thread's, but for cancelling */
-    uint64_t connected_raw_ns; /* ... since when it is connected */
+    struct link link;          /* used only by the thread, except to cancel */
+    uint64_t connected_raw_ns; /* when the link connected */
     struct thread thread;
     int event_fd;
 
@@ -35,7 +35,7 @@ struct worker {
     char op_sql[WORKER_SQL_MAX + 64];
     struct worker_result result;
 
-    /* the owner's */
+    /* used only by the owner */
     bool busy, connected;
     struct worker_facts known;
 };
@@ -51,7 +51,7 @@ static void library_init(void)
     sigaction(SIGPIPE, NULL, &old);
     library_result = mysql_library_init(0, NULL, NULL);
     sigaction(SIGPIPE, &old,
-              NULL); /* the connector ignores it for the whole process; children would inherit that */
+              NULL); /* the connector ignores SIGPIPE process-wide; children would inherit that */
 }
 
 static struct worker *destroy(struct worker *worker)
@@ -67,7 +67,7 @@ static struct worker *destroy(struct worker *worker)
 
 /* ------------------------------------------------------------------ the thread */
 
-/* Never slewed, and stands still in suspend: it counts no more than has passed. */
+/* This clock is never slewed and stops during suspend, so it never counts too much. */
 static uint64_t raw_ns(void)
 {
     struct timespec t;
@@ -84,7 +84,7 @@ static bool connect_link(struct worker *worker, struct worker_result *result)
     return ok;
 }
 
-/* For as long as the connection stands the server lives. */
+/* The server has been up for as long as the connection is open, so add that time. */
 static struct worker_facts facts_by_now(const struct worker *worker)
 {
     struct worker_facts facts = worker->link.facts;
@@ -123,7 +123,7 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
         link_close(&worker->link);
 }
 
-/* true: there is an operation, copied out. */
+/* Waits for the next operation and copies it. False: the thread must stop. */
 static bool next_op(struct worker *worker, struct worker_result *result, bool *ret_causal, char *sql)
 {
     bool more;
@@ -220,7 +220,7 @@ struct worker *worker_abandon(struct worker *worker)
         return NULL;
     atomic_fetch_add(&abandoned_count, 1);
     drop_op(worker);
-    thread_abandon(&worker->thread, release_abandoned); /* from here on it may be gone */
+    thread_abandon(&worker->thread, release_abandoned); /* the worker may be freed from here on */
     return NULL;
 }
 
@@ -255,7 +255,7 @@ int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, boo
     worker->has_op = true;
     link_permit(&worker->link);
     thread_unlock(&worker->thread);
-    thread_wake(&worker->thread); /* not before: it would wake up only to wait for the lock */
+    thread_wake(&worker->thread); /* after the unlock, or the thread would wait for the lock */
     worker->busy = true;
     return 0;
 }

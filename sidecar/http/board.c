@@ -4,11 +4,11 @@
 
 #include "http/view.h"
 
-#define FRESH 4u /* the one in between was not looked at yet */
+#define FRESH 4u /* the reader has not taken the middle copy yet */
 
 struct board {
     struct view views[3];
-    unsigned writers, readers; /* which one each side has in hand */
+    unsigned writers, readers; /* index of the copy that each side owns */
     atomic_uint between;
 };
 

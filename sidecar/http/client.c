@@ -21,7 +21,7 @@ void http_client_answer_deinit(struct http_client_answer *answer)
     answer->body = NULL;
 }
 
-/* What others say of themselves goes to logs and terminals. */
+/* Sanitises remote text, because it goes to logs and terminals. */
 static void printable(char *text)
 {
     for (; *text; text++)
@@ -42,10 +42,10 @@ static size_t on_body(char *data, size_t one, size_t count, void *userdata)
     memcpy(bigger + answer->length, data, take);
     answer->length += take;
     bigger[answer->length] = '\0';
-    return take; /* less than came: the transfer ends */
+    return take; /* a short count ends the transfer */
 }
 
-/* Everything that says what is asked, of whom, and how far it is trusted. */
+/* Sets the options for the request, its target and TLS verification. */
 static CURLcode prepare(CURL *easy, const struct http_client_request *q, struct curl_slist *headers,
                         struct http_client_answer *answer, char *error)
 {
@@ -62,10 +62,10 @@ static CURLcode prepare(CURL *easy, const struct http_client_request *q, struct 
     SET(CURLOPT_SSL_VERIFYHOST, 2L);
     if (q->ca_file && q->ca_file[0]) {
         SET(CURLOPT_CAINFO, q->ca_file);
-        SET(CURLOPT_CAPATH, NULL); /* else the system's would be trusted beside it */
+        SET(CURLOPT_CAPATH, NULL); /* otherwise the system's CAs would be trusted too */
     }
     SET(CURLOPT_NOSIGNAL, 1L);
-    SET(CURLOPT_QUICK_EXIT, 1L); /* a name server that hangs is waited for by nobody */
+    SET(CURLOPT_QUICK_EXIT, 1L); /* do not wait for a hung name server */
     SET(CURLOPT_TIMEOUT_MS, (long)(q->timeout_ns / NS_PER_MS));
     SET(CURLOPT_CONNECTTIMEOUT_MS, (long)(q->timeout_ns / NS_PER_MS));
     SET(CURLOPT_USERAGENT, "galera-lease/" GALERA_LEASE_VERSION);
@@ -80,7 +80,7 @@ static CURLcode prepare(CURL *easy, const struct http_client_request *q, struct 
     return r;
 }
 
-/* To the end of the transfer, or until nobody waits for it. */
+/* Runs until the transfer ends or the caller gives up. */
 static int drive(CURLM *multi, const struct http_client_request *q, CURLcode *ret_code)
 {
     int running = 1, left;
@@ -117,7 +117,7 @@ static int transfer(CURL *easy, CURLM *multi, const struct http_client_request *
     curl_multi_remove_handle(multi, easy);
     if (r == HTTP_CLIENT_ANSWERED) {
         curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
-        /* A body that is longer than we read is an answer all the same. */
+        /* A response still counts if its body is longer than our limit. */
         if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && ret->length == HTTP_CLIENT_BODY_MAX))
             ret->status = (int)status;
         else

@@ -1,18 +1,17 @@
 #pragma once
 /*
- * One HTTP request at a time, through libcurl: for threads that may wait, never for the loop (to load a CA
- * bundle alone takes many milliseconds).
+ * One HTTP request at a time, through libcurl. It blocks, so never call it from the loop: even loading a CA
+ * bundle takes many milliseconds.
  *
- * Only http and https; TLS is verified, always. No redirect is followed, no proxy is used, whatever the
- * environment says: what is asked is what is written in the configuration. All of it, name resolution
- * included, ends within its timeout.
+ * Only http and https; TLS is always verified. It follows no redirect and ignores proxies in the environment,
+ * so it contacts only the configured URL. The timeout covers everything, including name resolution.
  */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #define HTTP_CLIENT_TEXT_MAX 200
-#define HTTP_CLIENT_BODY_MAX 65536 /* of an answer; what comes after it is not read */
+#define HTTP_CLIENT_BODY_MAX 65536 /* of a response; the rest is not read */
 
 enum http_client_result {
     HTTP_CLIENT_ANSWERED = 0,
@@ -22,28 +21,27 @@ enum http_client_result {
 
 struct http_client_request {
     const char *url;
-    const char *post;           /* a JSON body; NULL: this is a GET */
-    const char *const *headers; /* "Name: value" each, then NULL; NULL: none */
-    const char *ca_file; /* who may vouch for the server, and nobody else; NULL or "": as the system says */
-    uint64_t timeout_ns; /* of all of it */
+    const char *post;                /* a JSON body; NULL: this is a GET */
+    const char *const *headers;      /* "Name: value" each, then NULL; NULL: none */
+    const char *ca_file;             /* the only trusted CA; NULL or "": the system's CAs */
+    uint64_t timeout_ns;             /* for the whole request */
     bool (*give_up)(void *userdata); /* asked about twenty times a second; NULL: never */
     void *userdata;
 };
 
 struct http_client_answer {
-    int status;                           /* 0: none came */
-    char error[HTTP_CLIENT_TEXT_MAX + 1]; /* why none came, for people; printable ASCII */
+    int status;                           /* 0: no response */
+    char error[HTTP_CLIENT_TEXT_MAX + 1]; /* why there is no response; printable ASCII */
     char *body;                           /* http_client_answer_deinit() frees it; NULL: none */
-    size_t length; /* ... it ends with a NUL that is not counted, and may hold others */
+    size_t length;                        /* of body, without the final NUL; body may contain other NULs */
 };
 
 /* Once, before there are threads. 0 or negative errno. */
 int http_client_init(void);
 
-/* enum http_client_result, or negative errno. @ret is to be given to http_client_answer_deinit() in any case.
- */
+/* Returns enum http_client_result or -errno. Always call http_client_answer_deinit() on @ret. */
 int http_client_ask(const struct http_client_request *request, struct http_client_answer *ret);
 void http_client_answer_deinit(struct http_client_answer *answer);
 
-/* 0: http or https, with a host, and without a user or password; 1 with a reason: "is no ..." */
+/* Returns 0 for an http or https URL with a host and no user or password. Otherwise 1, with a reason. */
 int http_client_url_check(const char *url, char *ret_reason, size_t size);

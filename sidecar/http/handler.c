@@ -18,7 +18,7 @@ bool handler_leads(const struct view *v, const struct handler_now *now)
     return v->leads && !now->fencing && now->clocks.fast_ns < v->lead_until_fast_ns;
 }
 
-/* A database that is silent for longer ends leading: then nobody can say that this host is well. */
+/* A leader must stop if the database is silent for longer than this. The host is then unhealthy. */
 static uint64_t silence_ns(const struct view *v, uint64_t ttl_ns)
 {
     return since(lease_timing_demote_lead_ns(&v->timing), ttl_ns);
@@ -71,7 +71,7 @@ static void health(const struct view *v, const struct handler_now *now, struct h
     say(r, why ? 503 : 200, why ? why : "well");
 }
 
-/* What the sidecar wrote down last, and what only the time of the asking tells. */
+/* The last status that the sidecar wrote, plus the fields that depend on the time of the request. */
 json_t *handler_status(const struct view *v, const struct handler_now *now)
 {
     json_t *s = v->status_size > 0 ? json_loadb(v->status, v->status_size, 0, NULL) : NULL;
@@ -104,7 +104,7 @@ static void status(const struct view *v, const struct handler_now *now, struct h
     json_decref(s);
 }
 
-/* Nothing of it is of this sidecar: what it shows it asks for. */
+/* The dashboard is static. It fetches its data with separate requests. */
 static void page(struct handler_reply *r)
 {
     r->status = 200;
@@ -178,5 +178,5 @@ void answer(const struct handler_site *site, const struct view *v, const struct 
     else
         say(r, 404, "paths: / /leader /follower /health /status /status.json /metrics /redirect");
     if (r->body.cut)
-        r->status = 500; /* half of it would be a lie */
+        r->status = 500; /* a truncated response would mislead */
 }

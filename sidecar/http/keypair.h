@@ -1,5 +1,5 @@
 #pragma once
-/* The certificate and the key of the HTTP server: read, and noticed when they are renewed. */
+/* Reads the HTTP server's certificate and key, and detects when they are renewed. */
 #include <stdbool.h>
 #include <sys/stat.h>
 

@@ -29,7 +29,7 @@ static void escaped(struct text *out, const char *text)
     }
 }
 
-/* One more label, and maybe a second; NULL: none. */
+/* Starts a sample with up to two extra labels; NULL: no label. */
 static void sample(struct metrics *m, const char *suffix, const char *label, const char *value,
                    const char *label2, const char *value2)
 {
@@ -106,7 +106,7 @@ static uint64_t left(uint64_t until_ns, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- the families */
 
-/* Without a health URL, and where nothing leads, there is no sample: neither 0 nor 1 would be true. */
+/* No sample without a health URL, or if this member does not lead: neither 0 nor 1 would be true. */
 static void controller(struct metrics *m, const struct view *v)
 {
     family(m, "controller_healthy", "gauge",
@@ -159,7 +159,7 @@ static void renewals(struct metrics *m, const struct view *v)
         labelled(m, "role", lease_role_name((enum lease_role)i), c->roles[i]);
 }
 
-/* What is raised for a moment only, and looked for in a gauge, is missed. */
+/* Alarms are counters, because a scrape could miss a short alarm in a gauge. */
 static void alarms(struct metrics *m, const struct view *v)
 {
     static const enum lease_note those[] = {LEASE_NOTE_LOST, LEASE_NOTE_ROGUE, LEASE_NOTE_REGRESSION,

@@ -28,14 +28,14 @@ int redirect_check(const char *url)
     return 0;
 }
 
-/* A host name or an address, and nothing that could end a host's part of a URL, or a header. */
+/* Allows only host names and addresses: no character that could end the URL's host part or a header. */
 static int address_ok(const char *address)
 {
     return strspn(address, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.:-") ==
            strlen(address);
 }
 
-/* People write "10.0.0.1:9501" or "[fd00::1]" as an address, too. @ret_port stays when it has none. */
+/* Also accepts "10.0.0.1:9501" and "[fd00::1]". @ret_port is unchanged if @text has no port. */
 static void split(const char *text, char *ret_host, size_t size, uint16_t *ret_port)
 {
     const char *colon = strchr(text, ':'), *end = text + strlen(text);

@@ -1,16 +1,15 @@
 #pragma once
-/* Where a client is sent: a URL with {address} and {port} in it, of the member that leads. Pure. */
+/* Builds the redirect URL from a template with the leader's {address} and {port}. Pure. */
 #include <stddef.h>
 #include <stdint.h>
 
 #define REDIRECT_URL_MAX 768
 
-/* 0, or -EINVAL: no http or https URL, or braces around anything else. */
+/* Returns 0, or -EINVAL if the URL is not http or https, or has an unknown placeholder. */
 int redirect_check(const char *url);
 
 /*
- * 0; -ENOENT: the member has no address, or no port where the URL wants one; -EINVAL: its address, which came
- * from the database, is none. @url passed redirect_check().
- * The address may have a port of its own, which counts where @port is 0.
+ * Returns 0; -ENOENT if the address or a required port is missing; -EINVAL if the address (from the database)
+ * is invalid. @url must have passed redirect_check(). If @port is 0, a port in the address is used.
  */
 int redirect_url(const char *url, const char *address, uint16_t port, char *buf, size_t size);

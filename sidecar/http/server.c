@@ -18,14 +18,14 @@
 #include "util/parse.h"
 #include "util/thread.h"
 
-#define NEWCOMERS 8 /* accepted in one turn: all are answered before the next ones could close them */
-#define SLOTS     (HTTP_PLACES + NEWCOMERS) /* those that are being closed hold theirs for another turn */
+#define NEWCOMERS 8 /* accepted per iteration; all are answered before newer ones can evict them */
+#define SLOTS     (HTTP_PLACES + NEWCOMERS) /* a closing connection keeps its slot one more iteration */
 #define BACKLOG   128
 #define TURN_MS   1000
 #define NICE      5
 #define CIPHERS   "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
-/* Where the library would rather queue what it is handed, as another thread might. */
+/* Without this flag, newer library versions queue added connections, as if another thread added them. */
 #if MHD_VERSION >= 0x00097707
 #define ONE_THREAD MHD_USE_NO_THREAD_SAFETY
 #else
@@ -33,8 +33,8 @@
 #endif
 
 struct slot {
-    int fd;            /* -1: free. The library's: all that is done to it here is shutdown() */
-    uint64_t since_ns; /* it has completed no request since */
+    int fd;            /* -1: free. The library owns it; we only call shutdown() */
+    uint64_t since_ns; /* time of the accept, or of the last completed request */
     bool closing;
 };
 
@@ -44,7 +44,7 @@ struct http_server {
     struct MHD_Daemon *daemon;
     struct keypair_files pair; /* as read */
     uint64_t opened_ns;        /* the last try */
-    int outcome;               /* ... as reported; above zero: nothing yet */
+    int outcome;               /* last reported result; above zero: none yet */
     atomic_bool serves;
     struct thread thread;
     struct slot slots[SLOTS];
@@ -73,7 +73,7 @@ static enum MHD_Result send_reply(struct MHD_Connection *connection, const struc
     return result;
 }
 
-/* What can be said without looking at the path; such replies have no type, and say what is allowed. */
+/* Sends a response that does not depend on the path. It has an Allow header and no content type. */
 static enum MHD_Result send_allowed(struct http_server *s, struct MHD_Connection *connection, unsigned status)
 {
     struct handler_reply r = {.status = status};
@@ -94,10 +94,10 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
     (void)version;
     (void)upload;
     if (!reads && strcmp(method, "OPTIONS") != 0)
-        return send_allowed(s, connection, 405); /* now: the body is not waited for */
+        return send_allowed(s, connection, 405); /* do not wait for the body */
     if (!*seen || *upload_size > 0) {
         *seen = s;
-        *upload_size = 0; /* nobody asked for a body */
+        *upload_size = 0; /* discard the body */
         return MHD_YES;
     }
     s->counts.requests++;
@@ -122,7 +122,7 @@ static void on_completed(void *userdata, struct MHD_Connection *connection, void
 
 /* ---------------------------------------------------------------- connections */
 
-/* By its number: later versions of the library may begin a connection after it was handed over. */
+/* Finds the slot by descriptor: newer library versions may start a connection some time after we add it. */
 static struct slot *slot_of(struct http_server *s, struct MHD_Connection *connection)
 {
     const union MHD_ConnectionInfo *info =
@@ -151,12 +151,12 @@ static void on_connection(void *userdata, struct MHD_Connection *connection, voi
 
 static void close_slot(struct http_server *s, struct slot *slot)
 {
-    shutdown(slot->fd, SHUT_RDWR); /* the library sees its end in this turn, and closes it */
+    shutdown(slot->fd, SHUT_RDWR); /* the library notices in this iteration, and closes the socket */
     slot->closing = true;
     s->counts.dropped++;
 }
 
-/* NULL: all are taken, some by connections that are being closed. */
+/* NULL: all slots are taken, some by closing connections. */
 static struct slot *free_slot(struct http_server *s)
 {
     struct slot *oldest = NULL, *unused = NULL;
@@ -190,7 +190,7 @@ static void take_newcomers(struct http_server *s)
         int fd = accept4(s->listen_fd, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM))
-            nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL); /* it stays readable: no storm */
+            nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL); /* avoid a busy loop */
         if (fd < 0)
             return;
         *slot = (struct slot){.fd = fd, .since_ns = clocks_boot_ns()};
@@ -264,11 +264,11 @@ static int daemon_with_tls(struct http_server *s, struct MHD_Daemon **ret)
     free(pair);
     if (!*ret)
         s->pair =
-            (struct keypair_files){0}; /* not taken: the next look tries again, whether they change or not */
+            (struct keypair_files){0}; /* not loaded: retry next time, even if the files are unchanged */
     return r < 0 ? r : *ret ? 0 : -EKEYREJECTED;
 }
 
-/* The new one takes over from the old one, if there is one; its connections are closed. */
+/* Starts a new MHD daemon. It replaces the old daemon, whose connections are closed. */
 static int open_daemon(struct http_server *s)
 {
     struct MHD_Daemon *daemon = NULL;
@@ -286,7 +286,7 @@ static int open_daemon(struct http_server *s)
     return 0;
 }
 
-/* Opens what is not open, or not as the files say. */
+/* Opens the port if needed, and loads renewed certificates. */
 static void open_what_is_due(struct http_server *s)
 {
     uint64_t now = clocks_boot_ns();
@@ -386,7 +386,7 @@ struct http_server *http_server_free(struct http_server *s)
     uint64_t one = 1;
 
     if (!s || write(s->stop_fd, &one, sizeof one) < 0)
-        return NULL; /* the latter can't be: the thread would be waited for in vain */
+        return NULL; /* the write cannot fail; if it did, the join would hang */
     thread_end(&s->thread, THREAD_FOREVER);
     if (s->daemon)
         MHD_stop_daemon(s->daemon);

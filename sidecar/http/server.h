@@ -1,17 +1,16 @@
 #pragma once
 /*
- * A small HTTP server in a thread of its own: GET, HEAD and OPTIONS, nothing else.
+ * A small HTTP server in its own thread. It supports only GET, HEAD and OPTIONS.
  *
- * It has a fixed number of places for connections, so its memory is bounded, and it stays reachable whoever
- * holds them: it accepts by itself (the library is given sockets), and when all are taken, the connection
- * that has been without a completed request for longest is closed for the newcomer. One that completes
- * nothing for idle_ns is closed in any case. Requests are a few hundred bytes that one turn of the
- * thread answers, so an honest client is never the oldest for long.
+ * A fixed number of connection slots limits its memory. It stays reachable when all slots are taken: it
+ * accepts sockets itself and passes them to the library. To make room, it closes the connection that has gone
+ * longest without a completed request. It always closes such a connection after idle_ns. A request has a few
+ * hundred bytes and is answered in one iteration, so a normal client is never the oldest for long.
  *
- * Opening the port and reading certificates is the thread's work too. What fails is tried again every
- * HTTP_RETRY_S; certificates that were renewed are taken within that time, and bad ones are not.
+ * The thread also opens the port and reads the certificates, and retries every HTTP_RETRY_S. It loads renewed
+ * certificates within that time, unless they are invalid.
  *
- * Its thread is nicer than the others: under load the lease comes first.
+ * The thread has a lower priority than the others: under load the lease comes first.
  *
  * Nothing here logs or waits. Thread: the owner's.
  */
@@ -38,8 +37,9 @@ typedef void (*http_answer_fn)(void *userdata, const char *path, const struct ht
                                struct handler_reply *ret_reply);
 
 /*
- * In the server's thread: 0, it serves, or serves with renewed certificates; or a negative errno, once.
- * -EKEYREJECTED: certificate and key are of no use (if it served before, it goes on with the old ones).
+ * Runs in the server's thread. 0: the server has started, or has loaded renewed certificates. A negative
+ * errno is reported once. -EKEYREJECTED: the certificate or key is unusable; a running server keeps the old
+ * pair.
  */
 typedef void (*http_outcome_fn)(void *userdata, int error);
 

@@ -1,5 +1,5 @@
 #pragma once
-/* A text that is put together in somebody's buffer, and knows when it was cut. Thread: no locking. */
+/* Builds a text in the caller's buffer, and records truncation. Thread: no locking. */
 #include <stdbool.h>
 #include <stddef.h>
 

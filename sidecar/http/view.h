@@ -1,11 +1,11 @@
 #pragma once
 /*
- * What the loop tells the HTTP thread: a whole view of the sidecar at one instant, as plain data. What
- * depends on the time is not in it as an answer but as a time on the loop's clocks: whoever reads counts on
- * from `at` with its own readings, so that a loop that hangs is never believed for longer than it may be.
+ * A snapshot of the sidecar that the loop passes to the HTTP thread. It contains times on the loop's clocks,
+ * not conclusions from them. The reader adds the time since `at` from its own clock readings. So the view of
+ * a hung loop expires in time.
  *
- * The board carries it across: three copies, of which each side has one in hand and the third lies between
- * them. Neither side ever waits, and the reader's is always whole. Threads: one writer, one reader.
+ * The board is a triple buffer: each side owns one copy, and they exchange the third. Neither side waits, and
+ * the reader's copy is always complete. Threads: one writer, one reader.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -28,7 +28,7 @@ struct view {
     struct lease_timing timing;
 
     enum lease_role role;
-    bool leads;                  /* it is the leader and does not give the lease away; good until ... */
+    bool leads;                  /* leads and is not giving up the lease; valid until ... */
     uint64_t lead_until_fast_ns; /* ... the point where the controller must be stopped at the latest (R5) */
     uint64_t deadline_fast_ns, hold_left_ns; /* 0: none */
     uint64_t epoch, epoch_seen;
@@ -40,10 +40,10 @@ struct view {
 
     /* the lease row as last read, and where its holder is, as the member table says */
     uint64_t row_read_fast_ns, row_since_slow_ns, row_ttl_ns;
-    bool row_held;                      /* by a member that does not give it away */
-    bool holder_leads;                  /* as that member says of itself */
-    struct lease_row row;               /* all of it, for people */
-    char leader_address[VIEW_TEXT_MAX]; /* the holder's; of a leader: our own */
+    bool row_held;                      /* held, and not being handed over */
+    bool holder_leads;                  /* the holder reports the role leader */
+    struct lease_row row;               /* the whole row, for display */
+    char leader_address[VIEW_TEXT_MAX]; /* the holder's address; our own if we lead */
     uint16_t leader_port;
 
     /* for metrics: not every step brings these up to date */
@@ -76,5 +76,5 @@ struct board *board_free(struct board *board);
 /* Writer: the reader gets a copy of this from now on. */
 void board_post(struct board *board, const struct view *view);
 
-/* Reader: the newest one; never NULL. It is the reader's until it looks again. */
+/* Reader: returns the newest view, never NULL. It is valid until the next call. */
 const struct view *board_look(struct board *board);

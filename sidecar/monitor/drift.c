@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #define HASH_BYTES 6
-#define DEPTH_MAX  8  /* of folders in a folder */
-#define WORD_MAX   12 /* its digits; "unreadable" is shorter */
+#define DEPTH_MAX  8  /* of nested folders */
+#define WORD_MAX   12 /* hex digits of a hash; "unreadable" is shorter */
 
 struct drift {
     char *paths[DRIFT_FILES_MAX];
@@ -131,7 +131,7 @@ static bool hash_text(const struct drift *d, const char *text, size_t size, char
     return ok;
 }
 
-/* All of it, or one byte more than is allowed; a negative errno. */
+/* Reads up to @size bytes, one more than a file may have. Returns the length or negative errno. */
 static ssize_t read_all(int fd, char *text, size_t size)
 {
     size_t length = 0;
@@ -148,10 +148,10 @@ static ssize_t read_all(int fd, char *text, size_t size)
     return (ssize_t)length;
 }
 
-/* What is known of a file, in one word. */
+/* Describes a file in one word: its hash, "missing", "unreadable" or "too-big". */
 static void look_at_file(const struct drift *d, const char *path, char *text, char ret_word[WORD_MAX + 1])
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY); /* a fifo must not hold us up */
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY); /* do not block on a FIFO */
     struct stat st;
     ssize_t length = -1;
 
@@ -176,7 +176,7 @@ static bool is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* Adds name and word of each file that matches @pattern, in folders those of all that is in them. */
+/* Hashes the name and word of each file that matches @pattern. Descends into folders. */
 /* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
 static bool add_matches(const struct drift *d, const char *pattern, char *text, unsigned depth, size_t *count,
                         EVP_MD_CTX *hash)
@@ -187,7 +187,7 @@ static bool add_matches(const struct drift *d, const char *pattern, char *text, 
     bool ok = r == 0 || r == GLOB_NOMATCH;
 
     if (r == 0)
-        qsort(found.gl_pathv, found.gl_pathc, sizeof found.gl_pathv[0], by_text); /* in no locale's order */
+        qsort(found.gl_pathv, found.gl_pathc, sizeof found.gl_pathv[0], by_text); /* locale-independent */
     for (size_t i = 0; ok && i < found.gl_pathc; i++) {
         const char *path = found.gl_pathv[i];
 

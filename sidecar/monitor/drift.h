@@ -1,16 +1,15 @@
 #pragma once
 /*
- * Do the files of this controller look like those of the others? Each is hashed (SHA-256, of which 48 bits
- * are kept), without the lines that are to be ignored; how lines end does not count, nor does the last one's
- * end.
+ * Hashes the controller's files, to compare them between members. The hash is 48 bits of SHA-256. It leaves
+ * out ignored lines. The type of line end and a missing final newline make no difference.
  *
- * A path may also be a pattern, "/etc/cmon.d/" followed by "*.cnf", or a folder: then one hash stands for the
- * names and contents of all files that match, or that are in it.
+ * A path may also be a folder or a pattern ("/etc/cmon.d/" followed by "*.cnf"). Then one hash covers the
+ * names and contents of all its files.
  *
- * The digest is one line for the database, sorted by path: "/etc/cmon.cnf:0123456789ab,/etc/x:missing". What
- * it has to say of two digests is said there, by galera_lease.file_drift().
+ * The digest is one line, sorted by path: "/etc/cmon.cnf:0123456789ab,/etc/x:missing". The database compares
+ * two digests with galera_lease.file_drift().
  *
- * Thread: one that may wait; files may lie on a disk that hangs.
+ * Thread: any that may block, because a disk can hang.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -20,9 +19,9 @@
 #define DRIFT_MATCHES_MAX  1000       /* files under one path that is a pattern or a folder */
 #define DRIFT_SIZE_MAX     (1u << 20) /* of a file: a bigger one is not compared */
 #define DRIFT_DIGEST_MAX   1023
-#define DRIFT_ENTRY_MORE   14 /* what an entry has beside its path */
+#define DRIFT_ENTRY_MORE   14 /* bytes of an entry in addition to its path */
 
-/* As a digest before the first one: not known yet. */
+/* The digest until the files are first read. */
 #define DRIFT_UNREAD "?"
 
 struct drift;
@@ -34,8 +33,8 @@ struct drift *drift_free(struct drift *drift);
 
 void drift_digest(const struct drift *drift, char ret_digest[DRIFT_DIGEST_MAX + 1]);
 
-/* Has @path wildcards, and is not the very name of a file? */
+/* True if @path has wildcards and no file has exactly that name. */
 bool drift_is_pattern(const char *path);
 
-/* An extended POSIX expression? 0; or 1 with what is wrong with it. */
+/* Returns 0 for a valid POSIX extended regular expression. Otherwise 1, with a reason. */
 int drift_pattern_check(const char *pattern, char *ret_reason, size_t size);

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * A watcher asks one question again and again, in a thread of its own: the question may take as long as it
- * likes, and the loop hears of the answers through a descriptor. Only the newest answer counts.
+ * A poller repeats one check in its own thread, so the check may take any time. A descriptor tells the loop
+ * about new answers. Only the newest answer counts.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -10,12 +10,12 @@
 
 struct poller_answer {
     bool good;
-    uint64_t tag;                   /* whatever the question puts there: what it was asked about */
-    char text[POLLER_TEXT_MAX + 1]; /* why not, for people; or what there is to know */
-    uint64_t took_ns;               /* filled in by the watcher */
+    uint64_t tag;                   /* set by the check: what it checked */
+    char text[POLLER_TEXT_MAX + 1]; /* the reason for a failure, or the result */
+    uint64_t took_ns;               /* filled in by the poller */
 };
 
-/* Runs in the watcher's thread. @ret_answer is zeroed. */
+/* Runs in the poller's thread. @ret_answer is zeroed. */
 typedef void (*poller_ask_fn)(void *userdata, struct poller_answer *ret_answer);
 
 struct poller;
@@ -29,6 +29,5 @@ int poller_fd(const struct poller *poller);
 /* The newest answer that was not taken yet; false: none. Never waits. */
 bool poller_take(struct poller *poller, struct poller_answer *ret_answer);
 
-/* True: all is over and freed. False: its thread still hangs in a question; it is left to the process's end.
- */
+/* True: ended and freed. False: the thread hangs in a check, and stays until the process exits. */
 bool poller_end(struct poller *poller, uint64_t patience_ns);

@@ -7,7 +7,7 @@
 
 #include "util/thread.h"
 
-#define GRACE_NS 150000000u /* for a delivery to see that nobody waits any more */
+#define GRACE_NS 150000000u /* time for a delivery to notice that it should abort */
 
 struct delivery_queue {
     struct delivery_queue_config config;
@@ -15,11 +15,11 @@ struct delivery_queue {
     struct notice queue[DELIVERY_QUEUE_MAX];
     unsigned count;
     bool under_way;
-    atomic_bool abandoned; /* nobody waits any more */
+    atomic_bool abandoned; /* the owner has stopped waiting */
     struct delivery_queue_counts counts;
 };
 
-/* The lock is held, and let go of while delivering. */
+/* Called with the lock held. Releases it during the delivery. */
 static void carry(struct delivery_queue *c, const struct notice *notice)
 {
     uint64_t pause = c->config.pause_ns;

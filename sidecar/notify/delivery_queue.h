@@ -1,10 +1,10 @@
 #pragma once
 /*
- * A courier carries notices to one receiver, in their order, in a thread of its own. It may be as slow as it
- * likes: delivery_queue_put() copies into a bounded queue and returns. When the queue is full the oldest that
- * waits is dropped, because the newest says where things stand.
+ * A delivery queue sends notices to one receiver, in order, in its own thread. The receiver may be slow:
+ * delivery_queue_put() only copies into a bounded queue. A full queue drops the oldest waiting notice,
+ * because the newest describes the current state.
  *
- * What fails is tried again with pauses that double; then it is given up, and the next one has its turn.
+ * A failed delivery is retried with pauses that double. After the last try, the next notice follows.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,29 +15,29 @@
 
 enum delivery_result {
     DELIVERY_DONE,
-    DELIVERY_AGAIN,  /* maybe later */
-    DELIVERY_REFUSED /* never: no use in trying again */
+    DELIVERY_AGAIN,  /* temporary failure: retry */
+    DELIVERY_REFUSED /* permanent failure: do not retry */
 };
 
-/* Runs in the courier's thread; must end by itself. */
+/* Runs in the queue's thread; must not block forever. */
 typedef enum delivery_result (*delivery_queue_deliver_fn)(void *userdata, const struct notice *notice);
 
-/* One that was given up, with how often it was tried; in the courier's thread. */
+/* Called in the queue's thread when it gives up on a notice. */
 typedef void (*delivery_queue_failed_fn)(void *userdata, const struct notice *notice, unsigned tries);
 
 struct delivery_queue_config {
     delivery_queue_deliver_fn deliver;
-    delivery_queue_failed_fn failed; /* NULL: nobody asks */
+    delivery_queue_failed_fn failed; /* may be NULL */
     void *userdata;
     unsigned tries;                  /* at least 1 */
-    uint64_t pause_ns, pause_max_ns; /* after the first failure; at most */
+    uint64_t pause_ns, pause_max_ns; /* the first pause, and the longest */
 };
 
 /* Every notice that was put is, in the end, delivered, failed or dropped. */
 struct delivery_queue_counts {
     uint64_t put, delivered, failed, dropped;
     uint64_t retries; /* deliveries that were tried again */
-    unsigned waiting; /* ... and the one under way */
+    unsigned waiting; /* includes the running delivery */
 };
 
 struct delivery_queue;
@@ -50,17 +50,18 @@ bool delivery_queue_put(struct delivery_queue *delivery_queue, const struct noti
 
 void delivery_queue_counts(struct delivery_queue *delivery_queue, struct delivery_queue_counts *ret);
 
-/* Does nobody wait any more? A delivery that takes long and asks breaks off then. Thread: any. */
+/* True once the owner has stopped waiting. A slow delivery should then abort. Thread: any. */
 bool delivery_queue_ending(struct delivery_queue *delivery_queue);
 
-/* From now on each is tried once, without a pause before; delivery_queue_end() is to follow. To end several
- * at once.
+/*
+ * From now on each notice is tried once, without a pause. Call delivery_queue_end() next. This lets several
+ * queues end in parallel.
  */
 void delivery_queue_stop(struct delivery_queue *delivery_queue);
 
 /*
- * Lets what waits go out, each tried once, for @patience_ns at most, and a moment for a delivery that asks
- * delivery_queue_ending(). True: all is over and freed. False: its
- * thread still hangs in a delivery; it is left to the end of the process, with all that it uses.
+ * Tries each queued notice once. Waits at most @patience_ns, plus a moment for a delivery to see
+ * delivery_queue_ending(). True: ended and freed. False: the thread hangs in a delivery; the thread and its
+ * data stay until the process exits.
  */
 bool delivery_queue_end(struct delivery_queue *delivery_queue, uint64_t patience_ns);

@@ -92,7 +92,7 @@ enum delivery_result webhook_deliver(const struct webhook *w, const char *secret
 {
     char signature[sizeof "X-Galera-Lease-Signature: " + WEBHOOK_SIGNATURE_MAX] =
         "X-Galera-Lease-Signature: ";
-    /* Without "Expect" libcurl would wait a second for the leave to send a long body. */
+    /* The empty "Expect:" stops libcurl from waiting a second before it sends a long body. */
     const char *headers[] = {"Content-Type: application/json", "Expect:", NULL, NULL};
     char *body = webhook_body(w, notice);
     enum delivery_result result;

@@ -1,4 +1,4 @@
-/* A configuration as the first line of a scenario (tests/scenario): what differs from the usual. */
+/* Prints a configuration as the first line of a scenario (tests/scenario). Omits default times. */
 #include <errno.h>
 #include <inttypes.h>
 

@@ -80,7 +80,7 @@ static const struct shape shapes[] = {
     {"ended", ended},     {"stop", none},
 };
 
-/* The parser's view of what every event has. */
+/* The fields that all events share, for the parser. */
 struct head {
     uint64_t at_ns, slow_ns;
     struct lease_nonce entropy;
@@ -146,7 +146,7 @@ static int parse_members(const char *begin, const char **text, struct trace_even
     return 0;
 }
 
-/* Takes the fields at the head, in their order, as far as they are there. */
+/* Parses the optional leading fields: at, slow and entropy. */
 static int parse_head(const char *begin, const char **text, struct head *head, struct trace_error *error)
 {
     const char *word, *before;

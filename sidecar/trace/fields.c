@@ -30,7 +30,7 @@ void line_add(struct line *line, const char *format, ...)
         line->length += n;
 }
 
-/* Exact, and as short as that allows. */
+/* Prints the exact value, without trailing zeros. */
 void line_ns(struct line *line, uint64_t ns)
 {
     char decimals[16];
@@ -69,7 +69,7 @@ static void print_nonce(struct line *line, const uint8_t *bytes)
     line_hex(line, bytes, length);
 }
 
-/* Names are checked where they come in, but a trace must survive whatever it is shown. */
+/* Names are validated on input. Escape them anyway, so that no name can break a trace. */
 static void print_name(struct line *line, const char *name)
 {
     for (size_t i = 0; i < LEASE_NAME_MAX && name[i]; i++) {

@@ -1,5 +1,5 @@
 #pragma once
-/* What the lines are made of: tables of fields, one printer and one parser for all of them. */
+/* Tables describe the fields of each trace line. One printer and one parser handle all tables. */
 #include "trace/trace.h"
 
 enum field_kind {
@@ -26,7 +26,7 @@ struct shape {
     const struct field *fields; /* ends with a NULL name */
 };
 
-/* A text that grows in a caller's buffer; @length stays negative once it did not fit. */
+/* Builds a text in the caller's buffer. After an overflow, @length stays negative. */
 struct line {
     char *buf;
     size_t size;
@@ -41,9 +41,8 @@ void line_hex(struct line *line, const uint8_t *bytes, size_t count);
 void fields_print(struct line *line, const struct field *fields, const void *from);
 
 /*
- * Takes "name=value" words from *@text until its end, or until one named @stop begins (NULL: none). 0 or
- * -EINVAL.
- * @begin is where the line began, for the column.
+ * Parses "name=value" words from *@text, up to the end or to a word named @stop (NULL: none). Returns 0 or
+ * -EINVAL. @begin is the start of the line, for the column of an error.
  */
 int fields_parse(const char *begin, const char **text, const struct field *fields, const char *stop, void *to,
                  struct trace_error *ret_error);

@@ -10,7 +10,7 @@
 
 #include "util/cleanup.h"
 
-#define TAIL_MAX 65536 /* the last line of a file that is there already is no longer than this */
+#define TAIL_MAX 65536 /* maximum length of the last line in an existing file */
 
 /* A sidecar that was killed may have left half a line. */
 static int trim(int fd, uint64_t *size)
@@ -36,7 +36,7 @@ static int trim(int fd, uint64_t *size)
     return 0;
 }
 
-/* A recording of this user, or an empty file of his. */
+/* Accepts only a trace or an empty file that this user owns. */
 static int check_ours(int fd, uint64_t *ret_size)
 {
     char first[8];

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * A recording: everything that one sidecar's core was told, and what it answered, as text.
+ * A trace: all events and commands of one sidecar's core, as text.
  *
  *     segment format=1 core=4f0c… version=0.1.0 lease=cmon member=m1 why=start utc=2026-11-24T23:28:01Z
  *     state build=0.1.0 size=15632 bytes=…
@@ -9,19 +9,18 @@
  *     read at=12.502s entropy=… op=1 answer=row …
  *     end
  *
- * A segment opens with the whole state and can be replayed alone. An event stands at the left, with both
- * clocks and its entropy; the commands that it produced follow, two spaces in. `end` is written by a sidecar
- * that ended in good order. `assert in_step file=… line=… expression=…` is the last line of a dump: the core
- * found itself in a state that should not exist, in_step while it was told the event above.
+ * A segment starts with the whole state and can be replayed alone. An event is not indented, and has both
+ * clocks and its entropy. Its commands follow, indented by two spaces. `end` marks a clean shutdown.
+ * `assert in_step file=… line=… expression=…` is the last line of a dump: the core reached an invalid state.
+ * in_step means that this happened during the event above.
  *
- * Nonces stand in it, as in the state file: it is for its owner's eyes (mode 0600).
+ * Like the state file, a trace contains nonces. So only its owner may read it (mode 0600).
  */
 #include <stddef.h>
 
 #include "trace/trace.h"
 
-/* The longest text of one step. Lists are bounded by TRACE_LIST_MAX; this many commands are never all long.
- */
+/* The longest text of one step. TRACE_LIST_MAX limits lists. A step's commands are never all long. */
 #define TRACE_STEP_MAX    (TRACE_LIST_MAX + LEASE_COMMANDS_MAX * 1024)
 #define TRACE_HEADER_MAX  512
 #define TRACE_OPENING_MAX (TRACE_HEADER_MAX + 2 * sizeof(struct lease) + 256) /* header and state */
@@ -35,7 +34,7 @@ enum trace_why {
 /* The first line of a segment. */
 struct trace_header {
     uint32_t format;
-    struct lease_nonce core; /* the digest of the core that did this */
+    struct lease_nonce core; /* the digest of the core that produced the trace */
     char version[LEASE_NAME_MAX + 1], lease[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
     enum trace_why why;
     uint64_t dropped; /* steps that are missing before this segment */
@@ -46,22 +45,24 @@ struct trace_header {
 int trace_opening_print(const char *lease, enum trace_why why, uint64_t dropped, const struct lease *state,
                         char *buf, size_t size);
 
-/* One step: the event, then the commands, each with its newline. The length, or -ENOSPC. @commands may be
- * NULL: nothing came of it. */
+/*
+ * Prints one step: the event, then the commands, one per line. Returns the length or -ENOSPC. @commands is
+ * NULL if the step produced none.
+ */
 int trace_step_print(const struct lease_event *event, const struct lease_commands *commands, char *buf,
                      size_t size);
 
-/* Is this the first line of a segment? Then 0 or -EINVAL. */
+/* Detect and parse the first line of a segment. The parser returns 0 or -EINVAL. */
 bool trace_is_header(const char *line);
 int trace_header_parse(const char *line, struct trace_header *ret, struct trace_error *ret_error);
 
-/* Of this program's core. */
+/* The digest of this program's core. */
 const char *trace_core_digest(void);
 bool trace_same_core(const struct trace_header *header);
 
-/* What is missing where a text is lost. */
+/* The steps that are missing when a part of the trace is lost. */
 struct trace_loss {
-    uint64_t steps; /* that begin in it */
-    uint64_t said;  /* of which it says that they are missing */
+    uint64_t steps; /* steps that begin in the lost text */
+    uint64_t said;  /* steps that its headers reported as dropped */
 };
-void trace_lose(const char *text, size_t length, struct trace_loss *loss); /* adds */
+void trace_lose(const char *text, size_t length, struct trace_loss *loss); /* adds to @loss */

@@ -5,14 +5,14 @@
 #include <string.h>
 
 static jmp_buf escape;
-static struct replay *stepping; /* NULL: nobody */
+static struct replay *stepping; /* NULL: no step is running */
 
 void replay_init(struct replay *r)
 {
     memset(r, 0, sizeof *r);
 }
 
-/* As ring_save() writes it. */
+/* Uses the same format as ring_save(). */
 void replay_assertion(const char *expression, const char *file, int line)
 {
     const char *slash = strrchr(file, '/');
@@ -45,7 +45,7 @@ static void print_command(const struct replay *r, char *buf, size_t size)
         buf[0] = '\0';
 }
 
-/* Was the last step recorded to its end? One of a sidecar that was killed need not be. */
+/* Checks that the trace has all commands of the last step. A killed sidecar may have written fewer. */
 static enum replay_result finish_step(struct replay *r, bool killed, struct replay_error *e)
 {
     char now[TRACE_LINE_MAX];

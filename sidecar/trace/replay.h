@@ -1,18 +1,16 @@
 #pragma once
 /*
- * Tells the core again what it was told, and compares what it answers with what it answered, line by line
- * and byte by byte.
+ * Feeds the events of a trace to the core, and compares its commands with the trace, byte by byte.
  *
- * Opens nothing: the caller hands over the lines. Segments of another core are counted and left alone:
- * whether it decides otherwise is no question of right or wrong. One at a time in a process, in any one
- * thread.
+ * Opens no file: the caller passes the lines. Segments from another core are counted and skipped, because
+ * that core may correctly decide otherwise. Only one replay at a time per process, in any one thread.
  */
 #include "trace/format.h"
 
 enum replay_result {
     REPLAY_OK = 0,
     REPLAY_DIFFERS, /* from here on nothing can be compared */
-    REPLAY_DAMAGED, /* this is no line of a recording */
+    REPLAY_DAMAGED, /* not a valid trace line */
 };
 
 struct replay_error {
@@ -27,8 +25,8 @@ struct replay {
     struct lease_commands commands;
     struct trace_header header; /* of the segment that is played */
     enum { REPLAY_HEADER, REPLAY_STATE, REPLAY_STEPS, REPLAY_OTHER, REPLAY_OVER } expects;
-    bool in_step;        /* not all of its commands have been compared */
-    size_t compared;     /* of them */
+    bool in_step;        /* the step has commands left to compare */
+    size_t compared;     /* commands compared so far */
     char assertion[256]; /* of the core, in this step; empty: none */
     uint64_t steps, segments, gaps, dropped, starts, cut_short, other_core;
     uint64_t edges[LEASE_ROLES][LEASE_ROLES], reasons[LEASE_REASONS];
@@ -43,7 +41,7 @@ enum replay_result replay_line(struct replay *replay, const char *line, struct r
 enum replay_result replay_end(struct replay *replay, struct replay_error *ret_error);
 
 /*
- * For the program's lease_assert_failed(): does not return while a replay steps the core, whose assertion is
- * then something to compare.
+ * Called by lease_assert_failed(). During a replayed step it does not return: the replay then compares the
+ * assertion with the trace.
  */
 void replay_assertion(const char *expression, const char *file, int line);

@@ -91,7 +91,7 @@ int ring_save(const struct ring *r, const struct ring_assertion *a, const char *
     static char text[TRACE_STEP_MAX];
     const char *slash = strrchr(a->file, '/');
 
-    unlink(path); /* of an earlier run; who holds it open keeps it */
+    unlink(path); /* from an earlier run; open descriptors stay valid */
     _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 
     if (fd < 0)

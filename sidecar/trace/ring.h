@@ -1,16 +1,15 @@
 #pragma once
 /*
- * The last steps, always in memory: for the day on which the core finds itself in a state that should not
- * exist.
+ * Keeps the last steps in memory, so they can be saved if the core reaches an invalid state.
  *
- * Two halves, each a segment that opens with a whole state; when one is full the other is begun anew. So
- * there is always at least half of the ring to look back on, and it can be replayed. No allocation, no I/O
- * but in ring_save(). Thread: the loop's.
+ * The ring has two halves. Each is a segment that starts with a full state. When one half is full, the other
+ * is overwritten. So at least half of the ring can always be replayed. No allocation; only ring_save() does
+ * I/O. Thread: the loop's.
  */
 #include "trace/format.h"
 
 #define RING_HALF 65536
-#define RING_ROOM 16384 /* a half with less than this left is full: the next step should find room */
+#define RING_ROOM 16384 /* a half with less free space counts as full, so the next step should fit */
 
 struct ring {
     char lease[LEASE_NAME_MAX + 1];
@@ -30,18 +29,18 @@ void ring_put(struct ring *ring, const char *text, size_t length, const struct l
 /* A step that has no text: it was too long. */
 void ring_gap(struct ring *ring, const struct lease *after);
 
-/* A line of it, without its newline. */
+/* A line of the ring, without its newline. */
 struct ring_line {
     const char *text;
     size_t length;
 };
 
-/* The last @count lines, or as many as there are, oldest first. How many. */
+/* Gets up to @count last lines, oldest first. Returns their number. */
 unsigned ring_last(const struct ring *ring, unsigned count, struct ring_line *ret_lines);
 
 /* What stopped the core. */
 struct ring_assertion {
-    const struct lease_event *event; /* the step it was in; NULL: it was not in one */
+    const struct lease_event *event; /* the current step; NULL: outside a step */
     const char *expression, *file;
     int line;
 };

@@ -1,11 +1,11 @@
-/* A whole state as one line, and a few words about it. */
+/* Prints and parses a whole state as one line, and prints a short summary. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "trace/fields.h"
 
-/* The same program of the same version lays it out alike; another one is refused. */
+/* The same program version has the same layout. A state from another version is refused. */
 static void print_layout(struct line *line)
 {
     line_add(line, "state build=%s size=%zu bytes=", GALERA_LEASE_VERSION, sizeof(struct lease));

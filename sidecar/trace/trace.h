@@ -1,12 +1,12 @@
 #pragma once
 /*
- * One line of text for each event and command of the core, and back: what a failing run prints, what a
- * scenario file reads, what the daemon records and replays.
+ * Prints and parses the events and commands of the core, one per line. Failing test runs, scenario files
+ * and traces all use this format.
  *
  *     read at=12.5s op=5 answer=row instance=7 instance_up=1000s epoch=3 counter=30 nonce=09 ttl_ms=20000
  * state=held holder=m2
  *
- * A line says everything: printing what was parsed gives the same bytes, and parsing what was printed the
+ * No data is lost: printing what was parsed gives the same bytes, and parsing what was printed the
  * same value. Fields that are zero are left out. Times are exact: seconds with as many decimals as they need.
  * `slow` is given where it differs from `at`. Nonces are hex, without the zeros at the end.
  *
@@ -40,15 +40,14 @@ int trace_event_parse(const char *line, struct trace_event *ret, struct trace_er
 int trace_command_parse(const char *line, struct lease_command *ret, struct trace_error *ret_error);
 
 /*
- * A whole state, as hex with runs of zeros folded ("~120"). It is for the same build only, and says so: what
- * cannot be misread needs no version of every field. Parsing refuses a state of another layout.
+ * A whole state as hex, with runs of zeros compressed ("~120~"). The line names its build, and the parser
+ * refuses any other layout. So the fields need no versions.
  */
 int trace_state_print(const struct lease *lease, char *buf, size_t size);
 int trace_state_parse(const char *line, struct lease *ret, struct trace_error *ret_error);
 
-/* A configuration as a scenario says it ("config member=m1 ttl=20000ms …"), with the times that are not the
- * usual ones. */
+/* Prints a configuration in scenario syntax ("config member=m1 ttl=20000ms …"). Omits default times. */
 int trace_config_print(const struct lease_config *config, char *buf, size_t size);
 
-/* Where a member stands, in a few words for people: "leader epoch=4 left=12.3s". */
+/* A short summary of a member's state: "leader epoch=4 left=12.3s". */
 int trace_summary_print(const struct lease *lease, char *buf, size_t size);

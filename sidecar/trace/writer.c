@@ -13,7 +13,7 @@ static const char end_line[] = "end\n";
 
 struct buffer {
     size_t length;
-    size_t turn; /* from here on it belongs into a new file; SIZE_MAX: nothing does */
+    size_t turn; /* text from this offset goes to a new file; SIZE_MAX: none */
     char text[TRACE_WRITER_QUEUE];
 };
 
@@ -24,12 +24,12 @@ struct trace_writer {
 
     /* under the lock */
     struct buffer *filling;
-    bool broken;      /* something was lost: the next step can only follow on a new opening */
-    bool wants_turn;  /* the file is full: the next segment begins a new one */
-    uint64_t missing; /* steps lost since the last opening; the next one that finds room says so */
+    bool broken;      /* steps were lost: a new segment must start */
+    bool wants_turn;  /* the file is full: the next segment starts a new file */
+    uint64_t missing; /* lost steps, to report in the next segment header */
     struct trace_writer_counts counts;
 
-    /* the thread's, once it runs */
+    /* used only by the thread, once it runs */
     struct buffer *writing;
     int fd; /* -1: to be opened */
     uint64_t size;
@@ -61,7 +61,7 @@ static int turn_file(struct trace_writer *r)
     return open_file(r);
 }
 
-/* All of it, or nothing. */
+/* Writes all of @text, or nothing. */
 static int append(struct trace_writer *r, const char *text, size_t length)
 {
     size_t done = 0;
@@ -92,7 +92,7 @@ static int append(struct trace_writer *r, const char *text, size_t length)
     return 0;
 }
 
-/* 0, or negative errno with what is lost. */
+/* Returns 0, or negative errno with the lost steps in @ret_lost. */
 static int write_buffer(struct trace_writer *r, const struct buffer *b, struct trace_loss *ret_lost)
 {
     size_t before = b->turn < b->length ? b->turn : b->length, done = 0;
@@ -112,7 +112,7 @@ static int write_buffer(struct trace_writer *r, const struct buffer *b, struct t
 
 /* ------------------------------------------------------------------ the thread */
 
-/* What waits follows on what was lost: it is lost too, and a new segment begins. The lock is held. */
+/* The queued steps depend on the lost steps, so drop them too and start a new segment. The lock is held. */
 static void lose(struct trace_writer *r, const struct buffer *failed, struct trace_loss *lost)
 {
     trace_lose(r->filling->text, r->filling->length, lost);
@@ -156,7 +156,7 @@ static void work(void *userdata)
 
 /* ------------------------------------------------------------------ the loop's side */
 
-/* The lock is held. Where there is no room the next step tries again. */
+/* The lock is held. If there is no room, the next step tries again. */
 static void open_segment(struct trace_writer *r, enum trace_why why, const struct lease *state)
 {
     struct buffer *b = r->filling;
@@ -241,7 +241,7 @@ static int prepare(struct trace_writer *r, const char *path, uint64_t bound, con
         r->old_path = NULL;
     if (!r->path || !r->old_path || !r->lease || !r->filling || !r->writing)
         return -ENOMEM;
-    int s = trace_file_check_old(r->old_path); /* now, not only when there is a need to turn */
+    int s = trace_file_check_old(r->old_path); /* fail now, not at the first rotation */
 
     if (s == 0)
         s = open_file(r);

@@ -1,15 +1,14 @@
 #pragma once
 /*
- * Records on disk, in a thread of its own: the loop hands over text and goes on, however slow the disk is.
+ * The trace writer writes to disk in its own thread, so a slow disk never blocks the loop.
  *
- * Two files: PATH is the newer, PATH.1 what came before; at half of the bound PATH takes the place of PATH.1.
- * A restarted sidecar goes on in PATH with a new segment. What cannot be kept (the queue is full, the disk is
- * full) is dropped, and the next segment says how many steps that was. A file that is there already must
- * be a recording, and nobody else's: a wrong path costs nobody a file.
+ * There are two files. At half of the size limit, PATH is renamed to PATH.1. A restarted sidecar appends a
+ * new segment to PATH. If the queue or the disk is full, steps are dropped, and the next segment says how
+ * many. An existing file must be a trace of this user, so a wrong path destroys no file.
  */
 #include "trace/format.h"
 
-#define TRACE_WRITER_QUEUE 131072      /* bytes that may wait */
+#define TRACE_WRITER_QUEUE 131072      /* queue size in bytes */
 #define TRACE_WRITER_BOUND (32u << 20) /* bytes on disk, of both files together */
 
 struct trace_writer;
@@ -19,8 +18,9 @@ struct trace_writer_counts {
     int error;                  /* negative errno of the last write; 0: it went well */
 };
 
-/* Opens the file and records @state, which is the one before the first step. 0, or negative errno:
- * -EINVAL: not a regular file of this user, or no recording; -EEXIST: the same of @path.1. @path is copied.
+/*
+ * Opens the file and writes @state, the state before the first step. Copies @path. Returns 0 or negative
+ * errno. -EINVAL: not a regular file of this user, or not a trace. -EEXIST: the same for @path.1.
  */
 int trace_writer_new(const char *path, uint64_t bound, const char *lease, const struct lease *state,
                      struct trace_writer **ret);
@@ -31,6 +31,8 @@ void trace_writer_put(struct trace_writer *trace_writer, const char *text, size_
 
 void trace_writer_counts(struct trace_writer *trace_writer, struct trace_writer_counts *ret);
 
-/* Writes what waits and the end, for @patience_ns at most: a disk that hangs is left to the end of the
- * process. */
+/*
+ * Writes the queued text and the end line. Waits at most @patience_ns. If the disk hangs, the thread stays
+ * until the process exits.
+ */
 void trace_writer_end(struct trace_writer *trace_writer, uint64_t patience_ns);
