@@ -1,14 +1,14 @@
 /* What an event says goes into the state. Nothing is decided here. */
 #include "core/internal.h"
 
-/* What lies above comes from a row edited by hand, and is not to be counted on. */
+/* Ignores an epoch above the limit: it comes from a row that was edited by hand. */
 static void remember_epoch(struct lease *l, uint64_t epoch)
 {
     if (epoch <= LEASE_EPOCH_MAX)
         l->epoch_seen = max_u64(l->epoch_seen, epoch);
 }
 
-/* R8: a claim on its way must end above what others remember, also if that is the very number it chose. */
+/* R8: an open claim must end above every epoch that others remember. An equal epoch is not enough. */
 static void outrun_claim(struct lease *l, uint64_t epoch)
 {
     if (l->claim_open && !l->claim_resume && epoch >= l->claim_epoch && epoch <= LEASE_EPOCH_MAX)
@@ -21,13 +21,13 @@ static void absorb_start(struct lease *l, const struct lease_memory *m, struct l
     l->started = true;
     l->name_previous = m->incarnation;
     remember_epoch(l, m->epoch_seen);
-    remember_epoch(l, m->epoch); /* a file says both, and need not be of our own making */
+    remember_epoch(l, m->epoch); /* the file has both epochs, and we may not have written it */
     l->epoch_saved = l->epoch_seen;
     l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
     l->poll_fast_ns = l->now.fast_ns;
-    l->guardian_failed_fast_ns = l->now.fast_ns; /* there is none yet */
+    l->guardian_failed_fast_ns = l->now.fast_ns; /* no guardian runs yet */
     l->owes_stop = !m->rebooted && !nonce_is_zero(&m->nonce);
-    if (m->rebooted) /* nothing to resume, but maybe a lease that nobody else can give back before its end */
+    if (m->rebooted) /* nothing to resume, but there may be a lease that only we can release early */
         l->dead_nonce = l->left_nonce = m->nonce;
     if (m->rebooted || nonce_is_zero(&m->nonce) || m->remaining_ns == 0 || m->epoch == 0 ||
         m->epoch > LEASE_EPOCH_MAX) {
@@ -52,7 +52,7 @@ static void absorb_start(struct lease *l, const struct lease_memory *m, struct l
     c->guard.nonce = m->nonce;
 }
 
-/* R8: what an answer says has been seen, also if nobody waits for that answer any more. */
+/* R8: remember the epochs of every answer, even if we no longer wait for that answer. */
 static void see_epochs(struct lease *l, const struct lease_row *row)
 {
     if (!nonce_equal(&row->version.nonce, &l->claim_nonce))
@@ -66,7 +66,7 @@ static void absorb_read(struct lease *l, const struct lease_event *e, struct lea
     if (e->read.answer == LEASE_ANSWER_ROW)
         see_epochs(l, &e->read.row);
     if (l->op.id == 0 || l->op.is_write || e->read.op != l->op.id)
-        return; /* given up on earlier */
+        return; /* we no longer wait for this answer */
     struct lease_op op = l->op;
 
     l->op.id = 0;
@@ -129,7 +129,7 @@ static void absorb_saved(struct lease *l, const struct lease_event *e)
     l->save_id = 0;
     if (!e->saved.ok) {
         l->attempt_fast_ns = add_ns(l->now.fast_ns, l->config.timing.ttl_ns / 20);
-        if (l->role == LEASE_FENCED) /* nothing can be given back: then whether it is gone is what counts */
+        if (l->role == LEASE_FENCED) /* we cannot release, so check whether the lease is gone */
             l->settle = true;
         return;
     }
@@ -147,7 +147,7 @@ static bool told_of(const struct lease_event *e, const char *name)
     return false;
 }
 
-/* Names come and go. Without room, one that the database told nothing of this time makes some. */
+/* If the table is full, reuses the slot of a member that this event does not list. */
 static struct lease_peer *new_peer(struct lease *l, const struct lease_event *e)
 {
     if (l->peer_count < LEASE_MEMBERS_MAX)
@@ -173,7 +173,7 @@ static struct lease_peer *find_peer(struct lease *l, const struct lease_event *e
     return p;
 }
 
-/* R11: alive is who moved lately, on our own clock; a first sight is not yet a movement. */
+/* R11: a member is alive if its heartbeat changed recently, on our clock. The first sight is no change. */
 static void absorb_members(struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++) {
@@ -194,7 +194,7 @@ static void absorb_members(struct lease *l, const struct lease_event *e)
     }
 }
 
-/* R12: asked for now, sent at once. What of it the database confirms is another matter. */
+/* R12: the request is sent at once. The hold counts only when the database confirms it. */
 static void absorb_hold(struct lease *l, const struct lease_event *e)
 {
     bool hold = e->request.kind == LEASE_REQUEST_HOLD;
@@ -224,7 +224,7 @@ static void absorb_request(struct lease *l, const struct lease_event *e)
     l->leave_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
-/* They count from the next decision on: what was counted against the old ones stays. */
+/* New settings apply from the next decision. Failure and restart counts are kept. */
 static void absorb_settings(struct lease *l, const struct lease_event *e)
 {
     l->config.priority = e->settings.priority;
@@ -235,8 +235,10 @@ static void absorb_settings(struct lease *l, const struct lease_event *e)
     l->config.stop_timeout_ns = e->settings.stop_timeout_ns;
 }
 
-/* R9: what was asked about an earlier start says nothing about this one, and only one that leads is judged:
- * while it is being started or stopped it need not answer. */
+/*
+ * R9: ignores an answer about an earlier start. Only a leader's controller is judged: during promote or
+ * demote it does not have to answer.
+ */
 static void absorb_health(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER || e->health.epoch != l->own.epoch)
@@ -245,13 +247,13 @@ static void absorb_health(struct lease *l, const struct lease_event *e)
     l->health_good = l->starting && e->health.healthy;
 }
 
-/* A check that is under way may have looked before it ended: another one follows. */
+/* A running check may have looked before the process ended, so schedule another check. */
 static void absorb_ended(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER)
         return;
     l->check_fast_ns = l->now.fast_ns;
-    if (l->starting && !e->ended.left) { /* what was excused stays so; from now on bad answers count */
+    if (l->starting && !e->ended.left) { /* forget earlier bad answers; new bad answers count */
         l->starting_ended = true;
         l->check_failures = l->health_failures = 0;
     }

@@ -2,7 +2,7 @@
  */
 #include "core/internal.h"
 
-/* Keeps the hold alive: settles what is unclear, renews what is due. True when a statement was sent. */
+/* Keeps the lease alive: settles unclear writes, and renews when due. True if a statement was sent. */
 bool drive_renewal(struct lease *l, struct lease_commands *out)
 {
     if (!l->holding || !may_send(l))
@@ -49,8 +49,10 @@ static bool handover_due(struct lease *l)
     return l->now.fast_ns >= l->leave_fast_ns;
 }
 
-/* R5: without a guardian nobody fences when we can't. One that dies is started again; if that takes as long
-   as its fence may, or it dies again, it is no safety net. */
+/*
+ * R5: without a guardian, nothing fences if the sidecar fails. A dead guardian is restarted. We count as
+ * unguarded if the restart takes K+M, or if the guardian dies again.
+ */
 uint64_t unguarded_from(const struct lease *l)
 {
     return add_ns(l->guardian_failed_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
@@ -62,7 +64,7 @@ bool unguarded(const struct lease *l)
            (!l->guardian_up && l->now.fast_ns >= unguarded_from(l));
 }
 
-/* What ends leading (or promoting), whatever the controller does. True when the role changed. */
+/* Reasons to stop leading or promoting that do not depend on the controller. True if the role changed. */
 static bool must_leave(struct lease *l, struct lease_commands *out)
 {
     if (l->fencing) {
@@ -84,7 +86,7 @@ static bool must_leave(struct lease *l, struct lease_commands *out)
     return true;
 }
 
-/* Its end is noticed when it happens: without a pause all restarts would be used up within a second. */
+/* We notice a controller's exit at once. Without a pause, all restarts would be used within a second. */
 static uint64_t restart_pause_ns(uint32_t used)
 {
     return used == 0 ? 0 : used == 1 ? LEASE_NS_PER_S : 5 * LEASE_NS_PER_S;
@@ -101,8 +103,8 @@ static void controller_failed(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * R9: a controller may need minutes after its promote hook until its API answers. Until the first good answer
- * bad ones are counted, and excused. That it is stopped is never excused.
+ * R9: after its promote hook, a controller may need minutes until its API answers. Until the first good
+ * answer, bad answers are counted but tolerated. The answer "stopped" is never tolerated.
  */
 static bool excused(const struct lease *l)
 {
@@ -124,7 +126,7 @@ static void watch_start(struct lease *l, struct lease_commands *out)
     }
 }
 
-/* The two count apart: neither makes up for the other. */
+/* Check hook and health URL have separate counts. A success resets only its own count. */
 static bool answers_badly(const struct lease *l)
 {
     uint32_t most = l->check_failures > l->health_failures ? l->check_failures : l->health_failures;
@@ -132,7 +134,7 @@ static bool answers_badly(const struct lease *l)
     return most > 0 && most >= l->config.check_failures;
 }
 
-/* True: it is stopped. */
+/* True: the controller is stopped. */
 static bool take_check(struct lease *l, struct lease_commands *out)
 {
     if (l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns) {
@@ -166,7 +168,7 @@ static bool has_failed(struct lease *l, struct lease_commands *out)
         return false;
     if (l->starting && !l->starting_ended) {
         emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
-        /* Once more here would take as long: it is another member's turn. */
+        /* A restart on this host would take just as long, so let another member try. */
         l->restarts_used = l->config.restarts;
     }
     return true;
@@ -193,7 +195,7 @@ static void decide_leader(struct lease *l, struct lease_commands *out)
     drive_renewal(l, out);
 }
 
-/* What was found unhealthy earlier is not this start's fault. */
+/* Earlier failed checks do not count against this start. */
 void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reason reason)
 {
     l->check_failures = 0;
@@ -255,8 +257,8 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
     case LEASE_START_RENEW:
         if (l->claim_resume)
             l->start = LEASE_START_CHECK;
-        else /* The epoch is new if the claim was confirmed in time. One that landed late may have met a row
-                that went back behind it, and a resume left us the epoch of an earlier start (R8, R9). */
+        else /* The epoch is new only if the claim was confirmed in time. A late claim may have hit a row that
+                went back. A resume leaves the epoch of an earlier start (R8, R9). */
             l->start = l->start == LEASE_START_CLAIM && l->own.epoch == l->claim_epoch ? LEASE_START_SAVE
                                                                                        : LEASE_START_BUMP;
         break;
@@ -272,7 +274,7 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
             return;
     }
     if (l->start > LEASE_START_BUMP && l->epoch_seen > l->own.epoch)
-        l->start = LEASE_START_BUMP; /* R8: somebody remembers more */
+        l->start = LEASE_START_BUMP; /* R8: a member remembers a higher epoch */
     if (l->start == LEASE_START_BUMP && may_send(l) && !l->settle)
         send_write(l, out, LEASE_WRITE_BUMP);
     if (l->start == LEASE_START_SAVE) {
@@ -287,14 +289,14 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
         promote(l, out);
 }
 
-/* A claim without a confirmed hold: settle it, write it again, or let it rest. */
+/* Handles an unconfirmed claim: settle it, write it again, or give up. */
 static void drive_claim(struct lease *l, struct lease_commands *out)
 {
     uint64_t patience = add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
 
     if (!l->claim_open || (l->controller_stopped && (l->stop_wanted || l->now.fast_ns >= patience))) {
         if (l->op.id != 0 && l->op.is_write && l->claim_open)
-            return; /* its answer, or its time-out, comes first */
+            return; /* wait for the claim's answer or time-out */
         fence(l, out, LEASE_REASON_LOST);
         return;
     }

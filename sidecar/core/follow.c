@@ -12,8 +12,8 @@ static uint64_t row_ttl(const struct lease_row *row)
 }
 
 /*
- * How long a row that may have lost commits is watched (R4): the holder that it forgot may count on the
- * configured ttl, or on the longer one of a hold (R12) that we saw.
+ * How long to watch a row that may have lost commits (R4). A forgotten holder may rely on the configured ttl,
+ * or on the longer ttl of a hold (R12) that we saw.
  */
 uint64_t distrust_ns(const struct lease *l)
 {
@@ -26,8 +26,8 @@ static bool never_held(const struct lease *l)
 }
 
 /*
- * A row that was deleted and made again, between two of our reads: it keeps its epoch, but nobody has counted
- * in it yet. Whoever held the old one may still count on it, so it is watched (R4).
+ * Was the row deleted and created again between two reads? Such a row keeps its epoch, but its counter starts
+ * again. The old holder may still rely on its lease, so we watch the row (R4).
  */
 static bool made_again(const struct lease *l, const struct lease_row *row)
 {
@@ -37,7 +37,7 @@ static bool made_again(const struct lease *l, const struct lease_row *row)
            row->version.counter < l->row.version.counter && row->state == LEASE_ROW_FREE;
 }
 
-/* Asked to let another member lead: that is why it backs off. */
+/* True if this member backs off because an operator asked for another leader. */
 static bool stands_back(const struct lease *l)
 {
     return l->role == LEASE_FOLLOWER &&
@@ -45,9 +45,8 @@ static bool stands_back(const struct lease *l)
 }
 
 /*
- * Has another member held the lease since we gave it away? Of a free row the holder is the last one: it may
- * have come and gone between two of our reads. A node that lags may still show whoever led before us, in an
- * older epoch.
+ * Has another member held the lease since we released it? A free row names its last holder, which may have
+ * led between two of our reads. A lagging node may still show the leader before us, with an older epoch.
  */
 static bool another_led(const struct lease *l, const struct lease_row *row)
 {
@@ -56,8 +55,8 @@ static bool another_led(const struct lease *l, const struct lease_row *row)
 }
 
 /*
- * The lease that we saw held was given back since, so its controller is stopped. Who held it in a hold (R12)
- * counts on nothing any more: commits that may be lost are watched for as a holder of an ordinary ttl.
+ * The lease was released, so its controller is stopped. The last holder no longer relies on a hold (R12). If
+ * commits may be lost, watching for an ordinary ttl is now enough.
  */
 void forget_held_ttl(struct lease *l)
 {
@@ -68,7 +67,7 @@ void forget_held_ttl(struct lease *l)
     l->quorum_ok_slow_ns = min_u64(l->quorum_ok_slow_ns, watched);
 }
 
-/* What an earlier boot of this host held is still renewed: our file is a copy, and must not say so again. */
+/* The lease of our "earlier boot" is still being renewed. So our state file is a copy: erase its lease. */
 static void distrust_file(struct lease *l)
 {
     l->dead_nonce = l->left_nonce = (struct lease_nonce){{0}};
@@ -84,19 +83,19 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
         l->instance = e->read.instance;
         l->instance_ok_slow_ns = add_ns(now, sub_ns(distrust_ns(l), e->read.instance_up_ns));
     }
-    /* One that is renewed in its handover, because its stop is not confirmed, is no news (R6). */
+    /* A handover is renewed while its stop is unconfirmed (R6). That does not restart quick polling. */
     if (!l->row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
         row->state != l->row.state) {
         if (row->state != LEASE_ROW_HELD) {
             l->quick_until_fast_ns =
                 add_ns(l->now.fast_ns,
                        add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
-            /* It may be over before the read that is already planned. */
+            /* The handover may end before the next planned read. */
             l->poll_fast_ns = min_u64(l->poll_fast_ns, add_ns(l->now.fast_ns, QUICK_POLL_NS));
         }
     }
     if (stands_back(l) && another_led(l, row))
-        l->backoff_fast_ns = 0; /* should that one fail, or give it back, we are there again */
+        l->backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
     if (l->row_known && !nonce_is_zero(&l->dead_nonce) && nonce_equal(&row->version.nonce, &l->dead_nonce) &&
         !version_equal(&row->version, &l->row.version))
         distrust_file(l);
@@ -109,7 +108,7 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
         l->row_since_slow_ns = now;
         l->row_ttl_ns = l->config.timing.ttl_ns; /* at least: a ttl edited by hand may be too short */
     }
-    /* Somebody started above everything remembered: should the row go back once more, that is news (R8). */
+    /* A member started above all known epochs. The next regression raises a new alarm (R8). */
     if (l->row_known && row->version.epoch > l->row.version.epoch && row->version.epoch >= l->epoch_seen &&
         row->state == LEASE_ROW_HELD)
         l->regression = false;
@@ -121,7 +120,7 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
     l->row.target[LEASE_NAME_MAX] = '\0';
     l->row_known = true;
     l->row_missing = false;
-    /* It has moved on: should the row go back, it is not ours to give away. */
+    /* The row has another nonce now. Even if the row goes back, we must not release it. */
     if (!nonce_equal(&row->version.nonce, &l->left_nonce))
         l->left_nonce = (struct lease_nonce){{0}};
     l->left_tried = false;
@@ -132,11 +131,11 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
 }
 
 /*
- * When the row, as it stands, may be taken, on the slow clock.
+ * When the current row may be taken, on the slow clock.
  *
- * After a restart or without quorum commits may be lost that were acknowledged, and a row that we saw stand
- * still may have been something else meanwhile: then the watch begins anew, also for a held row, whose holder
- * may count on a renewal that it forgot (R4).
+ * A server restart or a loss of quorum can lose acknowledged commits. A row that looks unchanged may then
+ * have changed in between, so the watch starts again. This includes a held row: its holder may rely on a
+ * renewal that the database lost (R4).
  */
 uint64_t takeable_slow_ns(const struct lease *l)
 {
@@ -199,12 +198,12 @@ static bool target_waits(const struct lease *l)
         return false;
     for (uint32_t i = 0; i < l->peer_count; i++)
         if (strcmp(l->peers[i].member.name, l->row.target) == 0)
-            /* We may have started just now, and not have seen it move yet. */
+            /* We may have just started, and not have seen the target's heartbeat change yet. */
             return l->peers[i].moved_slow_ns == 0 || lease_alive(l, &l->peers[i]);
     return false;
 }
 
-/* takeable, plus the turn that is ours */
+/* When the row may be taken, plus the wait for our turn. */
 uint64_t attempt_slow_ns(const struct lease *l)
 {
     uint64_t at = add_ns(takeable_slow_ns(l), lease_rank(l) * RANK_STEP_NS);
@@ -215,8 +214,8 @@ uint64_t attempt_slow_ns(const struct lease *l)
 }
 
 /*
- * The version that an unsettled claim waits for is not there, and for a whole watch nothing has moved: the
- * row went back behind it. It must not keep us from competing for ever.
+ * The row differs from the version that our unsettled claim expects, and was unchanged for a whole watch. So
+ * the row went back to before the claim. Such a claim must not keep us from competing for ever.
  */
 static bool claim_dead(const struct lease *l)
 {
@@ -224,7 +223,7 @@ static bool claim_dead(const struct lease *l)
            l->now.slow_ns >= add_ns(l->row_since_slow_ns, distrust_ns(l));
 }
 
-/* Elections only: a leader that is no longer fit leads on, and a restart in place is no election. */
+/* For elections only. An unfit leader keeps leading, and a restart on this host is not an election. */
 static bool electable(const struct lease *l)
 {
     return l->config.priority != 0 && l->fit && !(l->drifted && l->config.require_match);
@@ -246,7 +245,7 @@ uint32_t lease_priority_now(const struct lease *l)
     return able ? l->config.priority : 0;
 }
 
-/* What a check was about to say is not known: it is due again. */
+/* Kills a running check. Its result is unknown, so the next check is due at once. */
 static void cut_check(struct lease *l, struct lease_commands *out)
 {
     if (l->hook_id != 0)
@@ -269,8 +268,7 @@ static void claim(struct lease *l, struct lease_commands *out)
         l->claim_expected = l->row.version;
         memcpy(l->claim_nonce.bytes, l->entropy, sizeof l->claim_nonce.bytes);
         l->claim_epoch = new_epoch;
-    } else if (l->claim_resume) { /* what it would have resumed is over: an acquisition, with an epoch of its
-                                     own */
+    } else if (l->claim_resume) { /* too late to resume: acquire with a new epoch */
         l->claim_resume = false;
         l->claim_epoch = new_epoch;
     }
@@ -283,8 +281,8 @@ static void claim(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * A check may take longer than its interval, so that the next one is due by now. This answer counts for half
- * an interval all the same: a release waits for one that counts (R6), and would wait for ever.
+ * A check may take longer than its interval, so the next check may already be due. The answer still stays
+ * valid for half an interval. Otherwise a release, which needs a valid answer (R6), would wait for ever.
  */
 static void stopped_still(struct lease *l)
 {
@@ -293,7 +291,9 @@ static void stopped_still(struct lease *l)
         max_u64(l->check_fast_ns, add_ns(l->now.fast_ns, l->config.timing.check_interval_ns / 2));
 }
 
-/* R13: nobody else starts the controller. A check that fails again and again can't tell: it is stopped too.
+/*
+ * R13: only the leader's sidecar starts the controller. True if the controller must be stopped: it runs, or
+ * the check keeps failing.
  */
 bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs)
 {
@@ -320,7 +320,7 @@ bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs)
     return false;
 }
 
-/* R11: a stop may take a minute, in which only one of us need look that often. */
+/* R11: a stop may take a minute. Only the next leader needs to poll quickly during that time. */
 static bool is_next(const struct lease *l)
 {
     return lease_rank(l) == 0 && !target_waits(l);
@@ -330,7 +330,7 @@ static void poll_row(struct lease *l, struct lease_commands *out)
 {
     if (!may_send(l) || l->now.fast_ns < l->poll_fast_ns)
         return;
-    /* A handover that we could take: not while the row must be watched, nor while we may not compete. */
+    /* Poll quickly only if we could take over: the row needs no watch, and we may compete. */
     bool quick = l->row_known && l->row.state != LEASE_ROW_HELD && !l->row_suspect && may_compete(l) &&
                  l->now.fast_ns < l->quick_until_fast_ns && is_next(l);
 
@@ -338,7 +338,7 @@ static void poll_row(struct lease *l, struct lease_commands *out)
     send_read(l, out, false, false);
 }
 
-/* A claim that was given up on took place after all. */
+/* True if a claim was applied after we had given up on it. */
 static bool late_claim_landed(const struct lease *l)
 {
     return may_send(l) && l->row_known && l->row.state != LEASE_ROW_FREE && !l->fencing && l->claim_open &&
@@ -346,9 +346,9 @@ static bool late_claim_landed(const struct lease *l)
 }
 
 /*
- * What an earlier boot of this host held is dead, also where a hold (R12) makes the lease last for hours. Our
- * file says so, and a file can be copied: a holder that lives and reaches the database renews within an
- * ordinary ttl, and shows that it does.
+ * The holder from an earlier boot of this host is dead, even if a hold (R12) makes its lease last for hours.
+ * But our state file may be a copy. So we watch for an ordinary ttl: a live holder that reaches the database
+ * renews within that time.
  */
 static bool surely_dead(const struct lease *l)
 {
@@ -356,7 +356,10 @@ static bool surely_dead(const struct lease *l)
            l->now.slow_ns >= add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->config.timing.ttl_ns));
 }
 
-/* The row still says what we gave up, and the stop was confirmed: the others need not wait for its end. */
+/*
+ * The row still shows the lease that we left, and the stop is confirmed. A release saves the other members
+ * the wait.
+ */
 static bool left_behind(const struct lease *l)
 {
     return l->row_known && l->row.state != LEASE_ROW_FREE && l->saved_erased && !l->left_tried &&
@@ -369,7 +372,7 @@ void decide_follower(struct lease *l, struct lease_commands *out)
     bool writing = l->op.id != 0 && l->op.is_write;
     bool runs;
 
-    if (l->guardian_failures >= GUARDIAN_DEATHS_MAX) { /* not one to lead for a while */
+    if (l->guardian_failures >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
         l->guardian_failures = 0;
         l->backoff_fast_ns = max_u64(l->backoff_fast_ns, add_ns(l->now.fast_ns, l->config.timing.ttl_ns));
     }
@@ -386,11 +389,11 @@ void decide_follower(struct lease *l, struct lease_commands *out)
         leave(l, out, runs ? LEASE_REASON_ROGUE : LEASE_REASON_UNHEALTHY);
         return;
     }
-    if (late_claim_landed(l) && !electable(l)) { /* R11: not to be led with, so it is given back */
+    if (late_claim_landed(l) && !electable(l)) { /* R11: we may not lead, so release the lease */
         l->claim_open = false;
         l->left_nonce = l->claim_nonce;
     }
-    if (late_claim_landed(l)) { /* ours to renew, or to give back */
+    if (late_claim_landed(l)) { /* the lease is ours: renew or release it */
         l->start = LEASE_START_CLAIM;
         l->settle = true;
         cut_check(l, out);
@@ -406,8 +409,9 @@ void decide_follower(struct lease *l, struct lease_commands *out)
         return;
     }
     if (may_send(l) && may_compete(l) && l->now.slow_ns >= attempt_slow_ns(l)) {
-        /* R4: that it stood unchanged until now is what a read of now says. On an old one, in a network that
-         * is cut, a claim would be sent that lands whenever the row looks so again: after a loss, or by hand.
+        /*
+         * R4: only a fresh read proves that the row is still unchanged. In a network partition, a claim based
+         * on an old read could land whenever that version returns (lost commits, manual edit).
          */
         if (l->row_read_fast_ns == l->now.fast_ns) {
             claim(l, out);

@@ -1,10 +1,10 @@
 /*
- * Of two live incarnations with one name the newcomer refuses (R10): cloned configuration must not look like
- * one member. Who holds the lease is decided by nonce, never by name; this is about telling members apart.
+ * If two live sidecars have the same name, the newer sidecar exits (R10). Hosts with a cloned configuration
+ * must not look like one member. Names only tell members apart: the nonce decides who holds the lease.
  *
- * The row of our name in the member table carries the incarnation that wrote it. It is ours to take when
- * nobody wrote it, when its writer ended in order or was the sidecar before us on this host, or when its
- * heartbeat stood still for so long that it can't be alive. If it moves, somebody else lives.
+ * Our row in the member table carries the incarnation that wrote it. We may take the row if it has no writer,
+ * or if the writer exited cleanly or was the previous sidecar on this host. We may also take it if its
+ * heartbeat has stopped for long enough. If the heartbeat changes, another sidecar is alive.
  */
 #include "core/internal.h"
 
@@ -26,7 +26,7 @@ static void name_is_ours(struct lease *l, bool take)
 static void double_found(struct lease *l, struct lease_commands *out)
 {
     emit_note(l, out, LEASE_NOTE_DOUBLE, LEASE_REASON_DOUBLE);
-    if (l->holding) { /* whoever leads keeps the name: the other one sees this and ends */
+    if (l->holding) { /* the holder keeps the name; the other sidecar sees this and exits */
         name_is_ours(l, true);
         return;
     }

@@ -6,8 +6,8 @@
 
 #define lease_assert(cond) ((cond) ? (void)0 : lease_assert_failed(#cond, __FILE__, __LINE__))
 
-#define FAILED_STOP_NS      (3 * LEASE_NS_PER_S) /* of a controller that has failed: it may hang */
-#define LEAST_STOP_NS       (1 * LEASE_NS_PER_S) /* a hook that is a shell script needs that on a busy host */
+#define FAILED_STOP_NS      (3 * LEASE_NS_PER_S)    /* to stop a failed controller, which may hang */
+#define LEAST_STOP_NS       (1 * LEASE_NS_PER_S)    /* a shell script needs this long on a busy host */
 #define RANK_STEP_NS        (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
 #define QUICK_POLL_NS       (10 * LEASE_NS_PER_MS)  /* while a handover is under way */
 #define ANNOUNCE_SLACK_NS   (50 * LEASE_NS_PER_MS)
@@ -40,13 +40,13 @@ static inline uint64_t min_u64(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* a + b, held below LEASE_NEVER: times far away stay far away. */
+/* a + b, saturating just below LEASE_NEVER. */
 static inline uint64_t add_ns(uint64_t a, uint64_t b)
 {
     return a > LEASE_NEVER - 1 - b ? LEASE_NEVER - 1 : a + b;
 }
 
-/* a - b, not below zero: a deadline nearer than its lead is due now. */
+/* a - b, saturating at zero. A time of zero is due now. */
 static inline uint64_t sub_ns(uint64_t a, uint64_t b)
 {
     return a > b ? a - b : 0;
@@ -67,10 +67,10 @@ void become(struct lease *l, struct lease_commands *out, enum lease_role role, e
 /* absorb.c: what an event says goes into the state; nothing is decided. */
 void absorb(struct lease *l, const struct lease_event *event, struct lease_commands *out);
 
-/* identity.c: is our name ours alone (R10)? */
+/* identity.c: does another sidecar use our name (R10)? */
 void absorb_identity(struct lease *l, const struct lease_event *event, struct lease_commands *out);
 
-/* send.c: statements, and what the disk is told. */
+/* send.c: statements, and saves of the state file. */
 bool may_send(const struct lease *l);
 void send_read(struct lease *l, struct lease_commands *out, bool causal, bool controller_endpoint);
 void send_write(struct lease *l, struct lease_commands *out, enum lease_write kind);
@@ -79,7 +79,7 @@ bool shorten_saved(struct lease *l, struct lease_commands *out);
 uint64_t demote_point(const struct lease *l);
 bool outlasts_ttl(const struct lease *l);
 
-/* settle.c: what the answers mean for our hold. */
+/* settle.c: what the answers mean for our lease. */
 void settle_answer(struct lease *l, struct lease_commands *out, const struct lease_op *op,
                    enum lease_answer answer, const struct lease_row *row);
 void expire_op(struct lease *l, struct lease_commands *out);
@@ -93,7 +93,7 @@ uint64_t unguarded_from(const struct lease *l);
 bool unguarded(const struct lease *l);
 void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reason reason);
 
-/* resume.c: booting, and going on with the lease that the sidecar before us held (R7). */
+/* resume.c: booting, and resuming the lease of the previous sidecar (R7). */
 void decide_boot(struct lease *l, struct lease_commands *out);
 void resume_check(struct lease *l, struct lease_commands *out);
 void resume_handover(struct lease *l);

@@ -3,8 +3,7 @@
 
 #define EDGE(to) (1u << (to))
 
-/* Legality is a table, decisions are code. DEMOTING never returns to LEADER: it starts anew, with a new
- * epoch. */
+/* The legal role changes. DEMOTING never returns to LEADER: a restart needs a new epoch. */
 static const uint8_t legal_edges[LEASE_ROLES] = {
     [LEASE_BOOT] = EDGE(LEASE_FOLLOWER) | EDGE(LEASE_ACQUIRING),
     [LEASE_FOLLOWER] = EDGE(LEASE_ACQUIRING) | EDGE(LEASE_DEMOTING),
@@ -28,7 +27,7 @@ void lease_init(struct lease *l, const struct lease_config *config)
     l->role = LEASE_BOOT;
     l->reason = LEASE_REASON_START;
     l->fit = !config->prechecked;
-    l->drifted = config->require_match; /* until our own row says that they match */
+    l->drifted = config->require_match; /* until our member row says that the files match */
     l->name = nonce_is_zero(&config->incarnation) ? LEASE_NAME_OURS : LEASE_NAME_OPEN;
 }
 
@@ -78,7 +77,7 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
     out->count = 0;
     lease_assert(!l->exited);
 
-    /* time: a shell whose clock stands still is harmless, one that goes back is not believed */
+    /* Time first. A clock that stands still is harmless. A clock that goes back is ignored. */
     l->now.fast_ns = max_u64(l->now.fast_ns, event->now.fast_ns);
     l->now.slow_ns = max_u64(l->now.slow_ns, event->now.slow_ns);
     memcpy(l->entropy, event->entropy, sizeof l->entropy);
@@ -91,15 +90,15 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
 }
 
 /*
- * What is due already was decided on in the step just taken: what still waits then waits for an answer, and
- * waking at once would only spin.
+ * Ignores times that are already due. The last step handled them, and any remaining work waits for an answer.
+ * Waking at once would be a busy loop.
  */
 static uint64_t earlier(const struct lease *l, uint64_t wake, uint64_t at)
 {
     return at > l->now.fast_ns && at < wake ? at : wake;
 }
 
-/* Everything that is due by itself on the holder's clock. */
+/* The earliest timer on the fast clock. */
 static uint64_t wake_fast(const struct lease *l)
 {
     uint64_t wake = LEASE_NEVER;
@@ -132,7 +131,7 @@ static uint64_t wake_fast(const struct lease *l)
         wake = earlier(l, wake, l->poll_fast_ns);
     if (rests)
         wake = earlier(l, wake, l->backoff_fast_ns);
-    if (l->role == LEASE_ACQUIRING || (l->stop_wanted && outlasts_ttl(l))) /* its patience */
+    if (l->role == LEASE_ACQUIRING || (l->stop_wanted && outlasts_ttl(l))) /* gives up after one ttl */
         wake = earlier(l, wake, add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns));
     return wake;
 }
@@ -147,7 +146,7 @@ struct lease_now lease_wake(const struct lease *l)
     if (l->role == LEASE_FOLLOWER && l->op.id == 0 && may_compete(l)) {
         uint64_t at = attempt_slow_ns(l);
 
-        /* Due already means that the next poll tries; it must not spin until then. */
+        /* If the attempt is already due, the next poll makes it. Do not spin until then. */
         if (at > l->now.slow_ns)
             wake.slow_ns = at;
     }

@@ -29,9 +29,9 @@ void kill_hook(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * R5: how long the demote hook may take while the database confirms the lease: no other member starts its
- * controller meanwhile. A planned stop has stop_timeout. A controller that has failed may hang, so it has
- * less. 0: only D, because the lease may end, or another controller may run.
+ * R5: how long the demote hook may take while the database confirms the lease. No other member starts its
+ * controller in that time. A planned stop gets stop_timeout. A failed controller may hang, so it gets less. 0
+ * means only D, because the lease may end, or another controller may run.
  */
 static uint64_t own_time_ns(const struct lease *l)
 {
@@ -40,7 +40,7 @@ static uint64_t own_time_ns(const struct lease *l)
 
     if (!l->holding || out_of_time(l) || unguarded(l) || l->epoch_seen > l->own.epoch)
         return 0;
-    if (l->stop == LEASE_STOP_CONFIRMED) /* what runs now was not started by us (R13) */
+    if (l->stop == LEASE_STOP_CONFIRMED) /* we did not start the controller that runs now (R13) */
         return 0;
     if (planned)
         return l->config.stop_timeout_ns;
@@ -58,7 +58,7 @@ void begin_stop(struct lease *l, struct lease_commands *out)
                                                                    : t->demote_budget_ns / 2;
     uint64_t own = own_time_ns(l);
 
-    if (!l->holding) /* no lease of ours runs out meanwhile */
+    if (!l->holding) /* we have no lease that could run out */
         budget = max_u64(budget, LEAST_STOP_NS);
     l->stop = own > budget ? LEASE_STOP_PATIENT : LEASE_STOP_DEMOTE;
     start_hook(l, out, LEASE_HOOK_DEMOTE, own > budget ? own : budget);
@@ -79,7 +79,7 @@ void begin_fence(struct lease *l, struct lease_commands *out)
     emit(out, LEASE_COMMAND_FENCE)->guard.epoch = l->armed_epoch;
 }
 
-/* From this answer on a confirmation counts for one check interval. */
+/* Notes a confirmed stop. The confirmation is valid for one check interval. */
 void stop_seen(struct lease *l)
 {
     l->controller_stopped = true;
@@ -105,7 +105,7 @@ void drive_stop(struct lease *l, struct lease_commands *out)
     enum lease_hook_result result = l->hook_result;
 
     if (l->stop == LEASE_STOP_PATIENT && !ended && own_time_ns(l) == 0) {
-        begin_stop(l, out); /* again, with what D leaves */
+        begin_stop(l, out); /* run the demote hook again, within D */
         return;
     }
     if (l->stop != LEASE_STOP_PATIENT && l->stop != LEASE_STOP_DEMOTE && l->stop != LEASE_STOP_CHECK)
@@ -131,8 +131,8 @@ void drive_stop(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * R13: who still holds the lease and waits for the database, or the disk, may do so for hours, and meanwhile
- * somebody starts the controller. False: it is not stopped any more, and is being stopped again.
+ * R13: a holder may wait hours for the database or the disk, and a rogue controller may start in that time.
+ * False: the stop is no longer confirmed, and a new stop has begun.
  */
 static bool still_stopped(struct lease *l, struct lease_commands *out)
 {
@@ -153,7 +153,7 @@ static bool still_stopped(struct lease *l, struct lease_commands *out)
     return false;
 }
 
-/* R6: nothing is given back on an old word. stop_unproven() asks anew in the step in which it becomes old. */
+/* R6: a release needs a recent confirmation. stop_unproven() checks again as soon as that expires. */
 bool stop_is_fresh(const struct lease *l)
 {
     return l->hook_id == 0 && l->check_failures == 0 && l->now.fast_ns < l->check_fast_ns;
@@ -180,7 +180,7 @@ void fence(struct lease *l, struct lease_commands *out, enum lease_reason reason
         return;
     if (l->controller_stopped) { /* nothing runs: losing the lease is no emergency */
         kill_hook(l, out);
-        if (l->role != LEASE_DEMOTING) /* that ends by itself, in this step, and backs off (R9) */
+        if (l->role != LEASE_DEMOTING) /* DEMOTING ends by itself in this step, and backs off (R9) */
             to_follower(l, out);
         return;
     }
@@ -189,8 +189,8 @@ void fence(struct lease *l, struct lease_commands *out, enum lease_reason reason
 }
 
 /*
- * Told to end, and the database has not said what became of the lease, or of its resume: what the disk has
- * lets the next start go on with it (R7).
+ * True if we shut down before the database has answered about the lease or its resume. We then keep the state
+ * file, so that the next start can resume (R7).
  */
 bool keeps_saved(const struct lease *l)
 {
@@ -214,9 +214,9 @@ void to_follower(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * R7: the stored deadline is gone from the disk before a release is sent. That of a hold (R12) goes no
- * earlier than the database has answered, in this very step: without it nobody could resume, and if no
- * release arrives then, all wait for the end of the hold.
+ * R7: erase the stored deadline before sending a release. During a hold (R12), erase it only if the database
+ * has answered in this step. Without the deadline no sidecar can resume. If the release then failed, all
+ * members would wait for the end of the hold.
  */
 static void release(struct lease *l, struct lease_commands *out)
 {
@@ -268,9 +268,9 @@ static void back_off(struct lease *l)
 }
 
 /*
- * Told to end, and for a whole ttl a hold that goes on for longer could not be given back: the database is
- * away, or the disk can't be written. Nothing of ours runs; what the disk has lets the next start go on with
- * it (R7).
+ * Lets a shutdown finish during a long hold, if no release was possible for a whole ttl: the database is
+ * unreachable, or the disk is not writable. Our controller is stopped. The next start can resume from the
+ * state file (R7).
  */
 static bool end_holding(struct lease *l, struct lease_commands *out)
 {
@@ -284,7 +284,7 @@ static bool end_holding(struct lease *l, struct lease_commands *out)
     forget_lease(l);
     l->stop = LEASE_STOP_NONE;
     l->restart = false;
-    become(l, out, LEASE_FOLLOWER, l->reason); /* which ends, in this step */
+    become(l, out, LEASE_FOLLOWER, l->reason); /* the follower exits in this step */
     return true;
 }
 
@@ -294,9 +294,8 @@ uint64_t fence_over(const struct lease *l)
 }
 
 /*
- * Told to end, and the check hook does not confirm the stop: it answers 1 where 3 is meant, say. Where
- * nothing of ours was started and no lease is held, that keeps nobody here for longer than one fence may
- * take. Else the end waits (R6).
+ * We shut down, but the check hook does not confirm the stop (for example, it exits with 1 instead of 3). If
+ * we started no controller and hold no lease, we exit after the time of one fence. Otherwise we wait (R6).
  */
 bool ends_unstopped(const struct lease *l)
 {
@@ -319,7 +318,7 @@ void decide_demoting(struct lease *l, struct lease_commands *out)
     }
     drive_stop(l, out);
     if (l->stop != LEASE_STOP_CONFIRMED) {
-        drive_renewal(l, out); /* R6: nobody else may start meanwhile */
+        drive_renewal(l, out); /* R6: no other member may start meanwhile */
         return;
     }
     if (!still_stopped(l, out))
@@ -327,8 +326,7 @@ void decide_demoting(struct lease *l, struct lease_commands *out)
     bool in_time = l->holding && l->deadline_ns != 0 && l->now.fast_ns < demote_point(l);
 
     if (l->restart && in_time && !l->stop_wanted && !l->handover && !l->fencing) {
-        /* A check that began during the pause must answer first: nothing starts beside a controller that
-         * somebody else has started (R13). */
+        /* Wait for a check that began during the pause: never start beside a rogue controller (R13). */
         if (l->now.fast_ns < l->restart_fast_ns || l->hook_id != 0) {
             drive_renewal(l, out);
             return;
@@ -340,7 +338,7 @@ void decide_demoting(struct lease *l, struct lease_commands *out)
         return;
     }
     if (l->stop_wanted && claim_under_way(l))
-        return; /* its answer, or its time-out, comes first: what it took is given back */
+        return; /* wait for the claim's answer or time-out; release if it succeeded */
     if (!l->holding || l->deadline_ns == 0 || l->now.fast_ns >= l->deadline_ns) {
         back_off(l);
         to_follower(l, out);

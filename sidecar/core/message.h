@@ -1,7 +1,7 @@
 #pragma once
 /*
- * What the shell tells the lease state machine (events), and what that orders (commands), with the values in
- * both. The rules for them are in lease.h.
+ * Events (from the shell to the lease state machine), commands (the other way), and the values in both. Their
+ * rules are in lease.h.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,14 +15,13 @@
 #define LEASE_COMMANDS_MAX 32
 #define LEASE_HOLD_MAX_NS  (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
 #define LEASE_NEVER        UINT64_MAX
-/* No honest history comes near. A row with more in epoch or counter is malformed: there is nothing above it.
- */
+/* Normal use never gets near this limit. A row with a higher epoch or counter is malformed. */
 #define LEASE_EPOCH_MAX ((UINT64_C(1) << 62) - 1)
 
 /* ------------------------------------------------------------------ values */
 
 struct lease_nonce {
-    uint8_t bytes[LEASE_NONCE_SIZE]; /* all zero: nobody */
+    uint8_t bytes[LEASE_NONCE_SIZE]; /* all zero: no holder */
 };
 
 struct lease_now {
@@ -48,10 +47,10 @@ struct lease_row {
     uint32_t ttl_ms;
     enum lease_row_state state;
     char holder[LEASE_NAME_MAX + 1]; /* of a free row: the last holder */
-    char target[LEASE_NAME_MAX + 1]; /* who is meant to take it next; empty: anybody */
+    char target[LEASE_NAME_MAX + 1]; /* the intended next holder; empty: any member */
     uint64_t epoch_table;            /* what the epoch table says; 0 when it has no row */
-    uint32_t hold_ms;                /* of a row to be written: what is left of a hold (R12), for people */
-    uint64_t hold_request;           /* ... and the request that asked for it; 0: as it stands there */
+    uint32_t hold_ms;                /* in a write: time left of a hold (R12), for display */
+    uint64_t hold_request;           /* ... and the id of its request; 0: unchanged */
 };
 
 /* How a statement ended (R3). UNKNOWN is a value: it never extends a deadline and never counts as lost. */
@@ -82,7 +81,7 @@ enum lease_hook_result {
 enum lease_guardian_news {
     LEASE_GUARDIAN_UP,
     LEASE_GUARDIAN_DOWN,
-    LEASE_GUARDIAN_FENCING, /* it has set the fencing bit, of its own or by our order */
+    LEASE_GUARDIAN_FENCING, /* it has set the fencing bit, by itself or on our order */
     LEASE_GUARDIAN_STOPPED, /* the check confirmed the stop; carries the epoch */
 };
 
@@ -107,22 +106,22 @@ enum lease_reason {
     LEASE_REASON_SWITCHOVER,     /* an operator named another leader */
     LEASE_REASON_SHUTDOWN,       /* the sidecar was told to end */
     LEASE_REASON_DEADLINE,       /* the lease could not be renewed in time */
-    LEASE_REASON_LOST,           /* the row says that somebody else, or nobody, holds it */
+    LEASE_REASON_LOST,           /* the row names another holder, or no holder */
     LEASE_REASON_TWIN,           /* our nonce with a counter we never wrote */
     LEASE_REASON_ROW_MISSING,    /* the lease row is gone */
     LEASE_REASON_REGRESSION,     /* the row went back: the database lost commits */
-    LEASE_REASON_HIGHER_EPOCH,   /* somebody remembers an epoch above ours */
+    LEASE_REASON_HIGHER_EPOCH,   /* a member remembers an epoch above ours */
     LEASE_REASON_PROMOTE_FAILED, /* the promote hook failed or ran out of its budget */
     LEASE_REASON_UNVERIFIED,     /* the epoch was not seen on the controller's own node */
     LEASE_REASON_UNHEALTHY,      /* the controller died or its check failed */
     LEASE_REASON_GUARDIAN,       /* the guardian died again and again, or fenced */
     LEASE_REASON_ROGUE,          /* a controller ran although this member does not lead */
     LEASE_REASON_HOLD,           /* an operator asked for a longer lease, or for its end */
-    LEASE_REASON_DOUBLE,         /* another live sidecar bears this member's name */
+    LEASE_REASON_DOUBLE,         /* another live sidecar uses this member's name */
     LEASE_REASONS
 };
 
-/* Things to tell people; they change nothing. */
+/* Notes for operators. They change no state. */
 enum lease_note {
     LEASE_NOTE_ROLE,          /* role changed; reason says why */
     LEASE_NOTE_ACQUIRED,      /* the lease is ours; epoch */
@@ -135,7 +134,7 @@ enum lease_note {
     LEASE_NOTE_UNSTOPPED,     /* the stop could not be confirmed in its budget: fencing */
     LEASE_NOTE_HOLD,          /* the database has confirmed the longer lease that an operator asked for */
     LEASE_NOTE_UNHOLD,        /* the hold is over; leases are as long as configured again */
-    LEASE_NOTE_DOUBLE,        /* alarm: another live sidecar bears our name (R10) */
+    LEASE_NOTE_DOUBLE,        /* alarm: another live sidecar uses our name (R10) */
     LEASE_NOTE_STARTING,      /* the controller does not answer well yet; it is given time */
     LEASE_NOTE_STARTED,       /* ... and now it does */
     LEASE_NOTE_START_TIMEOUT, /* ... or its time ran out: it is stopped */
@@ -155,22 +154,22 @@ enum lease_event_type {
     LEASE_EVENT_MEMBERS,
     LEASE_EVENT_REQUEST,
     LEASE_EVENT_FITNESS,  /* may this member be elected, as far as the shell knows? */
-    LEASE_EVENT_SETTINGS, /* an operator has changed what may change while the member runs */
+    LEASE_EVENT_SETTINGS, /* an operator has changed settings at run time */
     LEASE_EVENT_HEALTH,   /* what the controller's health URL says */
     LEASE_EVENT_ENDED,    /* a part of the controller has ended: the check hook is asked at once */
     LEASE_EVENT_STOP,
 };
 
-/* What the state file knew. */
+/* What was loaded from the state file. */
 struct lease_memory {
     uint64_t epoch_seen;            /* highest epoch ever remembered here (R8) */
     struct lease_nonce nonce;       /* all zero: nothing to resume */
-    struct lease_nonce next;        /* what a resume that nobody heard of may have made of it; zero: none */
+    struct lease_nonce next;        /* the nonce that an unanswered resume may have written; zero: none */
     uint64_t epoch;                 /* of that nonce */
     uint64_t remaining_ns;          /* until the stored deadline, in this boot; 0: passed or erased */
     struct lease_nonce incarnation; /* of the sidecar before us on this host, in this boot; zero: not known */
-    bool unfinished;                /* it ended during a promote: what runs may lack a part (R9) */
-    bool rebooted; /* the nonce is of an earlier boot of this very host: what it let act is dead */
+    bool unfinished;                /* that sidecar ended during a promote: a part may be missing (R9) */
+    bool rebooted; /* the nonce is from an earlier boot of this host: its controller is dead */
 };
 
 /* What an operator asks of a leader. */
@@ -180,7 +179,7 @@ enum lease_request {
     LEASE_REQUEST_UNHOLD, /* ... and as long as configured again */
 };
 
-/* One line of the member table, as read by bookkeeping. */
+/* One row of the member table, as read through the background queue. */
 struct lease_member {
     char name[LEASE_NAME_MAX + 1];
     struct lease_nonce incarnation;
@@ -193,7 +192,7 @@ struct lease_member {
 struct lease_event {
     enum lease_event_type type;
     struct lease_now now;
-    uint8_t entropy[LEASE_NONCE_SIZE]; /* in every event others, on every host: nonces are made of them */
+    uint8_t entropy[LEASE_NONCE_SIZE]; /* source of nonces: must differ for each event and host */
     union {
         struct lease_memory start;
         struct {
@@ -228,14 +227,14 @@ struct lease_event {
             enum lease_request kind;
             uint64_t id;              /* its number in the database, to be written beside a hold */
             enum lease_reason reason; /* of LEAVE: STEP_DOWN or SWITCHOVER */
-            uint64_t hold_ns;         /* of HOLD; above LEASE_HOLD_MAX_NS: that */
+            uint64_t hold_ns;         /* of HOLD; capped at LEASE_HOLD_MAX_NS */
             char target[LEASE_NAME_MAX + 1];
         } request;
         struct {
             bool fit;
         } fitness;
         struct {
-            uint32_t priority; /* 0: no election any more; who leads already leads on */
+            uint32_t priority; /* 0: not elected again; a leader keeps leading */
             uint32_t restarts;
             uint32_t check_failures;
             uint64_t restart_window_ns;
@@ -243,11 +242,11 @@ struct lease_event {
             uint64_t stop_timeout_ns;
         } settings; /* all of them, as in struct lease_config */
         struct {
-            uint64_t epoch; /* of the controller's start that led when the question was asked */
+            uint64_t epoch; /* the leader's epoch when the URL was requested */
             bool healthy;
         } health;
         struct {
-            bool left; /* other parts of it live on */
+            bool left; /* other parts of the controller still run */
         } ended;
     };
 };
@@ -257,7 +256,7 @@ struct lease_event {
 enum lease_command_type {
     LEASE_COMMAND_READ,
     LEASE_COMMAND_WRITE,
-    LEASE_COMMAND_CANCEL, /* the answer of this op is not awaited any more; use another connection next */
+    LEASE_COMMAND_CANCEL, /* stop waiting for this op; use another connection next */
     LEASE_COMMAND_HOOK,
     LEASE_COMMAND_HOOK_KILL,
     LEASE_COMMAND_ARM,    /* guardian: from now on this epoch may act until this deadline */
@@ -266,8 +265,8 @@ enum lease_command_type {
     LEASE_COMMAND_DISARM, /* guardian: the controller is confirmed stopped */
     LEASE_COMMAND_SAVE,
     LEASE_COMMAND_NOTE,
-    LEASE_COMMAND_EXIT, /* the controller is confirmed stopped, or none was started and the check hook cannot
-                           tell; and nothing is held but what the disk lets the next start go on with */
+    LEASE_COMMAND_EXIT, /* The stop is confirmed, or we started no controller and the check hook cannot tell.
+                           We hold no lease, unless the next start can resume it from the disk. */
 };
 
 struct lease_command {

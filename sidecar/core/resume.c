@@ -1,7 +1,7 @@
 /* The first role: a starting sidecar stops its controller, or goes on with the lease that it held (R7). */
 #include "core/internal.h"
 
-/* The sidecar before us was giving the lease away, as it was asked to or had to: so do we. */
+/* Continues a handover that the previous sidecar began. */
 void resume_handover(struct lease *l)
 {
     if (l->row.state != LEASE_ROW_HANDOVER)
@@ -13,8 +13,8 @@ void resume_handover(struct lease *l)
 }
 
 /*
- * Is it what the sidecar before us held, or what its resume, of which it heard no more, was to write? That
- * one is dead: either is ours to go on with, and a new nonce is drawn for it.
+ * Is @seen the previous sidecar's nonce, or the nonce of its unanswered resume? That sidecar is dead, so we
+ * may resume in both cases, with a new nonce.
  */
 bool left_to_us(struct lease *l, const struct lease_nonce *seen)
 {
@@ -53,7 +53,7 @@ void decide_boot(struct lease *l, struct lease_commands *out)
             send_write(l, out, LEASE_WRITE_RESUME);
             return;
         }
-        l->left_nonce = l->own.nonce; /* once that is confirmed, it is given back if it is still there */
+        l->left_nonce = l->own.nonce; /* after the confirmed stop, release it if still in the row */
         l->deadline_ns = 0;
         begin_fence(l, out); /* no resume: whatever runs must be gone now */
         return;
@@ -71,7 +71,7 @@ void decide_boot(struct lease *l, struct lease_commands *out)
     }
 }
 
-/* Resume (R7): the lease is ours again; what does the controller do? */
+/* Resume (R7): the lease is ours again. Check whether the controller runs. */
 void resume_check(struct lease *l, struct lease_commands *out)
 {
     if (l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns) {
@@ -85,8 +85,10 @@ void resume_check(struct lease *l, struct lease_commands *out)
         return;
     }
     l->hook_ready = false;
-    /* What runs was started under the epoch that was saved. The row may have another one by now: a bump that
-       was never saved, or an edit by hand. */
+    /*
+     * The controller was started with the saved epoch. The row may have another epoch by now, after an
+     * unsaved bump or a manual edit.
+     */
     bool of_this_epoch = l->armed && l->armed_epoch == l->own.epoch;
 
     if (l->hook_result == LEASE_HOOK_DONE && of_this_epoch && !l->boot_unfinished &&
@@ -99,12 +101,12 @@ void resume_check(struct lease *l, struct lease_commands *out)
             l->armed = false;
             emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->armed_epoch;
         }
-        if (l->handover) { /* nothing is started to be stopped at once */
+        if (l->handover) { /* do not start a controller only to stop it */
             leave(l, out, l->leave_reason);
-            emit_note(l, out, LEASE_NOTE_STOPPED, l->reason); /* whoever stopped it could not tell any more */
+            emit_note(l, out, LEASE_NOTE_STOPPED, l->reason); /* this stop was not reported yet */
         }
     } else {
-        l->controller_stopped = false; /* whatever was confirmed before: this check did not (R6, R13) */
+        l->controller_stopped = false; /* this check overrides any earlier confirmation (R6, R13) */
         l->boot_unfinished = false;
         l->restart = true;
         leave(l, out, LEASE_REASON_UNHEALTHY);

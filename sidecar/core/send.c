@@ -1,7 +1,7 @@
 /*
- * What is sent: statements on the lease row, and what the state file is told.
+ * Sends statements on the lease row, and saves the state file.
  *
- * Before anything goes out that makes the lease shorter, our own deadline and that of the disk are (R1, R7).
+ * Before a statement shortens the lease, we shorten our own deadline and the deadline on disk (R1, R7).
  */
 #include "core/internal.h"
 
@@ -34,7 +34,7 @@ void send_read(struct lease *l, struct lease_commands *out, bool causal, bool co
     c->read.controller_endpoint = controller_endpoint;
 }
 
-/* An epoch above everything that anybody remembers (R8). */
+/* An epoch above all epochs that any member remembers (R8). */
 static uint64_t fresh_epoch(const struct lease *l)
 {
     uint64_t highest = max_u64(l->epoch_seen, max_u64(l->row.version.epoch, l->row.epoch_table));
@@ -47,13 +47,13 @@ uint64_t lease_hold_left_ns(const struct lease *l)
     return sub_ns(l->hold_until_fast_ns, l->now.fast_ns);
 }
 
-/* R12: a hold is nothing but a longer lease; it shrinks with every renewal towards its end. */
+/* R12: a hold is just a longer lease. Each renewal asks for the time that is left of the hold. */
 static uint64_t wanted_ttl_ns(const struct lease *l)
 {
     return max_u64(l->config.timing.ttl_ns, lease_hold_left_ns(l));
 }
 
-/* R7: whoever restarts here may count on the deadline that the disk has, so no lease ends before that. */
+/* R7: a restarted sidecar relies on the deadline on disk, so the lease must not end before it. */
 static uint32_t ttl_now_ms(const struct lease *l)
 {
     uint64_t promised =
@@ -114,9 +114,9 @@ static void shorten_first(struct lease *l, struct lease_commands *out, uint64_t 
 }
 
 /*
- * R1 for the disk: the next lease is to end earlier than a restart would believe. Says so first; until the
- * disk has it renewals go on as before. True while the shorter one has to wait. A ttl is in ms, so less is no
- * news.
+ * R1 for the disk. If the next renewal would end before the stored deadline, save the shorter deadline first.
+ * Until that save is done, renewals continue as before, and this returns true. The ttl is in ms, so smaller
+ * differences are ignored.
  */
 bool shorten_saved(struct lease *l, struct lease_commands *out)
 {

@@ -1,5 +1,5 @@
 /*
- * What the answers to our statements mean for our hold (R1, R2, R3).
+ * What the answers to our statements mean for our lease (R1, R2, R3).
  *
  * A confirmed write moves the deadline to its send time + ttl(1-epsilon). UNKNOWN moves nothing. MISMATCH is
  * not yet "lost": a causal read decides.
@@ -8,7 +8,7 @@
 
 static void pace(struct lease *l)
 {
-    /* Next endpoint at once, but never a busy loop against a database that refuses at once. */
+    /* Try the next endpoint soon. The short pause avoids a busy loop if the database refuses at once. */
     l->attempt_fast_ns = add_ns(l->now.fast_ns, max_u64(l->config.timing.ttl_ns / 100, QUICK_POLL_NS));
 }
 
@@ -30,9 +30,9 @@ void forget_lease(struct lease *l)
 }
 
 /*
- * R2, R3: found in the row later, this is ours. Only a write whose outcome nobody knows counts. One that
- * changed nothing does not: a clone of this host with its memory writes the same next version as we do, and
- * what we read then is the clone's.
+ * R2, R3: if a later read shows version @v, we wrote it. A write with an unknown outcome counts here. A write
+ * that changed nothing does not: a live clone of this host writes the same next version, so we would be
+ * reading the clone's write.
  */
 static void may_have_landed(struct lease *l, const struct lease_version *v)
 {
@@ -50,8 +50,8 @@ static void adopt(struct lease *l, const struct lease_version *v)
 }
 
 /*
- * The disk need not hear of each renewal. What it has ends a little earlier then, and so does the time in
- * which a restart may resume (R7).
+ * Not every renewal is saved. The stored deadline is then a little early, so a restarted sidecar has a little
+ * less time to resume (R7).
  */
 static bool disk_lags(const struct lease *l)
 {
@@ -63,7 +63,7 @@ static void confirmed(struct lease *l, struct lease_commands *out, const struct 
     bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
 
     if (op->wanted.version.epoch > l->own.epoch)
-        l->regression = false; /* above everything remembered: the next one is news again */
+        l->regression = false; /* above all known epochs: report the next regression again */
     if (claim) {
         l->claim_open = false;
         l->own_counter_max = 0;
@@ -115,8 +115,8 @@ static void given_back(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * A release whose answer was lost took place (R3): free, in our epoch, by a write that may have been ours.
- * The stop is confirmed, so it would be no loss either if hands had freed it.
+ * Was a release applied although its answer was lost (R3)? Then the row is free, has our epoch, and has a
+ * counter that we may have written. The stop is confirmed, so a row that was freed by hand is harmless too.
  */
 static bool release_landed(const struct lease *l, const struct lease_row *row)
 {
@@ -131,8 +131,7 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
 {
     bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
 
-    /* Of a hold or a claim that was given up meanwhile: what it left in the row is settled once that is read.
-     */
+    /* We have given up this lease or claim. A later read settles what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
     l->retry = true;
@@ -151,7 +150,7 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
     case LEASE_ANSWER_UNKNOWN:
         if (!claim && l->holding)
             may_have_landed(l, &op->wanted.version);
-        /* A claim has no hold to fall back on, so only the row can tell; a holder simply tries again. */
+        /* After a claim, only a read shows whether we have the lease. A holder simply tries again. */
         l->settle = l->settle || claim;
         pace(l);
         break;
@@ -163,7 +162,7 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
     }
 }
 
-/* A causal read while we hold, or believe to (R2). */
+/* Handles a causal read while we believe that we hold the lease (R2). */
 static void settle_lease(struct lease *l, struct lease_commands *out, const struct lease_row *row)
 {
     enum lease_reason lost = LEASE_REASON_LOST;
@@ -190,15 +189,17 @@ static void settle_lease(struct lease *l, struct lease_commands *out, const stru
     fence(l, out, lost);
 }
 
-/* A causal read while a claim is open: ours, still possible, or dead (R3). */
+/* Handles a causal read during an open claim. The claim has won, may still land, or has failed (R3). */
 static void settle_claim(struct lease *l, const struct lease_row *row)
 {
     l->settle = false;
     if (row && l->claim_resume && left_to_us(l, &row->version.nonce)) {
-        /* A renewal, or a resume, that the sidecar before us had sent landed late: still ours to resume. What
-           was sent for the version before can't land any more. */
+        /*
+         * A renewal or resume of the previous sidecar landed late. We may still resume. Writes that expect
+         * the older version can no longer land.
+         */
         l->claim_expected = row->version;
-        resume_handover(l); /* it may have been the one that announced the end */
+        resume_handover(l); /* the late write may have announced a handover */
         return;
     }
     if (row && nonce_equal(&row->version.nonce, &l->claim_nonce)) {
@@ -206,7 +207,7 @@ static void settle_claim(struct lease *l, const struct lease_row *row)
         l->own_counter_max = 0;
         l->own_epoch_max = 0;
         adopt(l, &row->version);   /* a read is no proof of holding: a renewal must be confirmed */
-        if (l->controller_stopped) /* what a resume found running ends with the stored deadline still (R5) */
+        if (l->controller_stopped) /* after a resume, a running controller keeps the stored deadline (R5) */
             l->deadline_ns = 0;
         l->start = LEASE_START_RENEW;
         return;
@@ -228,7 +229,7 @@ static void read_answer(struct lease *l, struct lease_commands *out, const struc
     if (op->controller_endpoint) {
         if (row && l->start == LEASE_START_VERIFY && row->version.epoch == l->own.epoch &&
             nonce_equal(&row->version.nonce, &l->own.nonce) && row->epoch_table == l->own.epoch)
-            l->start = LEASE_START_READY; /* seen where the controller will look */
+            l->start = LEASE_START_READY; /* the controller's node shows the epoch */
         else
             pace(l);
         return;
@@ -246,7 +247,7 @@ static void read_answer(struct lease *l, struct lease_commands *out, const struc
     }
     if (row && l->claim_open && row->version.counter > l->claim_expected.counter &&
         !nonce_equal(&row->version.nonce, &l->claim_nonce))
-        l->claim_open = false; /* the version it waited for has passed: it can never land */
+        l->claim_open = false; /* the row is past the expected version: the claim can never land */
 }
 
 void settle_answer(struct lease *l, struct lease_commands *out, const struct lease_op *op,
@@ -258,8 +259,7 @@ void settle_answer(struct lease *l, struct lease_commands *out, const struct lea
         read_answer(l, out, op, answer, row);
 }
 
-/* R3: the loop owns the time. A statement that says nothing for that long is given up; it may still commit
- * later. */
+/* R3: the loop enforces the time-out. We give up on an unanswered statement; it may still commit later. */
 void expire_op(struct lease *l, struct lease_commands *out)
 {
     if (l->op.id == 0 ||

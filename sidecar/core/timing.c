@@ -4,17 +4,19 @@
 
 #define TTL_MIN_NS (1 * LEASE_NS_PER_S)
 #define TTL_MAX_NS (3600 * LEASE_NS_PER_S)
-#define PROMOTE_NS (60 * LEASE_NS_PER_S) /* a controller starts no sooner because the ttl is short */
+#define PROMOTE_NS (60 * LEASE_NS_PER_S) /* a short ttl does not make a controller start faster */
 #define STALL_NS                                                                                             \
-    (13 * LEASE_NS_PER_S / 2) /* writes stop for so long when a node dies, at Galera's default times */
+    (13 * LEASE_NS_PER_S / 2) /* the write stall when a node dies, with Galera's default settings */
 
-/* What follows from these ttls. Between two of them it lies between, in proportion; below and above it is in
- * proportion to the first and the last. */
+/*
+ * The defaults for these ttls. Values in between are interpolated linearly. Outside this range they are
+ * proportional to the first or last entry.
+ */
 static const struct lease_timing anchors[] = {
     {.ttl_ns = 4000 * LEASE_NS_PER_MS,
      .renew_ns = 200 * LEASE_NS_PER_MS,
      .demote_budget_ns = 200 * LEASE_NS_PER_MS,
-     .kill_budget_ns = 750 * LEASE_NS_PER_MS, /* a hook that is a shell script needs that on a busy host */
+     .kill_budget_ns = 750 * LEASE_NS_PER_MS, /* a shell script needs this long on a busy host */
      .margin_ns = 250 * LEASE_NS_PER_MS,
      .poll_ns = 200 * LEASE_NS_PER_MS,
      .check_interval_ns = 2000 * LEASE_NS_PER_MS,
@@ -39,8 +41,7 @@ static const struct lease_timing anchors[] = {
 
 enum { ANCHORS = sizeof anchors / sizeof anchors[0] };
 
-/* The value at @ttl_ns of the line through (x0, y0) and (x1, y1), which does not fall; in whole ms, for
- * people read it. */
+/* Interpolates between (x0, y0) and (x1, y1), where y1 >= y0. Gives whole ms, which are easy to read. */
 static uint64_t between(uint64_t ttl_ns, uint64_t x0, uint64_t y0, uint64_t x1, uint64_t y1)
 {
     uint64_t ms = LEASE_NS_PER_MS;
@@ -57,7 +58,7 @@ void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t)
         low = &anchors[i];
         high = i + 1 < ANCHORS ? &anchors[i + 1] : NULL;
     }
-    if (!high) { /* the line from zero through the last one */
+    if (!high) { /* the line from zero through the last anchor */
         high = low;
         low = &none;
     }

@@ -1,9 +1,9 @@
 #pragma once
 /*
- * The timing arithmetic: one knob (ttl), everything else derived from it, and the validator that refuses a
- * set in which a rule cannot hold.
+ * The timing arithmetic. All times are derived from the ttl. The validator refuses a set of times that would
+ * break a rule.
  *
- * galera-lease.conf(5), TIMES, draws them; there "silence" is silent_ns.
+ * galera-lease.conf(5), TIMES, has a diagram; there "silence" is silent_ns.
  *
  * Units are nanoseconds. Pure: no clock, no allocation.
  */
@@ -13,8 +13,7 @@
 #define LEASE_NS_PER_MS UINT64_C(1000000)
 #define LEASE_NS_PER_S  UINT64_C(1000000000)
 
-/* What slewing and oscillators leave after the two-clock arithmetic, as a fraction 1/100 (R4, "Two clocks").
- */
+/* Epsilon is 1/100. It covers the slew and oscillator error left by the two clocks (R4). */
 #define LEASE_EPSILON_DIVISOR 100
 
 struct lease_timing {
@@ -37,12 +36,11 @@ enum lease_timing_problem {
     LEASE_TIMING_NO_SILENCE,     /* ttl*(1-epsilon) - (D+K+M) - R is less than one renewal interval */
     LEASE_TIMING_POLL_TOO_SLOW,  /* poll > ttl/4: fail-over would be dominated by polling */
     LEASE_TIMING_MARGIN,         /* M < 2 % of the ttl */
-    LEASE_TIMING_CHECK_BUDGET,   /* a check longer than K and ttl/5: a hung one would be noticed late */
+    LEASE_TIMING_CHECK_BUDGET,   /* check budget > K and > ttl/5: a hung check is noticed late */
     LEASE_TIMING_PROBLEMS
 };
 
-/* Fills @ret_t from the ttl alone; at 10 s that bears the 6.5 s for which a dying node stops Galera's writes.
- */
+/* Fills @ret_t from the ttl alone. A ttl of 10 s survives Galera's 6.5 s write stall when a node dies. */
 void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t);
 
 /* Does @t break the rule behind @problem? */
@@ -57,7 +55,7 @@ const char *lease_timing_problem_text(enum lease_timing_problem problem);
 /* How long a holder may count on a renewal: ttl*(1-epsilon), from the moment before sending (R1). */
 uint64_t lease_timing_valid_ns(uint64_t ttl_ns);
 
-/* The other way round: the shortest ttl, but for rounding, that lasts so long. */
+/* The inverse: the shortest ttl that is valid for this long, apart from rounding. */
 uint64_t lease_timing_ttl_for_ns(uint64_t hold_ns);
 
 /* How long a challenger must see nothing change: ttl*(1+epsilon), from receipt (R4). Rounded up. */
@@ -67,18 +65,20 @@ uint64_t lease_timing_watch_ns(uint64_t ttl_ns);
 uint64_t lease_timing_fence_lead_ns(const struct lease_timing *t);
 uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
 
-/* A sidecar writes this often that it is there: seldomer than it renews, for each write goes to every node.
- */
+/* The heartbeat interval. Heartbeats are rarer than renewals, because each write goes to every node. */
 uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t);
 
-/* Who was not heard of for so long is gone. While a dying node stops all writes, living ones write none. */
+/*
+ * A member without a heartbeat for this long counts as gone. Allows for the write stall when a node dies,
+ * which also stops the heartbeats of live members.
+ */
 uint64_t lease_timing_peer_patience_ns(const struct lease_timing *t);
 
-/* The longest silence of the database that costs nothing: ttl*(1-epsilon)-(D+K+M)-R; 0 when there is none. */
+/* The longest database silence that a leader survives: ttl*(1-epsilon)-(D+K+M)-R, at least 0. */
 uint64_t lease_timing_silent_ns(const struct lease_timing *t);
 
 /*
- * An endpoint that is silent for so long is left for the next one: after 0.4 ttl, but early enough that what
- * is sent there has half of what remains until the demote point, or ttl*9/100, to be answered.
+ * After this much silence we switch to the next endpoint. The limit is at most 0.4 ttl. It leaves the next
+ * endpoint time to answer: half of the time until the demote point, or ttl*9/100 if that is less.
  */
 uint64_t lease_timing_endpoint_limit_ns(const struct lease_timing *t);

@@ -73,7 +73,7 @@ static enum device_state judge(unsigned number, uint32_t least_s, const struct d
     return facts->least_s > least_s ? DEVICE_TOO_LONG : DEVICE_USABLE;
 }
 
-/* Any other device must not be opened and written to. */
+/* False if the device is not a watchdog. We must not open or write to such a device. */
 static bool find_number(dev_t device, unsigned *ret)
 {
     char wanted[32], text[32];
@@ -144,12 +144,12 @@ bool device_feed(int fd, uint32_t timeout_s)
 {
     int value = (int)timeout_s;
 
-    /* This feeds it as well, but not every driver's own. */
+    /* SETTIMEOUT usually feeds the device too, but not with every driver. */
     return ioctl(fd, WDIOC_SETTIMEOUT, &value) == 0 && value == (int)timeout_s &&
            ioctl(fd, WDIOC_KEEPALIVE, 0) == 0;
 }
 
-/* Not every driver tells sysfs its shortest time-out. It must not be found out only when the lease ends. */
+/* Some drivers do not show their shortest time-out in sysfs. Find it now, not when the lease ends. */
 static enum device_state try_out(int fd, uint32_t least_s, struct device_facts *facts)
 {
     struct watchdog_info info = {0};
@@ -166,7 +166,8 @@ int device_open(const char *device, const char *run_dir, uint32_t least_s, struc
                 enum device_state *ret_state)
 {
     char mark[PATH_MAX];
-    bool inherited = is_marked(run_dir, device); /* it runs: without the mark it would never be fed again */
+    bool inherited =
+        is_marked(run_dir, device); /* already running: keep the mark, or it is never fed again */
 
     mark_path(run_dir, mark);
     if (!inherited && fsio_replace(mark, device, strlen(device), 0600, false) < 0) {
@@ -194,7 +195,7 @@ void device_stop(int fd, const char *run_dir)
 
     mark_path(run_dir, mark);
     if (write(fd, "V", 1) != 1)
-        errno = 0; /* it is gone */
+        errno = 0; /* the device is gone */
     close(fd);
     unlink(mark);
 }

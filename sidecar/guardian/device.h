@@ -2,12 +2,12 @@
 /*
  * A kernel watchdog, /dev/watchdog: resets the host unless it is fed.
  *
- * To open one starts it, so what it can do is read from sysfs first. One that could not be stopped again, or
- * that stops when its program is killed, is not used.
+ * Opening the device starts it, so we read its features from sysfs first. We do not use a device that cannot
+ * be stopped again, or that stops when its program is killed.
  *
- * A file in run_dir says that one was started, so that it is known after the death of all processes.
+ * A file in run_dir marks a started device. That mark survives the death of all our processes.
  *
- * No function waits for anything but the device.
+ * The functions wait only for the device.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,10 +22,10 @@ enum device_state {
     DEVICE_BUSY,
     DEVICE_STAYS_ON,    /* nowayout */
     DEVICE_STOPS_ALONE, /* no magic close */
-    DEVICE_TOO_LONG,    /* its shortest time-out */
+    DEVICE_TOO_LONG,    /* its shortest time-out is too long */
     DEVICE_FAILED,
     DEVICE_DENIED,
-    DEVICE_UNMARKED, /* run_dir takes no file */
+    DEVICE_UNMARKED, /* the mark cannot be written in run_dir */
     DEVICE_STATES
 };
 
@@ -34,27 +34,31 @@ struct device_facts {
     uint32_t least_s, most_s;
 };
 
-/* Can it be used, with time-outs of @least_s? Does not open it. A running one is somebody else's, unless
- * @run_dir says that it is ours. */
+/*
+ * Checks whether the device is usable with time-outs of @least_s, without opening it. A running device
+ * belongs to another program, unless @run_dir marks it as ours.
+ */
 enum device_state device_look(const char *device, const char *run_dir, uint32_t least_s,
                               struct device_facts *ret);
 
-/* What is wrong with it, in a few words; "" when nothing is. */
+/* The device's problem, in a few words; "" if it has none. */
 const char *device_state_text(enum device_state state);
 
 /* One word, for metrics. */
 const char *device_state_name(enum device_state state);
 
-/* Starts it with its shortest time-out, at most @least_s, and corrects that in @facts. Feed it at once. The
- * file descriptor, or -1 with the reason in @ret_state. */
+/*
+ * Starts the device with its shortest time-out (at most @least_s), and stores that time-out in @facts. Feed
+ * the device at once. Returns the file descriptor, or -1 with the reason in @ret_state.
+ */
 int device_open(const char *device, const char *run_dir, uint32_t least_s, struct device_facts *facts,
                 enum device_state *ret_state);
 
-/* False: it takes another time-out, or none. */
+/* False: the device did not accept this exact time-out. */
 bool device_feed(int fd, uint32_t timeout_s);
 
-/* Stops it and closes @fd. */
+/* Stops the device and closes @fd. */
 void device_stop(int fd, const char *run_dir);
 
-/* Stops what a killed guardian has left running. For who has confirmed that the controller is stopped. */
+/* Stops a device that a killed guardian left running. Confirm the controller's stop first. */
 void device_stop_left(const char *run_dir);

@@ -47,7 +47,7 @@ static int enter(const char *folder)
     return fd >= 0 && write(fd, "0", 1) == 1 ? 0 : -1;
 }
 
-/* With the folder around it: whoever tidies up takes both. */
+/* Creates the parent folder too, because a cleanup removes both. */
 static void make_again(const char *folder)
 {
     char parent[2048];
@@ -62,9 +62,9 @@ static void make_again(const char *folder)
 }
 
 /*
- * An empty cgroup may have been removed by anybody. A controller never starts outside: it would be killed
- * less surely. But a hook that stops or looks runs all the same: without its cgroup it can leave something
- * behind, without running it leaves the controller.
+ * Any process may have removed an empty cgroup. A controller never starts outside its cgroup, because killing
+ * it would be less reliable. A hook that stops or checks runs anyway. It may then leave processes behind, but
+ * that is better than leaving the controller running.
  */
 static void join_cgroup(const char *folder, bool starts)
 {
@@ -80,8 +80,8 @@ static void join_cgroup(const char *folder, bool starts)
 }
 
 /*
- * Straight to the kernel: the C library refuses to touch the two signals that it uses itself, and its
- * posix_spawn leaves them ignored. All zeroes is the default action on every architecture.
+ * Uses the raw system call. The C library refuses to change its two internal signals, and its posix_spawn
+ * leaves them ignored. All zeroes is the default action on every architecture.
  */
 static void reset_signals(void)
 {
@@ -95,8 +95,8 @@ static void reset_signals(void)
 }
 
 /*
- * Nothing starts before the guardian has said whether the watchdog runs: else it would come too late for a
- * sidecar and guardian that are killed in between.
+ * Waits until the guardian reports whether the watchdog runs. Otherwise sidecar and guardian could be killed
+ * after the controller starts, but before the watchdog is armed.
  */
 static void await_watchdog(const struct page *page)
 {
@@ -110,7 +110,7 @@ static void await_watchdog(const struct page *page)
             nanosleep(&(struct timespec){.tv_nsec = 2000000}, NULL);
     }
     if (!current || state == DEVICE_ARMED || page->config.watchdog == PAGE_WATCHDOG_AUTOMATIC)
-        return; /* where the lease ends, the page says so */
+        return; /* if the lease is ending, page_may_start() refuses */
     fprintf(stderr, "galera-lease-launch: watchdog = \"required\", and %s cannot be used: %s\n",
             page->config.watchdog_device, device_state_text(state));
     exit(CHILD_EXIT_SETUP);
@@ -132,16 +132,15 @@ static void ask_page(int fd, uint64_t epoch)
 }
 
 /*
- * A demote that outlives its sidecar would go on to stop what the next sidecar has started since. The signal
- * comes when the thread that forked us ends: the parent's main thread, or one that waits for this very hook.
- * What the hook has forked is not touched. (Of a promote that would be the controller: its supervisor looks
- * after both.)
+ * A demote that outlives its sidecar could stop the next sidecar's controller. The signal comes when the
+ * thread that forked us ends: the parent's main thread, or a thread that waits for this hook. The hook's
+ * children survive. (For a promote they are the controller, so the supervisor handles hook and children.)
  */
 static void end_with_parent(pid_t parent)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
         die(CHILD_EXIT_SETUP, "cannot be tied to", "its parent");
-    if (getppid() != parent) /* it ended before we asked */
+    if (getppid() != parent) /* the parent ended before the prctl() */
         raise(SIGKILL);
 }
 
@@ -152,13 +151,13 @@ static const char *own_entry(const char *name)
     for (char **e = environ; *e; e++)
         if (strncmp(*e, name, length) == 0 && (*e)[length] == '=')
             return *e;
-    return name; /* no process has that */
+    return name; /* matches no process */
 }
 
 /*
- * A shell needs several processes to look into the environment of all others, and a check runs all day. When
- * this fails, the variable is not set, and the hook has to look itself: "none" is only said by who has
- * looked.
+ * Searches on behalf of the check hook: a shell would need several processes, and checks run all day. If the
+ * search fails, the variable stays unset and the hook must search itself. An empty value always means that a
+ * complete search found nothing.
  */
 static void seek_marked(void)
 {
@@ -239,7 +238,7 @@ int main(int argc, char *argv[])
     if (o.urgent)
         priority_raise_alone();
     else
-        setpriority(PRIO_PROCESS, 0, o.nice); /* supervisors have raised themselves */
+        setpriority(PRIO_PROCESS, 0, o.nice); /* undo the supervisors' raised priority */
     if (o.cgroup)
         join_cgroup(o.cgroup, o.page_fd >= 0);
     if (o.page_fd >= 0)

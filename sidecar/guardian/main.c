@@ -4,11 +4,11 @@
  *     galera-lease-guardian PAGE_FD LOCK_FD WAKE_FD NOTIFY_FD PARENT_PIDFD
  *     galera-lease-guardian --orphan LEASE [RUN_DIR STATE_DIR]        (orphan.h)
  *
- * Started by the sidecar only, with SIGTERM, SIGINT and SIGHUP blocked: one that comes early waits until it
- * is looked for here. It fences when its parent dies armed, when deadline-(K+M) passes, when it is ordered
- * to, and on SIGTERM while armed; it repeats fence and check until the check confirms the stop. It holds a
- * copy of the lease's flock until then, so that no new sidecar of this host begins before. Where its sidecar
- * is dead and the check hook cannot tell, SIGTERM ends it once no process of the controller is left.
+ * Only the sidecar starts the guardian. SIGTERM, SIGINT and SIGHUP are blocked, so an early signal stays
+ * pending. The guardian fences on the sidecar's order. While armed, it also fences when the sidecar dies, at
+ * deadline-(K+M), and on SIGTERM. It repeats fence and check until the check confirms the stop. Until then it
+ * keeps a copy of the lease's flock, so no new sidecar can start on this host. If the sidecar is dead and the
+ * check hook cannot tell, SIGTERM ends the guardian once no process of the controller is left.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -93,9 +93,8 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
 }
 
 /*
- * Everything that the last promote has started (proc/tree.h), what was put into its cgroup, and the unit
- * that it had started (proc/unit.h). System calls only: it works where no process can be forked, because the
- * controller itself has used them all up, and where a disk hangs.
+ * Kills the trees (proc/tree.h), the cgroup and the unit (proc/unit.h) of the last promote. Uses only system
+ * calls. So it works when a disk hangs, or when the controller has used up the process limit.
  */
 static void kill_controller(const struct guardian *g)
 {
@@ -108,8 +107,7 @@ static void kill_controller(const struct guardian *g)
         kill_exactly(atomic_load(&g->page->promotes[i]), TREE_KILL_SIGNAL);
 }
 
-/* Both supervisors were killed from outside: what carries the marks of that promote is looked for on the
- * whole host. */
+/* Both supervisors were killed from outside. Search the whole host for the marks of that promote. */
 static void kill_by_marks(const struct guardian *g)
 {
     const struct page_config *c = &g->page->config;
@@ -142,10 +140,10 @@ static uint64_t min_u64(uint64_t a, uint64_t b)
 }
 
 /*
- * The controller is killed first. The fence hook undoes what is no process: an address, a unit of the service
- * manager. Then the check confirms it. The first time all of it must end within K, because the deadline comes
- * M later. After that the deadline is past, and what matters is that it comes to an end: a hook that needs
- * longer than its share of K, on a host that is short of everything, gets more each time.
+ * Kills the controller first. The fence hook then undoes other things, such as an address or a systemd unit.
+ * Then the check confirms the stop. The first attempt must end within K, because the deadline comes M later.
+ * Later attempts are past the deadline, and only need to succeed. They get more time with each attempt,
+ * because hooks can be slow on an overloaded host.
  */
 static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsigned attempt,
                                     enum hook_outcome *ret_fenced)
@@ -170,11 +168,11 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     }
     enum hook_outcome checked = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
 
-    /* "Stopped" is what both say. */
+    /* The check hook and our own view of the processes must both say "stopped". */
     return checked == HOOK_STOPPED && !end_controller(g, 0) ? HOOK_FAILED : checked;
 }
 
-/* Not before the first attempt is over: the log may be a file on a disk that hangs. */
+/* Call only after the first attempt: the log may be a file on a disk that hangs. */
 static void tell_fence(const struct guardian *g, unsigned long long epoch, const char *reason)
 {
     log_warning("fence", "The controller is stopped by force. This member does not lead", NULL,
@@ -182,7 +180,10 @@ static void tell_fence(const struct guardian *g, unsigned long long epoch, const
                 epoch, reason);
 }
 
-/* A living sidecar tells the history itself. After a dead one the next start does: it waits for our lock. */
+/*
+ * A live sidecar writes the fence to the history itself. If it is dead, leave a file for the next sidecar,
+ * which waits for our lock.
+ */
 static void leave_word(const struct guardian *g, unsigned long long epoch, const char *reason, time_t at)
 {
     struct pollfd parent = {.fd = g->parent_fd, .events = POLLIN};
@@ -201,8 +202,8 @@ static void leave_word(const struct guardian *g, unsigned long long epoch, const
 }
 
 /*
- * A check hook that answers 1 where 3 is meant would keep this process, and with it the flock, for ever, also
- * when the configuration names a better one. "Runs" is another matter: then this goes on.
+ * A check hook that exits with 1 instead of 3 would keep the guardian and its flock alive for ever, even
+ * after the configuration is fixed. So a signal may end the guardian, but not if the check says "running".
  */
 static bool may_end(struct guardian *g, enum hook_outcome checked)
 {
@@ -214,7 +215,7 @@ static bool may_end(struct guardian *g, enum hook_outcome checked)
            end_controller(g, 0);
 }
 
-/* False: told to end, and the stop is not confirmed. */
+/* False: the guardian was told to exit, and the stop is not confirmed. */
 static bool fence(struct guardian *g, struct page_view *view, const char *reason)
 {
     const struct page_config *c = &g->page->config;
@@ -232,8 +233,7 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
             tell_fence(g, epoch, reason);
         if (checked == HOOK_STOPPED)
             break;
-        /* Never give up: while this page says fencing nobody here starts anything, and the lease is not
-         * released. */
+        /* Never give up. While the page says fencing, nothing starts here and the lease is not released. */
         if (attempt == 1 || attempt % 50 == 0)
             log_error(
                 "fence-unconfirmed",
@@ -339,7 +339,7 @@ static int open_signals(sigset_t *mask)
     return signalfd(-1, mask, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Only what was given by number: a connection of the sidecar's would be kept open here after its death. */
+/* Closes other inherited descriptors, so that the sidecar's connections do not outlive it. */
 static void close_others(char *const given[5])
 {
     unsigned first = ~0u, last = 2;
@@ -405,10 +405,10 @@ int main(int argc, char *argv[])
         return 1;
     }
     g.watchdog = watchdog_start(g.page, g.notify_fd);
-    mlockall(MCL_CURRENT); /* where it may: no waiting for a busy disk before a fence. 0.3 MB, see its test */
+    mlockall(MCL_CURRENT); /* best effort: a fence must not wait for a busy disk. 0.3 MB, see its test */
     setsid();              /* a signal to the sidecar's group is not for us */
     priority_raise();
-    notify(&g); /* one before us may have died between "stopped" and saying so */
+    notify(&g); /* the previous guardian may have set "stopped" and died before notifying */
     watch(&g);
     watchdog_end(g.watchdog);
     if (g.page->config.cgroup_base[0])

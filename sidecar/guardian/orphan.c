@@ -16,7 +16,7 @@
 #define ROUNDS   10
 #define ROUND_NS UINT64_C(1000000000)
 
-/* Whoever has the lock of a lease answers for its controller. */
+/* The process that has the lease's lock is responsible for the controller. */
 static bool somebody_looks_after_it(const char *state_dir)
 {
     char path[PATH_MAX];
@@ -47,7 +47,7 @@ int orphan_end(const char *lease, const char *run_dir, const char *state_dir)
 
     if (somebody_looks_after_it(state_dir))
         return 0;
-    /* The watchdog runs on: hooks may have started a controller that only their check can see. */
+    /* Leave the watchdog running: hooks may have started a controller that only their check can see. */
     if (state != TREE_RUNNING && state != TREE_LOST && !unit_lives(run_dir))
         return 0;
     log_warning("fence", "Sidecar and guardian have ended, and the controller may still run. It is killed",

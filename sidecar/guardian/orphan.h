@@ -4,10 +4,13 @@
  *
  *     galera-lease-guardian --orphan LEASE [RUN_DIR STATE_DIR]
  *
- * A guardian stops the controller after the death of its sidecar. If both were killed the next sidecar does.
- * But where none starts, as with a mistake in the configuration, the controller would run on beside the next
- * leader's. So what is left of it is killed here, by system calls alone.
+ * When a sidecar dies, its guardian stops the controller. If both were killed, the next sidecar stops it. But
+ * that sidecar may not start, for example after a configuration error. The controller would then run beside
+ * the next leader's. So this code kills the controller, with system calls only.
  */
 
-/* The exit code: 0 nothing is left, or somebody is there who looks after it. Blocks for 10 s at most. */
+/*
+ * Returns the exit code. 0: no process is left, or a sidecar or guardian is in charge. Blocks for 10 s at
+ * most.
+ */
 int orphan_end(const char *lease, const char *run_dir, const char *state_dir);

@@ -78,7 +78,7 @@ static uint64_t next_turn(uint64_t word)
     return (word + TURN_ONE) & TURN_MASK;
 }
 
-/* One writer, the sidecar. It fills the anchor that is not in force, then puts it in force. */
+/* Only the sidecar writes. It fills the inactive anchor, then makes that anchor active. */
 static void write_anchor(struct page *page, const struct clocks *now)
 {
     uint64_t seq = atomic_load(&page->anchor_seq) + 1;
@@ -90,7 +90,7 @@ static void write_anchor(struct page *page, const struct clocks *now)
     atomic_store(&page->anchor_seq, seq);
 }
 
-/* While fencing this is an order to make sure of the new epoch too: whoever arms awaits "stopped" for it. */
+/* During a fence, this extends the fence to the new epoch. The caller awaits "stopped" for that epoch. */
 int page_arm(struct page *page, uint64_t epoch, uint64_t deadline_ns, const struct clocks *now)
 {
     uint64_t word = atomic_load(&page->word), next;
@@ -108,8 +108,10 @@ int page_extend(struct page *page, uint64_t deadline_ns, const struct clocks *no
 {
     uint64_t word = atomic_load(&page->word);
 
-    /* The anchor first: whoever sees the new deadline counts from the new anchor. A newer anchor alone is
-     * harmless, it only says the same time more exactly. */
+    /*
+     * Write the anchor first, so a reader of the new deadline uses the new anchor. A new anchor with the old
+     * deadline is harmless: it gives the same time more exactly.
+     */
     write_anchor(page, now);
     do {
         if (word & FENCING_BIT)
@@ -161,7 +163,7 @@ void page_promote_over(struct page *page)
         atomic_store(&page->promotes[i], 0);
 }
 
-/* Not replaced while it stands in force, so unchanged before and after means whole. */
+/* The active anchor is never overwritten. So the copy is consistent if anchor_seq has not changed. */
 static void blocking_clock(const struct page *page, struct page_clock *clock)
 {
     for (unsigned i = 0; i < ANCHOR_TRIES; i++) {
@@ -201,7 +203,7 @@ struct page_view page_look(const struct page *page, struct page_clock *clock)
     view.state = state_of(view.word);
     if (view.state != PAGE_STATE_ARMED && view.state != PAGE_STATE_FENCING)
         return view;
-    /* Who can't tell the time has none left. */
+    /* Without an anchor the time is unknown, so assume that no time is left. */
     if (clock->anchor_seq != 0 && deadline_ns > clock->clocks.fast_ns)
         view.left_ns = deadline_ns - clock->clocks.fast_ns;
     if (view.state == PAGE_STATE_ARMED)
@@ -241,7 +243,7 @@ unsigned page_watchdog(const struct page *page, bool *ret_current)
     return (unsigned)(said >> DEADLINE_SHIFT);
 }
 
-/* Beside the parts before it: what they left must be found too. */
+/* Keeps the entries of earlier parts: a fence must find their processes too. */
 static bool register_promote(struct page *page, uint64_t supervisor)
 {
     for (unsigned i = 0; i < PAGE_PROMOTES; i++) {

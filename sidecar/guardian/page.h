@@ -2,24 +2,23 @@
 /*
  * The page that the sidecar and its guardian share (a memfd).
  *
- * One atomic word says all that is decided on. Both sides change it by compare-and-exchange only; the loser
- * obeys. So there is no instant at which the sidecar believes that it extended a lease while the guardian
- * stops the controller, and no order of reading two words that could be wrong.
+ * All decisions depend on one atomic word. Both sides change it only by compare-and-exchange, and the loser
+ * obeys. So the sidecar never believes that it extended a lease while the guardian stops the controller. With
+ * a single word, the order of reads cannot be wrong.
  *
  *   disarmed   nothing of ours runs
  *   armed      the epoch may act until deadline-(K+M), on the sidecar's fast clock
  *   fencing    the guardian stops the controller until its check confirms it; nothing may start
  *   stopped    confirmed; the sidecar disarms
  *
- * The word also counts the turns: the sidecar begins one whenever it arms or orders a fence. "Stopped" is a
- * change of the word as it was when that fence began, so it never speaks for a later turn: of an epoch armed
- * or ordered meanwhile the guardian makes sure again.
+ * The word also counts turns. The sidecar begins a turn whenever it arms or orders a fence. The guardian can
+ * set "stopped" only if the word is unchanged since its fence began. So "stopped" never applies to a later
+ * turn: for that turn the guardian checks again.
  *
- * The deadline is on the fast clock of the sidecar. An anchor says which kernel readings belong to which fast
- * time; it is renewed at every arm and extend, so that the guardian, counting on from it with its own
- * samples, is never far from the sidecar: what can differ is the noise of the samples since the last renewal,
- * never an hour's worth. There are two anchors, written in turns: one is always whole, whenever the sidecar
- * dies.
+ * The deadline is on the sidecar's fast clock. An anchor maps kernel clock readings to a fast time. The
+ * sidecar writes a new anchor at every arm and extend, and the guardian counts on from it with its own
+ * samples. So their clocks differ only by the sampling noise since the last renewal. The sidecar writes two
+ * anchors alternately, so one is complete even if the sidecar dies during a write.
  *
  * Thread: any; processes: the sidecar and one guardian. No function blocks.
  */
@@ -32,10 +31,10 @@
 
 #define PAGE_TEXT_MAX 64
 #define PAGE_PATH_MAX 512
-/* An attempt at a fence that is not the first takes up to so many times K and the check's budget. */
+/* A repeated fence attempt may take up to this many times K and the check's budget. */
 #define PAGE_ATTEMPT_TIMES_MAX 4
 
-/* In run_dir: "EPOCH TIME REASON" of a fence that outlasted its sidecar, for the next start to tell. */
+/* In run_dir: "EPOCH TIME REASON" of a fence that outlasted its sidecar. The next start reports it. */
 #define PAGE_FENCE_FILE "fenced"
 
 #define PAGE_PROMOTES 32 /* parts of a promote: HOOK_STEPS_MAX */
@@ -62,7 +61,7 @@ struct page_config {
     char unit[PAGE_PATH_MAX]; /* empty: the controller is no systemd unit */
     enum page_watchdog watchdog;
     char watchdog_device[PAGE_PATH_MAX];
-    uint32_t watchdog_least_s; /* its shortest time-out must not be longer */
+    uint32_t watchdog_least_s; /* upper limit for the device's shortest time-out */
 };
 
 struct page_anchor {
@@ -78,7 +77,7 @@ struct page {
     struct page_anchor anchors[2];
     /* kill_identity() of the supervisor above each part of the last promote, in their order; 0: none */
     _Atomic uint64_t promotes[PAGE_PROMOTES];
-    /* Attempts at a fence that were begun; changed by the guardian only. While fencing: its sign of life. */
+    /* Counts fence attempts, and so shows that a fencing guardian is alive. Only the guardian writes it. */
     _Atomic uint64_t attempts;
     /* enum device_state, and the turn that it is for; changed by the guardian only */
     _Atomic uint64_t watchdog;
@@ -97,7 +96,7 @@ void page_order_fence(struct page *page, uint64_t epoch);
 int page_disarm(struct page *page); /* PAGE_FENCING: wait for the guardian's "stopped" */
 bool page_fencing(const struct page *page);
 bool page_stopped(const struct page *page, uint64_t *ret_epoch);
-void page_promote_over(struct page *page); /* nothing of it is left; before the next one */
+void page_promote_over(struct page *page); /* call when no process is left, before the next promote */
 
 /* A reader's own clock, counted on from the newest anchor it has seen. Begins as zero. */
 struct page_clock {
@@ -115,16 +114,20 @@ struct page_view {
 /* Guardian and launcher: what is due now? */
 struct page_view page_look(const struct page *page, struct page_clock *clock);
 
-/* Guardian. Both change the page only if nobody changed it since @view, and bring @view up to date. False:
- * somebody did, look again. */
+/*
+ * Guardian. Both functions change the page only if it is unchanged since @view, and then update @view. False:
+ * the page has changed, look again.
+ */
 bool page_begin_fence(struct page *page, struct page_view *view);
 bool page_set_stopped(struct page *page, struct page_view *view);
 
-/* Guardian: what is with the watchdog (device.h) in the turn of @view. */
+/* Guardian: publishes the watchdog's state (device.h) for the turn of @view. */
 void page_set_watchdog(struct page *page, const struct page_view *view, unsigned state);
-/* Anybody. @ret_current: for this turn. False: so far for an earlier one, or for none. */
+/* Any process: the watchdog's state. @ret_current is false if no state was published in this turn. */
 unsigned page_watchdog(const struct page *page, bool *ret_current);
 
-/* Launcher: registers @supervisor, above the caller, then asks. True: this epoch may start a controller now.
+/*
+ * Launcher: registers the caller's @supervisor, then reads the page. True: this epoch may start a controller
+ * now.
  */
 bool page_may_start(struct page *page, pid_t supervisor, uint64_t epoch);

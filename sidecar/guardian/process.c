@@ -32,7 +32,7 @@ void guardian_process_deinit(struct guardian_process *k)
     }
 }
 
-/* Ours are close-on-exec; dup2 to a higher number hands over a copy that is not. */
+/* Our descriptors are close-on-exec. dup2 to a higher number gives the child a copy that stays open. */
 #define CHILD_FD_BASE 100
 
 int guardian_process_start(struct guardian_process *k)
@@ -42,7 +42,7 @@ int guardian_process_start(struct guardian_process *k)
     char *argv[7] = {(char *)"galera-lease-guardian"};
     char stream[64];
     char *envp[] = {(char *)"PATH=/usr/sbin:/usr/bin:/sbin:/bin", (char *)"LANG=C.UTF-8", NULL, NULL};
-    const char *journal = getenv("JOURNAL_STREAM"); /* its log goes where ours does */
+    const char *journal = getenv("JOURNAL_STREAM"); /* the guardian logs to the same place */
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attr;
     sigset_t early, every;
@@ -53,8 +53,10 @@ int guardian_process_start(struct guardian_process *k)
         envp[2] = stream;
     posix_spawn_file_actions_init(&actions);
     posix_spawnattr_init(&attr);
-    /* An order that arrives before the guardian looks for it must wait, not kill; and none that this process
-     * ignores may be ignored there. */
+    /*
+     * An early signal must stay pending, not kill the guardian. The guardian must also not inherit our
+     * ignored signals.
+     */
     sigemptyset(&early);
     sigaddset(&early, SIGTERM);
     sigaddset(&early, SIGINT);
@@ -90,7 +92,7 @@ void guardian_process_wake(struct guardian_process *k)
     uint64_t one = 1;
 
     if (write(k->wake_fd, &one, sizeof one) < 0)
-        errno = 0; /* the counter is full: it will look anyway */
+        errno = 0; /* the counter is full: the guardian wakes anyway */
 }
 
 void guardian_process_kill(struct guardian_process *k)

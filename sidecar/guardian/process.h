@@ -2,15 +2,17 @@
 /* Starting the guardian and talking to it: the sidecar's side. */
 #include <sys/types.h>
 
-/* Both helpers are held open, so that another build at their paths changes nothing for a running sidecar. The
- * guardian has the launcher under the same number. */
+/*
+ * The sidecar keeps both helper programs open, so installing another build does not affect it. The guardian
+ * inherits the launcher under the same descriptor number.
+ */
 #define GUARDIAN_PROGRAM_FD 110
 #define LAUNCHER_PROGRAM_FD 111
 
 struct guardian_process {
     const char *path; /* of galera-lease-guardian; not owned */
     int page_fd, lock_fd;
-    int wake_fd;   /* write: look at the page */
+    int wake_fd;   /* a write makes the guardian look at the page */
     int notify_fd; /* readable: the guardian changed the page */
     int self_fd;   /* pidfd of this process, for the guardian to watch */
     pid_t pid;     /* 0: none runs */
@@ -26,7 +28,7 @@ int guardian_process_start(
     struct guardian_process *guardian_process); /* 0, or negative errno and none runs */
 void guardian_process_wake(struct guardian_process *guardian_process);
 
-/* After pidfd became readable. What waitpid() says; 0: none ran. */
+/* Call when pidfd is readable. Returns the waitpid() status; 0 if no guardian ran. */
 int guardian_process_reap(struct guardian_process *guardian_process);
 void guardian_process_kill(
-    struct guardian_process *guardian_process); /* one just started that nobody could watch */
+    struct guardian_process *guardian_process); /* for a new guardian that cannot be watched */

@@ -30,7 +30,7 @@ struct supervisor {
     size_t length;
 };
 
-/* Neither may keep a folder busy, or wait for a disk when it is to kill. */
+/* Supervisor and standby must not keep a folder busy, or wait for a disk when they have to kill. */
 static void settle_down(void)
 {
     if (chdir("/") < 0)
@@ -66,7 +66,7 @@ static _Noreturn void end_all(const struct supervisor *s)
 static void report(const struct supervisor *s)
 {
     if (s->report_fd >= 0 && write(s->report_fd, &s->report, sizeof s->report) < 0)
-        errno = 0; /* nobody reads: seen at the next look */
+        errno = 0; /* the reader is gone: the next poll() notices */
 }
 
 /* True while there may be more to read at once. */
@@ -83,8 +83,8 @@ static bool read_output(struct supervisor *s)
 }
 
 /*
- * While the hook runs nothing is lost: it waits for its reader, as it would without us. Afterwards the
- * controller must not wait for anybody: what cannot be passed on at once is dropped.
+ * While the hook runs, no output is lost: the hook waits for the reader, as with a plain pipe. After that the
+ * controller must never wait, so we drop output that we cannot forward at once.
  */
 static void pass_on(struct supervisor *s)
 {
@@ -109,7 +109,7 @@ static void obey(struct supervisor *s)
             end_all(s);
 }
 
-/* Is anybody left? What the hook leaves behind is our child by the time that its own end is seen. */
+/* True if a child is left. The hook's orphans are already our children when we see the hook's end. */
 static bool reap(struct supervisor *s)
 {
     int status;
@@ -125,7 +125,7 @@ static bool reap(struct supervisor *s)
 
 static void wait_for_news(struct supervisor *s)
 {
-    bool waits = s->length > 0; /* for its reader */
+    bool waits = s->length > 0; /* output waits for the reader */
     struct pollfd fds[] = {{.fd = s->signal_fd, .events = POLLIN},
                            {.fd = s->standby_fd, .events = POLLIN},
                            {.fd = s->reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
@@ -137,7 +137,7 @@ static void wait_for_news(struct supervisor *s)
         end_all(s);
 }
 
-/* All that the hook has printed comes before its end. */
+/* Forwards all output of the hook before reporting its end. */
 static void report_end(struct supervisor *s, bool left)
 {
     pass_on(s);
@@ -178,7 +178,7 @@ static int open_signals(void)
     return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* 0: this is the hook. Else its number, in the supervisor, or a negative errno. */
+/* Returns 0 in the hook. In the supervisor, returns the hook's pid or a negative errno. */
 static pid_t start_hook(struct supervisor *s)
 {
     int out[2];
@@ -207,7 +207,7 @@ static int as_supervisor(const char *record, int record_fd, int report_fd, pid_t
 
     if (s.standby_fd < 0 || s.signal_fd < 0 || getppid() != standby || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
-    tree_record_running(record_fd, record, &tree); /* where it can't be, the page still knows them */
+    tree_record_running(record_fd, record, &tree); /* if this fails, the page still knows the tree */
     s.hook = start_hook(&s);
     if (s.hook > 0)
         run(&s);
@@ -220,7 +220,7 @@ int supervise(const char *record, int report_fd)
     struct tree last;
     sigset_t all;
 
-    /* Only SIGKILL ends them, and a signal to the sidecar's group is not for them. */
+    /* Only SIGKILL may end the supervisors. Signals to the sidecar's group must not reach them. */
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     setsid();

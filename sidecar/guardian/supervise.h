@@ -2,16 +2,17 @@
 /*
  * The two processes above a part of a promote hook (proc/tree.h).
  *
- * The sidecar's child is the standby. It waits until the supervisor below it has ended, kills what is left
- * then, and ends. The supervisor is the hook's parent: it passes on what the hook prints, reports its end,
- * and stays until nothing is left of what the hook has started. So whichever of the two is killed, the other
- * one ends the tree.
+ * The standby is the sidecar's child. It waits for the end of the supervisor, kills all remaining processes,
+ * and exits. The supervisor is the hook's parent. It forwards the hook's output and reports the hook's end.
+ * It stays until every process that the hook started has ended. If one of the two is killed, the other kills
+ * the tree.
  */
 /*
- * Splits the calling process, which has one thread, in three, and returns in the one that is to become the
- * hook. @record: the path of the tree's record. @report_fd: the write end of a pipe, for struct child_report;
- * while nobody reads at its other end, an unfinished hook is killed with all that it has started. What the
- * hook prints goes to stdout of the caller, and is dropped once that is closed. 0 or negative errno; -EBUSY:
- * what the last promote has started runs still.
+ * Forks the single-threaded caller into three processes, and returns in the process that will run the hook.
+ * @record is the path of the tree's record. @report_fd is the write end of a pipe for struct child_report. If
+ * the read end is closed, an unfinished hook is killed with all that it started. The hook's output goes to
+ * the caller's stdout, and is dropped once stdout is closed.
+ *
+ * Returns 0 or a negative errno. -EBUSY: processes of the last promote still run.
  */
 int supervise(const char *record, int report_fd);

@@ -27,7 +27,7 @@ struct watchdog {
     int device_fd; /* -1: not open */
     struct device_facts facts;
     enum device_state said;
-    enum device_state flaw; /* seen only while it was open; DEVICE_UNTRIED: none */
+    enum device_state flaw; /* a fault that shows only on an open device; DEVICE_UNTRIED: none */
 };
 
 /* The sidecar writes the log: this thread must not wait for a disk. */
@@ -57,14 +57,14 @@ static uint64_t arm(struct watchdog *w, const struct page_view *view)
     enum device_state state = look(w);
 
     if (state == DEVICE_USABLE) {
-        /* To open it may feed it for that long. */
+        /* Opening the device may feed it for watchdog_least_s. */
         struct feed plan = feed_plan(view->left_ns, c->watchdog_least_s, c->watchdog_least_s);
 
         if (plan.timeout_s == 0)
             return plan.next_ns;
         w->device_fd = device_open(c->watchdog_device, c->run_dir, c->watchdog_least_s, &w->facts, &state);
         if (w->device_fd >= 0)
-            return 0; /* that took time: the first feeding needs a new look at the page */
+            return 0; /* opening took time: read the page again before the first feeding */
         if (state == DEVICE_STOPS_ALONE || state == DEVICE_TOO_LONG)
             w->flaw = state;
     }
@@ -93,7 +93,7 @@ static uint64_t feed(struct watchdog *w, const struct page_view *view)
     return RETRY_NS;
 }
 
-/* Also one that runs since the death of an earlier guardian. */
+/* Also stops a device that a dead guardian left running. */
 static void stop(struct watchdog *w, const struct page_view *view)
 {
     const struct page_config *c = &w->page->config;
@@ -120,7 +120,7 @@ static void *keep(void *userdata)
     struct watchdog *w = userdata;
 
     for (;;) {
-        bool ending = atomic_load(&w->ending); /* first: what it says of the page must be seen below */
+        bool ending = atomic_load(&w->ending); /* read first, so the view below is at least as new */
         struct page_view view = page_look(w->page, &w->clock);
         bool needed = !ending && view.left_ns > 0 &&
                       (view.state == PAGE_STATE_ARMED || view.state == PAGE_STATE_FENCING);
@@ -129,7 +129,7 @@ static void *keep(void *userdata)
             wait_for_news(w, w->device_fd < 0 ? arm(w, &view) : feed(w, &view));
             continue;
         }
-        /* After the deadline nothing may feed it, and only a confirmed stop ends it. */
+        /* After the deadline, never feed the device. Stop it only after the controller's confirmed stop. */
         if (ending || view.state == PAGE_STATE_DISARMED || view.state == PAGE_STATE_STOPPED) {
             stop(w, &view);
             tell(w, &view, look(w));

@@ -1,21 +1,23 @@
 #pragma once
 /*
- * Keeps the kernel's watchdog for the guardian (R5): armed before anything may start, fed while the page's
- * deadline allows it, stopped once the page says that the controller is.
+ * Drives the kernel's watchdog for the guardian (R5). The watchdog is armed before anything may start, and
+ * fed while the page's deadline allows. It is stopped when the page says that the controller has stopped.
  *
- * In a thread of its own, because the guardian waits for hooks while it fences. Where the configuration has
- * no watchdog there is no thread either.
+ * This needs its own thread, because the guardian waits for hooks while it fences. The thread exists only if
+ * a watchdog is configured.
  */
 #include "guardian/page.h"
 
 struct watchdog;
 
-/* NULL: there is none to keep, or no thread for it. @notify_fd: where the sidecar hears of news on the page.
+/*
+ * NULL: no watchdog is configured, or the thread cannot start. @notify_fd tells the sidecar that the page has
+ * changed.
  */
 struct watchdog *watchdog_start(struct page *page, int notify_fd);
 
 /* The page has changed. Never blocks. */
 void watchdog_wake(struct watchdog *watchdog);
 
-/* Waits until the device is stopped. For who has confirmed that the controller is. */
+/* Waits until the device is stopped. Confirm the controller's stop first. */
 void watchdog_end(struct watchdog *watchdog);

@@ -4,15 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* As file managers write it; and ".sh", before which they do. */
+/* COPY is the word that file managers add. They put it before the extension (TYPE), such as ".sh". */
 #define COPY "(copy|copie|copia|c\xc3\xb3pia|c\xc3\xb2pia|kopie|kopia|kopi|kopio|kopya)"
 #define TYPE "(\\.[^. ]+)?"
 
-/* What was copied is the first group, with the one of TYPE behind it. */
+/* The original name is the first group, followed by the TYPE group. */
 static const struct form {
     const char *pattern;
-    unsigned type; /* the number of its group; 0: there is none */
-    char needs;    /* a name without it cannot match, and there is nothing to compile */
+    unsigned type; /* the number of the TYPE group; 0: none */
+    char needs;    /* skip the regex for names without this character */
 } forms[] = {
     {"^(.+)\\.[0-9]+\\.[0-9-]+@[0-9:]+~$", 0, '~'}, /* Ansible */
     {"^(.+)\\.~[0-9]+~$", 0, '~'},                  /* Emacs and cp, numbered */
@@ -85,7 +85,7 @@ static bool is_there(char *const paths[], unsigned count, const char *name)
 
 unsigned backup_leave_out(char *paths[], unsigned count)
 {
-    char original[256]; /* NAME_MAX and its end */
+    char original[256]; /* NAME_MAX and the NUL */
     unsigned left = 0;
 
     for (unsigned i = 0; i < count; i++) {

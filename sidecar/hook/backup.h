@@ -5,16 +5,18 @@
  */
 #include <stdbool.h>
 
-/* Whether @name is that of a copy, however deep ("hook.bak~"). @ret_original gets the name of what was
- * copied; it has room for @name. */
+/*
+ * Is @name the name of a copy, or of a copy of a copy ("hook.bak~")? @ret_original gets the original's name,
+ * and must have room for @name.
+ */
 bool backup_name(const char *name, char *ret_original);
 
 /*
- * For a folder that is read while the sidecar runs: frees and takes out of @paths (all of one folder) each
- * copy whose original is there too. Returns how many are left.
+ * For a folder that is read while the sidecar runs. @paths lists that folder. Removes and frees each copy
+ * whose original is also listed. Returns how many paths are left.
  *
- * A copy without its original stays. It may be the original: vim moves a file away before it writes the new
- * one, and a check that skipped the part in that moment would call a running controller stopped.
+ * A copy without its original stays, because it may be the original: vim renames a file before it writes the
+ * new version. A check that skipped this part would report a running controller as stopped.
  */
 unsigned backup_leave_out(char *paths[], unsigned count);
 

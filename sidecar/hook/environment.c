@@ -66,7 +66,7 @@ void hook_environment_budget(struct hook_run *run, uint64_t budget_ns)
         if (strncmp(run->env[i], BUDGET "=", strlen(BUDGET "=")) != 0)
             continue;
         if (asprintf(&text, BUDGET "=%" PRIu64, budget_ns / 1000000) < 0)
-            return; /* what it had: too long, and it is killed in time all the same */
+            return; /* the old value is too large, but the part is still killed in time */
         free(run->env[i]);
         run->env[i] = text;
     }

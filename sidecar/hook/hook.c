@@ -22,7 +22,7 @@
 #include "util/clocks.h"
 
 #define HOOK_REAP_MS   100
-#define HOOK_STUCK_MAX 8 /* killed and not ended */
+#define HOOK_STUCK_MAX 8 /* killed hooks that have not ended */
 #define HOOK_SAY_EVERY 50
 
 static const struct {
@@ -69,8 +69,10 @@ static int not_hidden(const struct dirent *e)
     return e->d_name[0] != '.';
 }
 
-/* Never a part of the folder: a check that skips one would call a running controller stopped. Copies are no
- * parts: somebody may edit a hook at any time. */
+/*
+ * Lists the whole folder or fails: a check that skips a part could report a running controller as stopped.
+ * Leaves out backup copies, because an operator may edit a hook at any time.
+ */
 static int list_folder(struct hook_run *run, const char *folder)
 {
     struct dirent **files;
@@ -134,8 +136,8 @@ static int list_steps(struct hook_run *run, const char *path)
 }
 
 /*
- * Killed hooks that hang in the kernel: each further one would join them, until nothing at all can be
- * started. Whatever only looks or tells leaves places to what stops.
+ * If killed hooks hang in the kernel, new hooks would hang too, until no process can start. Optional hooks
+ * are refused first, to leave room for the hooks that stop the controller.
  */
 static int ask_room(struct hook_run *run)
 {
@@ -162,8 +164,10 @@ static bool is(const char *text, const char *wanted)
     return text && strcmp(text, wanted) == 0;
 }
 
-/* The supervisors know of every controller but one that somebody else has started. Where there may be such a
- * one, hooks/process looks for it (alien=1), and here for the same roles. */
+/*
+ * The supervisors know every controller except a rogue. We search for a rogue in the same roles as
+ * hooks/process does (alien=1).
+ */
 static bool seeks_marked(enum hook_kind kind, const struct hook_facts *f)
 {
     return kind == HOOK_CHECK && (is(f->role, "boot") || is(f->role, "follower") || is(f->reason, "rogue"));
@@ -253,7 +257,7 @@ static void drop(struct child *c)
     *c = CHILD_NONE;
 }
 
-/* The part that ran is over: the next one, or what came of them all. */
+/* A part has ended. Starts the next part, or returns the outcome of the whole hook. */
 static enum hook_outcome go_on(struct hook_run *run, int code, bool late)
 {
     if (run->kind == HOOK_CHECK && code == HOOK_CHECK_STOPPED) {
@@ -264,7 +268,7 @@ static enum hook_outcome go_on(struct hook_run *run, int code, bool late)
         run->mixed = true;
     }
     run->code = code;
-    /* One part that failed is a stop that failed, whatever the last one says. */
+    /* If any part fails, the stop has failed, even if the last part succeeds. */
     if (run->failed == 0) {
         run->failed = code;
         run->failed_step = run->step;
@@ -296,17 +300,19 @@ static enum hook_outcome step_ended(struct hook_run *run, int status)
     hook_output_read(&run->output, &run->child.out_fd);
     hook_output_end(&run->output);
     if (run->child.left) {
-        run->trees[run->step] = run->child; /* what it has started lives on, or is killed with the others */
+        run->trees[run->step] = run->child; /* this tree keeps running, or is killed with the others */
         run->child = CHILD_NONE;
     } else if (run->child.report_fd >= 0) {
-        reap_later(run->child.pid); /* the standby, at any moment */
+        reap_later(run->child.pid); /* the standby is about to exit */
     }
     drop(&run->child);
     return go_on(run, code, false);
 }
 
-/* A killed process ends at once, unless it hangs in the kernel (a dead network file system): then it is left
- * to itself, because neither the loop nor the guardian may hang with it, and reaped when it has ended. */
+/*
+ * A killed process ends at once, unless it hangs in the kernel (a dead network file system). The loop and the
+ * guardian must not wait for such a process, so it is reaped later.
+ */
 static void reap_killed(struct child *child)
 {
     struct pollfd ended = {.fd = child->pidfd, .events = POLLIN};
@@ -317,7 +323,7 @@ static void reap_killed(struct child *child)
     drop(child);
 }
 
-/* The last one may not have told yet who its supervisor is. It needs no order: nobody reads its report. */
+/* The last part may not have reported its supervisor yet. Closing the report pipe kills that tree too. */
 static void kill_tree(struct child *standby)
 {
     int status;
@@ -332,8 +338,8 @@ static void kill_tree(struct child *standby)
 }
 
 /*
- * A promote that failed may have left something that is still on its way to start the controller, which no
- * demote finds and no check sees yet: it would act beside the next leader (R9).
+ * A failed promote may leave a process that is about to start the controller. Demote and check cannot see
+ * that controller yet, and it would run beside the next leader's (R9).
  */
 static void kill_trees(struct hook_run *run)
 {
@@ -384,7 +390,7 @@ void hook_deinit(struct hook_run *run)
     drop(&run->child);
     for (unsigned i = 0; i < HOOK_STEPS_MAX; i++) {
         if (run->trees[i].pid > 0)
-            drop(&run->trees[i]); /* nobody has taken it: it lives on all the same */
+            drop(&run->trees[i]); /* the caller did not take this tree; it keeps running */
         free(run->steps[i]);
     }
     for (unsigned i = 0; i < HOOK_ENV_MAX; i++)

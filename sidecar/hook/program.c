@@ -19,7 +19,7 @@ static bool is_text(const char *begin, size_t length)
     return true;
 }
 
-/* @line: behind "#!", up to its end. */
+/* @line: the rest of the line after "#!". */
 static int check_interpreter(const char *path, char *line, char *reason, unsigned size)
 {
     char *interpreter = line + strspn(line, " \t");
@@ -53,7 +53,7 @@ int program_check(const char *path, char *reason, unsigned size)
 
     if (fd >= 0)
         close(fd);
-    if (length < 0) /* it may be executable all the same */
+    if (length < 0) /* an unreadable file may still be executable */
         return 0;
     begin[length] = '\0';
     if (strncmp(begin, "#!", 2) == 0) {

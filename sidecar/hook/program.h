@@ -1,9 +1,11 @@
 #pragma once
-/* Can the kernel start this file? If not it only says "No such file or directory", and means the first line.
+/*
+ * Checks that the kernel can start a file. For a bad first line, the kernel only says "No such file or
+ * directory".
  */
 
-/* 0, or 1 with what is wrong with it and how to mend that. */
+/* Returns 0, or 1 with the problem and its fix in @ret_reason. */
 int program_check(const char *path, char *ret_reason, unsigned size);
 
-/* 1 with @ret_reason: it is a shell script, and some of its lines were pasted from Windows. Else 0. */
+/* Returns 1 with @ret_reason for a shell script that has some Windows line endings. Else 0. */
 int program_doubt(const char *path, char *ret_reason, unsigned size);

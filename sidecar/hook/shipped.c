@@ -25,7 +25,7 @@
     "process.output"                  /* not empty: the hook has something to tell when the controller ends */
 #define SYSTEMD_ACTIVE "unit.remains" /* the unit may be active without a process */
 
-/* FNV-1a: against a change, not against people. */
+/* FNV-1a: detects edits, not attacks. */
 static int add_up(const char *path, uint64_t *ret_size, uint64_t *ret_sum)
 {
     _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -55,8 +55,7 @@ enum shipped_kind shipped_kind(const char *path)
     return SHIPPED_NONE;
 }
 
-/* Is there such a file in run_dir, and, where that is asked, something in it? True also when it cannot be
- * told. */
+/* Does the file exist in run_dir? With @with_content it must not be empty. Also true if unknown. */
 static bool has(const char *run_dir, const char *name, bool with_content)
 {
     char path[PATH_MAX];
@@ -98,7 +97,7 @@ static bool read_started(const char *run_dir, struct started *ret)
     return true;
 }
 
-/* Has somebody else started a controller here (R13)? True also when it cannot be told. */
+/* Does a rogue controller run here (R13)? Also true if unknown. */
 static bool is_marked(const struct hook_facts *f)
 {
     char name[256], member[256], home[PATH_MAX + 32], pids[256];

@@ -1,4 +1,4 @@
-/* Who may write a hook may run anything as us: so nobody else may. */
+/* A user who can write a hook can run anything with our rights. So only root and our user may write it. */
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -19,7 +19,9 @@ static bool trusted_owner(const struct stat *st)
 
 #define REASON_MAX 1024
 
-/* A writable folder lets others swap what lies in it. Root's sticky folders pass: there only the owner can.
+/*
+ * Other users can replace files in a writable folder. Root's sticky folders are safe: there only a file's
+ * owner can replace it.
  */
 static int verify_folder(const char *path, char *reason, unsigned size)
 {
@@ -32,7 +34,7 @@ static int verify_folder(const char *path, char *reason, unsigned size)
     return 1;
 }
 
-/* Puts what the link @path says before what is left to walk, in @todo. 0, or 1 with a reason. */
+/* Prepends the target of the link @path to @todo, the rest of the walk. Returns 0, or 1 with a reason. */
 static int follow(const char *path, char *todo, char *reason, unsigned size)
 {
     char target[PATH_MAX], rest[PATH_MAX];
@@ -56,9 +58,8 @@ static int follow(const char *path, char *todo, char *reason, unsigned size)
 }
 
 /*
- * Walks to @path as the kernel will, link by link: each folder in which something is looked up must be one
- * that nobody else can write. What the path comes to in the end would not tell that a link on the way can be
- * turned.
+ * Resolves @path as the kernel does, link by link. No folder on the way may be writable by other users.
+ * Checking only the final path would miss a link that another user can redirect.
  */
 static int verify_way(const char *path, char *reason, unsigned size)
 {
@@ -94,7 +95,7 @@ static int verify_file(const char *path, char *reason, unsigned size)
 {
     struct stat st;
 
-    if (stat(path, &st) < 0) { /* also a loop of links: the walk needs no count of its own */
+    if (stat(path, &st) < 0) { /* also catches link loops, so verify_way() needs no limit */
         snprintf(reason, size, "%s: %s", path, strerror(errno));
         return 1;
     }
@@ -147,7 +148,7 @@ static enum gravity gravity_of(int verdict)
     }
 }
 
-/* In the order in which they run, so that the same one is named every time. */
+/* Checks the parts in name order, so the same part is reported every time. */
 static int verify_parts(const char *folder, char *reason, unsigned size)
 {
     struct dirent **parts;
@@ -164,7 +165,7 @@ static int verify_parts(const char *folder, char *reason, unsigned size)
             int one = verify_part(folder, parts[i]->d_name, own, sizeof own);
 
             if (gravity_of(one) > gravity_of(r)) {
-                snprintf(reason, size, "%s", own); /* the first of the worst */
+                snprintf(reason, size, "%s", own); /* the first part with the worst verdict */
                 r = one;
             }
             found += one != HOOK_SPARE;

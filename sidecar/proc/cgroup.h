@@ -19,8 +19,8 @@ int cgroup_slot(const char *base, const char *slot, char ret_path[CGROUP_PATH_MA
 /* Kills every process below @path (cgroup.kill, Linux 5.14; else each listed process). */
 int cgroup_kill(const char *path);
 
-/* True while a process is left below @path, and when that can't be told; a folder that is gone is empty. */
+/* True if a process is left below @path, or if that is unknown. A missing folder counts as empty. */
 bool cgroup_populated(const char *path);
 
-/* Removes @base and the slots in it, as far as nothing is left in them. */
+/* Removes @base and its slots, if they are empty. */
 void cgroup_remove(const char *base);

@@ -13,7 +13,7 @@
 #include "proc/priority.h"
 #include "util/cleanup.h"
 
-/* In the child. */
+/* Descriptor numbers in the child. */
 #define PAGE_FD   3
 #define REPORT_FD 4
 
@@ -21,7 +21,7 @@ struct pipes {
     int out, report; /* the child's ends; report -1: none */
 };
 
-/* dup2 to the same number would leave it to be closed. */
+/* dup2 to the same number would not clear close-on-exec. */
 static void hand_over(int fd, int as)
 {
     if (fd == as)
@@ -31,8 +31,8 @@ static void hand_over(int fd, int as)
 }
 
 /*
- * In the child: nothing but system calls. Another thread may have held any lock when we were copied. Every
- * signal is blocked until the launcher has put them right.
+ * Runs in the child. Use only system calls: another thread may have held any lock during the fork. All
+ * signals stay blocked until the launcher resets them.
  */
 static _Noreturn void become_launcher(const struct child_request *q, const struct pipes *ends,
                                       char *const argv[])
@@ -44,7 +44,7 @@ static _Noreturn void become_launcher(const struct child_request *q, const struc
     hand_over(ends->out, 1);
     hand_over(ends->out, 2);
     if (q->record) {
-        /* Neither may be overwritten before it has been copied. */
+        /* Do not overwrite either descriptor before it is copied. */
         int report = fcntl(ends->report, F_DUPFD_CLOEXEC, REPORT_FD + 1);
 
         if (q->page_fd >= 0)
@@ -60,8 +60,8 @@ static _Noreturn void become_launcher(const struct child_request *q, const struc
 }
 
 /*
- * Not posix_spawn(): that waits until the child has begun its program, and on a host without a free CPU, or
- * with the launcher on a file system that is away, the loop would wait with it.
+ * posix_spawn() would wait for the child's exec. That blocks the loop if no CPU is free, or if the launcher's
+ * file system is unreachable.
  */
 static int run(const struct child_request *q, const struct pipes *ends, char *const argv[], pid_t *ret_pid)
 {
@@ -128,7 +128,7 @@ static pid_t start(const struct child_request *q, const struct pipes *ends)
     return r < 0 ? r : pid;
 }
 
-/* Our end of a pipe from the child does not block. On the other end that would surprise the hook. */
+/* Only our end of the pipe is non-blocking. The hook expects its end to block. */
 static int open_pipe(int *ret_ours, int *ret_its)
 {
     int ends[2];

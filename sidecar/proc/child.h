@@ -1,16 +1,16 @@
 #pragma once
 /*
- * Starting one executable in its own session and cgroup.
+ * Starts one executable in its own session and cgroup.
  *
- * The sidecar has threads, so a forked child may do next to nothing: it becomes the launcher
+ * The sidecar has threads, so a forked child can safely do very little. It executes the launcher
  * (guardian/launch.c), which makes the session, joins the cgroup, asks the guardian's page, and execs.
  *
- * The child is killed when the thread that started it ends: nobody would be left to hear of it. What it has
- * forked by then is not.
+ * The child is killed when the thread that started it ends, because its result would have no reader. The
+ * child's own children survive.
  *
- * With a record it is supervised (guardian/supervise.h): the child is then the standby above it, which lives
- * as long as anything that the executable has started. If the sidecar ends before the executable does, all of
- * that is killed.
+ * A request with a record is supervised (guardian/supervise.h). Our child is then the standby, which lives as
+ * long as any process that the executable started. If the sidecar ends before the executable, all these
+ * processes are killed.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,7 +21,7 @@
 #define CHILD_EXIT_SETUP     126
 #define CHILD_EXIT_EXEC      127
 
-/* What the supervisor writes to its pipe: who it is, at once, and later how the executable has ended. */
+/* The supervisor writes this to its pipe: first its identity, later the executable's exit status. */
 struct child_report {
     uint64_t supervisor; /* kill_identity() */
     int32_t status;      /* as of waitpid() */
@@ -29,7 +29,7 @@ struct child_report {
         CHILD_RUNS,
         CHILD_ENDED,
         CHILD_ENDED_AND_LEFT
-    } state; /* left: others that it has started live on */
+    } state; /* LEFT: processes that the executable started still run */
 };
 
 struct child_request {
@@ -48,9 +48,9 @@ struct child {
     pid_t pid;
     int pidfd;
     int out_fd;          /* stdout and stderr, non-blocking */
-    int report_fd;       /* of a supervised one: tells when the executable has ended; else -1 */
-    uint64_t supervisor; /* kill_identity(), once it has said so */
-    bool left;           /* the executable has ended, and others that it has started live on */
+    int report_fd;       /* if supervised: reports the executable's end; else -1 */
+    uint64_t supervisor; /* kill_identity(), after the first report */
+    bool left;           /* the executable has ended, but processes that it started still run */
 };
 
 #define CHILD_NONE ((struct child){.pidfd = -1, .out_fd = -1, .report_fd = -1})
@@ -61,6 +61,8 @@ int child_start(const struct child_request *request, struct child *ret_child);
 /* Readable when the executable may have ended. */
 int child_end_fd(const struct child *child);
 
-/* Has it? Then @ret_status is what waitpid() says of it. One without a supervisor is reaped by this; a
- * supervised one that nothing is known of any more counts as killed. Never blocks. */
+/*
+ * True if the executable has ended; @ret_status is then its waitpid() status. Reaps an unsupervised child. A
+ * supervised child counts as killed if its supervisors end without a report. Never blocks.
+ */
 bool child_ended(struct child *child, int *ret_status);

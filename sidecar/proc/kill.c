@@ -22,7 +22,7 @@
 
 enum found { FOUND_NOTHING, FOUND_EARLY, FOUND_SOME }; /* in rising order */
 
-/* Is process @pid meant? */
+/* Does process @pid match? */
 typedef enum found (*match_fn)(const void *wanted, const char *pid);
 
 static bool read_stat(const char *pid, char *ret_state, int *ret_session, uint64_t *ret_start)
@@ -65,8 +65,8 @@ static bool has_mark(const char *environment, const char *end, const char *mark)
 }
 
 /*
- * Looks at the beginning only: hooks get a small environment. Between two programs, in the middle of an exec,
- * a process has none at all: it must be asked again. So have a zombie and a kernel thread, for ever.
+ * Reads only the start of the environment, because hooks get few variables. During an exec the environment is
+ * empty, so we must read it again. For a zombie or a kernel thread it is always empty.
  */
 static enum found marked(const void *wanted, const char *pid)
 {
@@ -132,7 +132,7 @@ void kill_session(pid_t leader)
     kill_passes(in_session, &leader);
 }
 
-/* Twice: of a program that is just being exchanged for the next one a part of the environment may be read. */
+/* Searches twice: during an exec, a read may return only part of the environment. */
 void kill_marked(const char *const marks[])
 {
     for (unsigned i = 0; i < 2; i++)
@@ -174,6 +174,6 @@ bool kill_exactly(uint64_t identity, int signal)
     _cleanup_(closep) int fd =
         kill_pid(identity) > 1 ? (int)syscall(SYS_pidfd_open, kill_pid(identity), 0) : -1;
 
-    /* Looked at after the descriptor was opened, so it is the one that the descriptor means. */
+    /* Check the identity after opening the pidfd. That proves that the pidfd refers to this process. */
     return fd >= 0 && look(identity, &state) && syscall(SYS_pidfd_send_signal, fd, signal, NULL, 0) == 0;
 }

@@ -1,6 +1,5 @@
 #pragma once
-/* Killing without cgroups: a process group, and every process of a session, even where it made groups of its
- * own. */
+/* Killing without cgroups: a process group, or a whole session with all its groups. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -8,8 +7,7 @@
 /* SIGKILLs the group @leader and every process whose session is @leader. Bounded passes over /proc. */
 void kill_session(pid_t leader);
 
-/* Who a process is, in one word: its number and when it started. Numbers are used again, this is not. 0: no
- * such process. */
+/* Packs pid and start time into one word. Unlike a pid, it is never reused. 0: no such process. */
 uint64_t kill_identity(pid_t pid);
 
 #define KILL_PID_BITS 22 /* the kernel's PID_MAX_LIMIT is 4 million */
@@ -29,15 +27,17 @@ static inline uint64_t kill_start(uint64_t identity)
     return identity >> KILL_PID_BITS;
 }
 
-/* Does it live? A zombie does not. */
+/* Is the process alive? A zombie counts as dead. */
 bool kill_alive(uint64_t identity);
 
-/* Sends @signal to the process that is @identity, and to nobody who got its number later. False: it is gone,
- * or may not be signalled. */
+/*
+ * Sends @signal to the process @identity, never to a later process with the same pid. False: the process is
+ * gone, or we may not signal it.
+ */
 bool kill_exactly(uint64_t identity, int signal);
 
 /*
- * SIGKILLs every process that has all @marks ("NAME=value", ended by NULL) in its environment. Looks at every
- * process of the host, in bounded passes: for what nothing else knows any more.
+ * SIGKILLs every process that has all @marks ("NAME=value", ended by NULL) in its environment. Scans all
+ * processes of the host, in bounded passes. This is the last resort for processes that nothing tracks.
  */
 void kill_marked(const char *const marks[]);

@@ -19,7 +19,7 @@ struct search {
     const char *const *marks;
     const char *home;
     size_t home_name; /* its length, with "=" */
-    unsigned seen;    /* marks of the process that is looked at, a bit each */
+    unsigned seen;    /* the marks found in the current process, one bit each */
     int proc_fd;
 };
 
@@ -43,7 +43,7 @@ static bool has_all(const struct search *s)
     return s->seen == all;
 }
 
-/* 1: it has them. 0: it does not. */
+/* Returns 1 if the process has all marks, 0 if not, or a negative errno. */
 static int read_marks(struct search *s, int fd)
 {
     static char text[READ_SIZE + 1];
@@ -66,7 +66,7 @@ static int read_marks(struct search *s, int fd)
     return take_entry(s, text) && has_all(s);
 }
 
-/* Does this error mean that we are short of something? Any other: the process has ended, or is not for us. */
+/* Keeps errors about our own resources. Other errors mean that the process is gone or inaccessible. */
 static int only_ours(int r)
 {
     return r >= 0 || r == -EMFILE || r == -ENFILE || r == -ENOMEM ? r : 0;

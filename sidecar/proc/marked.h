@@ -3,10 +3,10 @@
 #include <stddef.h>
 
 /*
- * Writes the pids of all processes that have all @marks ("NAME=value", ended by NULL) into @ret, with a blank
- * between two. @home is a mark that may be missing, but must not have another value.
+ * Writes the pids of all processes that have all @marks ("NAME=value", ended by NULL) into @ret, separated by
+ * spaces. The mark @home may be missing, but must not have another value.
  *
- * 0, or a negative errno if it could not look everywhere: then nothing follows from @ret. A process that this
- * user may not look into does not count. Reading can hang with a process that hangs in the kernel.
+ * Returns 0, or a negative errno if the search was incomplete; @ret is then meaningless. Skips processes that
+ * this user may not inspect. The call can hang if a process hangs in the kernel.
  */
 int marked_find(const char *const marks[], const char *home, char *ret, size_t size);

@@ -15,8 +15,8 @@ static int nice_before;
 static bool raised;
 
 /*
- * Where services have no CPU cgroup of their own, the kernel shares the CPUs out among sessions, and a nice
- * value counts only within its session. So the session gets the same one.
+ * If services have no CPU cgroup of their own, the kernel divides CPU time among sessions (autogroup). A nice
+ * value then counts only within its session. So we give the session the same nice value.
  */
 static void raise_session(void)
 {
@@ -25,7 +25,7 @@ static void raise_session(void)
     _cleanup_(closep) int fd = open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC);
 
     if (fd >= 0 && write(fd, text, (size_t)length) < 0)
-        errno = 0; /* the nice value alone, then */
+        errno = 0; /* only the process's nice value applies */
 }
 
 void priority_raise(void)

@@ -3,7 +3,7 @@
 #include <pthread.h>
 #include <sys/wait.h>
 
-/* Of the process, as children are. */
+/* Global, because children belong to the whole process. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pid_t waiting[REAP_MAX];
 static unsigned count;

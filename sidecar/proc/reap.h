@@ -1,18 +1,17 @@
 #pragma once
 /*
- * Children that were killed and do not end: they hang in the kernel, in a file system whose server is away
- * for instance. Neither the loop nor the guardian may wait for them, and nobody may forget them either: each
- * keeps its number, its memory and a place under every limit on processes, so that in the end no hook could
- * be started.
+ * Tracks killed children that hang in the kernel, for example on an unreachable network file system. The loop
+ * and the guardian must not wait for them, but must reap them later. Each child keeps its pid and memory, and
+ * counts against the process limits. In the end no hook could start.
  *
  * Thread: any. No function blocks.
  */
 #include <sys/types.h>
 
-#define REAP_MAX 12 /* more are not remembered; whoever starts children stops well before */
+#define REAP_MAX 12 /* more are not tracked; callers stop starting children well before that */
 
 /* A killed child of this process that had not ended yet. */
 void reap_later(pid_t pid);
 
-/* Reaps those that have ended meanwhile. How many have not? */
+/* Reaps the children that have ended. Returns how many are left. */
 unsigned reap_left(void);

@@ -16,11 +16,11 @@
 #include "util/fsio.h"
 
 #define RUNNING "running"
-#define STOPPED "stopped" /* as long as the other: the record is changed in place, by one write */
+#define STOPPED "stopped" /* same length as RUNNING: one write changes the record in place */
 
 #define PATH_SIZE 4096
 #define LOOK_MS   1
-/* Between two looks for children that do not end: they hang in the kernel, or belong to another user. */
+/* Retry delay for children that do not end: they hang in the kernel, or belong to another user. */
 #define AGAIN_NS     1000000
 #define AGAIN_MAX_NS 100000000
 
@@ -55,7 +55,7 @@ enum tree_state tree_look_at(const char *path, struct tree *ret)
 
     if (state != TREE_RUNNING || kill_alive(ret->supervisor) || kill_alive(ret->standby))
         return state;
-    /* They may have ended, as they should, since the record was read. */
+    /* The supervisors may have exited normally since we read the record. */
     state = read_record(path, ret);
     return state == TREE_RUNNING ? TREE_LOST : state;
 }
@@ -84,9 +84,9 @@ enum tree_state tree_look_all(const char *run_dir)
 }
 
 /*
- * The supervisor kills them. Where it is gone the standby is at it already, without an order. SIGKILL to the
- * supervisor would be an order, too; but if somebody else has just killed the standby, nobody would be left
- * who knows the tree.
+ * Tells the supervisor to kill the tree. If the supervisor is gone, the standby is already doing that.
+ * SIGKILL to the supervisor would also work. But if the standby had just been killed too, no process would
+ * know the tree any more.
  */
 void tree_kill(const struct tree *tree)
 {
@@ -164,11 +164,13 @@ int tree_record_running(int fd, const char *path, const struct tree *tree)
 void tree_record_stopped(int fd)
 {
     if (fd >= 0 && pwrite(fd, STOPPED, sizeof STOPPED - 1, 0) < 0)
-        errno = 0; /* it goes on to say "running", of supervisors that are gone: looked at anew */
+        errno = 0; /* the record stays "running", so the tree will count as lost */
 }
 
-/* The kernel's list of the caller's children. It may leave out one that lives while others end: so only
- * waitpid() tells that none is left. */
+/*
+ * Kills the children that the kernel lists. The list can miss a live child while other children exit. So only
+ * waitpid() proves that no child is left.
+ */
 static void kill_listed(void)
 {
     char path[64], text[4096], *at = text, *end;

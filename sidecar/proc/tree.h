@@ -1,20 +1,19 @@
 #pragma once
 /*
- * All that one part of a promote hook has started: the controller is what lives in these trees.
+ * A tree is all processes that one part of a promote hook has started. These trees are the controller.
  *
- * Each part runs below two small processes of ours (guardian/supervise.c). Both are subreapers, so whatever
- * the part starts stays below them: after a double fork, in a session or a cgroup of its own, as another
- * user, with a clean environment. To ask whether something is left, and to kill it, takes a few system calls
- * and costs the same on every host.
+ * Each part runs below two small supervising processes (guardian/supervise.c). Both are subreapers. So a
+ * process stays below them after a double fork, or a change of session, cgroup, user or environment. Checking
+ * or killing a tree takes a few system calls, and costs the same on every host.
  *
- * Their record is the file controller.N in run_dir, N is the number of the part:
+ * The tree's record is the file controller.N in run_dir, where N is the number of the part:
  *
  *     running BOOT SUPERVISOR ITS-START STANDBY ITS-START
  *
- * "running" becomes "stopped" when nothing is left below them, and in no other case. A sidecar that starts
- * finds the trees of the one before it there, and so does hooks/process.
+ * "running" becomes "stopped" only when no process is left in the tree. A new sidecar finds the previous
+ * sidecar's trees through these records. hooks/process reads them too.
  *
- * Any process, any thread. No function but tree_end() blocks.
+ * Any process, any thread. Only tree_end() blocks.
  */
 #include <signal.h>
 #include <stdint.h>
@@ -24,20 +23,20 @@
 #define TREE_MAX         32 /* parts of a promote: HOOK_STEPS_MAX */
 #define TREE_RECORD      "controller."
 #define TREE_RECORD_SIZE (CLOCKS_BOOT_ID_SIZE + 100)
-#define TREE_KILL_SIGNAL SIGUSR1 /* to the supervisor: the order */
+#define TREE_KILL_SIGNAL SIGUSR1 /* tells the supervisor to kill its tree */
 
 enum tree_state {
     TREE_NONE,    /* nothing was started in this boot, or its record could not be written */
     TREE_STOPPED, /* nothing is left */
     TREE_RUNNING,
-    TREE_LOST, /* both supervisors were killed from outside: what they had below them may live */
+    TREE_LOST, /* both supervisors were killed from outside: their descendants may still run */
 };
 
 struct tree {
     uint64_t supervisor, standby; /* kill_identity() */
 };
 
-/* @ret_tree: of a tree that is running or lost. @path: its record. */
+/* Fills @ret_tree if the tree is running or lost. @path is the tree's record. */
 enum tree_state tree_look(const char *run_dir, unsigned part, struct tree *ret_tree);
 enum tree_state tree_look_at(const char *path, struct tree *ret_tree);
 
@@ -48,17 +47,18 @@ enum tree_state tree_look_all(const char *run_dir);
 void tree_kill(const struct tree *tree);
 void tree_kill_all(const char *run_dir);
 
-/* Kills all of them and waits until none is running, for @patience_ns at most. What is left? */
+/* Kills all trees and waits up to @patience_ns for their end. Returns the worst state. */
 enum tree_state tree_end(const char *run_dir, uint64_t patience_ns);
 
-/* Before the next promote: removes the records, but for those of trees that run. */
+/* Call before the next promote. Removes the records, except those of running trees. */
 void tree_forget_all(const char *run_dir);
 
-/* ------------------------------------------------ for the supervisors themselves, who have one thread each
- */
+/* ------------------------------------------------ for the supervisors, which are single-threaded */
 
-/* The record comes into being in two steps, because both write to it. The descriptor, or a negative errno: a
- * tree without a record is known to the page and the sidecar only. */
+/*
+ * The record is created in two steps, because both supervisors write to it. Returns the descriptor, or a
+ * negative errno. Without a record, only the page and the sidecar know the tree.
+ */
 int tree_record_open(const char *path);
 int tree_record_running(int fd, const char *path, const struct tree *tree);
 void tree_record_stopped(int fd);

@@ -1,23 +1,24 @@
 #pragma once
 /*
- * A controller that the service manager runs as a unit of its own. No supervisor of ours stands above it
- * (proc/tree.h): it is what lives in the unit's cgroup. hooks/systemd writes the path of that cgroup into
- * run_dir before it starts the unit.
+ * A controller that runs as its own systemd unit. It has no supervisors (proc/tree.h): the processes in the
+ * unit's cgroup are the controller. hooks/systemd writes the path of that cgroup into run_dir before it
+ * starts the unit.
  *
- * The gate is a file in run_dir, and the unit starts only while it is there. systemd reads it in the new
- * process, which is in the unit's cgroup already and runs nothing of the unit's yet. So once the gate is gone
- * and the cgroup was killed, nothing starts there, whatever the service manager was about to do.
+ * The gate is a file in run_dir. The unit can start only while the gate exists. systemd reads the gate in the
+ * new process, after that process joins the cgroup and before it runs the unit's command. So once we remove
+ * the gate and kill the cgroup, even a pending start fails.
  *
- * Any process, any thread. System calls only, none of which blocks.
+ * Any process, any thread. Uses only non-blocking system calls.
  */
 #include <stdbool.h>
 
 #define UNIT_RECORD      "unit.cgroup"
-#define UNIT_ENVIRONMENT "controller.env" /* in run_dir: what the unit gets to know of the lease */
+#define UNIT_ENVIRONMENT "controller.env" /* in run_dir: the lease variables for the unit */
 #define UNIT_GATE                                                                                            \
-    "only-galera-lease-starts-it" /* systemd names it where it says why the unit was not started */
+    "only-galera-lease-starts-it" /* systemd shows this name when it does not start the unit                 \
+                                   */
 
-/* False: the controller is no unit. */
+/* False: the controller is not a unit. */
 bool unit_cgroup(const char *run_dir, char *ret_path, unsigned size);
 
 /* Removes the gate and kills what is in the cgroup. */

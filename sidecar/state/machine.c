@@ -32,8 +32,10 @@ static bool read_sys(const char *sys, const char *name, const char *file, char r
            fsio_read(path, ret, TEXT_MAX, ret_length) == 0 && *ret_length > 0;
 }
 
-/* What the firmware says. For root only; some makers leave the UUID the same, so the serial numbers count
- * too. */
+/*
+ * Adds the firmware's ids, which only root can read. Some vendors reuse one UUID, so the serial numbers are
+ * added too.
+ */
 static bool add_firmware(const char *sys, uint64_t *h)
 {
     static const char *const files[] = {"product_uuid", "product_serial", "board_serial"};
@@ -48,8 +50,10 @@ static bool add_firmware(const char *sys, uint64_t *h)
     return true;
 }
 
-/* Addresses of the network cards, in any order. Those that the kernel drew count only where there are no
- * others: it draws them anew in each boot. */
+/*
+ * Adds the addresses of the network cards, in any order. Addresses that the kernel generated change with each
+ * boot, so they count only if no card has a permanent address.
+ */
 static bool add_cards(const char *sys, uint64_t *h)
 {
     char path[PATH_MAX], address[TEXT_MAX], type[TEXT_MAX];

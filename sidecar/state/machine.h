@@ -1,11 +1,10 @@
 #pragma once
 /*
- * Is what the state file knows of an earlier boot about this very host, or about the host that it was copied
- * from?
+ * Tells whether a state file from an earlier boot was written on this host, or copied from another host.
  *
- * A controller that an earlier boot of this host started is dead. One that another host started may act: a
- * copy of a disk, or a restored backup, has the same state file. So the nonce of each lease carries a mark of
- * the host that drew it, made of what no copy of a disk takes along.
+ * A controller from an earlier boot of this host is dead. A controller on another host may still act, and a
+ * disk copy or restored backup has the same state file. So each nonce carries a mark of the host that made
+ * it. The mark comes from data that a disk copy does not include.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,13 +15,13 @@
 #define MACHINE_SYS       "/sys"
 
 struct machine_mark {
-    bool known; /* false: nothing here tells one host from another */
+    bool known; /* false: no data identifies this host */
     uint8_t bytes[MACHINE_MARK_SIZE];
 };
 
 /* @folder: the state folder. A copy of its files has another inode. */
 struct machine_mark machine_mark(const char *sys, const char *folder);
 
-/* Puts the mark into 16 random bytes; without one they stay as they are. */
+/* Puts the mark into 16 random bytes. Does nothing if the mark is unknown. */
 void machine_sign(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZE]);
 bool machine_signed(const struct machine_mark *mark, const struct lease_nonce *nonce);

@@ -10,7 +10,7 @@
 
 #define QUEUE 8
 #define SYNC_EVERY                                                                                           \
-    30 /* saves: once a minute. Else a disk that is full would show only when a save is awaited */
+    30 /* saves, about once a minute. Otherwise only an awaited save would detect a full disk */
 
 struct job {
     uint32_t id;
@@ -26,9 +26,9 @@ struct saver {
     bool busy;
     struct job waiting[QUEUE], done[QUEUE];
     unsigned waiting_count, done_count;
-    struct state_record saved; /* the last one that was synced; the thread's */
+    struct state_record saved; /* the last synced record; only the thread uses it */
     bool is_saved;
-    unsigned unsynced; /* saves since */
+    unsigned unsynced; /* saves since the last sync */
 };
 
 static void report(struct saver *s, const struct job *job)
@@ -123,7 +123,7 @@ int saver_submit(struct saver *s, uint32_t id, const struct state_record *record
 
     thread_lock(&s->thread);
     if (s->waiting_count > 0 && !s->waiting[s->waiting_count - 1].awaited)
-        s->waiting_count--; /* overtaken */
+        s->waiting_count--; /* the new save replaces it */
     /* So that there is room for every result. */
     if (s->waiting_count + s->busy + s->done_count >= QUEUE)
         r = -ENOBUFS;

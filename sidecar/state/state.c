@@ -14,7 +14,7 @@
 #include "util/fsio.h"
 #include "util/parse.h"
 
-/* Version 2 has one line more, at its end. Where there is nothing to say in it version 1 is written. */
+/* Version 2 adds the line "next" at the end. Without a next nonce, we write version 1. */
 #define TITLE       "galera-lease state "
 #define VERSION_LEN 2 /* with its newline */
 #define STATE_FORMAT                                                                                         \
@@ -29,7 +29,7 @@ static int path_in(const char *folder, const char *name, char ret_path[PATH_MAX]
     return snprintf(ret_path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX ? 0 : -ENAMETOOLONG;
 }
 
-/* FNV-1a: against truncation and flipped bits, not against people. */
+/* FNV-1a: detects truncation and flipped bits, not attacks. */
 static uint64_t checksum(const char *text, size_t length)
 {
     uint64_t h = UINT64_C(14695981039346656037);
@@ -88,7 +88,7 @@ static int damaged_or_other(const char *text, size_t length)
     return known ? STATE_DAMAGED : STATE_OTHER_VERSION;
 }
 
-/* False: there is such a line, and it is none. */
+/* False: the "next" line exists, but is malformed. */
 static bool decode_next(const char *text, struct lease_nonce *ret)
 {
     char next[2 * LEASE_NONCE_SIZE + 1];
@@ -98,7 +98,7 @@ static bool decode_next(const char *text, struct lease_nonce *ret)
                      parse_hex(next, ret->bytes, sizeof ret->bytes) == 0);
 }
 
-/* Reading is generous, comparing is not: the checksum and every byte are judged by encoding it again. */
+/* Parsing is lenient. We then encode the record again and compare every byte, including the checksum. */
 int state_decode(const char *text, size_t length, struct state_record *ret_record,
                  char ret_boot[CLOCKS_BOOT_ID_SIZE])
 {

@@ -2,11 +2,11 @@
 /*
  * The state file (R7, R8) and the flock: one sidecar per lease and host.
  *
- * The file remembers the highest epoch seen, and what a restart needs to resume: nonce, its epoch, and the
- * deadline in terms of this boot's clocks. It is text with a checksum, replaced atomically, and synced at
- * every save: a rename that reaches the disk before its content would lose the remembered epoch in a power
- * cut. Only what encodes to the very same bytes again is believed; anything else is "know nothing", and the
- * caller says it aloud.
+ * The file stores the highest epoch seen. It also stores what a resume needs: the nonce, its epoch, and the
+ * deadline on this boot's clocks. It is text with a checksum. state_save() replaces it atomically and syncs
+ * it. Without the sync, the rename could reach the disk before the content, and a power cut would lose the
+ * epoch. A file is valid only if encoding it again gives the same bytes. Any other file is ignored, and the
+ * caller reports that.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -21,14 +21,14 @@ enum state_result {
     STATE_ABSENT,
     STATE_DAMAGED,
     STATE_OTHER_VERSION,
-    STATE_OTHER_BOOT, /* the epoch counts, the deadline does not; the nonce, if this very host drew it */
+    STATE_OTHER_BOOT, /* the epoch is valid, the deadline is not; the nonce only if this host made it */
     STATE_LOCKED,     /* another sidecar or guardian of this lease is alive on this host */
 };
 
 struct state_record {
     uint64_t epoch_seen;
     struct lease_nonce nonce;
-    struct lease_nonce next; /* of a resume under way; zero: none, and the file is one of version 1 */
+    struct lease_nonce next; /* nonce of a resume under way; zero: none, and the file is version 1 */
     uint64_t epoch;
     uint64_t remaining_ns; /* until the deadline, at @at; 0: erased */
     struct clocks_instant at;
@@ -45,8 +45,10 @@ size_t state_encode(const struct state_record *record, const char boot[CLOCKS_BO
 int state_decode(const char *text, size_t length, struct state_record *ret_record,
                  char ret_boot[CLOCKS_BOOT_ID_SIZE]);
 
-/* Fills @ret_memory: zeroes where nothing is known. What it says remains, remains now: it goes on running out
- * until the core is told. enum state_result or negative errno. */
+/*
+ * Fills @ret_memory; unknown fields are zero. remaining_ns is valid now, and the lease keeps running out
+ * until the core gets it. Returns enum state_result or a negative errno.
+ */
 int state_load(const char *folder, struct lease_memory *ret_memory);
 
 /* For people: what a result of state_load() means. */
@@ -56,15 +58,14 @@ const char *state_result_text(int result);
 int state_save(const char *folder, const struct state_record *record);
 
 /*
- * The same for a record that differs from @saved, the last one on disk, only in how long the lease lasts.
- * That means something to this boot alone, so it need not outlive a power cut, and is not synced. Fails where
- * more has changed.
+ * Saves a record that differs only in its deadline from @saved, the last record on disk. A deadline matters
+ * only in this boot, so this does not sync. Fails if another field has changed.
  */
 int state_save_time(const char *folder, const struct state_record *saved, const struct state_record *record);
 
 /*
- * The thread that saves, so that a slow disk never blocks the loop. Saves are done in order; one that nobody
- * awaits is dropped when a newer one waits behind it.
+ * The thread that saves, so that a slow disk never blocks the loop. Saves run in order. A newer save replaces
+ * a queued save that is not awaited.
  */
 struct saver;
 int saver_new(const char *folder, struct saver **ret);

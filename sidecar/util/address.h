@@ -9,10 +9,10 @@ struct address {
     uint8_t bytes[16];
 };
 
-/* "10.0.0.1" or "fe80::1"; false: it is none. */
+/* "10.0.0.1" or "fe80::1"; false: not an address. */
 bool address_parse(const char *text, struct address *ret);
 
-/* "10.0.0.0/24"; false: it is none. */
+/* "10.0.0.0/24"; false: not a network. */
 bool address_parse_network(const char *text, struct address *ret, unsigned *ret_bits);
 
 bool address_in(const struct address *address, const struct address *network, unsigned bits);
@@ -20,8 +20,8 @@ bool address_in(const struct address *address, const struct address *network, un
 /* Writes the first address of this host whose first @bits are those of @network; false: it has none. */
 bool address_here(const struct address *network, unsigned bits, char *buf, size_t size);
 
-/* Is @host, a number or a name, this one? */
+/* Does @host, an address or a name, refer to this host? */
 bool address_is_this_host(const char *host);
 
-/* Writes the network in which this host has @address; false: it has not. */
+/* Writes the network of the local @address. False: this host does not have that address. */
 bool address_network_of(const char *address, char *buf, size_t size);

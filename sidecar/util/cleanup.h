@@ -23,7 +23,7 @@ static inline void fclosep(FILE **f)
         fclose(*f);
 }
 
-/* The caller's variable keeps nothing: what it owned now belongs to whoever gets the value. */
+/* Moves ownership: returns the value and clears the variable. */
 static inline int steal_fd(int *fd)
 {
     int taken = *fd;

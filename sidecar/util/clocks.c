@@ -18,7 +18,7 @@ static uint64_t read_clock(clockid_t id)
     struct timespec t;
 
     if (clock_gettime(id, &t) < 0)
-        abort(); /* a kernel without these clocks can't keep any promise of ours */
+        abort(); /* the lease is not safe without these clocks */
     return (uint64_t)t.tv_sec * UINT64_C(1000000000) + (uint64_t)t.tv_nsec;
 }
 
@@ -27,7 +27,7 @@ uint64_t clocks_boot_ns(void)
     return read_clock(CLOCK_BOOTTIME);
 }
 
-/* RAW between two readings of BOOTTIME: a wide bracket means that we were interrupted in between. */
+/* Reads RAW between two readings of BOOTTIME. A large gap means that we were interrupted: try again. */
 static void read_pair(uint64_t *ret_boot, uint64_t *ret_raw)
 {
     for (unsigned i = 0; i < BRACKET_TRIES; i++) {

@@ -1,13 +1,13 @@
 #pragma once
 /*
- * Two monotone clocks out of two imperfect ones.
+ * Builds two monotonic clocks from two imperfect kernel clocks.
  *
- * Time services may slew CLOCK_MONOTONIC and CLOCK_BOOTTIME by up to 8 %; CLOCK_MONOTONIC_RAW is never slewed
- * but stands still in suspend. So `fast` adds the larger of both increments and `slow` the smaller: a holder
- * that counts on fast never believes too long in its lease, a challenger that counts on slow never waits too
- * short.
+ * Time services may slew CLOCK_MONOTONIC and CLOCK_BOOTTIME by up to 8 %. CLOCK_MONOTONIC_RAW is never
+ * slewed, but stops during suspend. So `fast` adds the larger of both increments, and `slow` the smaller. A
+ * holder uses fast, and never trusts its lease too long. A challenger uses slow, and always waits long
+ * enough.
  *
- * Wall time is not here: no decision uses it. Units: nanoseconds. Not thread-safe; one per thread.
+ * No decision uses wall time. Units: nanoseconds. Not thread-safe: use one struct per thread.
  */
 #include <stdint.h>
 
@@ -21,11 +21,10 @@ struct clocks {
 /* Starts both at one second: zero is never a valid time. */
 void clocks_init(struct clocks *c);
 
-/* Reads both kernel clocks and moves on. */
+/* Reads both kernel clocks, and advances fast and slow. */
 void clocks_sample(struct clocks *c);
 
-/* The arithmetic alone: readings in, both counters moved on. Readings that go back count as standing still.
- */
+/* Advances fast and slow from the given readings. A reading that goes back counts as unchanged. */
 void clocks_advance(struct clocks *c, uint64_t boot_ns, uint64_t raw_ns);
 
 /*
@@ -34,7 +33,7 @@ void clocks_advance(struct clocks *c, uint64_t boot_ns, uint64_t raw_ns);
  */
 void clocks_salt(uint64_t boot_ns, uint8_t random[8]);
 
-/* CLOCK_BOOTTIME alone, for budgets and time limits of what is no lease. Any thread. */
+/* Plain CLOCK_BOOTTIME, for budgets and time limits, but not for the lease. Any thread. */
 uint64_t clocks_boot_ns(void);
 
 /* One instant in terms that another process of the same boot understands. */
@@ -50,7 +49,7 @@ void clocks_instant_now(struct clocks_instant *ret);
  */
 uint64_t clocks_elapsed_fast_ns(const struct clocks_instant *from, const struct clocks_instant *to);
 
-/* What is left at @to of a time of which @left_ns were left at @from. */
+/* The time left at @to, if @left_ns was left at @from. */
 uint64_t clocks_left_ns(uint64_t left_ns, const struct clocks_instant *from, const struct clocks_instant *to);
 
 /* The kernel's id of this boot; 0 or negative errno. */

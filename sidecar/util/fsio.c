@@ -120,8 +120,7 @@ int fsio_mkdir_p(const char *path, unsigned mode)
 
         *p = '\0';
         if (mkdir(part, mode) == 0)
-            sync_parent(
-                part); /* as well as it can be: what is in the folder is worth no more than its name */
+            sync_parent(part); /* best effort: if the entry is lost, so are its files */
         else if (errno != EEXIST)
             return -errno;
         if (end == '\0')

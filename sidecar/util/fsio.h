@@ -13,10 +13,10 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
 int fsio_replace(const char *path, const char *text, size_t length, unsigned mode, bool durable);
 
 /*
- * Writes over a file that has exactly @length bytes, else -EFBIG. It is not synced. For less than a disk's
- * sector: then a power cut leaves the old or the new content here, too.
+ * Overwrites a file of exactly @length bytes; any other size gives -EFBIG. Does not sync. Use it for less
+ * than one disk sector: a power cut then leaves either the old or the new content.
  */
 int fsio_overwrite(const char *path, const char *text, size_t length);
 
-/* Makes @path and what is missing above it, and syncs the folders in which something was made. */
+/* Creates @path and its missing parents, and syncs each folder that got a new entry. */
 int fsio_mkdir_p(const char *path, unsigned mode);

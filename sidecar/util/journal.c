@@ -16,7 +16,7 @@ static struct sockaddr_un journal = {.sun_family = AF_UNIX};
 static int journal_fd = -1;
 static atomic_uint lost;
 
-/* One field a line; log.c lets no newline through. The address goes with each: the journal may start anew. */
+/* One field per line; log.c replaces newlines. Each send has the address: the journal may restart. */
 static bool put_entry(int priority, const char *event, const char *message)
 {
     char entry[ENTRY_MAX];

@@ -1,10 +1,10 @@
 #pragma once
 /*
- * Under systemd the same messages go to the journal with fields. Does nothing elsewhere.
+ * Under systemd, sends log messages to the journal, with fields. Does nothing elsewhere.
  *
- * Its protocol is spoken here and not through sd_journal_send(), which waits while the journal is stuck: the
- * loop would wait with it, and a lease would end because of a log. A message that finds no room is dropped,
- * and how many were dropped is said in the next one that goes through.
+ * We implement the protocol ourselves, because sd_journal_send() blocks while the journal is stuck. That
+ * would block the loop, and the lease would expire. If the socket is full, the message is dropped. The number
+ * of dropped messages is reported when sending works again.
  */
 #include "util/log.h"
 

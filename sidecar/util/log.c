@@ -50,14 +50,14 @@ void log_unblock(void)
 
     if (fstat(STDERR_FILENO, &st) < 0)
         return;
-    if (S_ISSOCK(st.st_mode)) { /* the journal's stream: it has no path to open it again by */
+    if (S_ISSOCK(st.st_mode)) { /* the journal's stream: a socket cannot be reopened */
         sink = SINK_SOCKET;
         return;
     }
     _cleanup_(closep) int fd =
         open("/proc/self/fd/2", O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 
-    /* Somebody else's pipe can't be opened again: then ask first. Lines are below PIPE_BUF. */
+    /* Another user's pipe cannot be reopened: then poll before each write. Lines are below PIPE_BUF. */
     sink = fd >= 0 && dup2(fd, STDERR_FILENO) >= 0 ? SINK_PLAIN : SINK_ASK;
 }
 

@@ -7,8 +7,8 @@
  * The event comes first, then the fields, msg (what happened) and hint (what to do, or NULL). msg and hint
  * are constant texts without quotes.
  *
- * Values that may hold spaces are passed through log_quote(). Called by app, cli and the guardian's main
- * only: library code returns enough for its caller to log. Any thread; one line is one write.
+ * Pass values that may contain spaces through log_quote(). Only daemon, cli and the guardian log. Library
+ * code returns enough for its caller to log. Any thread; one line is one write.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,9 +25,9 @@ bool log_set_level_named(const char *name);   /* "error", "warning", "info" or "
 void log_set_backend(log_backend_fn backend); /* NULL: stderr */
 
 /*
- * From now on a log that nobody reads can't block: a pipe, a terminal or a socket that is full loses the
- * line, and how many were lost is said in the next one that can be written. Takes an open file of its own
- * where it can, because O_NONBLOCK belongs to the open file, which others may share.
+ * Makes the log non-blocking. If a pipe, terminal or socket is full, the line is dropped. The number of
+ * dropped lines is reported when writing works again. Reopens stderr if possible, because O_NONBLOCK belongs
+ * to the open file, which other processes may share.
  */
 void log_unblock(void);
 

@@ -24,7 +24,7 @@ struct watch {
     loop_fn fn;
     loop_signal_fn signal_fn;
     void *userdata;
-    uint64_t early_ns; /* a timer that may come from then on, when the loop is awake; 0: only on time */
+    uint64_t early_ns; /* from this time on, an awake loop may fire the timer; 0: only on time */
 };
 
 struct loop {
@@ -56,7 +56,7 @@ static void measure(struct loop *loop, uint64_t start, uint64_t starved)
     if (took > loop->stall_ns)
         loop->stall_ns = took;
     if (took <= loop->stall_own_ns)
-        return; /* nothing that could be news: most calls are short, and asking is not free */
+        return; /* no new maximum is possible: save the cost of reading schedstat */
     uint64_t without = starved_ns(loop) - starved;
     uint64_t own = took > without ? took - without : 0;
 
@@ -73,7 +73,7 @@ static void timed_call(struct watch *w)
     measure(loop, start, starved);
 }
 
-/* The loop is awake: what is about due need not wake it again. */
+/* Fires inexact timers that are almost due, to save a wake-up. */
 static void call_early_ones(struct loop *loop)
 {
     uint64_t now = clocks_boot_ns();

@@ -1,10 +1,9 @@
 #pragma once
 /*
- * The one event loop: sd-event behind the few calls that we need. Nothing here blocks, nothing in a callback
- * may.
+ * The only event loop: a thin wrapper around sd-event. Nothing here blocks, and callbacks must not block.
  *
- * Timers run on CLOCK_BOOTTIME with 1 us accuracy (sd-event's default is 250 ms). How long one callback kept
- * the loop is measured: loop_stall_ns().
+ * Timers run on CLOCK_BOOTTIME with 1 us accuracy (sd-event's default is 250 ms). loop_stall_ns() reports how
+ * long callbacks take.
  */
 #include <stdint.h>
 #include <sys/types.h>
@@ -34,8 +33,8 @@ int loop_signal(struct loop *loop, int signal, loop_signal_fn fn, void *userdata
 int loop_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
 
 /*
- * The same for what does not have to be exact: up to 5 % (at most 100 ms) before or after @delay_ns, so that
- * it is done when the loop is awake for something else. A wake-up costs more than most callbacks.
+ * An inexact timer. It fires up to 5 % (at most 100 ms) before or after @delay_ns, so it can share a wake-up
+ * with other work. A wake-up costs more than most callbacks.
  */
 int loop_timer_about(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
 
@@ -43,10 +42,10 @@ int loop_timer_about(struct loop *loop, unsigned index, uint64_t delay_ns, loop_
 uint64_t loop_stall_ns(struct loop *loop);
 
 /*
- * The same without what the machine had no CPU for: what a callback itself computed or waited for. Where the
- * kernel does not tell (no schedstat), it is the whole.
+ * Like loop_stall_ns(), minus the time spent waiting for a CPU. Without schedstat in the kernel, nothing is
+ * subtracted.
  */
 uint64_t loop_stall_own_ns(struct loop *loop);
 
-/* How late its timers were, all of them since the start. */
+/* How late the timers fired, since the loop started. */
 const struct histogram *loop_lateness(const struct loop *loop);

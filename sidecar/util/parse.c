@@ -77,7 +77,7 @@ const char *parse_duration_advice(const char *text, char *buf, size_t size)
     const char *word = text + length + strspn(text + length, " ");
     bool thousandth = strncasecmp(word, "ms", 2) == 0 || strncasecmp(word, "mil", 3) == 0;
 
-    if (length == 0 || length > 18 || strncasecmp(word, "mo", 2) == 0) /* months are no minutes */
+    if (length == 0 || length > 18 || strncasecmp(word, "mo", 2) == 0) /* do not read months as minutes */
         return NULL;
     if (*word == '\0')
         snprintf(buf, size, "\"%.*ss\" or \"%.*sm\"", (int)length, text, (int)length, text);
@@ -86,7 +86,7 @@ const char *parse_duration_advice(const char *text, char *buf, size_t size)
                  thousandth ? "ms" : (char[]){(char)tolower(*word), '\0'});
     else
         return NULL;
-    /* Too large, and spelt well. */
+    /* No advice if the spelling is already right: the value is just too large. */
     return strlen(buf) == strlen(text) + 2 && strncmp(buf + 1, text, strlen(text)) == 0 ? NULL : buf;
 }
 

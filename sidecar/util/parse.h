@@ -12,7 +12,7 @@ int parse_u64(const char *text, uint64_t *ret);
 /* "500ms", "20s", "1m30s", "1h", "1d": whole numbers, each with its unit. */
 int parse_duration_ns(const char *text, uint64_t *ret_ns);
 
-/* How somebody who wrote "90" or "10 min" should write it: "\"10m\"", in @buf. NULL: that cannot be told. */
+/* Suggests a valid spelling for "90" or "10 min" in @buf, such as "\"10m\"". NULL: no suggestion. */
 const char *parse_duration_advice(const char *text, char *buf, size_t size);
 
 /* Writes the shortest exact text of @ns in the same form ("1500ms", "20s"). */

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The kernel says so behind the path. */
+/* The kernel appends " (deleted)" to the path. */
 bool program_replaced(long long pid)
 {
     static const char gone[] = " (deleted)";

@@ -23,5 +23,5 @@ void service_tell(const char *variables)
         to.sun_path[0] = '\0'; /* an abstract name */
     if (fd >= 0 && sendto(fd, variables, strlen(variables), MSG_NOSIGNAL, (struct sockaddr *)&to,
                           (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) < 0)
-        errno = 0; /* it will ask for nothing */
+        errno = 0; /* the message is dropped */
 }

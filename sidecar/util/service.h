@@ -1,7 +1,7 @@
 #pragma once
 /*
- * What the service manager hears, where one has started this process with Type=notify (sd_notify(3)). Not
- * through libsystemd: that would wait while the service manager hangs.
+ * Notifies the service manager, if it started this process with Type=notify (sd_notify(3)). We avoid
+ * libsystemd here, because it blocks while the service manager hangs.
  */
 
 /* Variables as in sd_notify(3), one a line. Never blocks; what cannot be sent is dropped. */

@@ -44,8 +44,7 @@ size_t utf8_fit(const char *text, size_t max)
         return length;
     for (length = max; length > 0 && max - length < 3 && ((unsigned char)text[length] & 0xc0) == 0x80;)
         length--;
-    return ((unsigned char)text[length] & 0xc0) == 0x80 ? max
-                                                        : length; /* no UTF-8 at all: anywhere will do */
+    return ((unsigned char)text[length] & 0xc0) == 0x80 ? max : length; /* not UTF-8: cut anywhere */
 }
 
 size_t utf8_copy(char *dst, size_t size, const char *text)
