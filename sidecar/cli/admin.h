@@ -1,5 +1,5 @@
 #pragma once
-/* The database as its administrator: for what the sidecar's account may not do. */
+/* Connects as the database administrator, for work that the sidecar's account may not do. */
 #include "cli/cli.h"
 
 /*

@@ -23,7 +23,7 @@ static bool not_adopted(const char *why)
     return false;
 }
 
-/* Raises @ret_epoch to the highest that anybody remembers (R8). */
+/* Raises @ret_epoch to the highest epoch that any member has seen (R8). */
 static bool ask_members(struct blocking *db, const struct config *c, const struct lease_row *row,
                         uint64_t *ret_epoch, bool *ret_alive)
 {
@@ -44,8 +44,8 @@ static bool ask_members(struct blocking *db, const struct config *c, const struc
 }
 
 /*
- * Commits may have been lost where a node has just started: then a lease that looks free may not be (R4). It
- * is looked at again once the node has been up for a ttl.
+ * A node that has just started may have lost commits, so a lease that looks free may be taken (R4). Reads the
+ * lease again after the node has been up for a ttl.
  */
 static bool wait_for_trust(struct blocking *db, const struct config *c, struct lease_row *row)
 {
@@ -100,7 +100,7 @@ bool adopt(const struct cli_options *o, const struct config *c, struct adoption 
     bool alive = false;
 
     if (state_lock(c->state_dir, &lock) != STATE_OK)
-        return false; /* a sidecar is there already: nothing to say */
+        return false; /* a sidecar already runs: no message */
     state_load(c->state_dir, &memory);
     if (session_open(o, c, true, &db) != CLI_OK || session_lease(db, true, c->name, &row) != CLI_OK)
         return not_adopted("the lease cannot be read");

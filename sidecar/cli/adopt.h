@@ -1,13 +1,13 @@
 #pragma once
 /*
- * A controller that runs without a lease is taken over as it is: on the first host that is enabled.
+ * The first host that is enabled takes over a controller that runs without a lease, and does not restart it.
  *
- * The lease is claimed for this member, and the state file says so. The sidecar that is started then goes on
- * with it as after a restart (R7), and leaves the controller alone. The process itself knows of its epoch
- * only from its next start on.
+ * adopt() claims the lease for this member and writes the state file. The new sidecar then resumes the lease
+ * as after a restart (R7), and leaves the controller running. The controller learns its epoch only at its
+ * next start.
  *
- * Only a free lease is claimed, and only while no other member lives. Else, and whenever something fails, the
- * sidecar stops the controller as it starts, and one of the members starts it.
+ * The lease must be free, and no other member may be alive. Otherwise, or after any failure, the starting
+ * sidecar stops the controller, and the elected member starts it again.
  */
 #include <stdbool.h>
 
@@ -19,9 +19,9 @@ struct adoption {
     uint64_t epoch;
 };
 
-/* False, after a line on stdout that says why not. The sidecar must start at once after it. */
+/* On failure, prints the reason on stdout and returns false. On success, start the sidecar at once. */
 bool adopt(const struct cli_options *options, const struct config *config, struct adoption *ret);
 
-/* The sidecar did not start: nobody renews what was claimed. */
+/* Releases the claimed lease when the sidecar did not start. */
 void adopt_give_back(const struct cli_options *options, const struct config *config,
                      const struct adoption *adoption);

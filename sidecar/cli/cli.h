@@ -11,7 +11,7 @@
 #include "cli/exit_codes.h"
 #include "db/blocking.h"
 
-#define CLI_CLOSING_NS (200 * LEASE_NS_PER_MS) /* for the last connections to say goodbye */
+#define CLI_CLOSING_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
 
 struct cli_options {
     char config_path[CONFIG_PATH_MAX]; /* empty: neither --config nor --lease */
@@ -19,7 +19,7 @@ struct cli_options {
     const char *trace;
     const char *reason, *to, *member, *socket, *user, *password_file, *account_host;
     const char *unit, *command, *endpoint, *tls_ca; /* of enable */
-    uint64_t timeout_ns;                            /* the verb's own, unless ... */
+    uint64_t timeout_ns;                            /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */
     uint64_t since_ns, interval_ns; /* 0: not given */
@@ -36,13 +36,13 @@ struct cli_verb {
     const char *help;
     const char *argument; /* NULL: it takes none */
     const char *exits;    /* its own exit codes; NULL: those of exit_codes.h */
-    int usage;            /* ... that of a wrong command line; 0: CLI_USAGE */
-    const char *group;    /* of the first one in a group of --help: its title */
-    bool stops;           /* the controller: its own time for that comes on top of timeout_s */
+    int usage;            /* exit code for a wrong command line; 0: CLI_USAGE */
+    const char *group;    /* title of a --help group; set on its first verb */
+    bool stops;           /* stops the controller: stop_timeout is added to timeout_s */
     enum action action;   /* for verb_request() */
 };
 
-/* Everything: finds the verb, reads its options, runs it. The process's exit code. */
+/* Finds the verb, reads its options and runs it. Returns the exit code of the process. */
 int cli_main(int argc, char *argv[]);
 
 int verb_run(const struct cli_options *options);
@@ -61,11 +61,13 @@ int verb_version(const struct cli_options *options);
 /* The legal changes of role, as Graphviz DOT. */
 int verb_dump_fsm(void);
 
-/* Without --config and --lease: the only one in /etc/galera-lease. */
+/* Without --config and --lease: uses the configuration in /etc/galera-lease, if there is exactly one. */
 void session_find_config(struct cli_options *options);
 
-/* Loads the configuration; says every mistake on stderr. CLI_OK or CLI_USAGE; session_load() for those who
- * want to know what of it could be read all the same. */
+/*
+ * Loads the configuration and prints every error on stderr. Returns CLI_OK or CLI_USAGE. session_load() also
+ * returns @errors, which tells what is still usable.
+ */
 int session_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
 int session_load(const struct cli_options *options, bool verify_hooks, struct config *ret,
                  struct config_errors *errors);
@@ -79,7 +81,7 @@ int session_open(const struct cli_options *options, const struct config *config,
  * (CLI_NO_LEADER: there is no such lease). */
 int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret);
 
-/* Says on stderr what a sync_*() call answered, and names the exit code. */
+/* Prints the error of a blocking_*() call on stderr, and returns the exit code. */
 int session_failed(const char *what, int result, const struct blocking_error *error);
-/* The same of an endpoint that nobody can work with: it cannot be reached, or it answered and will not do. */
+/* The same for an endpoint that is unreachable, or that answers but is unusable. */
 int session_no_use(int result, const struct blocking_error *error);

@@ -12,10 +12,10 @@ enum cli_exit {
     CLI_DOUBLE = 6,      /* run: another live sidecar bears this member's name; the controller is stopped */
 };
 
-/* `check` alone: what monitoring plug-ins end with. */
+/* Only for `check`: the exit codes of monitoring plug-ins. */
 enum check_exit {
     CHECK_OK = 0,
     CHECK_WARN = 1,
     CHECK_FAIL = 2,
-    CHECK_UNKNOWN = 3, /* it could not look: command line, or no right to read the configuration */
+    CHECK_UNKNOWN = 3, /* wrong command line, or no right to read the configuration */
 };

@@ -11,15 +11,15 @@
 #include "hook/backup.h"
 #include "hook/hook.h"
 
-#define MARK      "\n# galera-lease: check-config\n" /* in a hook that knows this word as GALERA_LEASE_HOOK */
-#define MARK_ROOM 8192                               /* as far down as that */
+#define MARK      "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
+#define MARK_ROOM 8192                               /* bytes searched for MARK */
 #define BUDGET_NS (5 * LEASE_NS_PER_S)
 #define MISSING   ": No such file or directory" /* it may be written later */
 
 struct asked {
     const struct config *config;
     struct config_errors *errors;
-    char last[512]; /* line of output: what is wrong */
+    char last[512]; /* the last line of output: the error */
 };
 
 static bool can_look(const char *path)

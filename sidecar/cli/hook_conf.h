@@ -1,7 +1,9 @@
 #pragma once
-/* Hooks that have a configuration of their own look at it themselves. */
+/* Lets hooks check their own configuration files. */
 #include "config/config.h"
 
-/* Asks each hook of @config that says it can. Adds what is wrong to @errors: flaws, or warnings where a file
- * is not there yet. */
+/*
+ * Runs each hook of @config that supports this. Adds problems to @errors as flaws, or as warnings if a file
+ * does not exist yet.
+ */
 void hook_conf_look(const struct config *config, struct config_errors *errors);

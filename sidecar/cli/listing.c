@@ -44,7 +44,7 @@ static bool is(const struct rows_member *m, enum lease_role role)
     return strcmp(m->role, lease_role_name(role)) == 0;
 }
 
-/* What a member said that is not seen any more may be of a time before it led. */
+/* The row of a silent member may date from before that member led. */
 static bool holds_and_is_seen(const struct listing *l, const struct rows_member *m)
 {
     return holds(l, m) && !rows_member_silent(m, l->ttl_ms, l->row);
@@ -181,7 +181,7 @@ int listing_print_table(const struct listing *l, bool long_list, FILE *f)
 
 #define NOTICE_COLUMNS 5
 
-/* One row of what others wrote, cleaned. */
+/* Copies one row of untrusted text, and sanitises it. */
 static void notice(const struct table *t, size_t row, char ret[NOTICE_COLUMNS][CELL_MAX])
 {
     for (size_t c = 0; c < NOTICE_COLUMNS; c++)

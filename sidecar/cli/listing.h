@@ -21,29 +21,29 @@ struct listing {
     const struct table *alarms; /* at, member, what, reason, epoch; up to LISTING_ALARMS + 1 of them */
     const char *obstacle;       /* why nobody can lead through @endpoint; NULL: none is known */
     const char *endpoint;
-    const char *own_why; /* why this host's sidecar does not lead; NULL: somebody leads, or none runs here */
-    const char *own_action; /* ... and what to do; NULL or empty: that says it */
+    const char *own_why;    /* why the local sidecar does not lead; NULL: a leader exists, or no sidecar */
+    const char *own_action; /* what to do; NULL or empty: see own_why */
 };
 
-#define LISTING_ALARMS 20 /* shown; that there are more is said */
+#define LISTING_ALARMS 20 /* shown at most; the output says if there are more */
 
 /* l leader, f follower, - not seen lately, ? in transition. */
 char listing_sign(const struct listing *listing, const struct rows_member *member);
 bool listing_has_leader(const struct listing *listing);
 
 /*
- * Does this member hold the lease, and was it seen lately, on the way to lead or leading? Not one that is
- * stopping its controller, or has: it may need help.
+ * Is this member the holder, seen recently, and leading or about to lead? False if it is stopping or has
+ * stopped its controller: it may need help then.
  */
 bool listing_acts(const struct listing *listing, const struct rows_member *member);
 
-/* Is it seen, holds the lease, and is stopping its controller? */
+/* Is this member the holder, seen recently, and stopping its controller? */
 bool listing_stops(const struct listing *listing, const struct rows_member *member);
 
-/* Its comment in the last column. */
+/* The member's comment for the last column. */
 void listing_comment(const struct listing *listing, const struct rows_member *member, char *buf, size_t size);
 
-/* The epoch it acts under, or the highest it has seen. */
+/* The epoch that the member acts under, or the highest epoch that it has seen. */
 uint64_t listing_epoch(const struct listing *listing, const struct rows_member *member);
 
 /* "0.4s", "12m", "5h", "3d" */
@@ -52,7 +52,7 @@ void listing_age(uint64_t ms, char *buf, size_t size);
 /* What the table does not say: a hold, and alarms that nobody has acknowledged. */
 void listing_print_notices(const struct listing *listing, FILE *file);
 
-/* An empty table for @file, in which UTF-8 takes the columns that it takes on a terminal. NULL: no memory. */
+/* An empty table for @file, with correct column widths for UTF-8. NULL: no memory. */
 struct libscols_table *listing_new_table(FILE *file);
 
 /* 0 or negative errno. */

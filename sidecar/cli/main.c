@@ -7,7 +7,7 @@
 
 int main(int argc, char *argv[])
 {
-    /* The connector would obey it whatever it is told, and accept any database server. */
+    /* This variable overrides our TLS settings: the connector would accept any database server. */
     unsetenv("MARIADB_TLS_DISABLE_PEER_VERIFICATION");
     int code = cli_main(argc, argv);
 

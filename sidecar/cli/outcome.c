@@ -10,12 +10,12 @@
 #include "util/clocks.h"
 
 #define POLL_NS       50000000
-#define HISTORY_NS    LEASE_NS_PER_S        /* the history may tell of a new leader so much later */
-#define LOOK_SHARE    3                     /* of the time left, for one look ... */
-#define LOOK_LEAST_NS LEASE_NS_PER_S        /* ... but so long at least ... */
-#define LOOK_MOST_NS  (10 * LEASE_NS_PER_S) /* ... and at most */
+#define HISTORY_NS    LEASE_NS_PER_S        /* the history may show a new leader this late */
+#define LOOK_SHARE    3                     /* one query gets a third of the time left */
+#define LOOK_LEAST_NS LEASE_NS_PER_S        /* minimum for one query */
+#define LOOK_MOST_NS  (10 * LEASE_NS_PER_S) /* maximum for one query */
 
-/* @outcome NULL: it was not waited for. @successor NULL: none was to come. */
+/* @outcome NULL: we did not wait for it. @successor NULL: no new leader is expected. */
 static int print_json(uint64_t request, const char *claimed_by, const char *outcome,
                       const struct blocking_successor *successor)
 {
@@ -39,7 +39,7 @@ int outcome_leave(const struct cli_options *o, uint64_t request)
     return CLI_OK;
 }
 
-/* The endpoint that was in use comes last: one that is silent would take its share of the time again. */
+/* Moves the used endpoint to the end. If it is silent, trying it first would waste time again. */
 static void turn_to_next(struct config *c, const char *used)
 {
     for (size_t i = 0; i + 1 < c->endpoint_count; i++) {
@@ -53,7 +53,7 @@ static void turn_to_next(struct config *c, const char *used)
     }
 }
 
-/* The node that was asked is gone, or silent: the others know as well. */
+/* The node is gone or silent. Connects to another node, which has the same data. */
 static bool ask_elsewhere(const struct outcome_wait *w, const char *used)
 {
     struct cli_options rest = *w->options;
@@ -80,10 +80,10 @@ static uint64_t look_limit(const struct outcome_wait *w)
     return share > LOOK_LEAST_NS ? share : LOOK_LEAST_NS;
 }
 
-/* On a terminal one line tells how a stop goes that may take a minute. */
+/* A progress line on a terminal, because a stop may take a minute. */
 struct progress {
     uint64_t begun_ns; /* 0: not yet */
-    uint64_t next_ns;  /* when the line is due again; 0: none stands there */
+    uint64_t next_ns;  /* time of the next update; 0: no line is shown */
 };
 
 static void progress_show(struct progress *p, const struct outcome_wait *w, const char *member)
@@ -112,7 +112,7 @@ static void pause_between_looks(void)
     nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
 }
 
-/* Until somebody leads. false: who leads cannot be read any more. */
+/* Waits until a member leads. false: the leader can no longer be read. */
 static bool await_successor(const struct outcome_wait *w, struct blocking_successor *ret)
 {
     uint64_t told_until = UINT64_MAX;
@@ -146,7 +146,7 @@ static void tell_successor(const struct outcome_wait *w, const char *before, str
         successor_why_none(*w->db, w->config);
         return;
     }
-    /* More than the time since the request: the hosts' clocks differ too much to say it. */
+    /* A gap longer than the time since the request means that the hosts' clocks differ too much. */
     ret->gap_known = ret->gap_known && ret->gap_ms <= (clocks_boot_ns() - w->asked_ns) / LEASE_NS_PER_MS;
     if (!w->options->json)
         successor_print(ret, before);
@@ -189,7 +189,7 @@ int outcome_await(const struct outcome_wait *w)
         progress_clear(&progress);
         if (r != 0) {
             pause_between_looks();
-            /* Another node may have to apply the request first: that one is not left for it. */
+            /* This node may not have applied the request yet. In that case, stay on it and retry. */
             if (r == BLOCKING_MALFORMED ? clocks_boot_ns() < w->until_ns : ask_elsewhere(w, error.endpoint))
                 continue;
             session_failed("the request is written and stays; galera-lease history will show its outcome. "

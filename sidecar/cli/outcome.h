@@ -1,5 +1,5 @@
 #pragma once
-/* What came of a request: waits for it, through another endpoint where one falls silent, and prints it. */
+/* Waits for the outcome of a request and prints it. Moves to another endpoint if one stops answering. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -11,11 +11,11 @@ struct outcome_wait {
     struct blocking **db;
     uint64_t request;
     uint64_t asked_ns, until_ns; /* CLOCK_BOOTTIME */
-    bool successor;              /* of a step-down or switchover: wait until somebody leads, too */
+    bool successor;              /* step-down or switchover: also wait for a new leader */
 };
 
 /* The exit code. */
 int outcome_await(const struct outcome_wait *wait);
 
-/* For --no-wait: only that the request is written. */
+/* For --no-wait: only reports that the request is written. */
 int outcome_leave(const struct cli_options *options, uint64_t request);

@@ -91,7 +91,7 @@ static void put_value(FILE *out, const void *c, const struct option_row *o)
     case OPTION_PATHS:
     case OPTION_PATTERNS: put_list(out, field(c, o)); break;
     case OPTION_EVENTS: put_events(out, field(c, o)); break;
-    case OPTION_WEBHOOKS: break; /* no value of a group */
+    case OPTION_WEBHOOKS: break; /* never inside a group */
     }
 }
 
@@ -238,7 +238,7 @@ static void set_value(json_t *j, const char *key, const void *c, const struct op
     case OPTION_PATHS:
     case OPTION_PATTERNS: value = json_list(field(c, o)); break;
     case OPTION_EVENTS: value = json_events(field(c, o)); break;
-    case OPTION_WEBHOOKS: break; /* no value of a group */
+    case OPTION_WEBHOOKS: break; /* never inside a group */
     }
     json_object_set_new(j, key, value);
 }

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * What a configuration comes to: every option with its value and where that was read, and the arithmetic of
- * its times. The text is a configuration again: given options alive, defaults as comments.
+ * Prints the effective configuration: every option with its value and origin, and the derived times. The text
+ * is itself a valid configuration, with the defaults as comments.
  */
 #include <stdio.h>
 

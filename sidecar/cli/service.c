@@ -39,7 +39,7 @@ int service_config(const struct cli_options *o, bool verify, struct config *ret,
     return CLI_OK;
 }
 
-/* Last in the alphabet: whatever another file of that folder says, ours counts. */
+/* The name sorts last, so this drop-in overrides the others in the folder. */
 static void drop_in_path(const char *unit, char *buf, size_t size)
 {
     snprintf(buf, size, "/etc/systemd/system/%s.d/zz-galera-lease.conf", unit);
@@ -129,7 +129,7 @@ static void needrestart_path(const struct config *c, char *buf, size_t size)
     snprintf(buf, size, NEEDRESTART "/galera-lease-%s.conf", c->name);
 }
 
-/* As a part of a regular expression of Perl. */
+/* Escapes @text for a Perl regular expression. */
 static void quote_perl(const char *text, char *buf, size_t size)
 {
     size_t length = 0;
@@ -183,7 +183,7 @@ bool service_is_installed(const char *unit)
         snprintf(path, sizeof path, "%s/%s", folders[i], unit);
         if (access(path, F_OK) == 0)
             return true;
-        if (at && type) /* of a template */
+        if (at && type) /* an instance of a template */
             snprintf(path, sizeof path, "%s/%.*s%s", folders[i], (int)(at + 1 - unit), unit, type);
         if (access(path, F_OK) == 0)
             return true;

@@ -1,4 +1,4 @@
-/* What every verb that talks to the database begins with, and how it says that it failed. */
+/* Common setup and error messages for the verbs that use the database. */
 #include <glob.h>
 #include <stdio.h>
 #include <string.h>
@@ -142,7 +142,7 @@ int session_failed(const char *what, int result, const struct blocking_error *e)
     return result == BLOCKING_UNREACHABLE || e->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
-/* The connector's own numbers are from 2000 on: nobody answered. From 3000 on, and below, somebody did. */
+/* Codes 2000 to 2999 come from the connector: no server answered. Other codes mean that a server answered. */
 int session_no_use(int result, const struct blocking_error *e)
 {
     bool silent = e->error == 0 || (e->error >= 2000 && e->error < 3000);

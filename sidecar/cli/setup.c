@@ -152,7 +152,7 @@ static int say_copy(struct blocking *db)
     return CLI_FAILED;
 }
 
-/* Another host was enabled already: the sidecars' password is there, and cannot be made a second time. */
+/* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
 static int check_first(const struct cli_options *o, struct blocking *db)
 {
     char accounts[32];
@@ -166,7 +166,7 @@ static int check_first(const struct cli_options *o, struct blocking *db)
     return access(PASSWORD, F_OK) == 0 && (logins.same > 0 || logins.other == 0) ? CLI_OK : say_copy(db);
 }
 
-/* A node that was bootstrapped by itself, or a restored copy. */
+/* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
 static int check_cluster(const struct cli_options *o, struct blocking *db)
 {
     char accepted[WORKER_CLUSTER_SIZE];
@@ -185,7 +185,7 @@ static void add_endpoint(struct setup *s, const char *text)
         strcpy(s->endpoints[s->endpoint_count++], text);
 }
 
-/* The members' addresses are told by their network, where all nodes are in one. */
+/* If all nodes are in one network, each member finds its own address by that network. */
 static void find_network(struct setup *s)
 {
     struct access_endpoint e;
@@ -206,7 +206,7 @@ static void find_network(struct setup *s)
     }
 }
 
-/* The authority that the server itself trusts has mostly signed its neighbours' certificates, too. */
+/* The CA that the server trusts has usually signed the certificates of the other nodes too. */
 static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, size_t size)
 {
     if (o->tls_ca) {
@@ -279,7 +279,7 @@ static int write_file(const char *path, const char *text, unsigned mode)
     return CLI_FAILED;
 }
 
-/* Such that password rules of the server are met: both cases, figures, and a sign. */
+/* The password meets the server's rules: upper and lower case, digits, and a special character. */
 static int make_password(void)
 {
     uint8_t bytes[16];
@@ -295,7 +295,7 @@ static int make_password(void)
     return write_file(PASSWORD, text, 0600);
 }
 
-/* What is copied to the other hosts is whole. */
+/* Copies the CA into the configuration folder, so that this folder is all that other hosts need. */
 static int copy_ca(const char *from)
 {
     _cleanup_(freep) char *text = malloc(CA_MAX);
@@ -322,21 +322,21 @@ static int write_config(const struct setup *s, const char *path)
     return write_file(path, text, 0644);
 }
 
-/* Opened as the sidecar would; what init has just made may not have come to that node yet. */
+/* Connects as the sidecar would. Retries, because the changes of init may not have reached this node yet. */
 static int open_node(const struct blocking_config *k, struct blocking **ret, struct blocking_error *error)
 {
     int r;
 
     for (unsigned tries = 0; (r = blocking_open(k, ret, error)) != BLOCKING_OK && tries < APPLIED_TRIES;
          tries++) {
-        if (error->error >= CONNECTOR_ERRORS) /* of the connection itself */
+        if (error->error >= CONNECTOR_ERRORS) /* a connection error */
             break;
         poll(NULL, 0, APPLIED_PAUSE_MS);
     }
     return r;
 }
 
-/* Only what answers, with a certificate that is right, and is of the same cluster. */
+/* True if the node answers, has a valid certificate, and is in the same cluster. */
 static bool answers(const struct config *c, const char *text, const char *cluster)
 {
     static char password[ACCESS_PASSWORD_MAX + 1];
@@ -416,7 +416,7 @@ static int prepare(const struct cli_options *o, struct blocking *db, struct setu
 
     if (r == CLI_OK && s->tls_ca)
         r = copy_ca(ca);
-    /* Not yet a name that the service, or a verb without --lease, would find. */
+    /* Use a temporary name, so that the service and verbs without --lease do not find the file yet. */
     if (snprintf(init.config_path, sizeof init.config_path, "%s.new", o->config_path) >=
         (int)sizeof init.config_path)
         return CLI_USAGE;

@@ -13,7 +13,7 @@ void successor_print(const struct blocking_successor *s, const char *before)
 {
     printf("%s leads %s with epoch %" PRIu64, s->member, strcmp(s->member, before) == 0 ? "again" : "now",
            s->epoch);
-    /* The clocks of two hosts are not good for more than tenths of a second. */
+    /* Round to tenths of a second: the clocks of two hosts are not more exact. */
     uint64_t tenths = (s->gap_ms + TENTH_MS / 2) / TENTH_MS;
 
     if (s->gap_known)

@@ -8,7 +8,7 @@
 #include "util/parse.h"
 
 #define ABSURD_NS   (LEASE_NS_PER_S * 3600 * 1000) /* sums of a few of these still fit */
-#define ELECTION_NS (300 * LEASE_NS_PER_MS)        /* ranks of two others, and what a statement takes */
+#define ELECTION_NS (300 * LEASE_NS_PER_MS)        /* the turns of two other members, plus a statement */
 
 static uint64_t deadline(const struct lease_timing *t)
 {

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The arithmetic of time, for people: which times follow from a configuration, and which rules it keeps.
- * Formulas are written with the names of options and of earlier rows.
+ * Explains the timing to users: the times that derive from a configuration, and the rules for them. Formulas
+ * use the names of options and of earlier rows.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@ struct times_row {
 
 struct times_rule {
     enum lease_timing_problem problem;
-    const char *formula; /* holds for a good set */
+    const char *formula; /* true for valid times */
 };
 
 extern const struct times_row times_rows[];
@@ -25,7 +25,7 @@ extern const size_t times_row_count;
 extern const struct times_rule times_rules[];
 extern const size_t times_rule_count;
 
-/* false: a duration is so absurd that sums mean nothing. */
+/* false: a duration is so large that sums could overflow. */
 bool times_meaningful(const struct lease_timing *t);
 
 /* @formula with each name replaced by its value. */

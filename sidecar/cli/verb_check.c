@@ -54,7 +54,7 @@ static void print_text(const char *lease, const struct findings *f, int code)
     char text[FINDINGS_TEXT_MAX + FINDINGS_WHERE_MAX];
 
     summary(f, text, sizeof text);
-    /* What stands behind a bar would be read as numbers. */
+    /* Monitoring systems read the text after '|' as performance data. */
     for (char *bar = text; (bar = strchr(bar, '|'));)
         *bar = '/';
     printf("LEASE %s - %s: %s\n", word(code), lease, text);
@@ -100,7 +100,7 @@ static int say(const struct cli_options *o, const char *lease, const struct find
 
 /* ---- what is looked at ---- */
 
-/* Mistakes that concern the file alone; with any of them nothing of it can be used. */
+/* Reports errors in the file itself. Any such error makes the whole configuration unusable. */
 static bool read_config(const struct cli_options *o, struct config *c, struct findings *f)
 {
     static struct config_errors errors;
@@ -200,7 +200,7 @@ int verb_check(const struct cli_options *o)
         check_files(o, &config, &f);
     }
     if (!blind) {
-        /* One that cannot be used was named already; what the servers say without it is worth hearing. */
+        /* An unusable password file was already reported. The servers' answers are useful even without it. */
         if (config.password_file[0])
             access_password_read(config.password_file, password);
         look(o, &config, password, &facts);

@@ -4,7 +4,7 @@
 #include "cli/cli.h"
 #include "core/lease.h"
 
-/* A start is under way or done: of these at most one member of a lease may be at a time. */
+/* Roles in which the controller starts or runs. At most one member of a lease has such a role at a time. */
 static bool acts(enum lease_role role)
 {
     return role == LEASE_PROMOTING || role == LEASE_LEADER;

@@ -1,6 +1,6 @@
 /*
- * disable: this host stands for no election any more. While other members live the controller goes to one of
- * them, and its unit stays stopped here. The last member keeps it: it runs on without a lease.
+ * disable: this host no longer competes for the lease. If other members are alive, the controller moves to
+ * one of them, and its unit stays stopped here. On the last member, the controller runs on without a lease.
  */
 #include <stdio.h>
 #include <string.h>
@@ -33,7 +33,7 @@ static bool is_last(const struct cli_options *o, const struct config *c)
     return !others;
 }
 
-/* Without its row nobody can take the lease, nor can a host that is off now and comes back. */
+/* Without the row no member can take the lease, not even a host that is off now and returns later. */
 static int remove_lease(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -58,7 +58,7 @@ static int remove_lease(const struct cli_options *o, const struct config *c)
     return changed == 1 ? CLI_OK : CLI_FAILED;
 }
 
-/* Before anything is stopped: without this right the last member could not keep its controller. */
+/* Check before anything is stopped: the last member needs administrator rights to keep its controller. */
 static int check_administrator(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -71,14 +71,15 @@ static int check_administrator(const struct cli_options *o, const struct config 
     return r;
 }
 
-/* Without a file of its own there is nothing that could start. */
+/* A unit without a unit file cannot start, so it needs no stop. */
 static int stop_unit(const struct cli_options *o, const char *unit)
 {
     return service_is_installed(unit) ? service_manage(o, "disable", "--now", unit) : CLI_OK;
 }
 
-/* The unit is stopped before the drop-in goes: without it nothing keeps a second controller from starting
- * here. */
+/*
+ * Stops the unit before removing the drop-in. Only the drop-in keeps a second controller from starting here.
+ */
 static int let_go(const struct cli_options *o, const struct config *c, const char *unit, bool keeps)
 {
     keeps = keeps && service_is_installed(unit) && remove_lease(o, c) == CLI_OK;
@@ -118,7 +119,7 @@ int verb_disable(const struct cli_options *o)
         return r;
     if (!o->dry_run)
         service_spare_no_more(&config);
-    /* Asked again: hosts that are disabled at the same time have all seen the others live. */
+    /* Check again: hosts that are disabled at the same time have all seen each other alive. */
     if (has_unit)
         return let_go(o, &config, unit, may_keep && is_last(o, &config));
     if (!o->dry_run)

@@ -23,8 +23,10 @@
 #define ARGUMENTS_MAX 4096
 #define CGROUP_MAX    4096
 
-/* The configuration that names this unit already, whatever its lease is called: two leases would start it
- * twice. */
+/*
+ * Finds a configuration that already names this unit, under any lease name. Two leases would start the unit
+ * twice.
+ */
 static bool find_by_unit(const struct cli_options *o, char *buf, size_t size)
 {
     static struct config c;
@@ -81,7 +83,7 @@ static int choose_config(struct cli_options *o, bool *ret_first)
     return *ret_first ? setup_first_host(o) : CLI_OK;
 }
 
-/* Somebody names another controller than the configuration does. */
+/* Refuses a --unit or --command that differs from the configuration. */
 static int check_given(const struct cli_options *o, const struct config *c)
 {
     const char *given = o->unit ? o->unit : o->command,
@@ -100,7 +102,9 @@ static int check_given(const struct cli_options *o, const struct config *c)
     return CLI_USAGE;
 }
 
-/* A controller that runs would be stopped for a lease that no member can take. */
+/*
+ * Checks that the lease can be read. Otherwise a running controller would stop, and no member could start it.
+ */
 static int ask_lease(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -110,7 +114,7 @@ static int ask_lease(const struct cli_options *o, const struct config *c)
     return r == CLI_OK ? session_lease(db, true, c->name, &row) : r;
 }
 
-/* Writes the role of this host's sidecar, as it says itself; "": it does not answer. */
+/* Copies the role from the local sidecar's status; "": the sidecar does not answer. */
 static void role_of(const struct config *c, char *buf, size_t size)
 {
     long long age;
@@ -129,7 +133,7 @@ static bool leads(const struct config *c)
     return strcmp(role, "leader") == 0;
 }
 
-/* systemd calls it started before it has looked at its configuration, its name and the database. */
+/* systemd reports the sidecar as started before it has checked its configuration, name and database. */
 static int wait_until_it_takes_part(const struct config *c, const char *service)
 {
     char role[32] = "";
@@ -147,7 +151,7 @@ static int wait_until_it_takes_part(const struct config *c, const char *service)
     return CLI_FAILED;
 }
 
-/* The sidecar goes on with what was claimed for it, which takes a second. */
+/* Starts the sidecar, which resumes the claimed lease. That takes a second. */
 static int start_with(const struct cli_options *o, const struct config *c, const char *service,
                       const char *unit, const struct adoption *a)
 {
@@ -195,7 +199,7 @@ static bool runs(const char *pid, const char *program)
     int r = fsio_read(path, arguments, sizeof arguments, &size);
 
     if (r == -EFBIG)
-        size = sizeof arguments - 1; /* what begins it is there */
+        size = sizeof arguments - 1; /* the beginning was read */
     const char *second = arguments + strlen(arguments) + 1;
 
     return size > 0 &&
@@ -224,8 +228,10 @@ static int check_command(const struct config *c, const char *service)
     return r;
 }
 
-/* The sidecar may run in another unit, which people wrote before there was a package, or in a shell. Ours
- * would wait for its lock. */
+/*
+ * A sidecar may already run in a shell, or in a custom unit from before the package. Our service would then
+ * wait for its lock.
+ */
 static int check_sidecar(const struct config *c, const char *service)
 {
     char path[64], cgroup[CGROUP_MAX] = "";

@@ -1,5 +1,4 @@
-/* forget: a member whose host is gone for good leaves the list. The database does it: no leader has to act.
- */
+/* forget: removes a member whose host is gone permanently. The database does this; no leader is needed. */
 #include <jansson.h>
 #include <stdio.h>
 
@@ -7,7 +6,7 @@
 #include "util/cleanup.h"
 
 #define ERROR_NO_PROCEDURE 1305
-#define ERROR_NO_EXECUTE   1370 /* also of one that is not there, for who may not look */
+#define ERROR_NO_EXECUTE   1370 /* also for a missing procedure, if the account lacks rights */
 
 static int refused(const struct cli_options *o, int r, const struct blocking_error *error)
 {

@@ -1,4 +1,4 @@
-/* history: the view of that name, for one lease, since a while. */
+/* history: shows the recent rows of the view `history` for one lease. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <libsmartcols/libsmartcols.h>
@@ -10,8 +10,8 @@
 #include "util/cleanup.h"
 
 #define SINCE_DEFAULT_NS (LEASE_NS_PER_S * 3600 * 24)
-#define CELL_MAX         (4 * ROWS_TEXT_MAX + 1) /* the columns hold so many characters of up to four bytes */
-#define SHOWN_MAX        500                     /* the newest; well within what one answer may be */
+#define CELL_MAX         (4 * ROWS_TEXT_MAX + 1) /* a character has up to four bytes */
+#define SHOWN_MAX        500                     /* the newest rows; fits easily in one answer */
 
 enum { AT, MEMBER, EPOCH, WHAT, REASON, WHO, COLUMNS };
 
@@ -25,8 +25,7 @@ static const struct {
                       {"REASON", "reason", SCOLS_FL_TRUNC},
                       {"WHO", "who", 0}};
 
-/* The time of the oldest event that can be shown; empty: all can. It bounds what the view has to put
- * together. */
+/* The time of the oldest event that can be shown; empty: all events fit. This limits the work of the view. */
 static int read_oldest(struct blocking *db, const char *lease, char *ret, size_t size)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -44,7 +43,7 @@ static int read_oldest(struct blocking *db, const char *lease, char *ret, size_t
     return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
 }
 
-/* One more than is shown: then there are older ones. */
+/* Reads one extra row, to learn whether older events exist. */
 static int read_history(struct blocking *db, const char *lease, uint64_t since_ns, struct table **ret)
 {
     struct blocking_error error = {0};
@@ -67,7 +66,7 @@ static int read_history(struct blocking *db, const char *lease, uint64_t since_n
     return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
 }
 
-/* What stands in the database is shown, never obeyed: no control character reaches the terminal. */
+/* Database text is untrusted: no control character may reach the terminal. */
 static const char *cell(const struct table *t, size_t row, size_t column, char *buf, size_t size)
 {
     table_sanitise(buf, size, table_text(t, row, column));

@@ -1,4 +1,4 @@
-/* init: everything the database needs, once; run by somebody who may create schemas and accounts. */
+/* init: prepares the database, once. Needs the right to create schemas and accounts. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,8 +12,7 @@
 
 #define ERROR_WEAK_PASSWORD 1819 /* ER_NOT_VALID_PASSWORD */
 
-/* As narrow as the endpoints allow: sockets are localhost; over TCP nobody but the caller knows from where.
- */
+/* Picks the narrowest account host. Sockets need only localhost. For TCP, only the user knows the hosts. */
 static void account_hosts(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
 {
     size_t sockets = 0;
@@ -27,7 +26,7 @@ static void account_hosts(const struct cli_options *o, const struct config *c, s
     }
 }
 
-/* What was mended in a schema that was there. @context: the list for --json, or NULL. */
+/* Reports a repair of an existing schema. @context: the list for --json, or NULL. */
 static void say_mended(void *context, const char *what)
 {
     if (context)
@@ -57,7 +56,7 @@ static int say_done(const struct cli_options *o, const struct schema_plan *plan)
     return 0;
 }
 
-/* A schema on a server outside the cluster would be of no use, and look as if it were. */
+/* A schema on a server outside the cluster would look fine but be useless. */
 static int check_server(const struct config *c, struct blocking *db)
 {
     const struct worker_facts *facts = blocking_facts(db);
@@ -92,7 +91,7 @@ static int failed(const struct cli_options *o, int r, bool late, bool password, 
                 step);
         return CLI_FAILED;
     case SCHEMA_LOGIN:
-        if (o->unit || o->command) { /* enable goes on with what to do */
+        if (o->unit || o->command) { /* enable prints the advice */
             fprintf(stderr, "galera-lease: account %s has a password that differs from this host's\n", step);
             return CLI_FAILED;
         }

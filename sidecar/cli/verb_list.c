@@ -8,8 +8,10 @@
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 
-/* A hold, and alarms that nobody has acknowledged: not from the view, which a schema of an earlier version
- * reads slowly where the history is long. */
+/*
+ * Reads the hold and the open alarms. Avoids the view of alarms: in an older schema it is slow with a long
+ * history.
+ */
 static int read_notices(struct blocking *db, const char *lease, struct table **ret_hold,
                         struct table **ret_alarms)
 {
@@ -33,7 +35,7 @@ static int read_notices(struct blocking *db, const char *lease, struct table **r
     return r != 0 ? session_failed("cannot read the alarms", r, &error) : CLI_OK;
 }
 
-/* Its sidecar may be the only one, and be unable to write to the database. */
+/* Reads the local status. This sidecar may be the only member, and unable to write to the database. */
 static void ask_this_host(const struct config *config, struct listing *listing)
 {
     static char why[ROWS_TEXT_MAX + 1], action[2 * ROWS_TEXT_MAX];
@@ -49,7 +51,7 @@ static void ask_this_host(const struct config *config, struct listing *listing)
     listing->own_action = action;
 }
 
-/* One look at the database, shown. */
+/* Reads the database once and prints the list. */
 static int look(const struct cli_options *o, const struct config *config)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -79,7 +81,7 @@ static int look(const struct cli_options *o, const struct config *config)
                               .hold = hold,
                               .alarms = alarms};
 
-    /* Members that could say why are not seen: what they write of themselves stays on their node, too. */
+    /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
     if (!listing_has_leader(&listing) && blocking_replicates(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
         (error.error == WORKER_ERROR_NOT_REPLICATED || error.error == WORKER_ERROR_ENGINE)) {
         listing.obstacle = error.text;
@@ -93,7 +95,7 @@ static int look(const struct cli_options *o, const struct config *config)
     return r < 0 ? CLI_FAILED : listing_has_leader(&listing) ? CLI_OK : CLI_NO_LEADER;
 }
 
-/* On a terminal each look takes the place of the last; elsewhere they follow each other. */
+/* On a terminal each list replaces the previous list. Otherwise the lists are appended. */
 static void print_header(const struct config *config)
 {
     struct timespec now;
@@ -107,8 +109,7 @@ static void print_header(const struct config *config)
     fflush(stdout);
 }
 
-/* Each look connects anew: it finds another endpoint when one is lost, and what failed once is tried again.
- */
+/* Reconnects for each update. So it moves on from a lost endpoint, and retries after a failure. */
 static int watch(const struct cli_options *o, const struct config *config)
 {
     uint64_t interval_ns = o->interval_ns ? o->interval_ns : LEASE_NS_PER_S;

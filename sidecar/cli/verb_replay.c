@@ -1,4 +1,4 @@
-/* replay: what a recording says, told again to the core of this program. */
+/* replay: feeds the events of a trace to the core of this program. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -15,8 +15,8 @@ enum outcome { AS_RECORDED, DIFFERS, DAMAGED, OTHER_CORE };
 struct reading {
     struct replay replay;
     struct replay_error error;
-    char path[CONFIG_PATH_MAX + 16]; /* what is read, or where it ended */
-    uint64_t line;                   /* 0: no one line */
+    char path[CONFIG_PATH_MAX + 16]; /* the current or last file */
+    uint64_t line;                   /* 0: no specific line */
     /* the last run as a scenario */
     bool as_scenario;
     FILE *scenario;
@@ -32,7 +32,7 @@ static enum outcome unusable(struct reading *r, const char *what)
 
 /* ------------------------------------------------------------------ as a scenario */
 
-/* Another start, another scenario. */
+/* Each start of the sidecar begins a new scenario. */
 static void scenario_begins(struct reading *r)
 {
     if (r->scenario)
@@ -259,7 +259,7 @@ static void print_json(const struct reading *r, enum outcome outcome)
     json_decref(o);
 }
 
-/* Of a damaged recording, or of one that differs, as far as it was read. */
+/* If the trace is damaged or differs, prints the part that was read. */
 static int print_scenario(struct reading *r, const char *path)
 {
     if (!r->scenario) {

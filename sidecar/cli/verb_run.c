@@ -8,7 +8,7 @@
 #include "cli/print_config.h"
 #include "db/worker.h"
 
-/* What is no mistake, and yet nobody should run without knowing it. */
+/* Warns about settings that are allowed but risky. */
 static void warn(const struct config *c)
 {
     if (config_in_clear(c))
@@ -72,8 +72,10 @@ static int check_config(const struct cli_options *o)
     return CLI_OK;
 }
 
-/* Of a refused configuration the times, where they could be read: they may be why. Hooks and files of this
- * host are not looked at: that is --check-config's. */
+/*
+ * For a refused configuration, prints the times if they are readable: they may be the cause. Does not check
+ * this host's hooks and files; --check-config does that.
+ */
 static int print_config(const struct cli_options *o)
 {
     static struct config_errors errors;
@@ -90,8 +92,8 @@ static int print_config(const struct cli_options *o)
 }
 
 /*
- * Whoever hangs in a question (the watcher of files, a courier, a reload) is left behind by daemon_run().
- * Exit handlers would take the libraries apart that it may be about to use.
+ * daemon_run() leaves hanging threads behind (the file poller, a delivery queue, a reload). Skip the exit
+ * handlers: they would shut down libraries that those threads may still use.
  */
 static _Noreturn void leave(int code)
 {

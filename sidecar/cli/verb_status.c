@@ -1,6 +1,6 @@
 /*
- * status: the sidecar of this host, as it wrote itself down in run_dir at its last change or renewal. When
- * none runs here, what the database knows of this member.
+ * status: shows the status that the local sidecar wrote to run_dir at its last change or renewal. If no
+ * sidecar runs here, shows what the database knows about this member.
  */
 #include <jansson.h>
 #include <stdio.h>
@@ -25,8 +25,7 @@ static long long number_of(const json_t *o, const char *key)
     return json_integer_value(json_object_get(o, key));
 }
 
-/* One line; nothing when there is nothing to say. What others wrote is cleaned before it reaches a terminal.
- */
+/* Prints one line, unless the text is empty. Sanitises the text before it reaches a terminal. */
 static void line(const char *title, const json_t *o, const char *key, const char *otherwise)
 {
     const char *text = json_string_value(json_object_get(o, key));
@@ -51,7 +50,7 @@ static void endpoint_line(const json_t *e)
     printf("%-12s%s\n", "endpoint:", clean);
 }
 
-/* Nothing, when the configuration was never read again. */
+/* Prints nothing if there was no reload. */
 static void reload_lines(const json_t *r)
 {
     time_t at = (time_t)number_of(r, "at");
@@ -146,7 +145,7 @@ static void print_status(const json_t *s)
     if (json_is_true(json_object_get(s, "starting")))
         printf("%-12s%s\n", "controller:", "starting: no healthy answer yet");
     printf("%-12s%lld\n", "epoch:", number_of(s, "epoch"));
-    /* Of a sidecar that does not answer, nobody knows what is left. */
+    /* If the sidecar does not answer, the time left is unknown. */
     if (number_of(s, "time_left_ms") > 0 && json_is_true(json_object_get(s, "answers")))
         printf("%-12s%lld ms\n", "time left:", number_of(s, "time_left_ms"));
     if (number_of(s, "hold_left_ms") > 0)
@@ -181,7 +180,7 @@ static int show(const struct cli_options *o, const json_t *s)
     return r;
 }
 
-/* Why it is that old. */
+/* Explains why the status is old. */
 static void say_old(const struct config *c, const json_t *s, long long age_s)
 {
     if (status_file_no_room(c->run_dir))

@@ -12,12 +12,11 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define RELEASE_RENEWALS 2 /* that do not come, before a lease is taken from its holder ... */
-#define RELEASE_SLACK_NS (500 * LEASE_NS_PER_MS) /* ... and what else must be done in the time limit */
+#define RELEASE_RENEWALS 2 /* missed renewals before the lease is taken from its holder */
+#define RELEASE_SLACK_NS (500 * LEASE_NS_PER_MS) /* time for the rest of a release */
 #define ERROR_SIGNAL     1644                    /* ER_SIGNAL_EXCEPTION */
 
-/* Member rows are bookkeeping, which may fail where renewals do not: a row that is renewed has a living
- * holder. */
+/* Heartbeats may fail while renewals work. So watch the lease: if it is renewed, its holder is alive. */
 static int watch_row(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
 {
     const struct lease_version seen = row->version;
@@ -39,8 +38,8 @@ static int watch_row(struct blocking *db, const char *lease, struct lease_row *r
 }
 
 /*
- * Break-glass is for a holder that is gone or can't stop its controller, not for one that leads and answers.
- * Every look is causal: on a node that lags, a leader that renews through another one looks gone.
+ * A forced release is for a holder that is gone or cannot stop its controller, not for a working leader.
+ * Every read is causal: on a lagging node, a leader that renews through another node looks gone.
  */
 static int may_release(struct blocking *db, struct blocking_ask *wanted, struct lease_row *row,
                        const struct lease_timing *timing)
@@ -70,12 +69,12 @@ static int may_release(struct blocking *db, struct blocking_ask *wanted, struct 
             return CLI_FAILED;
         }
     }
-    /* One that cannot stop its controller goes on renewing, and is what this is for. */
+    /* A holder that cannot stop its controller keeps renewing. `release` exists for this case. */
     return stops || row->state == LEASE_ROW_FREE ? CLI_OK
                                                  : watch_row(db, wanted->lease, row, timing->renew_ns);
 }
 
-/* The row, and for a release what forbids it. */
+/* Reads the lease. For a release, also checks that it is allowed. */
 static int look(struct blocking *db, struct blocking_ask *wanted, const struct lease_timing *timing,
                 struct lease_row *row)
 {
@@ -89,10 +88,10 @@ static int look(struct blocking *db, struct blocking_ask *wanted, const struct l
     fprintf(stderr,
             "galera-lease: refused: this node did not catch up with the others in time, so it is unknown "
             "whether the leader is alive. No request was written; try again through another endpoint\n");
-    return r == CLI_TIMEOUT ? CLI_FAILED : r; /* unlike after other timeouts nothing may happen yet */
+    return r == CLI_TIMEOUT ? CLI_FAILED : r; /* not CLI_TIMEOUT: nothing can happen later */
 }
 
-/* Asks; nobody leading is an answer, not a failure. */
+/* Writes the request. Having no leader is a result, not a failure. */
 static int ask(struct blocking *db, struct blocking_ask *wanted, const struct lease_timing *timing,
                uint64_t *ret_request)
 {
@@ -119,13 +118,13 @@ static int ask(struct blocking *db, struct blocking_ask *wanted, const struct le
     }
     int code = session_failed("the request was refused", r, &error);
 
-    /* Given back since we looked: the procedure signals that nobody holds it. */
+    /* The lease was released after our read: the procedure reports that it has no holder. */
     return r == BLOCKING_FAILED && error.error == ERROR_SIGNAL && strstr(error.text, "nobody holds")
                ? CLI_NO_LEADER
                : code;
 }
 
-/* Rather than look for a shorter time than it takes to be sure. */
+/* Refuses a --timeout that is too short to be sure that the holder is gone. */
 static int enough_time(const struct cli_options *o, const struct lease_timing *timing)
 {
     uint64_t least_ns = RELEASE_RENEWALS * timing->renew_ns + RELEASE_SLACK_NS;
@@ -148,7 +147,7 @@ static int steer(const struct cli_options *o, enum action action)
                                 .config = &config,
                                 .db = &db,
                                 .asked_ns = now,
-                                /* The rest is for a last look. */
+                                /* Keep 10 % for a last read. */
                                 .until_ns = now + o->timeout_ns - o->timeout_ns / 10,
                                 .successor = action_specs[action].hands_over};
     int r = session_config(o, false, &config);

@@ -36,7 +36,7 @@ static const struct cli_verb verbs[] = {
     {"version", "j", 0, verb_version, "the version of this program"},
 };
 
-/* What other programs call it. */
+/* The names that other programs use for our verbs. */
 static const struct {
     const char *word, *verb;
 } habits[] = {
@@ -90,7 +90,7 @@ static const struct cli_option {
 };
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
-#define WORD_MAX 24 /* a longer one is no misspelt verb */
+#define WORD_MAX 24 /* a longer word is not a misspelt verb */
 
 #define SINCE_MAX_NS (876000 * (3600 * LEASE_NS_PER_S)) /* a hundred years */
 
@@ -106,7 +106,7 @@ static void exit_codes(const struct cli_verb *v)
         printf("\n%s", common_exits);
 }
 
-/* A terminal has 24 lines of 80 columns: all of it is seen at once. */
+/* The help must fit on a terminal with 24 lines of 80 columns. */
 static void help(FILE *f)
 {
     fprintf(f, "usage: galera-lease VERB [--lease NAME | --config FILE] ...  (VERB --help: more)\n");
@@ -219,7 +219,7 @@ static const struct {
     {FIELD(change_password), 'N', true}, {FIELD(no_tls), 'x', true},       {FIELD(accept_cluster), 'K', true},
 };
 
-/* Whatever is taken as it is. */
+/* Stores the options that need no parsing. */
 static int take_plain(struct cli_options *o, int letter, const char *text)
 {
     for (size_t i = 0; i < COUNT(texts); i++) {
@@ -234,7 +234,7 @@ static int take_plain(struct cli_options *o, int letter, const char *text)
             return CLI_OK;
         }
     }
-    return CLI_USAGE; /* getopt has said it */
+    return CLI_USAGE; /* getopt has printed the error */
 }
 
 static int take(const struct cli_verb *v, struct cli_options *o, int letter, const char *text)
@@ -283,7 +283,7 @@ static int parse(const struct cli_verb *v, int argc, char *argv[], struct cli_op
                                 options[i].letter};
     snprintf(name, sizeof name, "galera-lease %s", verb);
     /* cppcheck-suppress autoVariables ; it is set back before the return */
-    argv[0] = name; /* what getopt calls us */
+    argv[0] = name; /* the name in getopt's messages */
     optind = 0;
     for (int letter; r == CLI_OK && (letter = getopt_long(argc, argv, "h", known, NULL)) != -1;)
         r = letter == 'h' ? -1 : take(v, o, letter, optarg);
@@ -310,7 +310,7 @@ static const struct cli_verb *find(const char *name)
     return NULL;
 }
 
-/* Insertions, deletions and changes that make @b of @a. */
+/* The edit distance between @a and @b. */
 static size_t distance(const char *a, const char *b)
 {
     size_t row[WORD_MAX + 1], length = strlen(b);
@@ -333,11 +333,11 @@ static size_t distance(const char *a, const char *b)
     return row[length];
 }
 
-/* The verb that @word may mean: one that other programs have, the beginning of one, or one with a slip. */
+/* Guesses the verb. @word may be another program's name for it, a prefix, or a typo. */
 static const char *nearest(const char *word)
 {
     const char *found = NULL;
-    size_t least = strlen(word) < 5 ? 2 : 3; /* fewer slips than that */
+    size_t least = strlen(word) < 5 ? 2 : 3; /* the distance must be below this */
 
     for (size_t i = 0; i < COUNT(habits); i++)
         if (strcmp(word, habits[i].word) == 0)
@@ -367,7 +367,7 @@ static int refuse_verb(const char *word)
     return CLI_USAGE;
 }
 
-/* A list that did not reach its reader is no success. */
+/* A verb fails if its output could not be written. */
 static int finish(int r)
 {
     if (fflush(stdout) == 0 && !ferror(stdout))
@@ -389,7 +389,7 @@ int cli_main(int argc, char *argv[])
         help(stdout);
         return finish(CLI_OK);
     }
-    if (strcmp(word, "--dump-fsm") == 0 && argc == 2) /* for ARCHITECTURE.md; no work of an operator */
+    if (strcmp(word, "--dump-fsm") == 0 && argc == 2) /* for ARCHITECTURE.md, not for operators */
         return finish(verb_dump_fsm());
     if (strcmp(word, "alarm") == 0 && argc > 2 && strcmp(argv[2], "ack") == 0) {
         word = argv[2] = alarm_ack; /* one verb of two words */

@@ -307,13 +307,13 @@ static void defaults(struct config_reader *r, const config_t *file)
 
     for (size_t i = 0; i < option_row_count; i++)
         config_take_fallback(r, &option_rows[i]);
-    /* Before the file's own times are taken: they override what follows from its ttl. */
+    /* Set the defaults for the ttl first. The times in the file then override them. */
     if (ttl && config_setting_type(ttl) == CONFIG_TYPE_STRING)
         parse_duration_ns(config_setting_get_string(ttl), &t->ttl_ns);
     config_default_times(file, t->ttl_ns, t);
 }
 
-/* What libconfig makes of the text; false when it refuses it. */
+/* Parses the text with libconfig; false on error. */
 static bool parse(struct config_reader *r, config_t *file)
 {
     if (config_text_read(r, r->path, &r->text) != 0)

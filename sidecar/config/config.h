@@ -1,12 +1,11 @@
 #pragma once
 /*
- * The configuration of one sidecar, read whole: every mistake is reported with file and line, none is guessed
- * over. A syntax error ends the reading, so it is the only one reported; a name given twice is one.
+ * The configuration of one sidecar. The reader reports every error with file and line, and never guesses. A
+ * syntax error stops the reader, so it is the only error reported. A duplicate name is a syntax error.
  *
- * Durations are texts with a unit: a bare number is refused, because nobody can tell whether 20 was meant in
- * seconds. The password file must be a regular file of root or of the running user, with no permission at all
- * for group and others: there is no exception for groups, since who is in one changes behind our back. The
- * same goes for a webhook's secret.
+ * Durations are strings with a unit. A bare number is refused, because its unit is unclear. The password file
+ * must be a regular file, owned by root or the running user, with no permissions for group and others. Groups
+ * get no exception, because their members can change unnoticed. The same applies to a webhook's secret.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -32,10 +31,10 @@ struct config_origin {
     unsigned line; /* 0: nowhere, it is the default */
 };
 
-/* What a webhook hears of. */
+/* The events that a webhook receives. */
 struct config_events {
     uint32_t notes; /* one bit for each enum lease_note */
-    bool alarms;    /* ... and all that are alarms */
+    bool alarms;    /* also every alarm */
 };
 
 struct config_webhook {
@@ -58,11 +57,10 @@ struct config_list {
 struct config {
     char name[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
     char address[CONFIG_TEXT_MAX];
-    char address_network[CONFIG_TEXT_MAX]; /* it was given as this network; address is empty: this host is not
-                                              in it */
+    char address_network[CONFIG_TEXT_MAX]; /* if given as a network; address is empty if we are not in it */
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
-    char controller_endpoint[CONFIG_TEXT_MAX]; /* one of them, as written there; empty: the first */
+    char controller_endpoint[CONFIG_TEXT_MAX]; /* an entry of endpoints; empty: the first */
     char user[ACCESS_USER_MAX + 1], password_file[CONFIG_PATH_MAX];
     bool own_node_first;
     bool standalone; /* the one endpoint need not be a Galera node */
@@ -87,41 +85,42 @@ struct config {
     char cgroup[CONFIG_TEXT_MAX], log_level[CONFIG_TEXT_MAX];
     char watchdog[CONFIG_TEXT_MAX], watchdog_device[CONFIG_PATH_MAX];
 
-    char file[CONFIG_PATH_MAX];                       /* the whole was read from */
+    char file[CONFIG_PATH_MAX];                       /* the main configuration file */
     struct config_origin origins[CONFIG_OPTIONS_MAX]; /* in the order of the table */
 };
 
 struct config_errors {
     size_t count;
     char list[CONFIG_ERRORS_MAX][768]; /* "file:line: what is wrong"; "file: …" when something is missing */
-    bool timing_unread; /* a duration could not be read: what the others add up to means nothing */
+    bool timing_unread;                /* a duration is invalid, so derived times are meaningless */
     size_t flaw_count, warning_count;
-    /* Mistakes with which a sidecar can lead all the same, as it did before they were looked for. */
+    /* Mistakes that do not keep a sidecar from leading. Earlier versions did not check for them. */
     char flaws[CONFIG_WARNINGS_MAX][768];
-    char warnings[CONFIG_WARNINGS_MAX][768]; /* what may be meant so */
+    char warnings[CONFIG_WARNINGS_MAX][768]; /* suspicious, but may be intended */
 };
 
-/* Checks a hook path: enum hook_verdict, with a reason unless it is 0. Given by the caller, so that who only
- * reads needs no hooks. */
+/*
+ * Checks a hook path. Returns enum hook_verdict, with a reason unless it is 0. This is a callback, so that
+ * code that only reads a configuration does not depend on the hooks.
+ */
 typedef int (*config_verify_fn)(const char *path, char *ret_reason, unsigned size);
 
 /*
- * 0 with everything filled in, maybe with flaws and warnings; 1 with at least one error, and of @ret nothing
- * is to be used but, unless errors->timing_unread, the times as they were asked for. With @verify, hooks and
- * password file are looked at too, as the user who is going to run the sidecar; NULL: somebody only asks.
+ * Returns 0 and fills in @ret; there may be flaws and warnings. Returns 1 on errors: then only the configured
+ * times in @ret are valid, and only if errors->timing_unread is false. With @verify, it also checks hooks and
+ * password file, so call it as the sidecar's user. With NULL it only reads.
  */
 int config_load(const char *path, config_verify_fn verify, struct config *ret, struct config_errors *errors);
 
 /* The endpoint that the controller itself uses. */
 const char *config_controller_endpoint(const struct config *config);
 
-/* Is there a watchdog to be used, and does this member lead without one? */
+/* Is a watchdog configured? Is it required for leading? */
 bool config_wants_watchdog(const struct config *config);
 bool config_needs_watchdog(const struct config *config);
 
-/* How other hosts are spoken to. */
+/* The TLS settings for connections to other hosts. */
 void config_tls(const struct config *config, struct access_tls *ret_tls);
 
-/* The first endpoint on another host that is spoken to in clear because the configuration says so; NULL:
- * none. */
+/* The first remote endpoint that is configured without TLS; NULL: none. */
 const char *config_in_clear(const struct config *config);

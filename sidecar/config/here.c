@@ -1,4 +1,4 @@
-/* One configuration for all hosts: what it means on this one. */
+/* Adapts a configuration that all hosts share to this host. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -6,7 +6,7 @@
 #include "config/reader.h"
 #include "util/address.h"
 
-/* A server that is only down has left the folder of its socket. */
+/* Tests the folder of the socket, which exists even while the server is down. */
 static bool has_server(const char *socket)
 {
     char folder[sizeof((struct access_endpoint *)0)->socket];
@@ -15,7 +15,7 @@ static bool has_server(const char *socket)
     return access(folder[0] ? folder : "/", F_OK) == 0;
 }
 
-/* Hosts without a server of their own do not all begin with the same one. */
+/* Spreads the hosts without a local server over the nodes. */
 static size_t spread(const char *member, size_t count)
 {
     size_t sum = 0;
@@ -25,7 +25,7 @@ static size_t spread(const char *member, size_t count)
     return sum % count;
 }
 
-/* The own node comes once, by its socket where there is one. The others follow in turn. */
+/* Puts the local node first, only once, and by its socket if it has one. The other nodes follow in turn. */
 static void own_node_first(struct config *c)
 {
     char listed[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX], nodes[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];

@@ -45,10 +45,7 @@ static const char *mistake(const struct config_list *list, enum option_type type
     return drift_pattern_check(text, reason, size) != 0 ? reason : NULL;
 }
 
-/*
- * libconfig makes one text of two that stand side by side, which is good for long ones. Were both meant as
- * entries?
- */
+/* libconfig joins adjacent strings, which is useful for long values. Were these meant as two entries? */
 static bool are_two(const struct option_row *o, const char *first, const char *second, const char *whole)
 {
     struct access_endpoint endpoint;
@@ -79,7 +76,7 @@ const char *config_entry(struct config_reader *r, const struct option_row *o, co
     for (const char *at = text; *at && length + 1 < size; at++)
         if (*at != CONFIG_JOINT)
             buf[length++] = *at;
-    buf[length] = '\0'; /* cut: it is too long, which its reader says */
+    buf[length] = '\0'; /* if truncated, the caller reports it as too long */
     for (const char *from = text; (joint = strchr(from, CONFIG_JOINT)); from = joint + 1) {
         char first[CONFIG_TEXT_MAX], second[CONFIG_TEXT_MAX];
 

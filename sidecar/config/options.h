@@ -11,7 +11,7 @@ enum option_type {
     OPTION_COUNT,     /* whole number, min..max */
     OPTION_ENDPOINTS, /* list of "unix:/path" or "host:port" */
     OPTION_URL,       /* http or https */
-    OPTION_EVENTS,    /* list of what is announced: "role", "alarm", or a note's name */
+    OPTION_EVENTS,    /* list of events to send: "role", "alarm", or a note's name */
     OPTION_PATHS,     /* list of at most max absolute paths */
     OPTION_PATTERNS,  /* list of at most max extended regular expressions */
     OPTION_WEBHOOKS,  /* list of groups, with rows of their own */
@@ -20,8 +20,8 @@ enum option_type {
 enum {
     OPTION_REQUIRED = 1, /* must be given, and not empty */
     OPTION_TIMING = 2,   /* part of struct lease_timing: judged as a whole by lease_timing_check() */
-    OPTION_HOOK = 4,     /* looked at as a hook before the sidecar runs */
-    OPTION_ADVISED = 8,  /* stands alive in the sample, though it may be left out */
+    OPTION_HOOK = 4,     /* verified as a hook before the sidecar runs */
+    OPTION_ADVISED = 8,  /* optional, but not commented out in the sample */
     OPTION_READ = 16,    /* a file that must be readable before the sidecar runs */
     OPTION_SECRET = 64,  /* a file with a secret: private, as the password file */
     OPTION_RELOAD = 32,  /* may change while the sidecar runs, also while it leads: SIGHUP */
@@ -35,7 +35,7 @@ struct option_row {
     const char *fallback; /* as text; NULL: computed (timing from the ttl), or empty */
     unsigned min, max;    /* OPTION_COUNT; OPTION_DURATION in milliseconds, both 0: judged as a whole */
     const char *help;
-    const char *follows; /* of a computed default: what from, for people */
+    const char *follows; /* for the help: what a computed default derives from */
 };
 
 extern const struct option_row option_rows[];

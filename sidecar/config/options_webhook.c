@@ -1,4 +1,4 @@
-/* What stands in one group of `webhooks`; offsets are those of struct config_webhook. */
+/* The options of one group in `webhooks`; offsets refer to struct config_webhook. */
 #include "config/config.h"
 #include "config/options.h"
 

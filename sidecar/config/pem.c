@@ -20,7 +20,7 @@ static int no_phrase(char *buf, int size, int rwflag, void *userdata)
     return -1;
 }
 
-/* The first certificate, or the key, with @ret_locked: a pass phrase was asked for. */
+/* These read the first certificate, or the key. @ret_locked: the key needs a pass phrase. */
 static X509 *read_cert(BIO *file)
 {
     BIO_reset(file);
@@ -33,7 +33,7 @@ static EVP_PKEY *read_key(BIO *file, bool *ret_locked)
     return PEM_read_bio_PrivateKey(file, NULL, no_phrase, ret_locked);
 }
 
-/* Takes the ownership of nothing but what it makes itself. */
+/* Does not take ownership of @file. */
 static bool is_der_cert(BIO *file)
 {
     BIO_reset(file);
@@ -70,7 +70,7 @@ static bool is_utf16(BIO *file)
            (memcmp(begin, "\xff\xfe", 2) == 0 || memcmp(begin, "\xfe\xff", 2) == 0);
 }
 
-/* Of the block at offset @at. Only a certificate's length is checked: parsing a whole bundle is slow. */
+/* Is the block at offset @at complete? Checks only the length of a certificate: parsing a bundle is slow. */
 static bool is_whole(BIO *file, long at)
 {
     char *name = NULL, *header = NULL;
@@ -98,7 +98,7 @@ static bool begins_block(const char *line, bool first)
     return end && end[strspn(end, "- \t\r\n")] == '\0';
 }
 
-/* The libraries skip a damaged block in silence, or refuse the whole file. NULL: there is none. */
+/* The libraries silently skip a damaged block, or refuse the whole file. NULL: no damage. */
 static const char *find_damage(BIO *file, unsigned *ret_line)
 {
     char line[1024];

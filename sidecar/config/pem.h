@@ -1,12 +1,16 @@
 #pragma once
-/* Certificates and keys as PEM, which is what the libraries read. They name neither file nor cause when it is
- * something else. */
+/*
+ * Checks that certificates and keys are PEM. The libraries read only PEM, and their errors name neither the
+ * file nor the cause.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Does @path hold a certificate, or (@key) a private key that can be used without a pass phrase? 0, or 1 with
- * what it holds instead and how to change that. */
+/*
+ * Does @path contain a certificate or, with @key, a private key without a pass phrase? Returns 0, or 1 with a
+ * reason that says what the file contains and how to fix it.
+ */
 int pem_check(const char *path, bool key, char *ret_reason, size_t size);
 
-/* Do they belong together? Also true when one of them cannot be read: pem_check() says so. */
+/* Does @key belong to @cert? Also true if a file cannot be read: pem_check() reports that. */
 bool pem_pair(const char *cert, const char *key);

@@ -1,7 +1,5 @@
 #pragma once
-/* Between the two halves of reading a configuration: config.c takes each setting, validate.c judges the
- * whole.
- */
+/* Internal to the reader: config.c reads each setting, validate.c checks the whole configuration. */
 #include <libconfig.h>
 #include <stdbool.h>
 
@@ -13,7 +11,7 @@ struct config_reader {
     const char *path;
     struct config *config;
     void *base;         /* where values land: config, or the group that is being read */
-    const char *within; /* of a group, before what is said of it: "webhooks: "; NULL: none */
+    const char *within; /* message prefix inside a group: "webhooks: "; NULL: none */
     struct config_errors *errors;
     config_verify_fn verify;
     struct config_text text;
@@ -25,11 +23,11 @@ config_complain(struct config_reader *r, const config_setting_t *where, const ch
 __attribute__((format(printf, 4, 5))) void config_complain_at(struct config_reader *r, const char *file,
                                                               int line, const char *format, ...);
 
-/* A mistake, but no reason to leave the lease without this member: --check-config refuses it, run goes on. */
+/* Reports a mistake that does not keep this member from leading: --check-config fails, `run` continues. */
 __attribute__((format(printf, 3, 4))) void config_flaw(struct config_reader *r, const config_setting_t *where,
                                                        const char *format, ...);
 
-/* What is taken as it is, and yet may not be meant so. */
+/* Reports a value that is accepted but may be unintended. */
 __attribute__((format(printf, 3, 4))) void config_warn(struct config_reader *r, const config_setting_t *where,
                                                        const char *format, ...);
 __attribute__((format(printf, 4, 5))) void config_warn_at(struct config_reader *r, const char *file, int line,
@@ -43,23 +41,21 @@ static inline void *config_field(void *base, const struct option_row *o)
     return (char *)base + o->offset;
 }
 
-/* One setting's value to where its row says. */
+/* Stores the value of a setting in the field that @o names. */
 void config_take_value(struct config_reader *r, const struct option_row *o, const config_setting_t *s);
 void config_take_fallback(struct config_reader *r, const struct option_row *o);
 
-/* What a row's flags ask of its file or hook on this host; @given NULL: about the file as a whole. */
+/* Checks the option's file or hook on this host, as its flags require. @given NULL: report without a line. */
 void config_check_flags(struct config_reader *r, const struct option_row *o, const config_setting_t *given);
 
-/*
- * lists.c: the text of entry @index of a list, in @buf; NULL when it has complained: it is no text.
- */
+/* lists.c: copies list entry @index to @buf. If it is not a string, reports that and returns NULL. */
 const char *config_entry(struct config_reader *r, const struct option_row *o, const config_setting_t *list,
                          int index, char *buf, size_t size);
 
 /* OPTION_PATHS, OPTION_PATTERNS */
 void config_take_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s);
 
-/* doubts.c: looks at a text that was taken, or at one that begins with a host. */
+/* doubts.c: warns about a suspicious accepted value, or about the host at the start of @text. */
 void config_doubt_text(struct config_reader *r, const struct option_row *o, const char *text,
                        const config_setting_t *where);
 void config_doubt_host(struct config_reader *r, const struct option_row *o, const char *text,
@@ -71,12 +67,14 @@ void config_take_events(struct config_reader *r, const struct option_row *o, con
 
 bool config_has_endpoint(const struct config *c, const char *text);
 
-/* What no single setting shows: what is missing, contradicts, does not add up, or cannot be used on this
- * host. */
+/*
+ * Checks the whole configuration: missing or conflicting options, times that do not fit together, and
+ * settings that cannot be used on this host.
+ */
 void config_check(struct config_reader *r, const config_t *file);
 
-/* What follows from the ttl, where the file does not say otherwise. */
+/* The default times for this ttl. The file may override them. */
 void config_default_times(const config_t *file, uint64_t ttl_ns, struct lease_timing *ret);
 
-/* One file for all hosts: what it means on this one. */
+/* Adapts a configuration that all hosts share to this host. */
 void config_here(struct config *config);

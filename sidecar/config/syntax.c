@@ -1,6 +1,6 @@
 /*
- * What is wrong with a text that libconfig refuses: it only says "syntax error", and often a line too late.
- * So the text is gone through once more, up to the first thing that a person would call the mistake.
+ * Explains a syntax error. libconfig says only "syntax error", often one line too late. So this file parses
+ * the text again, up to the first mistake that a person would see.
  */
 #include <regex.h>
 #include <stdarg.h>
@@ -11,14 +11,14 @@
 #include "config/tokens.h"
 
 #define DEPTH_MAX 32
-#define SHOWN     60 /* bytes of a word, which may be a whole file */
+#define SHOWN     60 /* bytes shown of a word, which may be as long as the file */
 
 struct reading {
     struct config_reader *r;
-    struct token token, sign; /* ... and the last "=" */
+    struct token token, sign; /* the current token, and the last "=" */
     int line;
     unsigned depth;
-    bool over; /* the mistake was named, or there is too much to look at */
+    bool over; /* the error is reported, or a limit is reached */
 };
 
 static void next(struct reading *p)
@@ -26,7 +26,7 @@ static void next(struct reading *p)
     p->token = token_next(p->token.at + p->token.length);
 }
 
-/* One sentence about the place of the token. */
+/* Reports an error at the current token. */
 __attribute__((format(printf, 2, 3))) static void say(struct reading *p, const char *format, ...)
 {
     char text[300];
@@ -69,7 +69,7 @@ static int shown(const struct token *t)
     return t->length < SHOWN ? (int)t->length : SHOWN;
 }
 
-/* The quotes that a word processor makes of ", and others that are none here. Bytes of the one at @text. */
+/* The length in bytes of a wrong quote character at @text, such as a typographic quote; 0: none. */
 static size_t odd_quote(const char *text)
 {
     static const char *const quotes[] = {"\xe2\x80\x9c",
@@ -124,7 +124,7 @@ static void check_settings(struct reading *p, char end);
 
 static void check_value(struct reading *p, const char *name);
 
-/* Behind the bracket that opens it. */
+/* Starts after the opening bracket. */
 static void check_list(struct reading *p, const char *name, char end)
 {
     while (!p->over && !token_is(&p->token, end)) {

@@ -12,16 +12,16 @@
 #include "config/tokens.h"
 #include "util/fsio.h"
 
-/* One file on its way into the text. */
+/* A file that is being copied into the text. */
 struct source {
     const char *name;
     char *text;
-    const char *at; /* as far as it was taken */
-    int line;       /* there */
+    const char *at; /* read position */
+    int line;       /* its line number */
     unsigned depth;
-    char open[256]; /* brackets that are open: their signs */
+    char open[256]; /* stack of open brackets */
     size_t open_count;
-    bool after_text; /* the last token was one */
+    bool after_text; /* the last token was a string */
 };
 
 static bool add_line(struct config_text *t, const char *file, int line)
@@ -61,7 +61,7 @@ static bool new_line(struct config_text *t, const struct source *s)
     return add(t, "\n", 1) && add_line(t, s->name, s->line);
 }
 
-/* Goes on to @end. Of what is passed over only the line ends are taken. */
+/* Skips to @end, and copies only the line ends. */
 static bool pass(struct config_text *t, struct source *s, const char *end)
 {
     bool ok = add(t, " ", 1);
@@ -76,7 +76,7 @@ static bool pass(struct config_text *t, struct source *s, const char *end)
 
 /* ---- one file as it was saved ---- */
 
-/* In place: nothing grows. NULL, or what is wrong with it. */
+/* Converts in place; the text never grows. Returns NULL or an error text. */
 static const char *decode(char *text, size_t length)
 {
     const unsigned char *b = (const unsigned char *)text;
@@ -127,7 +127,7 @@ static const char *keep_name(struct config_text *t, const char *name)
 
 static int take_file(struct config_reader *r, struct config_text *t, struct source *s);
 
-/* Where the file is that @s calls @name. */
+/* Finds the file that @s includes as @name. */
 static void find(struct config_reader *r, const struct source *s, const char *name, char *ret, size_t size)
 {
     const char *slash = strrchr(s->name, '/');
@@ -142,7 +142,7 @@ static void find(struct config_reader *r, const struct source *s, const char *na
     snprintf(ret, size, "%s", name);
 }
 
-/* @text in its quotes. */
+/* @text is the file name, with its quotes. */
 static int include(struct config_reader *r, struct config_text *t, struct source *s, const struct token *text)
 {
     char name[PATH_MAX], path[2 * PATH_MAX];
@@ -189,8 +189,10 @@ static bool in_list(const struct source *s)
     return s->open_count > 0 && s->open[s->open_count - 1] != '{';
 }
 
-/* ("a", "b",): from version 1.7 on libconfig takes commas with nothing behind them. All hosts shall read a
- * file alike, so no version sees them. */
+/*
+ * Only libconfig 1.7 and later accepts trailing commas: ("a", "b",). They are removed, so that all hosts read
+ * a file in the same way.
+ */
 static bool spare_comma(const struct source *s, const struct token *token, const struct token *next)
 {
     return token_is(token, ',') && in_list(s) &&
@@ -295,6 +297,6 @@ void config_text_free(struct config_text *t)
 
 struct config_line config_text_line(const struct config_text *t, int line)
 {
-    /* The first line end stands before the first line. */
+    /* The text starts with an extra line end. */
     return line >= 2 && (size_t)line - 2 < t->line_count ? t->lines[line - 2] : (struct config_line){NULL, 0};
 }

@@ -1,16 +1,16 @@
 #pragma once
 /*
- * The text of a configuration, with the files that it includes, as libconfig reads it best: without
- * byte-order mark, comments and other systems' line ends. Of each line it is known where it stood.
+ * Prepares the text of a configuration for libconfig. Expands includes, removes byte-order marks and
+ * comments, and converts line ends. Remembers the source of each line.
  *
- * An @include is looked for beside the file in which it stands; only where it is not, in the working folder.
+ * An @include is searched for next to the including file first, then in the working folder.
  */
 #include <stddef.h>
 
 #define CONFIG_FILE_MAX  (1u << 20)
-#define CONFIG_DEPTH_MAX 10 /* files that include one another */
+#define CONFIG_DEPTH_MAX 10 /* maximum nesting of includes */
 
-/* Stands between two texts of a list that no comma divides. libconfig makes one of them, in silence. */
+/* Marks two strings of a list with no comma between them. libconfig joins them silently. */
 #define CONFIG_JOINT '\x1f'
 
 struct config_reader;
@@ -21,15 +21,15 @@ struct config_text {
     struct config_line {
         const char *file;
         int line;
-    } * lines; /* the first is that of line 1 */
+    } * lines; /* index 0 is line 1 */
     size_t line_count, line_room;
     char **files;
     size_t file_count;
 };
 
-/* 0, or 1 when it has complained. Free it in both cases. */
+/* Returns 0, or 1 after reporting an error. Free @ret in both cases. */
 int config_text_read(struct config_reader *r, const char *path, struct config_text *ret);
 void config_text_free(struct config_text *text);
 
-/* Where line @line stood; { NULL, 0 }: nowhere. */
+/* The source of line @line; { NULL, 0 }: none. */
 struct config_line config_text_line(const struct config_text *text, int line);

@@ -4,7 +4,7 @@
 
 static const char signs[] = "=:,;()[]{}";
 
-/* Bytes of the blank at @text, line ends included; 0: there is none. */
+/* The length in bytes of the space or line end at @text; 0: none. */
 static size_t blank(const char *text)
 {
     static const char *const wide[] = {
@@ -25,7 +25,7 @@ static bool begins_comment(const char *text)
     return text[0] == '#' || (text[0] == '/' && (text[1] == '/' || text[1] == '*'));
 }
 
-/* Behind the comment at @text. One that is not closed goes on to the end: @ret_open is where it begins. */
+/* Skips the comment at @text. An unclosed comment runs to the end; @ret_open is then its start. */
 static const char *skip_comment(const char *text, const char **ret_open)
 {
     bool block = text[0] == '/' && text[1] == '*';

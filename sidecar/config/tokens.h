@@ -1,12 +1,12 @@
 #pragma once
-/* Words, texts and signs of a configuration, as libconfig divides it. Pure. */
+/* Splits a configuration into words, strings and punctuation, as libconfig does. Pure. */
 #include <stdbool.h>
 #include <stddef.h>
 
 enum token_kind {
     TOKEN_END,
     TOKEN_TEXT,     /* in quotes, on one line */
-    TOKEN_WORD,     /* a name, a number, or what should have quotes */
+    TOKEN_WORD,     /* a name, a number, or a string that lacks quotes */
     TOKEN_SIGN,     /* one of = : , ; ( ) [ ] { } */
     TOKEN_UNCLOSED, /* a text whose quote is not closed on its line */
 };
@@ -14,12 +14,14 @@ enum token_kind {
 struct token {
     enum token_kind kind;
     const char *at;
-    size_t length;       /* the next one is looked for behind it */
-    const char *comment; /* one that is open at the end of the file, before this TOKEN_END; NULL: none */
+    size_t length;       /* the search for the next token starts after it */
+    const char *comment; /* with TOKEN_END: the start of an unclosed comment; NULL: none */
 };
 
-/* The first one from @text on, behind blanks and comments. Blanks are also those that word processors and web
- * pages have. */
+/*
+ * The first token in @text. Skips comments and white space, including the special spaces of word processors
+ * and web pages.
+ */
 struct token token_next(const char *text);
 
 bool token_is(const struct token *token, char sign);

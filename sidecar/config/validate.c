@@ -1,4 +1,4 @@
-/* The configuration as a whole: what no single setting shows. */
+/* Checks the configuration as a whole, for errors that no single setting shows. */
 #include <errno.h>
 #include <glob.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "http/redirect.h"
 #include "util/parse.h"
 
-/* The arithmetic behind a refusal. */
+/* Shows the calculation for times that were refused. */
 static void timing_text(const struct lease_timing *t, char *buf, size_t size)
 {
     const uint64_t ns[] = {t->ttl_ns,    t->demote_budget_ns, t->kill_budget_ns,
@@ -40,8 +40,8 @@ void config_default_times(const config_t *file, uint64_t ttl_ns, struct lease_ti
 }
 
 /*
- * Puts one given time back to its default: one that alone, or without which the others, would be judged
- * otherwise. That is the one to blame. NULL: none is; the ttl itself is too short or too long.
+ * Finds the configured time that causes @problem, and resets it to its default. A time is the cause if it
+ * gives the problem alone, or if the problem goes away without it. NULL: the ttl itself is too short or long.
  */
 static const struct option_row *timing_culprit(struct config_reader *r, const config_t *file,
                                                enum lease_timing_problem problem)
@@ -67,7 +67,7 @@ static const struct option_row *timing_culprit(struct config_reader *r, const co
     return NULL;
 }
 
-/* All that is wrong with the times: the validator names one broken rule at a time. */
+/* Reports all timing errors. This needs a loop: the validator names one broken rule at a time. */
 static void check_timing(struct config_reader *r, const config_t *file)
 {
     const struct lease_timing asked = r->config->timing;
@@ -103,8 +103,7 @@ static void check_watchdog_ttl(struct config_reader *r, const config_t *file)
                     left, WATCHDOG_LEAST_S, early);
 }
 
-/* The host must not be reset while the controller may still be stopped by force, and must be by the deadline.
- */
+/* The watchdog must reset the host after the fence has had its time, but before the deadline. */
 static void check_watchdog(struct config_reader *r, const config_t *file)
 {
     const struct config *c = r->config;
@@ -172,7 +171,7 @@ void config_check_flags(struct config_reader *r, const struct option_row *o, con
     const unsigned files = OPTION_HOOK | OPTION_READ | OPTION_SECRET;
     const char *path = config_field(r->base, o);
 
-    /* A path that was refused already was not taken: it is empty. */
+    /* A path that was already refused is empty. */
     if (!(o->flags & files) || !r->verify || path[0] == '\0')
         return;
     if (o->flags & OPTION_HOOK)
@@ -184,8 +183,8 @@ void config_check_flags(struct config_reader *r, const struct option_row *o, con
 }
 
 /*
- * A unit or a command needs no hooks of its own: the shipped one is all four. It knows only the starts that
- * it made itself, so it cannot stand in for some of them.
+ * A unit or a command needs no custom hooks: the shipped hook serves as all four. It knows only the
+ * controllers that it started, so it cannot be mixed with custom hooks.
  */
 static void take_shipped_hooks(struct config_reader *r, const config_t *file)
 {
@@ -245,13 +244,13 @@ static void check_words(struct config_reader *r, const config_t *file)
         strcmp(c->watchdog, "required") != 0)
         config_complain(r, config_lookup(file, "watchdog"),
                         "watchdog: \"%s\" is not one of \"off\", \"automatic\", \"required\"", c->watchdog);
-    /* R9 reads the new epoch there: a misspelt one must not quietly mean another node. */
+    /* R9 reads the new epoch on this endpoint. A typo must not silently select another node. */
     if (c->controller_endpoint[0] && !config_has_endpoint(c, c->controller_endpoint))
         config_complain(r, config_lookup(file, "controller_endpoint"),
                         "controller_endpoint: \"%s\" is not among the endpoints", c->controller_endpoint);
 }
 
-/* The host name, whole or not at all: two hosts must not become one member by a cut (R10). */
+/* The default is the host name. Never truncate it: two hosts could get the same member name (R10). */
 static void check_member(struct config_reader *r, const config_t *file)
 {
     char host[256] = "";
@@ -265,7 +264,7 @@ static void check_member(struct config_reader *r, const config_t *file)
         config_complain(r, NULL, "member: is missing, and the host name \"%s\" cannot be used instead", host);
 }
 
-/* Options that say more about another one that is not there. */
+/* Finds options that depend on another option that is not set. */
 static void check_lonely(struct config_reader *r, const config_t *file)
 {
     static const char *const names[][2] = {{"health_text", "health_url"},
@@ -280,7 +279,7 @@ static void check_lonely(struct config_reader *r, const config_t *file)
                             names[i][1]);
 }
 
-/* It may be made later, or be on other hosts only. */
+/* A missing file may be created later, or exist only on other hosts. */
 static void check_file(struct config_reader *r, const config_setting_t *given, const char *path)
 {
     glob_t found = {0};
@@ -297,7 +296,7 @@ static void check_file(struct config_reader *r, const config_setting_t *given, c
                     drift_is_pattern(path) ? "nothing matches" : "there is no", path);
 }
 
-/* They are published in one line. */
+/* All paths and their digests must fit into one published line. */
 static void check_files(struct config_reader *r, const config_t *file)
 {
     const struct config_list *files = &r->config->files;
@@ -354,7 +353,7 @@ void config_tls(const struct config *config, struct access_tls *ret_tls)
     strcpy(ret_tls->key, config->tls_key);
 }
 
-/* Not given, or given as "": one that was refused is a mistake already. */
+/* Is the option absent or ""? A refused value does not count: it was already reported. */
 static bool missing(const config_t *file, const char *name)
 {
     const char *text = NULL;
@@ -363,7 +362,7 @@ static bool missing(const config_t *file, const char *name)
            (config_lookup_string(file, name, &text) == CONFIG_TRUE && text[0] == '\0');
 }
 
-/* A path may hold almost anything, and so a second endpoint. */
+/* A socket path may contain almost any character, so it can hide a second endpoint. */
 static void check_sockets(struct config_reader *r, const config_t *file)
 {
     const struct config *c = r->config;
@@ -378,7 +377,7 @@ static void check_sockets(struct config_reader *r, const config_t *file)
                         c->endpoints[i]);
 }
 
-/* Who an OS user is, only a socket of this host can prove. */
+/* Only a local socket can authenticate by OS user. Other endpoints need a password. */
 static void check_password(struct config_reader *r, const config_t *file)
 {
     const struct config *c = r->config;
@@ -415,7 +414,7 @@ static void check_tls(struct config_reader *r, const config_t *file)
         config_complain(r, config_lookup(file, "tls_cert"), "tls_cert: has no effect without tls_ca");
 }
 
-/* Each is fine alone: they are of two pairs, as after a renewal of only one. */
+/* A valid certificate and a valid key may not match, for example if only one was renewed. */
 static void check_pair(struct config_reader *r, const config_setting_t *given, const char *cert,
                        const char *key)
 {

@@ -16,7 +16,7 @@ void cgroups_init(struct cgroups *g, const struct config *c)
                  "lease=%s kind=session why=\"cgroup = off\"", c->name);
         return;
     }
-    /* Two databases may have a lease and a member of the same names: the folder tells them apart. */
+    /* Two databases may use the same lease and member names. state_dir makes the cgroup name unique. */
     stat(c->state_dir, &state_dir);
     snprintf(name, sizeof name, "%s@%s.%jx-%jx", c->name, c->member, (uintmax_t)state_dir.st_dev,
              (uintmax_t)state_dir.st_ino);
@@ -39,7 +39,7 @@ void cgroups_init(struct cgroups *g, const struct config *c)
             "Hooks run without a cgroup. A process that leaves its session is found by its environment only",
             NULL, "lease=%s kind=session why=\"no writable cgroup v2: %s\"", c->name, strerror(-r));
     } else {
-        /* Hooks of a sidecar that is gone: nobody would hear of their end. */
+        /* Kill the hooks of a previous sidecar: no process waits for their results. */
         cgroup_kill(g->guardian);
         cgroup_kill(g->hook);
         cgroup_kill(g->notify);

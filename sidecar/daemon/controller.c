@@ -36,7 +36,7 @@ static void on_output(void *userdata)
     }
     int fd = t->child.out_fd;
 
-    loop_unwatch(c->loop, fd); /* before it may be closed: the number may be used again at once */
+    loop_unwatch(c->loop, fd); /* before the read may close fd: its number may be reused at once */
     hook_output_read(&t->output, &t->child.out_fd);
     if (t->child.out_fd >= 0)
         loop_watch(c->loop, t->child.out_fd, on_output, t);
@@ -80,7 +80,7 @@ static void watch(struct controller_tree *t)
         loop_watch(t->owner->loop, t->child.out_fd, on_output, t);
 }
 
-/* Its output has gone nowhere since that sidecar ended. */
+/* Takes over a tree of the previous sidecar. The tree's output is lost since that sidecar ended. */
 static void adopt(struct controller *c, unsigned part)
 {
     struct controller_tree *t = &c->trees[part];
@@ -118,8 +118,10 @@ static void forget_unit(struct controller *c)
     c->unit_fd = -1;
 }
 
-/* The kernel changes this file when the first process comes and when the last one has gone. Where it cannot
- * be watched, the next routine check sees it. */
+/*
+ * The kernel changes cgroup.events when the first process starts and when the last process ends. If the file
+ * cannot be watched, the next routine check notices the end.
+ */
 static void watch_unit(struct controller *c)
 {
     char cgroup[CGROUP_PATH_MAX], events[CGROUP_PATH_MAX + 16];
@@ -188,7 +190,7 @@ bool controller_lives(const struct controller *c)
     for (unsigned i = 0; i < TREE_MAX; i++) {
         const struct controller_tree *t = &c->trees[i];
 
-        /* Either of the two does not end before the tree is empty. */
+        /* The standby and the supervisor end only when the tree is empty. */
         if (t->child.pidfd >= 0 && (kill_alive(t->standby) || kill_alive(t->child.supervisor)))
             return true;
     }

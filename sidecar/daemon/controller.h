@@ -1,8 +1,8 @@
 #pragma once
 /*
- * What the last promote has started, as its sidecar sees it: the trees that live (proc/tree.h), and the
- * controller's systemd unit (proc/unit.h). Their end is noticed when it happens, and what the trees print
- * goes to the log. A stop is not reported before the processes that it has left are killed.
+ * Tracks what the last promote hook started: the live process trees (proc/tree.h) and the controller's
+ * systemd unit (proc/unit.h). Notices their end at once, and logs the output of the trees. A stop is reported
+ * only after the remaining processes are killed.
  *
  * Thread: the loop's. No function blocks.
  */
@@ -17,7 +17,7 @@ struct controller;
 
 struct controller_tree {
     struct controller *owner;
-    struct child child; /* the standby; pidfd -1: none; pid 0: a child of the sidecar before this one */
+    struct child child; /* the standby; pidfd -1: none; pid 0: a child of the previous sidecar */
     uint64_t standby;   /* kill_identity() */
     struct hook_output output;
 };
@@ -25,28 +25,28 @@ struct controller_tree {
 struct controller {
     const char *lease, *run_dir; /* not owned */
     struct loop *loop;
-    void (*ended)(void *userdata); /* a tree has, or the unit: ask the check hook */
+    void (*ended)(void *userdata); /* a tree or the unit has ended: run the check hook */
     void *userdata;
-    uint64_t minute_ns; /* what is printed is counted from then on */
+    uint64_t minute_ns; /* output is counted from this time on */
     int unit_fd;        /* inotify: tells when the last process of the unit has ended; -1: there is no unit */
     struct controller_tree trees[TREE_MAX];
 };
 
-/* Also takes over what the sidecar before this one has left running. */
+/* Also takes over the processes that the previous sidecar left running. */
 void controller_init(struct controller *c, const char *lease, const char *run_dir, struct loop *loop,
                      void (*ended)(void *userdata), void *userdata);
 
-/* Before a promote: nothing of the last one is left. */
+/* Call before a promote, when no process of the last promote is left. */
 void controller_forget(struct controller *c);
 
-/* After a promote that went well: takes what lives on out of @run. */
+/* After a successful promote: takes over the surviving processes from @run. */
 void controller_take(struct controller *c, struct hook_run *run);
 
 /* Watches the unit, if the check hook has found one since. */
 void controller_look(struct controller *c);
 
-/* Is anything left? */
+/* Is any process of the controller left? */
 bool controller_lives(const struct controller *c);
 
-/* Orders all of it to be killed. */
+/* Requests that all processes of the controller are killed. */
 void controller_kill(const struct controller *c);

@@ -1,10 +1,10 @@
 /*
- * What a sidecar that is gone leaves behind: a promote that was never finished (R9), and a fence that its
- * guardian ended after it.
+ * A dead sidecar can leave two things behind: an unfinished promote (R9), and a fence that its guardian
+ * finished later.
  *
- * The supervisors of an unfinished promote kill all of it as soon as its sidecar is gone. What runs then may
- * lack a part, though: a resume must not take it for a controller that was started. So a running promote is
- * written down in run_dir, and the next start makes sure that nothing of it is left.
+ * When the sidecar dies, the supervisors kill the unfinished promote. Anything that still runs may be
+ * incomplete, so a resume must not treat it as a started controller. Therefore a file in run_dir marks a
+ * running promote, and the next start makes sure that none of its processes is left.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -18,7 +18,7 @@
 #include "util/fsio.h"
 #include "util/log.h"
 
-#define END_NS LEASE_NS_PER_S /* far more than it takes */
+#define END_NS LEASE_NS_PER_S /* far longer than the kill needs */
 
 #define FENCE_REASON_MAX 31
 
@@ -50,7 +50,7 @@ void crash_cleanup_over(const struct node *n)
     unlink(path);
 }
 
-/* Both supervisors were killed as well: all that carries the marks of that promote. */
+/* If both supervisors were killed too: kills every process that has the marks of that promote. */
 static void kill_by_marks(const struct node *n)
 {
     char lease[LEASE_NAME_MAX + 32], member[LEASE_NAME_MAX + 32], run_dir[CONFIG_PATH_MAX + 32];
@@ -72,7 +72,7 @@ bool crash_cleanup_kill(const struct node *n)
     if (r == -ENOENT)
         return false;
     if (r < 0 || clocks_boot_id(ours) < 0 || strcmp(boot, ours) != 0) {
-        crash_cleanup_over(n); /* of another boot, or never written: nothing of it can be left */
+        crash_cleanup_over(n); /* from another boot, or never written: no process can be left */
         return false;
     }
     log_warning("hook-kill",
@@ -87,7 +87,7 @@ bool crash_cleanup_kill(const struct node *n)
     return true;
 }
 
-/* Under the time when it happened: the history is ordered by that. */
+/* The event gets the time of the fence, because the history is sorted by time. */
 void crash_cleanup_tell(struct node *n)
 {
     char path[CONFIG_PATH_MAX + 16], text[128], reason[FENCE_REASON_MAX + 1];

@@ -7,5 +7,5 @@ struct node;
 
 void crash_cleanup_begun(const struct node *node);
 void crash_cleanup_over(const struct node *node);
-bool crash_cleanup_kill(const struct node *node); /* true: there was one */
-void crash_cleanup_tell(struct node *node); /* ... and the history hears of a fence that nobody could tell */
+bool crash_cleanup_kill(const struct node *node); /* true: a promote was unfinished */
+void crash_cleanup_tell(struct node *node);       /* adds an unreported fence to the history */

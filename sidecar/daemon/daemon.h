@@ -5,8 +5,10 @@
 /* Exit codes, besides 0. */
 #define EXIT_RUN_FAILED 1
 #define EXIT_RUN_CONFIG 2
-#define EXIT_RUN_DOUBLE 6 /* another one has this member's name */
+#define EXIT_RUN_DOUBLE 6 /* another sidecar has this member's name */
 
-/* Runs until it was told to end and has let go of the lease; records in @trace, where that is not NULL. A
- * reload changes @config. The process's exit code. */
+/*
+ * Runs until the sidecar is told to end and has given up the lease. Writes a trace to @trace unless that is
+ * NULL. A reload changes @config. Returns the exit code of the process.
+ */
 int daemon_run(struct config *config, const char *trace);

@@ -10,7 +10,7 @@
 #include "daemon/node.h"
 #include "util/log.h"
 
-#define ASK_NS (2 * LEASE_NS_PER_S) /* between two reads of the history, however many look */
+#define ASK_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
 
 static struct dashboard_table *table_part_free(struct dashboard_table *part)
 {
@@ -29,7 +29,7 @@ static void on_asked(void *userdata)
 
     eventfd_read(n->dashboard.asked_fd, &count);
     if (!n->exiting)
-        client_history(n->client); /* if the last one is still under way, that will do */
+        client_history(n->client); /* a read that is already running is enough */
 }
 
 void dashboard_start(struct node *n)

@@ -1,11 +1,10 @@
 #pragma once
 /*
- * What the page on / shows, as JSON: GET /status.json.
+ * The data of the dashboard, as JSON: GET /status.json.
  *
- * The loop hands over what it knows anyway: the answer about the members, as it was read, and this member's
- * own news. History, alarms and holds are read from the database only while somebody looks at the page. All
- * of it goes to the HTTP thread through pointers that are exchanged: neither side waits, and nothing is
- * decoded before somebody asks.
+ * The loop passes on what it already has: the raw member table and this member's own events. It reads
+ * history, alarms and holds from the database only while the dashboard is open. The data reaches the HTTP
+ * thread by atomic pointer exchange, so neither side waits. It is decoded only on request.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -27,7 +26,7 @@ struct dashboard_table {
     struct table *table;
 };
 
-/* What happened here, newest first: the database may not have it yet. */
+/* This member's events, newest first. The database may not have them yet. */
 struct dashboard_news {
     size_t count;
     struct {
@@ -38,16 +37,16 @@ struct dashboard_news {
 };
 
 struct dashboard {
-    /* in between: the newest that the HTTP thread has not taken */
+    /* shared: the newest data that the HTTP thread has not taken yet */
     _Atomic(struct dashboard_table *) new_members, new_history;
     _Atomic(struct dashboard_news *) new_news;
 
-    /* the loop's */
-    bool on;      /* there is HTTP */
-    int asked_fd; /* the HTTP thread says here that somebody looks */
+    /* owned by the loop */
+    bool on;      /* HTTP is enabled */
+    int asked_fd; /* the HTTP thread signals a dashboard request here */
     struct dashboard_news news;
 
-    /* the HTTP thread's */
+    /* owned by the HTTP thread */
     struct dashboard_table *members, *history; /* NULL: never read */
     struct dashboard_news *told;
     uint64_t asked_ns;
@@ -63,6 +62,6 @@ void dashboard_event(struct node *node, const struct client_event *event);
 void dashboard_reply(struct dashboard *dashboard, const struct handler_site *site, const struct view *view,
                      const struct handler_now *now, struct handler_reply *ret_reply);
 
-/* Pure; of @dashboard the HTTP thread's part. NULL: no memory. To be freed. */
+/* Pure. Reads only the HTTP thread's part of @dashboard. The caller frees the result; NULL: no memory. */
 char *dashboard_json(const struct dashboard *dashboard, const struct handler_site *site,
                      const struct view *view, const struct handler_now *now);

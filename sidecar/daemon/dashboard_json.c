@@ -1,4 +1,4 @@
-/* The JSON of the page. Texts of people stay as they were typed; whoever shows them has to escape them. */
+/* The JSON of the dashboard. User texts are passed on unchanged: code that shows them must escape them. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -66,7 +66,7 @@ static json_t *read_age(const struct scene *s, const struct dashboard_table *par
 
 /* ---------------------------------------------------------------- members */
 
-/* What a member says of itself in the database is older than what it knows. */
+/* Uses this member's current state, which is newer than its row in the database. */
 static void fill_self(const struct scene *s, struct rows_member *m)
 {
     const char *why = json_string_value(json_object_get(s->status, "why_not_leader"));
@@ -143,7 +143,7 @@ static const char *holder_state(const struct scene *s)
 {
     const struct lease_row *row = &s->v->row;
     const struct rows_member *m = find(s, row->holder);
-    /* What it renews itself it does not watch. */
+    /* A member does not watch a row that it renews itself. */
     bool ours = strcmp(row->holder, s->site->member) == 0 && s->v->role != LEASE_FOLLOWER;
 
     if (row->state == LEASE_ROW_HANDOVER)
@@ -159,8 +159,8 @@ static const char *holder_state(const struct scene *s)
 }
 
 /*
- * leads; starting, stopping: its holder is at it; silent: its holder does not renew, and another member will
- * take it; nobody; unknown: this sidecar cannot tell.
+ * Returns "leads"; "starting" or "stopping" (the holder's controller); "silent" (the holder does not renew,
+ * so another member will take the lease); "nobody"; or "unknown" (this sidecar cannot tell).
  */
 static const char *lease_state(const struct scene *s)
 {
@@ -222,7 +222,7 @@ static int newest_first(const void *a, const void *b)
     return order != 0 ? order : (y->number > x->number) - (y->number < x->number);
 }
 
-/* Does the history have it? What is older than all that was read was left out there. */
+/* Is the event in the history? An event older than all rows that were read was cut off by the row limit. */
 static bool is_stored(const struct scene *s, const char *at, const char *what)
 {
     const struct table *t = history(s);
@@ -241,7 +241,7 @@ static bool is_stored(const struct scene *s, const char *at, const char *what)
     return t && t->rows >= CLIENT_HISTORY_MAX && !older;
 }
 
-/* What the database has, and what this member has not been able to tell it. */
+/* The events in the database, plus those that this member could not write yet. */
 static json_t *events_json(const struct scene *s)
 {
     _cleanup_(freep) struct event *list = calloc(EVENTS_MAX, sizeof *list);
@@ -277,7 +277,7 @@ static json_t *events_json(const struct scene *s)
     return sorted;
 }
 
-/* Of a lease that somebody lengthened. The leader knows it at once, why stands in the database. */
+/* The current hold. The leader knows about it at once; the reason comes from the database. */
 static json_t *hold_json(const struct scene *s)
 {
     const struct table *t = history(s);
@@ -294,7 +294,7 @@ static json_t *hold_json(const struct scene *s)
     return json_pack("{s:s, s:s}", "until", until, "reason", "");
 }
 
-/* When the holder took it, if that was read of the same epoch. */
+/* When the holder took the lease. Empty unless the row that was read has the current epoch. */
 static json_t *since_json(const struct scene *s)
 {
     const struct table *t = history(s);

@@ -13,7 +13,7 @@
 
 #define ERROR_REPEAT_NS (30 * LEASE_NS_PER_S)
 
-/* For the status page; it stands there until the next one, with its time. */
+/* The status shows this error and its time until the next error. */
 void errors_remember(struct node *n, const char *format, ...)
 {
     va_list args;
@@ -25,7 +25,7 @@ void errors_remember(struct node *n, const char *format, ...)
     n->errors.last_at = (int64_t)time(NULL);
 }
 
-/* What fails again and again is said once in a while, not at every try. */
+/* A repeated error is logged only once per ERROR_REPEAT_NS. */
 bool errors_logged_lately(struct node *n, const char *text)
 {
     uint64_t now = hook_now_ns();

@@ -26,7 +26,7 @@ static void save_record(struct node *n, const struct lease_command *c)
                              .epoch = c->save.epoch};
     struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = c->save.id, .ok = false}};
 
-    /* Both readings together: a freeze in between must not lengthen what is stored. */
+    /* Read both clocks together: a freeze in between must not lengthen the stored time. */
     clocks_instant_now(&r.at);
     clocks_sample(&n->clocks);
     if (c->save.deadline_ns > n->clocks.fast_ns)
@@ -78,9 +78,8 @@ static bool for_guardian(const struct lease_command *c)
 }
 
 /*
- * What the guardian must hear waits for nothing (R2: fence *now*). What stands before it may: a note writes
- * to the log and to run_dir, where a disk can hang for as long as it likes, and killing a hook looks through
- * /proc.
+ * Commands for the guardian go first (R2: fence at once). Other commands may block: a note writes to the log
+ * and to run_dir, where a disk can hang without limit, and killing a hook scans /proc.
  */
 void execute(struct node *n, const struct lease_commands *commands)
 {

@@ -21,7 +21,7 @@
 
 static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 
-/* What is needed is not to be had. */
+/* A required resource is not available. */
 int not_started(const struct config *c, const char *path, const char *what, int r)
 {
     log_error("start", "The sidecar cannot start", NULL, "lease=%s path=%s error=\"%s\" what=\"%s\"", c->name,
@@ -29,7 +29,7 @@ int not_started(const struct config *c, const char *path, const char *what, int 
     return EXIT_RUN_FAILED;
 }
 
-/* A guardian of the previous run may still be making sure of a stop: it has the lock until then (R7). */
+/* The previous guardian keeps the lock until it has confirmed the stop (R7). */
 static int take_lock(const struct config *c, int *ret_fd)
 {
     bool said = false;
@@ -59,7 +59,7 @@ static int take_lock(const struct config *c, int *ret_fd)
     }
 }
 
-/* Whether a sidecar or its guardian lives that has the lock in @state_dir. */
+/* Does a live sidecar or guardian have the lock in @state_dir? */
 static bool is_alive(const char *state_dir)
 {
     char path[PATH_MAX];
@@ -90,10 +90,10 @@ static int open_owner(const char *path)
 }
 
 /*
- * A sidecar stops at its start what the records in run_dir name. With a state_dir of its own and the run_dir
- * of another lease, that would be the other one's controller. run_dir/owner is locked as long as the sidecar
- * lives, and names its state_dir, whose lock the guardian may still have. A sidecar may lead
- * also when this folder is full or cannot be written to.
+ * A starting sidecar stops the processes listed in run_dir. If it shared run_dir with another lease, it would
+ * stop that lease's controller. So the sidecar locks run_dir/owner while it lives. The file names its
+ * state_dir, because the guardian may still have the lock there. A sidecar may lead even if run_dir is full
+ * or not writable.
  */
 static int claim_run_dir(const struct config *c)
 {
@@ -114,7 +114,7 @@ static int claim_run_dir(const struct config *c)
             c->run_dir);
         return EXIT_RUN_CONFIG;
     }
-    errno = 0; /* a short write sets none */
+    errno = 0; /* a short write does not set errno */
     if (r == 0 && strcmp(other, own) != 0 &&
         (ftruncate(fd, 0) < 0 || pwrite(fd, own, strlen(own), 0) != (ssize_t)strlen(own)))
         r = errno ? -errno : -ENOSPC;

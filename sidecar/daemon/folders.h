@@ -1,13 +1,15 @@
 #pragma once
 /*
- * state_dir and run_dir of one sidecar: made where they are missing, and its own. The lock in state_dir is
- * the one of R7, and the guardian has a copy; run_dir says whose it is.
+ * Creates state_dir and run_dir if needed, and reserves them for this sidecar. state_dir has the lock of R7;
+ * the guardian has a copy of that lock. A file in run_dir names its owner.
  */
 #include "config/config.h"
 
-/* 0 with the fd of the lock (close it to let go), or an exit code; the reason is logged. Waits while a
- * guardian or sidecar of the same state_dir lives. */
+/*
+ * Returns 0 and the fd of the lock (close it to unlock), or logs the reason and returns an exit code. Waits
+ * while a guardian or sidecar with the same state_dir is alive.
+ */
 int folders_take(const struct config *config, int *ret_lock_fd);
 
-/* Logs that something which a sidecar needs is not to be had, and returns the exit code. */
+/* Logs that the sidecar cannot start because a resource is missing. Returns the exit code. */
 int not_started(const struct config *config, const char *path, const char *what, int error);

@@ -88,7 +88,7 @@ void guardian_start(void *userdata)
         r = loop_watch(n->loop, n->guardian.process.pidfd, on_guardian_end, n);
     if (r < 0) {
         guardian_process_kill(
-            &n->guardian.process); /* one whose end nobody would hear of; the core was not told of it */
+            &n->guardian.process); /* its end would go unnoticed; the core does not know it yet */
         errors_remember(n, "guardian: %s", strerror(-r));
         if (!errors_logged_lately(n, n->errors.last))
             log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
@@ -159,16 +159,16 @@ static void leave_without_watchdog(struct node *n)
     node_feed(n, &e);
 }
 
-/* A second each: how long it may give no sign of life, with some for a crowded machine. */
+/* For how many ticks (seconds) the guardian may show no progress. Includes a margin for a busy host. */
 static uint64_t quiet_limit(const struct lease_timing *t)
 {
     return PAGE_ATTEMPT_TIMES_MAX * (t->kill_budget_ns + t->check_budget_ns) / LEASE_NS_PER_S + 3;
 }
 
 /*
- * A guardian that is stopped (a debugger, SIGSTOP, a frozen cgroup) looks alive, and nobody would stop the
- * controller as long as it stands still. SIGKILL reaches it all the same; the next one finds the order in the
- * page (R5). Ticks are counted, not time: this process may have been stopped with it.
+ * A suspended guardian (debugger, SIGSTOP, frozen cgroup) looks alive, but does not stop the controller.
+ * SIGKILL still works, and the next guardian finds the order in the page (R5). We count ticks, not time,
+ * because this process may have been suspended too.
  */
 void guardian_watch(struct node *n)
 {
@@ -216,7 +216,7 @@ void guardian_extend(struct node *n, const struct lease_command *c)
     if (page_extend(n->guardian.page, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
         guardian_news(n, LEASE_GUARDIAN_FENCING);
     if (earlier)
-        guardian_process_wake(&n->guardian.process); /* it sleeps until the old one */
+        guardian_process_wake(&n->guardian.process); /* it sleeps until the old deadline */
 }
 
 void guardian_disarm(struct node *n)

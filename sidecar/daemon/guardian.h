@@ -28,8 +28,10 @@ void guardian_fence(struct node *node, uint64_t epoch);
 /* Callbacks of the loop. A start that fails is retried. */
 void guardian_start(void *node);
 void guardian_heard(void *node);
-/* Every second: one that was told to fence and does nothing is killed, so that another one does it. A leader
- * without its required watchdog steps down. */
+/*
+ * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader
+ * without its required watchdog steps down.
+ */
 void guardian_watch(struct node *node);
 
 bool guardian_watchdog_armed(const struct node *node);

@@ -50,7 +50,7 @@ static const char *path_of(const struct node *n, enum lease_hook hook)
     return n->config->check;
 }
 
-/* Whoever fences from now on finds what this one starts, and nothing older. */
+/* From now on a fence finds the processes of this promote, and no older processes. */
 static void promote_begins(struct node *n)
 {
     controller_forget(&n->controller);
@@ -130,9 +130,9 @@ static void hook_ended(struct node *n, enum hook_outcome outcome)
 }
 
 /*
- * "Stopped" is what the check hook and the trees both say. What is left when the hook says so is no
- * controller that it knows: it is killed. If that takes longer than the check may, the core ends the check:
- * not stopped.
+ * The controller is stopped only if the check hook and the trees both say so. Processes that remain after the
+ * hook said "stopped" are unknown to the hook, and are killed. If that exceeds the check's budget, the core
+ * ends the check, and the stop is not confirmed.
  */
 static void end_rest(void *userdata)
 {
@@ -155,7 +155,7 @@ static void on_hook_ready(void *userdata)
 
     if (n->hooks.id == 0 || n->hooks.killing_rest || n->hooks.checking_quickly)
         return;
-    unwatch_hook(n); /* before dispatch closes them: a number may be used again at once */
+    unwatch_hook(n); /* before dispatch closes the fds: their numbers may be reused at once */
     enum hook_outcome outcome = hook_dispatch(&n->hooks.run);
 
     if (outcome == HOOK_RUNNING) {
@@ -240,8 +240,8 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
 }
 
 /*
- * Nearly all checks are: the leader's controller runs, a follower has none. Now and then a follower runs the
- * hook all the same: who could not run it must not lead.
+ * Nearly all checks are routine: the leader's controller runs, or a follower has none. A follower still runs
+ * the hook sometimes, because a member that cannot run the hook must not lead.
  */
 static bool is_routine(struct node *n, const struct lease_command *c)
 {
@@ -259,7 +259,7 @@ void hooks_start(struct node *n, const struct lease_command *c)
     if (is_routine(n, c)) {
         struct hook_facts facts = facts_for(n, c);
 
-        facts.previous = NULL; /* they do not last as long as the thread may */
+        facts.previous = NULL; /* the thread may outlive these pointers */
         facts.nonce = NULL;
         n->hooks.checking_quickly =
             quick_check_begin(&n->hooks.quick_check, c->hook.id, n->config->check, &facts);
@@ -281,7 +281,7 @@ static void on_quick_check(void *userdata)
 
     if (!quick_check_take(&n->hooks.quick_check, &id, &outcome) || !n->hooks.checking_quickly ||
         id != n->hooks.id)
-        return; /* it came too late, and was given up */
+        return; /* too late: the check was cancelled */
     n->hooks.checking_quickly = false;
     n->hooks.id = 0;
     if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_lives(&n->controller))) {
@@ -312,11 +312,11 @@ void hooks_kill(struct node *n, uint32_t id)
                     hook_kind_name(n->hooks.run.kind), hook_step(&n->hooks.run),
                     (unsigned long long)n->hooks.run.epoch,
                     late ? "its budget is used up" : "something else is more urgent");
-    /* That something else is more urgent is no failure of the hook's. */
+    /* A hook that is killed for more urgent work does not count as failed. */
     counters_hook_ended(&n->counters, counted_as(n->hooks.kind), late, hook_now_ns());
     if (!n->hooks.checking_quickly) {
         unwatch_hook(n);
-        hook_deinit(&n->hooks.run); /* kills it and all that it left */
+        hook_deinit(&n->hooks.run); /* kills the hook and its remaining processes */
     }
     n->hooks.checking_quickly = false;
     if (n->hooks.kind == LEASE_HOOK_PROMOTE)

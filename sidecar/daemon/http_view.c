@@ -21,12 +21,11 @@ static bool wanted(const struct node *n)
 
 /* ---------------------------------------------------------------- in the HTTP thread */
 
-/* The time is read here and now: what the loop posted may be old, and then it says so itself. */
+/* Reads the clock for each request: the posted view may be old, and its times then show that. */
 static void on_request(void *userdata, const char *path, const struct http_counts *counts,
                        struct handler_reply *reply)
 {
-    struct node *n =
-        userdata; /* its board and page do not change; of its configuration, what no reload changes */
+    struct node *n = userdata; /* use only the board, the page, and options that a reload cannot change */
     const struct handler_site site = {.lease = n->config->name,
                                       .member = n->config->member,
                                       .version = GALERA_LEASE_VERSION,
@@ -48,7 +47,7 @@ static void on_request(void *userdata, const char *path, const struct http_count
         answer(&site, v, &now, path, reply);
 }
 
-/* Something else may have the port, or the address may not be there yet: the lease does not wait for it. */
+/* The port may be in use, or the address may not exist yet. The lease does not wait for HTTP. */
 static void on_outcome(void *userdata, int error)
 {
     const struct node *n = userdata;
@@ -136,7 +135,7 @@ void http_view_answer(struct node *n, const struct client_answer *a)
         return;
     clocks_sample(&n->clocks);
     n->http_view.heard_fast_ns = n->clocks.fast_ns;
-    /* A new leader tells the others at its next heartbeat; clients should not wait for ours as well. */
+    /* A new leader shows up with its next heartbeat. Read now, so that clients need not wait for ours too. */
     if (n->lease.role == LEASE_FOLLOWER && n->http_view.view.row_held && !n->http_view.view.holder_leads)
         members_read(n);
 }

@@ -1,8 +1,7 @@
 #pragma once
 /*
- * What the sidecar shows through HTTP: the loop's side. It fills a view and posts it after every step of the
- * core, before what the step returned is performed: /leader says no before a demote hook starts. Nothing here
- * waits for the HTTP thread.
+ * The loop's side of HTTP. It fills and posts a view after every step of the core, before the commands are
+ * performed. So /leader says no before a demote hook starts. Nothing here waits for the HTTP thread.
  */
 #include <stdbool.h>
 #include <stddef.h>

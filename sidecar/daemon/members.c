@@ -30,9 +30,9 @@ void members_heartbeat(struct node *n)
 }
 
 /*
- * R10: an endpoint that lags shows the row of our name as it was, and then as it moves on: it looks like a
- * living namesake. So only a causal read may say that another sidecar has our name: every read until the name
- * is settled, and later the one that is asked for when another incarnation is seen.
+ * R10: a lagging endpoint shows old versions of our member row, one after another. That looks like a live
+ * sidecar with our name, so only a causal read may prove a duplicate. All reads are causal until the name is
+ * settled. Later, a read is causal only after another incarnation was seen.
  */
 void members_read(struct node *n)
 {
@@ -58,7 +58,7 @@ void members_answered(struct node *n, const struct client_answer *a)
 
     node_feed(n, &e);
     if (lease_name_right(&n->lease) == LEASE_NAME_TAKE && before != LEASE_NAME_TAKE)
-        members_heartbeat(n); /* nobody has to wait a whole beat for us */
+        members_heartbeat(n); /* so that the others see us at once */
     requests_look_back(n);
 }
 

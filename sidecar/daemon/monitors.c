@@ -34,7 +34,7 @@ static void keep_first_line(void *userdata, const char *line)
         snprintf(answer->text, sizeof answer->text, "%s", line);
 }
 
-/* In the watcher's thread: reads what never changes while the sidecar runs. */
+/* Runs in the poller's thread. Reads only data that never changes while the sidecar runs. */
 static void ask_precheck(void *userdata, struct poller_answer *ret)
 {
     const struct node *n = userdata;
@@ -67,7 +67,7 @@ static void ask_precheck(void *userdata, struct poller_answer *ret)
         snprintf(ret->text, sizeof ret->text, "it failed and said nothing");
 }
 
-/* The core wants one word: may this member be elected? */
+/* Tells the core whether this member may be elected. */
 static void tell_fitness(struct node *n)
 {
     const struct monitors *w = &n->monitors;
@@ -76,7 +76,7 @@ static void tell_fitness(struct node *n)
                             .fitness = {.fit = prechecked && w->reaches && !w->unguarded}};
 
     node_feed(n, &e);
-    members_heartbeat(n); /* others rank by it */
+    members_heartbeat(n); /* fitness affects the ranking */
     status_write(n);
 }
 
@@ -99,7 +99,7 @@ void monitors_reach(struct node *n)
                           "the lease",
                     "Check that node", "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s",
                     n->config->name, n->config->member, endpoint, log_quote(why, quoted, sizeof quoted));
-    else if (w->reach_known) /* that it answers from the start is no news */
+    else if (w->reach_known) /* do not log a good first answer */
         log_info("reach", "The controller's database node answers", NULL,
                  "lease=%s member=%s controller_endpoint=%s may_lead=yes", n->config->name, n->config->member,
                  endpoint);
@@ -170,7 +170,7 @@ struct question {
     uint64_t epoch;
 };
 
-/* Nobody asks any more about a start that is over. */
+/* Cancels the request when its epoch is over or the sidecar ends. */
 static bool nobody_asks(void *userdata)
 {
     const struct question *q = userdata;
@@ -179,7 +179,7 @@ static bool nobody_asks(void *userdata)
     return atomic_load(&w->ending) || atomic_load(&w->leading_epoch) != q->epoch;
 }
 
-/* In the watcher's thread. While nothing leads here nothing is asked: tag 0. */
+/* Runs in the poller's thread. While this member does not lead, it sends no request and the tag is 0. */
 static void ask_health(void *userdata, struct poller_answer *ret)
 {
     const struct node *n = userdata;
@@ -261,7 +261,7 @@ json_t *monitors_health_status(const struct node *n)
 
 /* ---------------------------------------------------------------- files */
 
-/* In the watcher's thread. */
+/* Runs in the poller's thread. */
 static void ask_files(void *userdata, struct poller_answer *ret)
 {
     const struct node *n = userdata;
@@ -281,7 +281,7 @@ static void on_files(void *userdata)
     memcpy(w->digest, answer.text, sizeof w->digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
              n->config->name, n->config->member, w->digest);
-    members_heartbeat(n); /* others rank by it */
+    members_heartbeat(n); /* drift affects the ranking */
 }
 
 void monitors_drifted(struct node *n, const char *drift)

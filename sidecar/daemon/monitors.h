@@ -1,6 +1,8 @@
 #pragma once
-/* What is asked again and again beside the loop, and what its answers mean to the core: the precheck hook,
- * the controller's health URL, and its files. */
+/*
+ * Periodic checks that run outside the loop: the precheck hook, the controller's health URL, and its files.
+ * Translates their results for the core.
+ */
 #include <jansson.h>
 #include <stdatomic.h>
 
@@ -17,35 +19,35 @@ struct monitors {
     bool precheck_answered;
 
     struct poller *health;        /* NULL: there is no health URL */
-    struct poller_answer healthy; /* the last answer about the start that leads; tag: its epoch, 0: none */
+    struct poller_answer healthy; /* the last answer for the current start; tag: its epoch, 0: none */
     struct poller *files;         /* NULL: none are compared */
     struct drift *drift;
     char digest[POLLER_TEXT_MAX + 1]; /* of the files, as published; "": none are compared */
-    char drifted[256]; /* which of them differ from the leader's, as our own row says; "": none */
+    char drifted[256];                /* files that differ from the leader's, from our member row; "": none */
 
-    _Atomic uint64_t leading_epoch; /* of the controller that leads here; 0: none does. For the threads */
-    atomic_bool ending;             /* ... too */
+    _Atomic uint64_t leading_epoch; /* for the pollers: the epoch while this member leads, else 0 */
+    atomic_bool ending;             /* also for the pollers */
 };
 
-/* That one can't be had is logged. Without its precheck a member that has one never leads. */
+/* Logs each monitor that cannot start. If a configured precheck cannot start, this member never leads. */
 void monitors_start(struct node *node);
 void monitors_end(struct monitors *monitors);
 
-/* After each step of the core: who leads? */
+/* After each step of the core: tells the pollers whether this member leads. */
 void monitors_stepped(struct node *node);
 
-/* What our own row says of our files; NULL: it was not there. */
+/* @drift: the differing files, from our member row; NULL: the row is missing. */
 void monitors_drifted(struct node *node, const char *drift);
 
 /* What the health URL said last. */
 enum view_health monitors_health(const struct node *node);
-/* ... and why; NULL: there is none. */
+/* The same with the reason, as JSON; NULL: there is no health URL. */
 json_t *monitors_health_status(const struct node *node);
 
-/* After the client has heard something, or time has passed: can a controller be started here (R9)? */
+/* After a database answer or a tick: checks whether a controller can be started here (R9). */
 void monitors_reach(struct node *node);
 
-/* After the guardian has said something of the watchdog. */
+/* Call after the guardian has reported the state of the watchdog. */
 void monitors_watchdog(struct node *node);
 
 /* Why this member cannot be elected: one sentence. */

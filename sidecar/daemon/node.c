@@ -19,12 +19,12 @@ static void on_wake(void *userdata);
 
 void node_queue(struct node *n, const struct lease_event *event)
 {
-    if (n->queued == NODE_QUEUE) /* the core answers one statement at a time: this can't fill up ... */
-        lease_assert_failed("n->queued < NODE_QUEUE", __FILE__, __LINE__); /* ... and none may be missing */
+    if (n->queued == NODE_QUEUE) /* cannot happen: the core handles one statement at a time */
+        lease_assert_failed("n->queued < NODE_QUEUE", __FILE__, __LINE__); /* never drop an event */
     n->queue[n->queued++] = *event;
 }
 
-/* R1, R7: between the state file and this moment the process may have been held up for any length of time. */
+/* R1, R7: subtracts the time since the state file was read. The process may have stalled for any time. */
 static void run_out(const struct node *n, struct lease_memory *memory)
 {
     struct clocks_instant now;
@@ -44,16 +44,18 @@ static void step(struct node *n, struct lease_event *event)
     clocks_salt(n->clocks.boot_ns, event->entropy);
     machine_sign(&n->machine, event->entropy);
     if (event->type == LEASE_EVENT_START)
-        run_out(n, &event->start); /* after the sample that its deadline will count from */
+        run_out(n, &event->start); /* after the clock sample that the deadline counts from */
     n->tracing.told = event;
     lease_step(&n->lease, event, &commands);
     counters_fencing(&n->counters, n->lease.fencing, hook_now_ns());
-    http_view_step(n); /* who asks /leader hears no before a hook or the guardian acts */
+    http_view_step(n); /* /leader must say no before a hook or the guardian acts */
     tracing_step(&n->tracing, &n->lease, event, &commands);
     execute(n, &commands);
 }
 
-/* The nearer of both clocks' times. Far ones are approached in steps: CLOCK_BOOTTIME may be slewed. */
+/*
+ * Uses the earlier wake time of the two clocks. Long waits are split, because CLOCK_BOOTTIME may be slewed.
+ */
 static void set_wake(struct node *n)
 {
     struct lease_now wake = lease_wake(&n->lease);
@@ -93,7 +95,7 @@ static void on_wake(void *userdata)
     node_feed(userdata, &e);
 }
 
-/* Longer than its unit may allow: the controller has its own time. */
+/* Asks systemd for more time: the controller's stop may take longer than the sidecar's unit allows. */
 static void tell_stopping(const struct node *n)
 {
     const struct config *c = n->config;
@@ -129,7 +131,7 @@ static void on_saved(void *userdata)
     while (saver_take(n->saver, &id, &error)) {
         if (error < 0) {
             errors_remember(n, "state file: %s", strerror(-error));
-            if (!errors_logged_lately(n, n->errors.last)) /* it is tried again and again */
+            if (!errors_logged_lately(n, n->errors.last)) /* the write is retried */
                 log_error(
                     "state",
                     "Cannot write the state file. Nothing is started or released until it can be written",
@@ -145,8 +147,8 @@ static void on_saved(void *userdata)
 /* ---------------------------------------------------------------- database */
 
 /*
- * At start a schema of another version is a mistake in what is installed, which no waiting mends. Later it is
- * somebody's doing in the database: this member keeps out, says so, and goes on when it is put right.
+ * At start, a wrong schema version is an installation error, and waiting does not help. Later it means that
+ * the database was changed: this member logs that and does not compete until the schema is fixed.
  */
 static void judge_schema(struct node *n, const struct client_answer *a)
 {

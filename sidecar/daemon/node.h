@@ -49,7 +49,8 @@ struct node {
     struct loop *loop;
     struct lease lease;
     struct clocks clocks;
-    struct clocks_instant loaded; /* before the state file was read: what remained then is less by now */
+    struct clocks_instant
+        loaded; /* taken before the state file was read; its remaining time counts from here */
     struct lease_nonce incarnation;
     struct machine_mark machine; /* of this host, for nonces */
 

@@ -15,20 +15,20 @@
 #define PAUSE_NS        LEASE_NS_PER_S /* after a webhook's first failure; doubled up to PAUSE_MAX_NS */
 #define PAUSE_MAX_NS    (60 * LEASE_NS_PER_S)
 
-/* Written before its courier begins, and only read afterwards, but for what has another word. */
+/* Read-only once the delivery queue has started, unless the comment of a field says otherwise. */
 struct receiver {
     char name[CONFIG_TEXT_MAX];
-    const char *lease, *member; /* the configuration's: they never change */
+    const char *lease, *member; /* from the configuration; never change */
     struct config_events events;
-    uint64_t number; /* of its last notice; the loop's */
+    uint64_t number; /* of the last notice; owned by the loop */
     struct hook_spec hook;
-    struct hook_run run;        /* the courier's thread's */
-    _Atomic uint64_t budget_ns; /* but for this: a reload may change it */
+    struct hook_run run;        /* owned by the delivery thread */
+    _Atomic uint64_t budget_ns; /* a reload may change it */
     const char *run_dir, *state_dir, *promote_cgroup, *unit;
     const struct config_webhook *webhook;
     struct delivery_queue *delivery_queue;
     pthread_mutex_t lock;
-    char error[WEBHOOK_ERROR_MAX + 1]; /* of the last delivery; behind the lock */
+    char error[WEBHOOK_ERROR_MAX + 1]; /* of the last delivery; protected by lock */
 };
 
 static void set_error(struct receiver *r, const char *error)
@@ -78,7 +78,7 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
     struct hook_spec hook = r->hook;
 
     hook.budget_ns = r->budget_ns;
-    /* Once: a hook may have done its work and failed afterwards, and nobody wants to be paged twice. */
+    /* No retry: the hook may have failed after it did its work, and would then alert people twice. */
     bool ok = hook_run_through(&r->run, &hook, &facts, on_line, r) == HOOK_OK;
 
     set_error(r, ok ? "" : "the hook failed, or was out of time");
@@ -87,7 +87,7 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
 
 /* ---------------------------------------------------------------- webhooks */
 
-/* False until the courier is there, which its first delivery may precede. */
+/* Is the delivery queue ending? False while its pointer is unset: the first delivery may start earlier. */
 static bool nobody_waits(void *userdata)
 {
     const struct receiver *r = userdata;
@@ -239,7 +239,7 @@ void notifications_note(struct node *n, const struct lease_command *c, const str
     snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(role ? c->note.from : n->lease.role));
     snprintf(notice.role, sizeof notice.role, "%s", lease_role_name(role ? c->note.role : n->lease.role));
     snprintf(notice.reason, sizeof notice.reason, "%s", event->reason);
-    parse_sanitise(notice.reason); /* a character may have been cut: JSON takes whole ones only */
+    parse_sanitise(notice.reason); /* the last character may be cut, which JSON rejects */
     for (size_t i = 0; i < n->notifications.count; i++) {
         struct receiver *r = n->notifications.receivers[i];
 
@@ -254,7 +254,7 @@ void notifications_budget(struct notifications *a, uint64_t budget_ns)
         a->receivers[i]->budget_ns = budget_ns;
 }
 
-/* All at once: one that hangs must not eat up the time of the others. */
+/* Stops all queues together, so that a hanging receiver does not use up the time of the others. */
 void notifications_end(struct notifications *a)
 {
     uint64_t end = hook_now_ns() + END_PATIENCE_NS;

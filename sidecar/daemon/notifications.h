@@ -1,8 +1,7 @@
 #pragma once
 /*
- * Who hears of changes of role and alarms: the notify hook and the webhooks. Each receiver has a courier with
- * its own thread and queue; nothing here is on the lease's way, and what goes wrong is logged and counted, no
- * more.
+ * Sends role changes and alarms to the notify hook and the webhooks. Each receiver has a delivery queue with
+ * its own thread. The lease never waits for a delivery. Failures are only logged and counted.
  */
 #include <jansson.h>
 #include <stddef.h>
@@ -22,17 +21,17 @@ struct notifications {
     size_t count;
 };
 
-/* That a receiver can't be had is logged, and no reason not to run. */
+/* If a receiver cannot be set up, this is logged and the sidecar still runs. */
 void notifications_start(struct node *node);
 
-/* Of every note: each receiver has its own choice. */
+/* Call for every note. Each receiver has its own event filter. */
 void notifications_note(struct node *node, const struct lease_command *note,
                         const struct client_event *event);
 
-/* From the next notice on. */
+/* The new budget applies from the next notice on. */
 void notifications_budget(struct notifications *notifications, uint64_t budget_ns);
 
-/* Lets what waits go out, for about a second in all. */
+/* Waits about one second in total for queued notices to be delivered. */
 void notifications_end(struct notifications *notifications);
 
 /* For metrics: the @index-th receiver's name and counters; NULL: there are no more. */

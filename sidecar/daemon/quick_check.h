@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Answers a routine check without running the hook, where that is a shipped one (hook/shipped.h). It looks in
- * a thread of its own, because it may have to wait for a process that hangs.
+ * Answers a routine check of a shipped hook (hook/shipped.h) without running the hook. The quick check has
+ * its own thread, because it may block on a process that hangs.
  *
  * Thread: the loop's. No function blocks.
  */
@@ -12,22 +12,22 @@
 
 struct quick_check {
     int fd;
-    bool busy; /* until its answer is taken: while one hangs, the hook is run */
+    bool busy; /* until the answer is taken; meanwhile checks run the hook */
     uint32_t id;
     const char *path;
     struct hook_facts facts;
-    enum hook_outcome outcome; /* the thread's until fd is readable */
+    enum hook_outcome outcome; /* owned by the thread until fd is readable */
 };
 
 /* 0 or -errno. */
 int quick_check_init(struct quick_check *quick_check);
 
 /*
- * Begins to look; glance.fd becomes readable when it is over. False: run the hook. @path and what @facts
- * point to must last for ever.
+ * Starts a quick check; quick_check.fd becomes readable when it ends. False: run the hook instead. @path and
+ * the pointers in @facts must stay valid for ever.
  */
 bool quick_check_begin(struct quick_check *quick_check, uint32_t id, const char *path,
                        const struct hook_facts *facts);
 
-/* HOOK_NOT_RUN: run the hook. @ret_id: whose answer it is. False: there is none. */
+/* Takes the answer; false if there is none. @ret_id: the id of the check. HOOK_NOT_RUN: run the hook. */
 bool quick_check_take(struct quick_check *quick_check, uint32_t *ret_id, enum hook_outcome *ret_outcome);

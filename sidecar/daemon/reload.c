@@ -18,17 +18,17 @@
 
 struct reload {
     struct node *node;
-    struct config *config; /* in force */
+    struct config *config; /* the active configuration */
     int fd;
-    bool reading, again; /* asked while one was being read */
+    bool reading, again; /* again: SIGHUP arrived during the read */
 
-    /* the thread's while it reads */
+    /* owned by the thread while it reads */
     struct config fresh;
     struct config_errors errors;
 
-    time_t at;                      /* of the last one */
-    char mistake[768];              /* the first one; empty: the file was good */
-    bool waits[CONFIG_OPTIONS_MAX]; /* for a restart; in the order of the table */
+    time_t at;                      /* of the last reload */
+    char mistake[768];              /* the first error; empty: none */
+    bool waits[CONFIG_OPTIONS_MAX]; /* needs a restart; indexed like option_rows */
 };
 
 /* ---------------------------------------------------------------- in a thread of its own */
@@ -69,7 +69,7 @@ static bool same(const struct option_row *o, const struct config *a, const struc
     case OPTION_EVENTS:
     case OPTION_PATHS:
     case OPTION_PATTERNS:
-    case OPTION_WEBHOOKS: break; /* what is read into has been zeroed */
+    case OPTION_WEBHOOKS: break; /* memcmp is safe: both structs were zeroed first */
     }
     return memcmp(field(a, o), field(b, o), o->size) == 0;
 }
@@ -99,7 +99,7 @@ static void take(struct reload *r, size_t i)
     r->config->origins[i] = r->fresh.origins[i];
 }
 
-/* What follows from another option, in both files, is that one's matter. */
+/* Skips an option that neither file sets: it changed only because it derives from another option. */
 static bool refuse(struct reload *r, size_t i)
 {
     const struct config_origin *now = &r->fresh.origins[i];
@@ -154,7 +154,7 @@ static void apply(struct reload *r)
                                          .stop_timeout_ns = c->stop_timeout_ns}};
 
     node_feed(n, &e);
-    members_heartbeat(n); /* others rank by it, and people see it */
+    members_heartbeat(n); /* for the ranking and the member list */
 }
 
 static void complain(struct reload *r)
@@ -207,7 +207,7 @@ static void on_hangup(void *userdata, int signal)
 
     (void)signal;
     if (r->reading)
-        r->again = true; /* the file may have changed behind the reader */
+        r->again = true; /* the file may have changed during the read */
     else
         begin(r);
 }
@@ -226,7 +226,7 @@ int reload_start(struct node *n, struct config *config)
     if (error >= 0)
         error = loop_signal(n->loop, SIGHUP, on_hangup, r);
     if (error >= 0) {
-        n->reload = r; /* until the process ends: its thread may hang in a file */
+        n->reload = r; /* never freed: its thread may hang in a read */
         return 0;
     }
     if (r->fd >= 0)

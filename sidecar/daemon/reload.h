@@ -1,10 +1,10 @@
 #pragma once
 /*
- * SIGHUP: the configuration is read again, in a thread of its own, for a file may be slow to come. A file
- * with any mistake changes nothing. Of a good one the options that are marked OPTION_RELOAD take effect at
- * once; any other that was changed is named in log and status and waits for a restart.
+ * SIGHUP reloads the configuration. A separate thread reads the file, because reading may block. A file with
+ * any error changes nothing. Otherwise, options marked OPTION_RELOAD take effect at once. Other changed
+ * options need a restart; the log and the status list them.
  *
- * The controller is not touched: neither started, stopped nor checked anew.
+ * A reload does not start, stop or check the controller.
  */
 #include <jansson.h>
 
@@ -13,8 +13,8 @@
 struct node;
 struct reload;
 
-/* @config is the node's own, and changes when a reload says so: in the loop's thread. 0 or negative errno. */
+/* @config belongs to the node. A reload changes it in the loop's thread. Returns 0 or -errno. */
 int reload_start(struct node *node, struct config *config);
 
-/* For status: when the file was last read again (0: never), what was wrong, what waits for a restart. */
+/* For the status: the time of the last reload (0: never), its error, and the options that need a restart. */
 json_t *reload_status(const struct reload *reload);

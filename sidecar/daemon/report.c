@@ -79,7 +79,7 @@ static struct meaning meaning_of(enum lease_note note)
     return (struct meaning){"", NULL};
 }
 
-/* Lasts in the database until somebody acknowledges it. */
+/* An alarm stays open in the database until an operator acknowledges it. */
 static bool is_alarm(const struct lease_command *c)
 {
     switch (c->note.note) {
@@ -103,7 +103,7 @@ static bool is_alarm(const struct lease_command *c)
     return false;
 }
 
-/* What the history says of a change of role; NULL: nothing that another note does not say. */
+/* The history event for a role change; NULL: other notes already cover it. */
 static const char *role_event(enum lease_role role)
 {
     switch (role) {
@@ -119,7 +119,7 @@ static const char *role_event(enum lease_role role)
     return NULL;
 }
 
-/* Both hosts of one name (R10). An address need not be configured; this host has a name all the same. */
+/* Names the two hosts that use the same member name (R10). Without an address, uses this host's name. */
 static void name_hosts(const struct node *n, char *here, size_t size, const char **ret_there)
 {
     if (n->config->address[0])
@@ -167,7 +167,7 @@ static void log_double(const struct node *n)
               log_quote(there, quoted_there, sizeof quoted_there));
 }
 
-/* It had the lease, or its controller ran, and nobody asked for an end. */
+/* Is this member stopping its controller without a request to do so? */
 static bool unasked_end(const struct lease_command *c)
 {
     bool asked = c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER ||
@@ -232,13 +232,13 @@ void report_note(struct node *n, const struct lease_command *c)
     if (role || starts)
         members_heartbeat(n);
     if (role || starts || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
-        status_write(n); /* before a request is answered: who waits for that looks here next */
+        status_write(n); /* before the request is answered: its sender reads the status next */
     requests_noted(n, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
         guardian_nothing_left(n);
 }
 
-/* Nothing was started here, so nobody waits longer for a check hook that cannot tell. */
+/* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */
 void report_exit(const struct node *n)
 {
     if (!n->lease.controller_stopped)

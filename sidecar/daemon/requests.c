@@ -1,11 +1,11 @@
 /*
- * What operators ask for through the request table: read while the controller is started and while it runs,
- * as soon as the answer to a renewal says that there is something; claimed before acting, so that none acts
- * twice, and answered with an outcome once the core has done it. A claim whose answer is lost may be applied
- * at any later time: it is settled by another one, since only one of them can be.
+ * Handles the request table. While the controller starts or runs, the sidecar reads requests as soon as a
+ * renewal's answer announces them. It claims a request first, so that no request runs twice. It writes the
+ * outcome when the core is done. A claim whose answer is lost may still be applied at any time. A second
+ * claim settles this, because only one claim can succeed.
  *
- * What an earlier run of this sidecar has claimed and left without an outcome nobody else would answer: that
- * is done at the start of the next one.
+ * A previous run of this sidecar may have claimed requests and left them without an outcome. No other member
+ * answers those, so the next run does at its start.
  */
 #include <stdio.h>
 #include <string.h>
@@ -16,7 +16,7 @@
 
 #define LEFT_OUTCOME "unknown: the sidecar that had begun it ended; the history tells what came of it"
 
-#define TOLD_POLLS 4 /* who is told of requests only looks whether that goes on */
+#define TOLD_POLLS 4 /* poll less often while renewals announce the requests */
 
 static bool hears(const struct node *n)
 {
@@ -24,8 +24,8 @@ static bool hears(const struct node *n)
 }
 
 /*
- * A promote hook that hangs would keep the lease for its whole budget: whoever wants to end that must be
- * heard. A hold is for a controller that runs: it is left as it is, and taken as soon as this one does.
+ * A hanging promote hook would keep the lease for its whole budget, so handover requests are accepted during
+ * a promote. A hold needs a running controller, so that request waits until the controller runs.
  */
 static const struct rows_request *next_of(const struct node *n, const struct client_answer *a)
 {
@@ -45,8 +45,8 @@ static void finish(struct node *n, const char *outcome)
 }
 
 /*
- * The core says nothing of a hold that ended before any write with it was confirmed: there is no news in it.
- * But while a request is open no other one is looked at.
+ * The core sends no note for a hold that ended before the database confirmed it. Finish the request here,
+ * because an open request blocks all others.
  */
 static void end_unconfirmed(struct node *n)
 {
@@ -61,8 +61,8 @@ static void end_unconfirmed(struct node *n)
 }
 
 /*
- * An unhold has to wait until the disk has heard of the shorter lease (R1), which may be never: then the
- * others who ask for something are not to wait with it.
+ * An unhold waits until the shorter lease is saved on disk (R1). That may never happen, and must not block
+ * other requests.
  */
 static void end_overdue(struct node *n)
 {
@@ -89,7 +89,7 @@ void requests_told(struct node *n, const struct client_answer *a)
         look(n);
 }
 
-/* Renewals tell as often as we would ask. */
+/* Do renewals announce requests at least as often as we would poll? */
 static bool is_told(const struct node *n)
 {
     const struct lease_timing *t = &n->config->timing;
@@ -114,7 +114,7 @@ void requests_poll(void *userdata)
         end_overdue(n);
     if (!is_told(n))
         look(n);
-    if (n->requests.id != 0 || hears(n)) /* else from the next start on: requests_noted() */
+    if (n->requests.id != 0 || hears(n)) /* else requests_noted() restarts the polling */
         poll_in(n, n->requests.id == 0 && is_told(n) ? TOLD_POLLS : 1);
 }
 
@@ -132,7 +132,7 @@ void requests_read(struct node *n, const struct client_answer *a)
     n->requests.state = REQUEST_CLAIMING;
     n->requests.claiming = true;
     poll_in(n, 1);
-    /* Whoever may ask wrote these: quoted, or they could pass for fields of this log. */
+    /* These texts are user input. Without quotes they could look like log fields. */
     log_info("request", "An operator made a request", NULL,
              "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,
              (unsigned long long)q->id, action_specs[q->action].verb, log_quote(q->who, who, sizeof who),
@@ -147,7 +147,7 @@ static const struct lease_peer *find_peer(const struct lease *l, const char *nam
     return NULL;
 }
 
-/* Who just began to lead may not have seen two heartbeats of the other one yet. */
+/* A new leader may not have seen two heartbeats of the peer yet. */
 static bool surely_silent(const struct lease *l, const struct lease_peer *p)
 {
     return !lease_alive(l, p) &&
@@ -169,9 +169,9 @@ static void name_others(const struct lease *l, char *buf, size_t size)
 }
 
 /*
- * Its controller would be stopped here for one that cannot start there. The procedure has refused what it
- * could be sure of; whether a heartbeat still moves only a sidecar can tell, because the nodes' clocks may
- * differ.
+ * Refuses a switchover to a silent member: the controller would stop here and could not start there. The SQL
+ * procedure refuses only the certain cases. Only a sidecar can tell whether a heartbeat still changes,
+ * because the nodes' clocks may differ.
  */
 static bool refuse_silent(struct node *n, const char *target)
 {
@@ -237,7 +237,7 @@ void requests_claimed(struct node *n, const struct client_answer *a)
     else if (a->answer == LEASE_ANSWER_MISMATCH && unsettled)
         finish(n, "refused: the database did not say in time that it was claimed: ask again");
     else if (a->answer != LEASE_ANSWER_ROW)
-        n->requests.id = 0; /* somebody was quicker, or it was not sent: it is read again */
+        n->requests.id = 0; /* already claimed, or the claim was not sent: read again */
     else if (!hears(n))
         finish(n, "refused: this member does not lead any more");
     else if (n->requests.asked.epoch != 0 && n->requests.asked.epoch != n->lease.own.epoch)
@@ -246,7 +246,7 @@ void requests_claimed(struct node *n, const struct client_answer *a)
         act(n);
 }
 
-/* What the core reports may be what was asked for. */
+/* A note of the core may complete the open request. */
 void requests_noted(struct node *n, const struct lease_command *c)
 {
     bool hold = n->requests.asked.action == ACTION_HOLD || n->requests.asked.action == ACTION_UNHOLD;
@@ -274,8 +274,8 @@ void requests_noted(struct node *n, const struct lease_command *c)
 }
 
 /*
- * Only once our own heartbeat stands in the row of our name: until then a living namesake may have claimed
- * them (R10).
+ * Looks for unfinished requests only after our heartbeat is in our member row. Until then, a live sidecar
+ * with the same name may have claimed them (R10).
  */
 void requests_look_back(struct node *n)
 {
@@ -284,8 +284,8 @@ void requests_look_back(struct node *n)
 }
 
 /*
- * The one at work is not among what is left; an outcome of ours that still waits to be said stands before
- * this in the queue. Whatever the answer, or none: the next look tells what is still left.
+ * Finishes the requests of a previous run, but skips the current request. Our own unsent outcomes are earlier
+ * in the queue. The answer does not matter: the next read shows which requests remain.
  */
 void requests_left(struct node *n, const struct client_answer *a)
 {
@@ -303,7 +303,7 @@ void requests_left(struct node *n, const struct client_answer *a)
              (unsigned long long)left[0], LEFT_OUTCOME);
 }
 
-/* Of a hold that an earlier run began the reason stands in the row already. */
+/* NULL for a hold that a previous run began: the row already has its reason. */
 const char *requests_hold_reason(const struct node *n, const struct lease_row *wanted)
 {
     return wanted->hold_request != 0 && wanted->hold_request == n->requests.hold_id ? n->requests.hold_reason

@@ -28,7 +28,7 @@ void requests_poll(void *node);
 void requests_told(struct node *node, const struct client_answer *answer); /* of a write of the lease */
 void requests_read(struct node *node, const struct client_answer *answer);
 void requests_claimed(struct node *node, const struct client_answer *answer);
-void requests_look_back(struct node *node); /* after each look at the members */
+void requests_look_back(struct node *node); /* after each read of the member table */
 void requests_left(struct node *node, const struct client_answer *answer);
 void requests_noted(struct node *node, const struct lease_command *note);
 const char *requests_hold_reason(const struct node *node, const struct lease_row *wanted);

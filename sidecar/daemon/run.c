@@ -24,8 +24,8 @@
 #define BOOT_ID_LENGTH   (CLOCKS_BOOT_ID_SIZE - 1)
 #define INCARNATION_SIZE (BOOT_ID_LENGTH + LEASE_NONCE_SIZE)
 
-#define LAST_WORDS_NS LEASE_NS_PER_S /* for bookkeeping at the end, while the database is there ... */
-#define LAST_TRY_NS   (200 * LEASE_NS_PER_MS) /* ... and while it is not */
+#define LAST_WORDS_NS LEASE_NS_PER_S          /* for the last writes, while connected */
+#define LAST_TRY_NS   (200 * LEASE_NS_PER_MS) /* the same, while not connected */
 #define LAST_PAUSE_NS (100 * LEASE_NS_PER_MS) /* from one try to the next */
 #define LAST_POLL_MS  10
 
@@ -52,8 +52,8 @@ static void load_memory(const struct config *c, struct lease_memory *ret, struct
 }
 
 /*
- * A package manager may put another build there while this one runs: then the old one goes on until the
- * sidecar is started again. A script is left where it is: its interpreter opens it by that path.
+ * Keeps the helper open, so that after a package upgrade the old build is used until the sidecar restarts. A
+ * script keeps its path, because its interpreter opens it by that path.
  */
 static void pin_helper(char *path, size_t size, int as)
 {
@@ -67,7 +67,7 @@ static void pin_helper(char *path, size_t size, int as)
         close(fd);
 }
 
-/* Without the guardian this member never leads, and without the launcher no hook runs: said at once. */
+/* Reports missing helpers at start. A member needs the guardian to lead, and the launcher to run hooks. */
 static bool find_helpers(struct node *n)
 {
     const struct config *c = n->config;
@@ -107,7 +107,7 @@ static void fill_lease_config(const struct config *c, struct lease_config *ret)
     memcpy(ret->member, c->member, sizeof ret->member);
 }
 
-/* Behind the boot's id, so that the file of another boot is known. */
+/* The file starts with the boot id, so that a file from another boot can be recognised. */
 static int write_incarnation(const struct node *n, const char *path)
 {
     char text[INCARNATION_SIZE + 1];
@@ -120,9 +120,9 @@ static int write_incarnation(const struct node *n, const char *path)
 }
 
 /*
- * The incarnation before ours is kept in run_dir: with the lock in our hands its writer is gone, so its name
- * is ours at once (R10). Unless that was another boot: a run_dir that lies on a disk is in its image too, and
- * there the writer may be the living original of this clone.
+ * run_dir stores the previous incarnation. We have the lock, so that sidecar is gone and we can take its name
+ * at once (R10). This is true only within one boot: a disk image may include run_dir, and the writer may then
+ * be the live original of this cloned host.
  */
 static void hand_over_incarnation(const struct node *n, struct lease_memory *memory)
 {
@@ -168,8 +168,8 @@ static int prepare(struct node *n, struct lease_memory *memory)
 }
 
 /*
- * The last bookkeeping goes out if it can do so soon. After an outage all of its history may wait here for
- * the next try, and nobody comes after us who knows it; a database that is away is not waited for.
+ * Waits briefly for the last writes. After an outage, all history of that time may still be queued here, and
+ * would be lost. Does not wait long for an unreachable database.
  */
 static void say_last_words(struct node *n)
 {
@@ -195,7 +195,7 @@ static void say_last_words(struct node *n)
                     client_untold(n->client));
 }
 
-/* Nothing depends on it. */
+/* Cleans up. The lease does not depend on any of this. */
 static void end_run(struct node *n)
 {
     /* Nothing was started, and the check hook cannot confirm it: the guardian would try for ever. */
@@ -215,7 +215,7 @@ static void end_run(struct node *n)
 
 static void begin_log(const struct config *c)
 {
-    signal(SIGPIPE, SIG_IGN); /* whoever reads our log may go */
+    signal(SIGPIPE, SIG_IGN); /* the reader of our log may exit */
     log_unblock();
     journal_init(c->name, JOURNAL_SOCKET);
     log_set_level_named(c->log_level);
@@ -226,15 +226,15 @@ static void begin_log(const struct config *c)
 
 int daemon_run(struct config *c, const char *trace)
 {
-    static struct node node; /* one a process; its trail alone is 128 KiB */
+    static struct node node; /* static: its trace alone is 128 KiB */
     struct node *n = &node;
     struct lease_config lease_config;
     struct lease_memory memory = {0};
 
-    signal(SIGCHLD, SIG_DFL); /* who ignores it never learns how a hook ended */
+    signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
     begin_log(c);
     priority_raise(); /* before there are other threads */
-    /* libcurl brings its libraries to life: 0.3 MB that most do without. Neither option is reloaded. */
+    /* libcurl's setup costs 0.3 MB, so do it only if needed. A reload changes neither option. */
     if ((c->health_url[0] || c->webhooks.count > 0) && http_client_init() < 0)
         log_error("web", "Cannot set up libcurl. Webhooks and health_url will fail", NULL, "lease=%s",
                   c->name);

@@ -26,15 +26,16 @@ void status_measure(struct node *n)
         n->status.stall_own_max_ns = own;
 }
 
-/*
- * The core knows that this member is not fit to lead; we know why. And of a holder that is silent people want
- * to know for how long yet. Where no endpoint will do although it answers, nothing else matters.
- */
+/* Is a fence waiting on a check hook that returns an unexpected exit code? */
 static bool hook_is_odd(const struct node *n)
 {
     return n->hooks.check_code != 0 && n->lease.stop == LEASE_STOP_FENCE;
 }
 
+/*
+ * Adds details to the reason from the core: why this member is unfit, or how long a silent holder keeps the
+ * lease. If endpoints answer but none is usable, only that is reported.
+ */
 const char *status_why_not(const struct node *n, char *buf, size_t size)
 {
     const char *why = lease_why_not(&n->lease), *kept = n->client ? client_kept(n->client) : NULL;
@@ -73,7 +74,7 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
     return buf;
 }
 
-/* The first thing to do about status_why_not(); "": nothing, or that text says it. */
+/* The first thing to do about status_why_not(); "": nothing, or that text already has the advice. */
 static const char *what_to_do(const struct node *n)
 {
     const char *advice = n->client ? client_advice(n->client) : NULL, *why = lease_why_not(&n->lease);
@@ -111,7 +112,7 @@ static json_t *endpoints(const struct node *n)
     return list;
 }
 
-/* An old file makes `status` and `check` suspect this process, while it does what it should. */
+/* Logs the error, because an old file makes a healthy sidecar look stuck to `status` and `check`. */
 static void say_unwritten(struct node *n, const char *path, int error)
 {
     bool full = error == -ENOSPC || error == -EDQUOT;

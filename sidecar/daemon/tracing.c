@@ -14,7 +14,7 @@
 #define LAST_WIDTH      512
 #define END_PATIENCE_NS LEASE_NS_PER_S
 
-static struct node *running; /* whose core an assertion is of */
+static struct node *running; /* for the assertion handler */
 
 static const char *error_text(int error)
 {
@@ -27,7 +27,9 @@ static const char *error_text(int error)
     }
 }
 
-/* Of the command line, and for people to mend. All else may pass, and is no reason to have nobody who leads.
+/*
+ * Is the path on the command line wrong? The operator must fix that. Other errors may be temporary, and must
+ * not keep this member from leading.
  */
 static bool wrong_path(int error)
 {
@@ -111,7 +113,7 @@ void tracing_end(struct tracing *t)
 
 /* ---------------------------------------------------------------- when the core stops */
 
-/* The guardian would fence as well when it sees us die armed: it need not wait for that. */
+/* An armed guardian also fences when the sidecar dies. The order only makes it start sooner. */
 static void order_fence(struct node *n)
 {
     struct page_clock clock = {0};
@@ -159,8 +161,8 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
 {
     struct node *n = running;
 
-    replay_assertion(expression, file, line); /* of the verb: goes on from there */
-    running = NULL;                           /* once is enough */
+    replay_assertion(expression, file, line); /* during `replay`: does not return */
+    running = NULL;                           /* prevents recursion */
     if (n)
         order_fence(n);
     log_error("assert", "An assertion failed. The sidecar aborts, and the guardian stops the controller",

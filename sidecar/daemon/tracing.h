@@ -1,8 +1,7 @@
 #pragma once
 /*
- * What the core was told and what it answered: the last steps always in memory, and all of them on disk where
- * an operator asked for it. When the core finds itself in a state that should not exist, the memory is what
- * tells why.
+ * Traces the events and commands of the core. The last steps are always kept in memory; with --trace all
+ * steps also go to a file. If the core reaches an invalid state, the steps in memory show why.
  */
 #include "trace/writer.h"
 #include "trace/ring.h"
@@ -11,21 +10,23 @@ struct node;
 
 struct tracing {
     struct ring ring;
-    struct trace_writer *trace_writer; /* NULL: nobody asked */
-    const struct lease_event *told;    /* the step that the core is in; NULL: none */
+    struct trace_writer *trace_writer; /* NULL: no trace file */
+    const struct lease_event *told;    /* the event of the running step; NULL: none */
     uint64_t dropped_said;
     int error_said;
 };
 
-/* Before the first step. @path NULL: in memory only. 0, or negative errno after a line in the log. From now
- * on a failed assertion of the core orders the fence and saves the trail. */
+/*
+ * Call before the first step. @path NULL: trace in memory only. Returns 0, or logs and returns -errno. From
+ * now on, a failed assertion of the core orders the fence and saves the trace.
+ */
 int tracing_begin(struct node *node, const char *path);
 
-/* A step that was taken. Before its commands are performed. */
+/* Traces a step. Call before its commands are performed. */
 void tracing_step(struct tracing *tracing, const struct lease *after, const struct lease_event *event,
                   const struct lease_commands *commands);
 
-/* Says what could not be recorded. */
+/* Logs dropped steps and write errors. */
 void tracing_tick(struct tracing *tracing, const char *lease);
 
 void tracing_end(struct tracing *tracing);

@@ -1,4 +1,4 @@
-/* What is allowed and yet nobody should run without knowing it: said in the log, once. */
+/* Logs once each setting that is allowed but risky. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

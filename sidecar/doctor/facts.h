@@ -20,7 +20,7 @@
 #define DOCTOR_TEXT_MAX     256
 #define DOCTOR_ACTION_MAX   512
 
-/* A server's clock between two looks at ours. */
+/* A reading of a server's clock, between two readings of our clock. */
 struct doctor_sample {
     uint64_t before_ns, after_ns; /* our CLOCK_MONOTONIC */
     int64_t wall_us;              /* our wall clock, half way */
@@ -28,12 +28,12 @@ struct doctor_sample {
 };
 
 /*
- * The component that a server was in from one look to the next: all nodes of one agree on both numbers, but
- * each learns of a change only when it comes to it among what it has to apply.
+ * The Galera component of a server between two readings. All nodes of a component agree on conf_id and size.
+ * But a node sees a change only when it reaches that change in its apply queue.
  */
 struct doctor_view {
-    bool steady;             /* Primary, Synced and with nothing to apply, and the same in both looks */
-    uint64_t conf_id, size;  /* wsrep_cluster_conf_id: counts the changes of membership; nodes */
+    bool steady;             /* Primary, Synced, empty queue, and equal in both readings */
+    uint64_t conf_id, size;  /* wsrep_cluster_conf_id (counts membership changes); node count */
     uint64_t from_ns, to_ns; /* our CLOCK_MONOTONIC */
 };
 
@@ -51,35 +51,37 @@ struct doctor_node {
     size_t sample_count;
     struct doctor_sample samples[2];
     struct doctor_view view;
-    /* Why no member leads through this node, although it answers: a write of the lease would stay on it, is
-     * refused or has no answer (2013), or it is in another cluster. 0: nothing of that, or not asked. */
+    /*
+     * Why no member can lead through this node although it answers: a lease write is not replicated, is
+     * refused or gets no answer (2013), or the node is in another cluster. 0: no such problem, or not tested.
+     */
     unsigned kept_error;
     char kept_text[DOCTOR_TEXT_MAX];
 };
 
-/* Read once, through the first endpoint that is of use. */
+/* Read once, through the first usable endpoint. */
 struct doctor_database {
     bool looked;
     const char *endpoint;
     bool lease_found;
-    unsigned lease_error; /* it could not be asked for; 0: it could */
+    unsigned lease_error; /* error of the lease query; 0: none */
     char lease_error_text[DOCTOR_TEXT_MAX];
     struct lease_row row;
     struct rows_member *members; /* malloc'ed */
     size_t member_count;
-    bool *http_away;  /* malloc'ed, one for each member: it names an HTTP port, and that cannot be reached */
-    bool held_longer; /* a hold is on: the row has another ttl */
+    bool *http_away;      /* malloc'ed, per member: its HTTP port is unreachable */
+    bool held_longer;     /* a hold is on: the row has another ttl */
     uint64_t unrenewed_s; /* since the lease was renewed last, or made */
     uint64_t open_alarms;
     bool accepted;               /* the database says which cluster the leases belong to */
-    struct schema_report schema; /* against what this program would make */
+    struct schema_report schema; /* compared with this program's schema */
     bool tables_asked;
     size_t table_count;
     struct {
         char name[64], engine[32];
         bool primary_key;
     } tables[DOCTOR_TABLES_MAX];
-    char role[64]; /* that is active; empty: none */
+    char role[64]; /* the active role; empty: none */
     size_t grant_count;
     char grants[DOCTOR_GRANTS_MAX][DOCTOR_GRANT_MAX];
 };
@@ -88,19 +90,19 @@ enum doctor_check { DOCTOR_CHECK_NOT_ASKED, DOCTOR_CHECK_RUNS, DOCTOR_CHECK_STOP
 
 /* This host. */
 struct doctor_host {
-    bool sidecar;                     /* one of this lease lives here, as far as its pid tells */
+    bool sidecar;                     /* a sidecar of this lease runs here, going by its pid */
     bool answers;                     /* ... and has written its status lately */
-    bool no_room;                     /* run_dir is full: it could not have */
+    bool no_room;                     /* run_dir is too full for the status file */
     bool state_full, state_read_only; /* state_dir, if it is there */
-    char role[64];                    /* what it wrote */
-    char why[DOCTOR_TEXT_MAX], action[DOCTOR_ACTION_MAX]; /* ... of why it does not lead, and what to do */
-    char unhealthy[DOCTOR_TEXT_MAX]; /* ... of health_url, while it leads; empty: healthy, or not asked */
-    bool starting;                   /* ... of its controller: it has not answered well yet */
-    char log[CONFIG_PATH_MAX + 16];  /* where the controller of the process hook prints */
+    char role[64];                    /* from the status file */
+    char why[DOCTOR_TEXT_MAX], action[DOCTOR_ACTION_MAX]; /* why it does not lead, and what to do */
+    char unhealthy[DOCTOR_TEXT_MAX]; /* the leader's health_url error; empty: healthy, or not asked */
+    bool starting;                   /* the controller has given no good answer yet */
+    char log[CONFIG_PATH_MAX + 16];  /* the controller's log, with the process hook */
     char printed[DOCTOR_TEXT_MAX];   /* ... and its last line; empty: none */
-    long long age_s, pid;            /* of what it wrote */
+    long long age_s, pid;            /* from the status file */
     bool guardian_up, regression;
-    char watchdog[DOCTOR_TEXT_MAX]; /* why the configured one is not used; empty: it is, or none is wanted */
+    char watchdog[DOCTOR_TEXT_MAX];    /* why the watchdog is unusable; empty: usable, or not configured */
     bool guardian_file, launcher_file; /* both can be run */
     char libexec_dir[CONFIG_PATH_MAX];
     bool old_build;                       /* the sidecar's program has been replaced since it started */
@@ -108,7 +110,7 @@ struct doctor_host {
     bool unit_reload;                     /* ... or will, once systemd has read its files again */
     char unit_state[64], unit_active[64]; /* what systemctl is-enabled and is-active say; empty: not asked */
     enum doctor_check check;
-    char check_text[DOCTOR_TEXT_MAX]; /* of an unhealthy one */
+    char check_text[DOCTOR_TEXT_MAX]; /* details, if unhealthy */
     uint64_t check_took_ns;
 };
 
@@ -123,7 +125,10 @@ struct doctor_facts {
 /* "" when the server did not say. */
 const char *doctor_value(const struct doctor_node *node, const char *name);
 
-/* Of use to a sidecar: reached, Primary, synced, writable, taking statements, of a known schema. */
+/*
+ * Can a sidecar use the node? It must be reached, Primary, synced and writable, accept statements, and have a
+ * known schema.
+ */
 bool doctor_usable(const struct doctor_facts *facts, const struct doctor_node *node);
 
 /* A finding about one endpoint is a failure only when no endpoint is left. */

@@ -11,18 +11,17 @@
 
 enum finding_level {
     FINDING_OK,
-    FINDING_SKIP,  /* not looked at, and why: no verdict */
-    FINDING_LATER, /* it works: something is to be done when it suits. A warning that is no reason for an
-                      alarm */
-    FINDING_WARN,  /* it works, and somebody should look at it */
-    FINDING_FAIL,  /* it does not work, or will not when it must */
+    FINDING_SKIP,  /* not checked; the text says why */
+    FINDING_LATER, /* it works; fix it when convenient. A warning that needs no alarm */
+    FINDING_WARN,  /* it works, but needs attention */
+    FINDING_FAIL,  /* it does not work, or will fail when needed */
     FINDING_LEVELS
 };
 
 struct finding {
     enum finding_level level;
     const char *topic;              /* one word; static */
-    char where[FINDINGS_WHERE_MAX]; /* endpoint, file or member; empty: the whole */
+    char where[FINDINGS_WHERE_MAX]; /* endpoint, file or member; empty: general */
     char text[FINDINGS_TEXT_MAX];
     char fix[FINDINGS_TEXT_MAX]; /* empty for OK and SKIP */
 };
@@ -41,7 +40,7 @@ __attribute__((format(printf, 6, 7))) void findings_add(struct findings *f, enum
 /* The worst of all verdicts: OK, LATER, WARN or FAIL. */
 enum finding_level findings_worst(const struct findings *f);
 
-/* The first of the worst; NULL when all is well. */
+/* The first finding of the worst level; NULL when all is well. */
 const struct finding *findings_first(const struct findings *f);
 
 const char *finding_level_name(enum finding_level level); /* "OK", "SKIP", "WARN" (LATER, too), "FAIL" */

@@ -15,7 +15,7 @@
 const char *doctor_value(const struct doctor_node *n, const char *name)
 {
     for (size_t i = 0; i < n->value_count; i++)
-        if (strcasecmp(n->values[i].name, name) == 0) /* of some status names the case differs */
+        if (strcasecmp(n->values[i].name, name) == 0) /* the case of some status names varies */
             return n->values[i].text;
     return "";
 }
@@ -44,7 +44,7 @@ bool doctor_any_usable(const struct doctor_facts *facts)
     return false;
 }
 
-/* What is wrong with one endpoint is bad when no other is left. */
+/* A problem with one endpoint is a failure only if no usable endpoint is left. */
 static enum finding_level level(const struct doctor_facts *facts)
 {
     return doctor_any_usable(facts) ? FINDING_WARN : FINDING_FAIL;
@@ -134,7 +134,7 @@ static void judge_state(const struct doctor_facts *facts, const struct doctor_no
                      n->said.galera ? "Primary and Synced" : "a server without Galera", n->said.version);
 }
 
-/* R9: no epoch can be seen there, so nothing would be started here. */
+/* R9: if the epoch cannot be read on the controller's node, the controller never starts on this host. */
 static void judge_controller_endpoint(const struct doctor_facts *facts, struct findings *f)
 {
     const char *endpoint = config_controller_endpoint(facts->config);
@@ -170,13 +170,13 @@ void judge_endpoints(const struct doctor_facts *facts, struct findings *f)
 
 /* ---- where writes go ---- */
 
-/* That the table has another engine is said with the schema. */
+/* A wrong table engine is not included: the schema check reports it. */
 static bool filtered(const struct doctor_node *n)
 {
     return n->kept_error == WORKER_ERROR_NOT_REPLICATED;
 }
 
-/* It can be read, and does not take a write of the lease. */
+/* The node answers reads, but does not accept a write of the lease. */
 static bool refused(const struct doctor_node *n)
 {
     return n->kept_error && !filtered(n) && n->kept_error != WORKER_ERROR_ENGINE &&
@@ -223,7 +223,7 @@ static bool same_history(const struct doctor_node *a, const struct doctor_node *
     return is(a, "wsrep_cluster_state_uuid", doctor_value(b, "wsrep_cluster_state_uuid"));
 }
 
-/* How long both were seen as they are: nodes learn of a change one after the other. */
+/* Both views must be steady together for this long: nodes learn of a change at different times. */
 #define OVERLAP_NS (LEASE_NS_PER_S / 4)
 
 static bool both_steady(const struct doctor_view *v, const struct doctor_view *w)
@@ -239,7 +239,7 @@ static bool same_view(const struct doctor_view *v, const struct doctor_view *w)
     return v->conf_id == w->conf_id && v->size == w->size;
 }
 
-/* Halves of one size, in which membership changed equally often, tell themselves by their number only. */
+/* Two halves of a split cluster may have the same size and conf_id. Only counting the servers shows that. */
 static bool too_many(const struct doctor_facts *facts, const struct doctor_node *first)
 {
     size_t servers = 0;
@@ -256,7 +256,7 @@ static bool too_many(const struct doctor_facts *facts, const struct doctor_node 
     return servers > first->view.size;
 }
 
-/* Of nodes of one cluster; false: there are two components that may each have a leader. */
+/* Compares the nodes of one cluster. False: there are two components, and each may have a leader. */
 static bool judge_one_component(const struct doctor_facts *facts, const struct doctor_node *first,
                                 struct findings *f)
 {
@@ -322,7 +322,7 @@ static void judge_same_cluster(const struct doctor_facts *facts, struct findings
         const char *uuid = doctor_value(n, "wsrep_cluster_state_uuid");
 
         if (!n->reached || !n->said.galera || uuid[0] == '\0' || !n->said.primary ||
-            n->kept_error == WORKER_ERROR_OTHER_CLUSTER) /* said with the endpoint: it has no leader */
+            n->kept_error == WORKER_ERROR_OTHER_CLUSTER) /* reported with the endpoint; it has no leader */
             continue;
         for (size_t j = 0; j < i; j++)
             if (facts->nodes[j].reached && facts->nodes[j].said.instance == n->said.instance)

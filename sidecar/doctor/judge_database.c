@@ -1,4 +1,4 @@
-/* What stands in the database: schema, tables, the lease, the account's rights. */
+/* Judges the contents of the database: schema, tables, the lease, the account's rights. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,8 +24,10 @@ static void judge_version(const struct doctor_node *n, struct findings *f)
             "the schema has version %u, this program knows %u", n->said.schema, (unsigned)SCHEMA_VERSION);
 }
 
-/* Where the schema cannot say it itself: those that the account may see. A view that is gone is told by the
- * lease's read, a procedure by the rights. */
+/*
+ * Fallback if the schema cannot report its parts: checks the tables that the account may see. The lease query
+ * finds a missing view, and the check of the rights finds a missing procedure.
+ */
 static size_t judge_tables_there(const struct doctor_database *d, struct findings *f)
 {
     static const char *const names[] = {"lease", "member", "request", "event", "writer", "schema_version"};
@@ -49,7 +51,7 @@ static size_t judge_tables_there(const struct doctor_database *d, struct finding
     return missing;
 }
 
-/* The lease works with code of an earlier version; what is gone may be needed at the next takeover. */
+/* The lease works with SQL code of an earlier version. A missing part may be needed at the next takeover. */
 static size_t judge_parts(const struct schema_report *r, struct findings *f)
 {
     if (!r->known)
@@ -152,7 +154,7 @@ void judge_schema(const struct doctor_facts *facts, struct findings *f)
 
 /* ---- rights ---- */
 
-/* What the role galera_lease_sidecar of sql/004_roles.sql comes to. */
+/* The rights of the role galera_lease_sidecar in sql/004_roles.sql. */
 static const struct need {
     const char *right, *object, *column; /* column NULL: of the whole object */
 } needed[] = {
@@ -189,7 +191,7 @@ static const struct need {
 
 enum scope { SCOPE_NONE, SCOPE_OBJECT, SCOPE_SCHEMA, SCOPE_ALL };
 
-/* On what "GRANT ... ON `galera_lease`.`x` TO ..." is; @object: its name. */
+/* The scope of "GRANT ... ON `galera_lease`.`x` TO ...". @object gets the name of the object. */
 static enum scope scope_of(const char *grant, char *object, size_t size)
 {
     const char *on = strstr(grant, " ON ");
@@ -213,7 +215,7 @@ static enum scope scope_of(const char *grant, char *object, size_t size)
     return SCOPE_OBJECT;
 }
 
-/* Is @right, of that column or of all, in the list before ON? "UPDATE (`a`, `b`), INSERT" */
+/* Does the list before ON grant @right for @column or for all columns? "UPDATE (`a`, `b`), INSERT" */
 static bool lists(const char *grant, const char *right, const char *column)
 {
     const char *end = strstr(grant, " ON ");

@@ -30,7 +30,7 @@ static void judge_state_dir(const struct doctor_facts *facts, struct findings *f
                  h->state_read_only ? "read-only" : "full");
 }
 
-/* It has written nothing for a while. Nobody shall restart one that leads only because it could not write. */
+/* The status file is old. Do not advise a restart of a leader that only could not write the file. */
 static void judge_silent(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
@@ -67,7 +67,7 @@ static void judge_watchdog(const struct doctor_facts *facts, struct findings *f)
 static void judge_sidecar(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
-    bool said = facts->database.looked || !h->why[0]; /* with the members, where nobody leads */
+    bool said = facts->database.looked || !h->why[0]; /* judge_nobody() reports the reason */
 
     if (!h->sidecar) {
         findings_add(f, FINDING_WARN, "sidecar", NULL, "start it: galera-lease run with this configuration",
@@ -101,14 +101,13 @@ static bool leads(const struct doctor_host *h)
     return h->sidecar && h->answers && strcmp(h->role, "leader") == 0;
 }
 
-/* On its way from one to the other, where a controller may run and may not. */
+/* Is the sidecar between leader and follower? Then the controller may or may not run. */
 static bool changes(const struct doctor_host *h)
 {
     return h->sidecar && h->answers && strcmp(h->role, "leader") != 0 && strcmp(h->role, "follower") != 0;
 }
 
-/* A unit that was disabled and not stopped runs on, unseen by hooks that look at what they began themselves.
- */
+/* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
 static void judge_unit_active(const struct doctor_facts *facts, struct findings *f)
 {
     const char *unit = facts->config->controller_unit, *state = facts->host.unit_active;
@@ -123,7 +122,7 @@ static void judge_unit_active(const struct doctor_facts *facts, struct findings 
                  "the controller's unit is %s, and this member does not lead", state);
 }
 
-/* With the drop-in of `galera-lease enable` systemd starts it for the lease alone, whatever else asks. */
+/* With the drop-in of `galera-lease enable`, systemd starts the unit only for the lease. */
 static void judge_gate(const struct doctor_facts *facts, struct findings *f)
 {
     const char *unit = facts->config->controller_unit;
@@ -136,7 +135,7 @@ static void judge_gate(const struct doctor_facts *facts, struct findings *f)
         findings_add(f, FINDING_OK, "unit", unit, NULL, "only galera-lease starts the controller's unit");
 }
 
-/* The hook for units relies on it. */
+/* The systemd hook relies on the gate. */
 static bool needs_gate(const struct doctor_facts *facts)
 {
     const char *hook = strstr(facts->config->promote, "/hooks/systemd");
@@ -144,7 +143,7 @@ static bool needs_gate(const struct doctor_facts *facts)
     return hook && strcmp(hook, "/hooks/systemd") == 0;
 }
 
-/* systemd starts at boot what is enabled, lease or no lease. */
+/* systemd starts an enabled unit at boot, even without the lease. */
 static void judge_unit(const struct doctor_facts *facts, struct findings *f)
 {
     const char *unit = facts->config->controller_unit, *state = facts->host.unit_state;
@@ -177,7 +176,7 @@ static void judge_unit(const struct doctor_facts *facts, struct findings *f)
                      "the controller's unit is %s: it does not start by itself", state);
 }
 
-/* Does the hook tell what the sidecar's role says? */
+/* Does the result of the check hook match the sidecar's role? */
 static void judge_check(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;

@@ -10,7 +10,7 @@ static bool seen(const struct doctor_facts *facts, const struct rows_member *m)
     return !rows_member_silent(m, facts->config->timing.ttl_ns / LEASE_NS_PER_MS, &facts->database.row);
 }
 
-/* Of two live sidecars with one name only one row can be seen: the other's address in it tells. */
+/* Two live sidecars with the same name share one row. A foreign address in the row shows the duplicate. */
 static void judge_own_name(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
 {
     static const char fix[] = "give each host its own name: member = \"...\"";
@@ -65,7 +65,7 @@ static void judge_member(const struct doctor_facts *facts, const struct rows_mem
 /* A takeover takes a ttl, and another one where commits may have been lost. */
 #define TAKEOVER_TTLS 3
 
-/* Nobody will lead before somebody has done something. */
+/* Will the lease stay without a leader until an operator acts? */
 static bool lasts(const struct doctor_facts *facts, size_t live)
 {
     uint64_t ttl_s = facts->config->timing.ttl_ns / LEASE_NS_PER_S;
@@ -73,7 +73,8 @@ static bool lasts(const struct doctor_facts *facts, size_t live)
     return live == 0 || facts->host.action[0] || facts->database.unrenewed_s > TAKEOVER_TTLS * (ttl_s + 1);
 }
 
-/* Each in its own words, and this host's sidecar first: it may have been unable to write any to the database.
+/*
+ * Reports each member's own reason. The local sidecar comes first: it may be unable to write to the database.
  */
 static void judge_nobody(const struct doctor_facts *facts, size_t live, struct findings *f)
 {

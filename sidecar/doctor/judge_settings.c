@@ -9,9 +9,9 @@
 #include "util/parse.h"
 
 static const struct {
-    const char *name, *wanted; /* a provider option where there is a dot in it */
+    const char *name, *wanted; /* a name with a dot is a provider option */
     enum finding_level level;
-    const char *means, *fix; /* NULL: that of a provider option that can be set at run time */
+    const char *means, *fix; /* fix NULL: set the provider option at run time */
 } settings[] = {
     {"pc.ignore_sb", "false", FINDING_FAIL,
      "both halves of a split cluster keep running, and each has a leader", NULL},
@@ -67,7 +67,8 @@ static void judge_setting(const struct doctor_node *n, size_t i, struct findings
     }
 }
 
-/* Connections that wait in reserve are used every few seconds at the least; what is cut earlier helps nobody.
+/*
+ * Spare connections are used at least every few seconds. They are useless if the server closes them sooner.
  */
 static void judge_wait_timeout(const struct doctor_facts *facts, const struct doctor_node *n,
                                struct findings *f)
@@ -101,7 +102,7 @@ void judge_settings(const struct doctor_facts *facts, struct findings *f)
 
 /* ---- clocks ---- */
 
-#define OFFSET_MAX_US 2000000 /* nothing is decided by it; people compare times of the history */
+#define OFFSET_MAX_US 2000000 /* matters only for the times in the history */
 
 static void judge_offset(const struct doctor_node *n, int64_t offset_us, int64_t error_us, struct findings *f)
 {
@@ -117,7 +118,7 @@ static void judge_offset(const struct doctor_node *n, int64_t offset_us, int64_t
             (double)llabs(offset_us) / 1e3, (double)error_us / 1e3);
 }
 
-/* Two readings, 0.6 s apart: only what is certain is said. */
+/* Uses two readings, 0.6 s apart. Reports a wrong rate only if it is certain. */
 static void judge_rate(const struct doctor_node *n, struct findings *f)
 {
     const struct doctor_sample *a = &n->samples[0], *b = &n->samples[1];

@@ -1,4 +1,4 @@
-/* The arithmetic of the doctor: Galera's live times against those of the lease, in both directions. */
+/* Compares Galera's current timeouts with the times of the lease, and suggests values for either side. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -45,7 +45,7 @@ bool judge_stall_ns(const char *provider, uint64_t *ret_ns)
     return true;
 }
 
-/* The times of @c with another ttl: what was given stays, the rest follows. */
+/* The times of @c with another ttl. Explicit times stay; the others derive from the new ttl. */
 static void with_ttl(const struct config *c, uint64_t ttl_ns, struct lease_timing *ret)
 {
     lease_timing_defaults(ttl_ns, ret);
@@ -58,7 +58,7 @@ static void with_ttl(const struct config *c, uint64_t ttl_ns, struct lease_timin
     }
 }
 
-/* With a tenth to spare: then a renewal must still come through. */
+/* Adds 10 %, because a renewal must still succeed after the stall. */
 uint64_t judge_ttl_needed_s(const struct config *c, uint64_t stall_ns)
 {
     struct lease_timing t;
@@ -93,7 +93,7 @@ bool judge_evs_needed(uint64_t silent_ns, char *buf, size_t size)
     return true;
 }
 
-/* ---- what no ttl makes good ---- */
+/* ---- problems that no ttl can fix ---- */
 
 static void judge_trap(const struct doctor_node *n, const struct evs *e, struct findings *f)
 {
@@ -202,7 +202,7 @@ static void judge_others(const struct config *c, const char *endpoint, const str
     char given[32], wanted[32];
 
     format_duration(silent, wanted, sizeof wanted);
-    /* Galera's default of 3s is good for a ttl of 6s: the clocks' difference is not held against it. */
+    /* Galera's default of 3s must pass with a ttl of 6s, so the allowance for clock drift is added back. */
     if (e->ns[PEER] > silent + c->timing.ttl_ns / LEASE_EPSILON_DIVISOR) {
         format_duration(e->ns[PEER], given, sizeof given);
         findings_add(f, FINDING_WARN, TOPIC, endpoint,
@@ -266,7 +266,7 @@ void judge_times(const struct doctor_facts *facts, struct findings *f)
     }
     if (!slowest)
         return;
-    /* The values of the slowest count: the others wait for it. */
+    /* Use the values of the slowest node: the other nodes wait for it. */
     judge_silence(facts->config, slowest->endpoint, &of_slowest, f);
     judge_others(facts->config, slowest->endpoint, &of_slowest, f);
 }

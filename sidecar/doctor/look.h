@@ -1,9 +1,9 @@
 #pragma once
 /*
- * The doctor's eyes: fill in the facts. Nothing is changed: no statement writes, of the hooks at most `check`
- * is run, of systemd only is-enabled is asked.
+ * Collects the facts and changes nothing: no statement writes, no hook but `check` runs, and systemd is only
+ * queried.
  *
- * Thread: the caller's; look_nodes() has one more for each endpoint, all ended when it returns.
+ * Thread: the caller's. look_nodes() starts one thread per endpoint and joins them before it returns.
  */
 #include "doctor/facts.h"
 
@@ -14,14 +14,16 @@ struct look_login {
     uint64_t limit_ns; /* for everything asked through one connection */
 };
 
-/* Asks every endpoint of itself, all at once: a silent one delays no other. */
+/* Queries all endpoints in parallel, so a silent endpoint does not delay the others. */
 void look_nodes(const struct look_login *login, struct doctor_facts *facts);
 
-/* Asks the first endpoint of use what stands in the database. */
+/* Reads the contents of the database through the first usable endpoint. */
 void look_database(const struct look_login *login, struct doctor_facts *facts);
 
-/* Tries the HTTP ports that the other members name, if this one serves other hosts, too. Blocks for a second
- * at most, if none answers. */
+/*
+ * Tries the HTTP ports of the other members, if this member also serves HTTP to other hosts. Blocks for one
+ * second at most.
+ */
 void look_http(struct doctor_facts *facts);
 
 /* Sidecar, guardian, launcher, unit. */

@@ -1,4 +1,4 @@
-/* What stands in the database: lease, members, tables, rights. */
+/* Reads the contents of the database: lease, members, tables, rights. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "doctor/look.h"
 #include "util/cleanup.h"
 
-#define ERROR_NO_ANSWER 2013 /* as the connector numbers a lost connection */
+#define ERROR_NO_ANSWER 2013 /* the connector's code for a lost connection */
 
 static const struct doctor_node *first_usable(const struct doctor_facts *facts)
 {

@@ -101,8 +101,7 @@ static void look_files(struct doctor_facts *facts)
     h->launcher_file = access(path, X_OK) == 0;
 }
 
-/* Before each start of the controller something is written there. One that is not there is made at the start.
- */
+/* The sidecar writes to state_dir before each start of the controller. It creates a missing folder itself. */
 static void look_state_dir(struct doctor_facts *facts)
 {
     struct statvfs v;
@@ -113,7 +112,7 @@ static void look_state_dir(struct doctor_facts *facts)
 
 /* ---- systemctl ---- */
 
-/* What came within the limit; false: it did not end by then. */
+/* Reads the output; false: it did not end within the time limit. */
 static bool read_within(int fd, char *buf, size_t size)
 {
     struct pollfd p = {.fd = fd, .events = POLLIN};
@@ -130,7 +129,7 @@ static bool read_within(int fd, char *buf, size_t size)
     return true;
 }
 
-/* In no language but its own: its errors are looked into. */
+/* Runs systemctl in the C locale, because its error messages are parsed. */
 static bool run_systemctl(const char *verb, const char *option, const char *unit, char *buf, size_t size)
 {
     char *const argv[] = {(char *)"systemctl", (char *)verb, (char *)option,
@@ -162,8 +161,8 @@ static bool run_systemctl(const char *verb, const char *option, const char *unit
 }
 
 /*
- * One word is a state; of other texts only "there is no such unit" says something of the unit. The word comes
- * last: of a unit that is made from an init script others are asked, and that is told first.
+ * A single word is a state. The only other useful answer is "there is no such unit". The state is on the last
+ * line: for a unit made from an init script, systemctl first prints that it asks another program.
  */
 static void ask_unit(const char *verb, const char *unit, char *state, size_t size)
 {

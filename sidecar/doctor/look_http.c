@@ -13,8 +13,7 @@
 
 #define LIMIT_NS LEASE_NS_PER_S
 
-/* A socket that is connecting, or -1 with errno. Addresses only: names would be resolved for as long as it
- * takes. */
+/* Returns a connecting socket, or -1 with errno. Numeric addresses only: a name lookup has no time limit. */
 static int begin(const struct rows_member *m)
 {
     const struct addrinfo wanted = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
@@ -23,7 +22,7 @@ static int begin(const struct rows_member *m)
 
     snprintf(port, sizeof port, "%u", m->http_port);
     if (getaddrinfo(m->address, port, &wanted, &found) != 0) {
-        errno = EAGAIN; /* a name: not looked at */
+        errno = EAGAIN; /* a host name: skipped */
         return -1;
     }
     int fd = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -45,7 +44,7 @@ static bool connected(int fd)
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0;
 }
 
-/* Until each has answered or the limit is over. */
+/* Waits until every port has answered, or until the time limit. */
 static void await(struct pollfd *fds, bool *away, size_t count)
 {
     uint64_t end = hook_now_ns() + LIMIT_NS;
@@ -77,7 +76,7 @@ void look_http(struct doctor_facts *facts)
     struct doctor_database *d = &facts->database;
     const char *listen = facts->config->http_listen;
 
-    /* Who is for its own host alone expects the same of the others. */
+    /* If this member listens only on loopback, assume that the others do too. */
     if (listen[0] == '\0' || strncmp(listen, "127.", 4) == 0 || strncmp(listen, "[::1]", 5) == 0)
         return;
     struct pollfd *fds = calloc(d->member_count + 1, sizeof *fds);

@@ -1,4 +1,4 @@
-/* Every endpoint about itself: settings, state, and two looks at its clock and its component. */
+/* Queries every endpoint: settings, state, and two readings of its clock and its component. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -51,7 +51,7 @@ static void ask_values(struct blocking *db, struct doctor_node *n, const char *s
     }
 }
 
-/* In pieces: it may be longer than a cell may be. */
+/* Reads the options in pieces, because they may exceed the size limit of a cell. */
 static void ask_provider(struct blocking *db, struct doctor_node *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -68,7 +68,7 @@ static void ask_provider(struct blocking *db, struct doctor_node *n)
                    table_text(t, 0, 1));
 }
 
-/* One look; not steady: it was not all that it must be, or could not be asked. */
+/* Reads the view once. It is not steady if a condition is not met or the query fails. */
 static struct doctor_view ask_view(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -126,7 +126,8 @@ static void ask_clock(struct blocking *db, struct doctor_node *n)
     n->samples[n->sample_count++] = s;
 }
 
-/* Rights, schema and rules are judged elsewhere: whatever can be entered is looked at, without a quorum, too.
+/*
+ * Accepts any node that allows a login, even without a quorum. Rights, schema and rules are judged elsewhere.
  */
 static int open_node(const struct look_login *l, const struct doctor_node *n, bool as_sidecar,
                      struct blocking **ret, struct blocking_error *ret_error)
@@ -149,7 +150,7 @@ static int open_node(const struct look_login *l, const struct doctor_node *n, bo
     return blocking_open(&k, ret, ret_error);
 }
 
-/* Where it may be written to: a node without a quorum would keep us waiting. */
+/* Tests only writable nodes: a node without a quorum would block. */
 static void ask_replication(const struct look_login *l, struct doctor_node *n)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -161,7 +162,7 @@ static void ask_replication(const struct look_login *l, struct doctor_node *n)
         blocking_replicates(db, l->limit_ns / 4, &error);
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
         error.error != WORKER_ERROR_OTHER_CLUSTER && !advice_for(error.error))
-        return; /* none, or one that passes */
+        return; /* no error, or a temporary error */
     n->kept_error = error.error;
     snprintf(n->kept_text, sizeof n->kept_text, "%s", error.text);
 }

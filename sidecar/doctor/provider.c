@@ -34,7 +34,7 @@ bool provider_value(const char *options, const char *key, char *buf, size_t size
     return false;
 }
 
-/* 0 or 1; -1: no switch */
+/* Returns 0 or 1; -1: not a boolean. */
 static int switched(const char *value)
 {
     static const char *const words[] = {"false", "true", "no", "yes", "off", "on", "0", "1"};
@@ -55,13 +55,13 @@ static uint64_t unit_ns(char letter, bool time)
     switch (letter) {
     case 'D': return time ? 0 : 86400 * NS_PER_S;
     case 'H': return time ? 3600 * NS_PER_S : 0;
-    case 'M': return time ? 60 * NS_PER_S : 0; /* months are no time */
+    case 'M': return time ? 60 * NS_PER_S : 0; /* months are not supported */
     case 'S': return time ? NS_PER_S : 0;
     default: return 0;
     }
 }
 
-/* One "12.5S"; moves @text on. */
+/* Parses one part, such as "12.5S", and advances @text. */
 static bool one_part(const char **text, bool time, uint64_t *sum_ns)
 {
     uint64_t whole = 0, fraction = 0, scale = 1, unit;

@@ -31,7 +31,7 @@ json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret
         return NULL;
     }
     *ret_age_s = (long long)time(NULL) - number_of(s, "written");
-    /* Three renewals are missing. Wall time, so that a clock set back is no accusation. */
+    /* The file is old after three missed renewals. A wall clock that was set back does not make it old. */
     *ret_answers = *ret_age_s <= (long long)(3 * c->timing.renew_ns / LEASE_NS_PER_S) + 2;
     return s;
 }
