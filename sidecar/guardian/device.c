@@ -166,8 +166,7 @@ int device_open(const char *device, const char *run_dir, uint32_t least_s, struc
                 enum device_state *ret_state)
 {
     char mark[PATH_MAX];
-    bool inherited =
-        is_marked(run_dir, device); /* already running: keep the mark, or it is never fed again */
+    bool inherited = is_marked(run_dir, device); /* already running: only the mark lets us feed it */
 
     mark_path(run_dir, mark);
     if (!inherited && fsio_replace(mark, device, strlen(device), 0600, false) < 0) {

@@ -13,10 +13,8 @@
 #include <stdbool.h>
 
 #define UNIT_RECORD      "unit.cgroup"
-#define UNIT_ENVIRONMENT "controller.env" /* in run_dir: the lease variables for the unit */
-#define UNIT_GATE                                                                                            \
-    "only-galera-lease-starts-it" /* systemd shows this name when it does not start the unit                 \
-                                   */
+#define UNIT_ENVIRONMENT "controller.env"              /* in run_dir: the lease variables for the unit */
+#define UNIT_GATE        "only-galera-lease-starts-it" /* systemd shows this name if it refuses a start */
 
 /* False: the controller is not a unit. */
 bool unit_cgroup(const char *run_dir, char *ret_path, unsigned size);
