@@ -128,7 +128,7 @@ static bool end_controller(const struct guardian *g, uint64_t patience_ns)
     kill_controller(g);
     enum tree_state state = tree_end(c->run_dir, patience_ns);
 
-    if (state == TREE_LOST)
+    if (tree_any_lost(c->run_dir))
         kill_by_marks(g);
     return state != TREE_RUNNING && !(c->promote_cgroup[0] && cgroup_populated(c->promote_cgroup)) &&
            !unit_lives(c->run_dir);

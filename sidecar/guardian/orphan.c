@@ -36,7 +36,7 @@ static bool end_once(const char *run_dir)
     unit_kill(run_dir);
     enum tree_state state = tree_end(run_dir, ROUND_NS);
 
-    if (state == TREE_LOST)
+    if (tree_any_lost(run_dir))
         kill_marked(marks);
     return state != TREE_RUNNING && !unit_lives(run_dir);
 }

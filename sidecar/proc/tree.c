@@ -83,6 +83,16 @@ enum tree_state tree_look_all(const char *run_dir)
     return worst;
 }
 
+bool tree_any_lost(const char *run_dir)
+{
+    struct tree tree;
+
+    for (unsigned i = 0; i < TREE_MAX; i++)
+        if (tree_look(run_dir, i, &tree) == TREE_LOST)
+            return true;
+    return false;
+}
+
 /*
  * Tells the supervisor to kill the tree. If the supervisor is gone, the standby is already doing that.
  * SIGKILL to the supervisor would also work. But if the standby had just been killed too, no process would

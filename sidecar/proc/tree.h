@@ -16,6 +16,7 @@
  * Any process, any thread. Only tree_end() blocks.
  */
 #include <signal.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "util/clocks.h"
@@ -28,8 +29,8 @@
 enum tree_state {
     TREE_NONE,    /* nothing was started in this boot, or its record could not be written */
     TREE_STOPPED, /* nothing is left */
+    TREE_LOST,    /* both supervisors were killed from outside: their descendants may still run */
     TREE_RUNNING,
-    TREE_LOST, /* both supervisors were killed from outside: their descendants may still run */
 };
 
 struct tree {
@@ -40,8 +41,9 @@ struct tree {
 enum tree_state tree_look(const char *run_dir, unsigned part, struct tree *ret_tree);
 enum tree_state tree_look_at(const char *path, struct tree *ret_tree);
 
-/* The worst of all parts. */
+/* The worst of all parts. A running part is the worst: it must be waited for. */
 enum tree_state tree_look_all(const char *run_dir);
+bool tree_any_lost(const char *run_dir);
 
 /* Orders one tree, or all of run_dir, to be killed: SIGKILL to everything in it, until nothing is left. */
 void tree_kill(const struct tree *tree);

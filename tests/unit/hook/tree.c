@@ -157,6 +157,28 @@ static void test_output(void **state)
     assert_int_equal(tree_end(home, 5 * S), TREE_STOPPED);
 }
 
+static void test_a_lost_part_hides_no_running_one(void **state)
+{
+    const uint64_t gone = kill_identity_of(getpid(), 1); /* this process did not start then */
+    char path[512];
+    struct tree tree;
+
+    (void)state;
+    start(forms[2].body);
+    snprintf(path, sizeof path, "%s/" TREE_RECORD "1", home);
+    int fd = tree_record_open(path);
+
+    assert_int_equal(tree_record_running(fd, path, &(struct tree){gone, gone}), 0);
+    close(fd);
+    enum tree_state before = tree_look_all(home);
+
+    assert_true(tree_any_lost(home));
+    assert_int_equal(tree_end(home, 5 * S), TREE_LOST);
+    unlink(path);
+    assert_int_equal(before, TREE_RUNNING);
+    assert_int_equal(tree_look(home, 0, &tree), TREE_STOPPED);
+}
+
 int hook_tree(void)
 {
     const struct CMUnitTest tests[] = {
@@ -167,6 +189,7 @@ int hook_tree(void)
         cmocka_unit_test(test_both_killed),
         cmocka_unit_test(test_never_two),
         cmocka_unit_test(test_output),
+        cmocka_unit_test(test_a_lost_part_hides_no_running_one),
     };
 
     return cmocka_run_group_tests_name("tree", tests, NULL, NULL);
