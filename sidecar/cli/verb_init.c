@@ -124,7 +124,7 @@ static int failed(const struct cli_options *o, int r, bool late, bool password, 
         return CLI_FAILED;
     case SCHEMA_BAD_PLAN:
         fprintf(stderr, "galera-lease: lease name, user, host or password contains characters that are not "
-                        "allowed in SQL: nothing was changed\n");
+                        "allowed. init takes printable ASCII only: nothing was changed\n");
         return CLI_USAGE;
     default: break;
     }

@@ -80,7 +80,7 @@ static enum outcome take_line(struct reading *r, char *line, size_t length)
 {
     r->line++;
     if (length == 0 || line[length - 1] != '\n')
-        return unusable(r, "the recording is cut off in this line");
+        return unusable(r, "the trace is cut off in this line");
     line[length - 1] = '\0';
     if (strlen(line) != length - 1)
         return unusable(r, "this line contains a zero byte");
@@ -108,7 +108,7 @@ static enum outcome read_file(struct reading *r, FILE *f)
         if (length == 0)
             break;
         outcome = length == sizeof line && line[length - 1] != '\n'
-                      ? (r->line++, unusable(r, "this line is too long for a recording"))
+                      ? (r->line++, unusable(r, "this line is too long for a trace"))
                       : take_line(r, line, length);
     }
     if (outcome == AS_RECORDED && ferror(f))

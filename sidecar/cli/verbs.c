@@ -32,7 +32,7 @@ static const struct cli_verb verbs[] = {
      "run the sidecar of this host as a service, also after a boot"},
     {"disable", "clSupD", 10, verb_disable, "undo enable: the controller moves to another member"},
     {"run", "clRCVj", 0, verb_run, "run the sidecar until SIGTERM; --check-config: check its files"},
-    {"replay", "Ej", 0, verb_replay, "replay a recording through the core, and compare the results", "FILE"},
+    {"replay", "Ej", 0, verb_replay, "replay a trace through the core, and compare the results", "FILE"},
     {"version", "j", 0, verb_version, "the version of this program"},
 };
 

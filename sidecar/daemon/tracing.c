@@ -19,9 +19,9 @@ static struct node *running; /* for the assertion handler */
 static const char *error_text(int error)
 {
     switch (error) {
-    case -EINVAL: return "this is no recording, or not a file of this user: give another name";
+    case -EINVAL: return "this is no trace, or not a file of this user: give another name";
     case -EEXIST:
-        return "with .1 after this name there is no recording, or a file of another user: give another name";
+        return "with .1 after this name there is no trace, or a file of another user: give another name";
     case -EWOULDBLOCK: return "another sidecar records in this file";
     default: return strerror(-error);
     }

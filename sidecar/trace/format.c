@@ -57,8 +57,7 @@ int trace_header_parse(const char *line, struct trace_header *ret, struct trace_
     int r = fields_parse(line, &text, header, NULL, ret, ret_error);
 
     if (r == 0 && ret->format != FORMAT)
-        return fields_fail(line, line + sizeof first - 1, "this recording has an unsupported format",
-                           ret_error);
+        return fields_fail(line, line + sizeof first - 1, "this trace has an unsupported format", ret_error);
     return r;
 }
 

@@ -186,7 +186,7 @@ enum replay_result replay_line(struct replay *r, const char *line, struct replay
     if (trace_is_header(line))
         return take_header(r, line, e);
     switch (r->expects) {
-    case REPLAY_HEADER: return damaged("this is not a recording: it does not begin with a segment", 0, e);
+    case REPLAY_HEADER: return damaged("this is not a trace: it does not begin with a segment", 0, e);
     case REPLAY_STATE: return take_state(r, line, e);
     case REPLAY_OTHER: return REPLAY_OK;
     case REPLAY_OVER: return damaged("a line after the end", 0, e);
@@ -207,8 +207,8 @@ enum replay_result replay_line(struct replay *r, const char *line, struct replay
 enum replay_result replay_end(struct replay *r, struct replay_error *e)
 {
     switch (r->expects) {
-    case REPLAY_HEADER: return damaged("this is not a recording: it is empty", 0, e);
-    case REPLAY_STATE: return damaged("the recording is cut off: a segment has no state", 0, e);
+    case REPLAY_HEADER: return damaged("this is not a trace: it is empty", 0, e);
+    case REPLAY_STATE: return damaged("the trace is cut off: a segment has no state", 0, e);
     case REPLAY_STEPS: r->cut_short++; return finish_step(r, true, e);
     case REPLAY_OTHER:
     case REPLAY_OVER: break;

@@ -147,7 +147,7 @@ class Sidecar:
             return json.loads(done.stdout)
         said = json.loads(done.stdout or "{}")
         # A write that a signal ended leaves half a line; what stands before it was compared.
-        if self.process.returncode in (-signal.SIGKILL, -signal.SIGABRT) and said.get("what") == "the recording is cut off in this line":
+        if self.process.returncode in (-signal.SIGKILL, -signal.SIGABRT) and said.get("what") == "the trace is cut off in this line":
             return said
         again = subprocess.run([str(self.binary), "replay", str(self.trace)], capture_output=True, text=True, timeout=60)
         raise AssertionError(f"{self.name}: replay: exit {done.returncode}: {again.stdout}{again.stderr}")

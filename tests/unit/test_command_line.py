@@ -143,8 +143,8 @@ LINES = [
     (("replay", "a", "--json", "--scenario"), "galera-lease replay: --scenario cannot be used with --json\n"),
     (("replay", "/nowhere"), "/nowhere: No such file or directory\n"),
     (("replay", "/"), "/: Is a directory\n"),
-    (("replay", "/dev/null"), "/dev/null: this is not a recording: it is empty\n"),
-    (("replay", "/etc/passwd"), "/etc/passwd:1: this is not a recording: it does not begin with a segment\n"),
+    (("replay", "/dev/null"), "/dev/null: this is not a trace: it is empty\n"),
+    (("replay", "/etc/passwd"), "/etc/passwd:1: this is not a trace: it does not begin with a segment\n"),
     (("init", "--lease", "a", "--socket"), "galera-lease init: option '--socket' requires an argument\n"),
 ]
 

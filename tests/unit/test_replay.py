@@ -76,7 +76,7 @@ def test_goes_on_after_a_kill(recording):
     code, out, err = run("replay", str(recording.trace))
     line = recording.trace.read_text().count("\n") + 1
     assert (code, out) == (2, "")
-    assert re.fullmatch(rf"{recording.trace}:{line}: the recording is cut off in this line; the \d+ steps before it: all as recorded\n", err)
+    assert re.fullmatch(rf"{recording.trace}:{line}: the trace is cut off in this line; the \d+ steps before it: all as recorded\n", err)
     recording.start().stop()
     code, out, err = run("replay", str(recording.trace))
     assert code == 0 and "3 segments, 0 gaps: all as recorded\n  1 run did not finish: killed, or still running\n" in out, out + err
@@ -120,5 +120,5 @@ def test_a_file_that_is_no_recording_is_left_alone(recording):
     recording.trace.write_text("important\n")
     process = subprocess.run([str(BINARY), "run", "--config", str(recording.config), "--trace", str(recording.trace)],
                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=10)
-    assert process.returncode == 2 and "not started: this is no recording, or not a file of this user: give another name" in process.stderr
+    assert process.returncode == 2 and "not started: this is no trace, or not a file of this user: give another name" in process.stderr
     assert recording.trace.read_text() == "important\n"

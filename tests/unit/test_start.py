@@ -134,11 +134,11 @@ def test_history_that_no_database_took_is_counted_at_the_end(sidecar):
 
 
 def test_a_recording_replaces_nothing_that_is_none(sidecar):
-    """FILE.1, too, is where a recording goes: what stands there is looked at before anything is written."""
+    """FILE.1, too, is where a trace goes: what stands there is looked at before anything is written."""
     config, folder = sidecar[0], sidecar[0].parent
     (folder / "trace.1").write_text("of somebody\n")
     done = run("run", "--config", str(config), "--trace", str(folder / "trace"))
-    assert done[0] == 2 and "with .1 after this name there is no recording" in done[2], done
+    assert done[0] == 2 and "with .1 after this name there is no trace" in done[2], done
     assert (folder / "trace.1").read_text() == "of somebody\n" and not (folder / "trace").exists()
 
 

@@ -20,7 +20,7 @@
 #define PATIENCE (10 * LEASE_NS_PER_S)
 #define WIDE     (64u << 20) /* a bound that is not reached */
 
-extern char path[96], old_path[100]; /* the recording, and what came before it; each test has its own */
+extern char path[96], old_path[100]; /* the trace, and what came before it; each test has its own */
 
 /* Around each test. */
 int setup(void **state);

@@ -1,11 +1,11 @@
-/* What replay says of a recording that was changed or cut, or that another core made. */
+/* What replay says of a trace that was changed or cut, or that another core made. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "kit.h"
 
-/* One change to a recording of 200 steps, and what replay says. */
+/* One change to a trace of 200 steps, and what replay says. */
 static void test_changes(void **state)
 {
     static const struct {
@@ -18,9 +18,9 @@ static void test_changes(void **state)
         {"answer=row", "answer=maybe", REPLAY_DAMAGED, "this is no value for the field"},
         {"tick at=", "tock at=", REPLAY_DAMAGED, "there is no such event"},
         {"state build=", "state of=", REPLAY_DAMAGED, "this state is of another build"},
-        {"segment format=1", "segment format=2", REPLAY_DAMAGED, "this recording has an unsupported format"},
+        {"segment format=1", "segment format=2", REPLAY_DAMAGED, "this trace has an unsupported format"},
         {"segment format=1", "sediment format=1", REPLAY_DAMAGED,
-         "this is not a recording: it does not begin with a segment"},
+         "this is not a trace: it does not begin with a segment"},
         {"\nend\n", "\nend\nend\n", REPLAY_DAMAGED, "a line after the end"},
         {"start at=1s", "  READ op=1\nstart at=1s", REPLAY_DAMAGED, "a command without an event"},
         {"result=stopped", "result=failed", REPLAY_DIFFERS, NULL},
