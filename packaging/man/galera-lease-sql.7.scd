@@ -2,13 +2,13 @@ galera-lease-sql(7)
 
 # NAME
 
-galera-lease-sql - the database side of galera-lease: what to look at, what to call, and the guard
+galera-lease-sql - the views, procedures and guard of galera-lease
 
 # DESCRIPTION
 
-All that sidecars, people and controllers share stands in the schema *galera_lease* of the Galera cluster. *galera-lease init*
-makes it; *galera-lease init --print-sql* shows all of it for somebody else to run. Everything here works from any node and
-with any client. Times are UTC and only for people: nothing is decided by them.
+Sidecars, operators and controllers share the schema *galera_lease* in the Galera cluster. *galera-lease init* creates it. *galera-lease
+init --print-sql* prints the SQL for an administrator to run. Everything here works on any node and with any client. Times are UTC and only for
+display: no decision depends on them.
 
 # VIEWS
 
@@ -22,16 +22,16 @@ with any client. Times are UTC and only for people: nothing is decided by them.
 	hold_reason.
 
 *galera_lease.requests*
-	What people asked for: id, at, lease, action, target, hold_s, who, reason, standing (*open*, *claimed*, *done*, *refused*,
-	*unknown*), member (who acted), outcome, finished_at. *unknown*: the sidecar that had begun it ended before it wrote down what came
-	of it. Its next start says so, and nothing more can be said: look into the history before you ask again.
+	One row for each request: id, at, lease, action, target, hold_s, who, reason, standing (*open*, *claimed*, *done*, *refused*, *unknown*),
+	member (who acted), outcome, finished_at. *unknown* means that the sidecar began the request, but exited before it stored the outcome. Its next
+	start sets this value. Read the history before you repeat the request.
 
 *galera_lease.history*
-	What happened, what was asked and what was answered, in the order of time: at, lease, epoch, member, what, reason, who, number (the
-	order within one moment). Where the history is long, ask with a condition on _lease_ and _at_: without one the server puts all of it in order first.
+	Events, requests and outcomes in time order: at, lease, epoch, member, what, reason, who, number (the order within one moment). Filter a long
+	history by _lease_ and _at_. Otherwise the server sorts all of it first.
 
 *galera_lease.alarms*
-	What somebody must look at, until it is acknowledged: at, lease, epoch, member, what, reason.
+	Alarms that are not yet acknowledged: at, lease, epoch, member, what, reason.
 
 ```
 SELECT name, standing, epoch, comment FROM galera_lease.controllers WHERE lease = 'cmon';
@@ -41,9 +41,8 @@ SELECT at, member, what, reason, who FROM galera_lease.history WHERE lease = 'cm
 
 # ASKING
 
-A procedure writes a request and answers with its id; the leader claims it, acts, and writes the outcome. Who asked is the account
-that called (and from which host), also where a role gave the right. Called inside a transaction, a request is seen by
-the leader only after COMMIT.
+A procedure writes a request and returns its id. The leader claims the request, acts, and writes the outcome. The request names the calling
+account and its host, even if the privilege came from a role. If you call it in a transaction, the leader sees the request only after COMMIT.
 
 *switchover(*_lease_*,* _member_*,* _reason_*)*
 	The leader stops its controller and hands the lease to that member. Refused if the member was never seen, leads already, has ended, or
@@ -51,30 +50,29 @@ the leader only after COMMIT.
 	and who could lead instead.
 
 *step_down(*_lease_*,* _reason_*)*
-	The leader stops its controller and gives the lease away; anybody else may take it. Like a switchover, this also ends a start: a
-	promote hook that runs, or hangs, is killed.
+	The leader stops its controller and releases the lease. Any other member may take it. Like a switchover, this also aborts a start: it kills a
+	running or hanging promote hook.
 
 *hold(*_lease_*,* _seconds_*,* _reason_*)*
 	The leader lengthens its lease for maintenance: 1 to 86400 whole seconds, with a reason. While its promote hook runs this waits,
 	as does *unhold*.
 
 *unhold(*_lease_*)*
-	Ends a hold before its time.
+	Ends a hold early.
 
 *alarm_ack(*_lease_*,* _reason_*)*
 	Acknowledges the open alarms of the lease. Works without any sidecar, and also while nobody leads. Acts at once; the outcome says
 	how many there were.
 
 *release_stopped(*_lease_*,* _epoch_*,* _reason_*)*
-	Break-glass: _you_ say that the controller of this epoch is stopped, and the lease is freed. If it was not, two controllers run. It does
-	not look whether a sidecar lives, as *galera-lease release* does: prefer that one. Acts at once, and only if the lease is held
-	with that epoch (the view _leader_ has it): with another one the outcome says so, and nothing is changed. A lease that nobody holds is an
-	error.
+	For emergencies: _you_ declare that the controller of this epoch is stopped, and the lease is freed. If you are wrong, two controllers run.
+	Prefer *galera-lease release*, which checks for a live sidecar; this procedure does not. It acts at once, and only if the lease is held with
+	that epoch (see the view _leader_). With another epoch nothing changes, and the outcome says so. A call for a free lease is an error.
 
 *forget_member(*_lease_*,* _member_*,* _reason_*)*
-	Takes a member that is gone for good out of the list. Acts at once, and is no request: no leader has to do anything. Refused if the member
-	lives (its heartbeat is watched for some seconds), if it holds the lease, and if it remembers a higher epoch than the lease has. The reason may be
-	empty, and has at most 200 characters.
+	Removes a permanently retired member from the list. It acts at once, without a request to the leader. It watches the heartbeat for some seconds,
+	and refuses if the member is alive. It also refuses if the member holds the lease, or remembers a higher epoch than the lease has. The reason
+	may be empty, and has at most 200 characters.
 
 *request_outcome(*_id_*)*
 	The row of *requests* with that id, read after everything that was committed before on any node.
@@ -88,15 +86,15 @@ CALL galera_lease.alarm_ack('cmon', 'restored on purpose');
 CALL galera_lease.release_stopped('cmon', 42, 'its host is switched off');
 ```
 
-A mistake ends in error 1644 (SQLSTATE 45000) with a text that begins with the name of the procedure and says what to do. Reasons are
-one line of at most 255 characters.
+A wrong call fails with error 1644 (SQLSTATE 45000). The message begins with the procedure's name and says what to do. A reason is one line of at
+most 255 characters.
 
 # EVENTS AND ALARMS
 
-What stands under _what_ in the history, and as the event of webhooks (see *galera-lease.conf*(5); there *promoting*, *leading*, *demoting*
-and *fenced* are *role*). *ALARM* marks what stays open until
-somebody acknowledges it, with *galera-lease alarm ack* or *alarm_ack*; acknowledging changes nothing else. The view *history* puts "ALARM: "
-before them, and "asked: " or "answered: " before a request.
+These names appear in the history column _what_, and as webhook events (*galera-lease.conf*(5)). Webhooks
+report *promoting*, *leading*, *demoting* and *fenced* as *role*. An event marked *ALARM* stays open until you acknowledge it with *galera-lease
+alarm ack* or *alarm_ack*. That changes nothing else. The view *history* puts "ALARM: " before an alarm, and "asked: " or "answered: " before a
+request.
 
 ## Events
 
@@ -110,30 +108,30 @@ before them, and "asked: " or "answered: " before a request.
 	Its controller runs.
 
 *starting*
-	The controller runs, and *check* or *health_url* does not answer well yet. It may take *start_timeout* for that (*galera-lease.conf*(5)).
+	The controller runs, but *check* or *health_url* does not report healthy yet. This may take *start_timeout* (*galera-lease.conf*(5)).
 
 *started*
-	... and now both answer well.
+	Both now report healthy.
 
 *start-timeout*
-	... or the time ran out: the controller was stopped, and another member may lead. See the log of that host for what the
-	controller waited for; if it only needs longer, raise *start_timeout*.
+	The controller did not become healthy in time. It was stopped, and another member may lead. See that host's log for what the controller waited
+	for. If it only needs more time, raise *start_timeout*.
 
 *demoting*
 	It stops its controller; the reason says why.
 
 *fenced*
-	Its controller is stopped by force, by the guardian; the reason says why. Look into the log of that host. It follows again, by itself,
-	once the stop is confirmed and the database says that the lease is gone. Where the sidecar was dead (reason *sidecar-died*, or what the
-	guardian's hooks get, see *galera-lease.conf*(5)) the next start on that host tells it, under the time when it happened.
+	The guardian stops the controller by force. See the reason and that host's log. The member becomes a follower again once the stop is confirmed
+	and the database shows that the lease is gone. If the sidecar was dead, its next start reports the event with the original time. The reason is
+	then *sidecar-died*, or another that the guardian's hooks get (*galera-lease.conf*(5)).
 
 *stopped*
 	The check hook has confirmed that the controller is stopped. Also at each start of a sidecar.
 
 *unstopped*
-	The demote hook ended and the check hook does not confirm the stop: the guardian fences until it does (_fence-unconfirmed_ in the log).
-	The lease is kept for as long as the sidecar lives and the database confirms; else it runs out, another member starts its controller, and
-	*two run*. If it does not come to an end, stop the controller by hand, at once, and mend the hooks.
+	The demote hook ended, but the check hook does not confirm the stop. The guardian fences until it does (_fence-unconfirmed_ in the log). The
+	member keeps the lease while the sidecar is alive and the database confirms renewals. Otherwise the lease expires, another member takes over,
+	and *two controllers run*. If this state lasts, stop the controller by hand at once, and fix the hooks.
 
 *released*
 	The lease was given back; another member may take it at once.
@@ -142,23 +140,23 @@ before them, and "asked: " or "answered: " before a request.
 	The lease is no longer this member's, and its controller is stopped by force. *ALARM* with the reasons twin and row-missing.
 
 *hold*, *unhold*
-	The database has confirmed a longer lease; leases are as long as configured again.
+	The database has confirmed a longer lease (hold), or the lease has its configured length again (unhold).
 
 *rogue*
 	*ALARM*: the controller ran on a member that does not lead, and was stopped. Find out who starts it: systemd at boot (see
 	_controller_unit_), a cron job, a person.
 
 *regression*
-	*ALARM*: the epoch or the counter in the database went back, or a member remembers a higher epoch: committed work was lost, in a
-	crash, a restore, or a bootstrap from a stale node. The lease goes on above everything remembered; look at what the controller lost:
-	*MAINTENANCE* in *galera-lease*(1).
+	*ALARM*: the epoch or the counter in the database went back, or a member remembers a higher epoch. Commits were lost in a crash, a restore, or a
+	bootstrap from a stale node. The lease continues above all remembered epochs. Check what the controller lost; see *MAINTENANCE*
+	in *galera-lease*(1).
 
 *no-row*
-	*ALARM*: the row of the lease does not exist. Nobody leads; when you know why it is gone, *galera-lease init* makes it again.
+	*ALARM*: the lease row does not exist, so there is no leader. Find out why. Then run *galera-lease init* to create it again.
 
 *double*
-	*ALARM*: another live sidecar bears this member's name, often after a host was cloned. The newcomer ends with exit code 6: give it a
-	name of its own (_member_); when its sidecar and guardian have ended, remove the file _state_ in its _state_dir_, and nothing else there.
+	*ALARM*: another live sidecar has this member's name, often because a host was cloned. The newer sidecar exits with code 6. Give it its own
+	name (_member_). After its sidecar and guardian have exited, remove only the file _state_ from its _state_dir_.
 
 *forgotten*
 	This member was taken out of the list with *forget*. The reason says by whom, and why.
@@ -169,7 +167,7 @@ before them, and "asked: " or "answered: " before a request.
 ## Reasons
 
 *none*
-	There is nothing to say.
+	No reason applies.
 
 *start*
 	The sidecar started.
@@ -184,10 +182,10 @@ before them, and "asked: " or "answered: " before a request.
 	The holder did not renew for a whole ttl: it, its host or its network is gone. Look at that host.
 
 *step-down*
-	Somebody asked the leader to give the lease away.
+	An operator asked the leader to release the lease.
 
 *switchover*
-	Somebody named another leader.
+	An operator named another leader.
 
 *shutdown*
 	The sidecar was told to end.
@@ -197,12 +195,12 @@ before them, and "asked: " or "answered: " before a request.
 	*galera-lease check*.
 
 *lost*
-	The row says that somebody else, or nobody, holds the lease. Expected after a frozen or cut off host comes back; else ask who wrote
-	the row.
+	The row shows that the lease is free or has another holder. This is expected when a frozen or disconnected host returns. Otherwise, find out who
+	wrote the row.
 
 *twin*
-	The row has this holder's mark and a counter that it never wrote: a second sidecar acts with the same memory, as a copied
-	_state_dir_ or a cloned guest has it. Stop one of them; when its guardian has ended too, remove the file _state_ in its _state_dir_.
+	The row has this holder's nonce, but a counter that it never wrote. A second sidecar uses the same state, from a copied _state_dir_ or a cloned
+	guest. Stop one of them. After its guardian has exited, remove the file _state_ from its _state_dir_.
 
 *row-missing*
 	The row of the lease is gone: dropped, or lost with the schema.
@@ -224,16 +222,16 @@ before them, and "asked: " or "answered: " before a request.
 	hook cannot tell.
 
 *guardian*
-	The guardian died again and again, or had to stop the controller. Look for who kills it, and at the log.
+	The guardian died repeatedly, or had to stop the controller. Read the log, and find out what kills it.
 
 *rogue*
 	A controller ran although this member does not lead.
 
 *hold*
-	Somebody asked for a longer lease, or for its end.
+	An operator started or ended a hold.
 
 *double*
-	Another live sidecar bears this member's name.
+	Another live sidecar has this member's name.
 
 # ROLES
 
@@ -248,13 +246,13 @@ before them, and "asked: " or "answered: " before a request.
 |  galera_lease_controller
 :  call *guard*; look at nothing
 
-Nobody has a right on the tables _epoch_ and _guard_, nor writes to _writer_: triggers and procedures do that with the rights of
-*galera_lease_owner@localhost*, a locked account that nobody can log in as.
+No role has privileges on the tables _epoch_ and _guard_, or may write to _writer_. Triggers and procedures access them
+as *galera_lease_owner@localhost*. That account is locked against logins.
 
-By default Galera replicates the text of each statement too, for people who read a binary log. Sidecars leave it out of what they write, through the
-procedure *log_less*: else it would be more than half of all that they replicate. The procedure needs BINLOG ADMIN, which *init* grants to its owner only.
-Without the procedure the lease works as well, but three sidecars replicate 5 kB/s instead of 2 kB/s. That is so where the administrator may not
-grant this right, and on a schema of an earlier version until *init* has run again.
+By default, Galera also replicates the text of each statement, for readers of the binary log. That text would be more than half of what sidecars
+replicate, so they turn it off with the procedure *log_less*. The procedure needs BINLOG ADMIN, which *init* grants only to its owner. The lease
+also works without it, but three sidecars then replicate 5 kB/s instead of 2 kB/s. This happens if the administrator may not grant the privilege,
+and on an older schema until you run *init* again.
 
 ```
 CREATE USER alice@'%' IDENTIFIED BY 'correct horse';
@@ -265,13 +263,12 @@ GRANT galera_lease_controller TO cmon@'%';
 SET DEFAULT ROLE galera_lease_controller FOR cmon@'%';
 ```
 
-A role that is granted and no default does nothing until the account says SET ROLE.
+A granted role that is not the default role has no effect until the account runs SET ROLE.
 
-The account of the sidecars is made by *init*: @localhost if all endpoints are unix sockets; else from everywhere, which *--account-host*
-narrows. An account that an earlier run made for other hosts stays until it is dropped, with the password it had; and the server takes the
-narrowest that fits. The password of an account that is there is changed by *init --change-password* only, also for the sidecars of other
-leases that use it. The roles belong to who ran *init* first; another
-administrator needs, once:
+The verb *init* creates the sidecars' account. It is @localhost if all endpoints are unix sockets. Otherwise it allows any host, unless you
+give *--account-host*. An account that an earlier run created for other hosts stays, with its password, until you drop it. The server uses the
+most specific match. Only *init --change-password* changes the password of an existing account. That also affects other leases that use the
+account. The roles belong to the administrator who first ran *init*. Another administrator needs this grant once:
 
 ```
 GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION;
@@ -279,8 +276,8 @@ GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION;
 
 # THE GUARD
 
-A controller that is cut off, or frozen and thawed, may still have work on its way when another one leads. The guard keeps that work out
-of the database.
+A controller that was disconnected or frozen may still have writes in flight when another one leads. The guard keeps those writes out of the
+database.
 
 *guard(*_lease_*,* _epoch_*)*
 	Inside a transaction: it may commit only while the lease has this epoch. The epoch is the one that the controller was started
@@ -300,7 +297,7 @@ that row, and the takeover changes it. So a stale transaction fails even on a no
 [[ *Error*
 :- *Meaning*
 |  1452
-:  the epoch is over (or not born): stop working
+:  the epoch is over, or has not begun: stop working
 |  1213, at any statement or the COMMIT
 :  the epoch ended meanwhile, or an ordinary conflict: roll back, begin again; if the epoch is over, 1452 follows
 |  1644
@@ -318,9 +315,8 @@ writes of this connection fail with 1792. So a program that ignores the error do
 guard with it: if autocommit is on, each statement that follows commits by itself, unguarded. Where a trigger of your own calls *guard*, only the
 statement fails and the transaction stays open: then ROLLBACK.
 
-A guarded transaction that idles is ended after five seconds (idle_write_transaction_timeout of the session, which the guard sets unless
-it is 1 to 5 already): as long as it is open, a takeover through the same node must wait. A takeover through another node
-aborts it.
+The server aborts a guarded transaction after five idle seconds. The guard sets the session's idle_write_transaction_timeout for that, unless it
+is already 1 to 5. A takeover through the same node must wait while the transaction is open. A takeover through another node aborts it.
 
 # PROTECTED TABLES
 
@@ -332,24 +328,24 @@ lease, the takeover itself gives the new epoch to that member's accounts, in the
 the epoch that is over, in every connection, also new ones.
 
 *allow_writer(*_user_*,* _lease_*,* _member_*)*
-	This account is that of the controller beside this member. The user name alone, without the host. If the member leads now, its
-	account has the present epoch at once.
+	Assigns this account to this member's controller. Give the user name without the host. If the member leads now, the account gets the current
+	epoch at once.
 
 *exempt_writer(*_user_*,* _lease_*)*
 	This account writes without a guard: for people, backups, other programs.
 
 *forget_writer(*_user_*,* _lease_*)*
-	This account writes no more.
+	This account may no longer write.
 
 *protect_table(*_schema_*,* _table_*,* _lease_*)*
-	Makes the three triggers. From then on only accounts that are named may write to the table. It runs with the caller's rights, on
-	a table in use: DDL, which makes Galera abort transactions that are using the table. The caller needs the rights to make triggers with
-	another definer and to grant TRIGGER on the table (such as SUPER, and GRANT OPTION). May be repeated.
+	Creates the three triggers. From then on, only registered accounts may write to the table. You can call it on a table in use, but it is DDL:
+	Galera aborts transactions that use the table. It runs with the caller's privileges. The caller must be allowed to create triggers with another
+	definer, and to grant TRIGGER on the table (for example SUPER and GRANT OPTION). You can repeat it.
 
 *unprotect_table(*_schema_*,* _table_*)*
 	Removes them.
 
-These five are an administrator's: no role may call them.
+Only an administrator may call these five procedures. No role includes them.
 
 ```
 CALL galera_lease.allow_writer('cmon_node1', 'cmon', 'node1');
@@ -359,8 +355,8 @@ CALL galera_lease.protect_table('app', 'job', 'cmon');
 CALL galera_lease.unprotect_table('app', 'job');
 ```
 
-Errors: as those of *guard*, and 1644 where the account is named nowhere, its member has not led yet, or the connection wrote for an
-earlier epoch.
+The errors are those of *guard*. Error 1644 also occurs if the account is not registered, its member has not led yet, or the connection wrote in
+an earlier epoch.
 
 # LIMITS
 
@@ -368,13 +364,13 @@ The guard protects what is in the database, and nothing else: a stale controller
 
 An epoch ends when the next one begins, not when the lease is released or runs out.
 
-Guarded is what carries the guard. A transaction that calls neither *guard* nor writes to a protected table is not looked at. TRUNCATE and other
-DDL, and rows that a foreign key's CASCADE changes, run no triggers: give controllers no right to DROP or ALTER protected tables.
+A transaction is guarded only if it calls *guard* or writes to a protected table. TRUNCATE, other DDL and a foreign key's CASCADE run no
+triggers. Do not allow controllers to DROP or ALTER protected tables.
 
-One account for two hosts is not told apart: both would have the epoch of the member that it is named for. On one host, an old and a new
-controller have the same account; there the confirmed stop comes first, and a connection stays with the epoch of its first
-guarded write: a statement that a dead process left unread on a connection that had never written could still commit. A proxy that keeps
-server connections must reset them between clients, or a restarted controller meets 1644 until they are closed.
+The guard cannot distinguish two hosts that share an account. Both get the epoch of the account's member. On one host, the old and the new
+controller share an account. There the stop is confirmed first, and a connection keeps the epoch of its first guarded write. One gap remains: a
+dead process may leave an unread statement on a connection that has never written. That statement can still commit. A proxy that pools server
+connections must reset them between clients. Otherwise a restarted controller gets error 1644 until they are closed.
 
 After RENAME TABLE, and after an online schema change that puts a new table in the place of the old one, call *protect_table* again: a renamed
 table refuses every write until then, and a new one is not protected at all. What is protected:
@@ -383,8 +379,7 @@ table refuses every write until then, and a new one is not protected at all. Wha
 SELECT DISTINCT event_object_schema, event_object_table FROM information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%';
 ```
 
-Whoever holds the accounts' passwords, or may write to _writer_, can write whatever they like: this is a guard against being late, not
-against malice.
+A user who has the accounts' passwords, or may write to _writer_, can bypass the guard. It protects against late writes, not against attacks.
 
 slave_run_triggers_for_rbr must stay NO on every node: one with another value leaves the cluster at the first write to a protected
 table. *protect_table* looks at its own node only. Statement-based replication from elsewhere into a protected table is refused.
