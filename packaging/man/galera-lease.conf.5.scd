@@ -10,28 +10,27 @@ galera-lease.conf - configuration of one galera-lease sidecar
 
 # DESCRIPTION
 
-One file for each lease and host: lines of the form *option = value;*. Texts and durations stand in quotes, numbers and true or false do
-not. A duration is a whole number and its unit, ms, s, m, h or d, or several: "1m30s". A list stands in round brackets, with a comma between two
-entries. Comments begin with # or //. *@include "FILE"*, alone on its line, reads another file; its path is relative to the file in which it stands.
+Each host has one file for each lease. Its lines have the form *option = value;*. Strings and durations need quotes; numbers, true and false do
+not. A duration is a whole number with a unit (ms, s, m, h or d), or several of them: "1m30s". A list has parentheses around it and commas
+between its entries. Comments begin with # or //. *@include "FILE"*, alone on its line, reads another file. The path is relative to the including
+file.
 
-Nothing is guessed over: an option that is not known, that is given twice or whose value does not fit is a mistake. All of
-them are named, with file and line, by *galera-lease run --check-config*; what every option comes to is shown by *galera-lease run
-\--print-config*.
+An unknown option, a repeated option or an invalid value is an error. *galera-lease run --check-config* reports all errors with file and
+line. *galera-lease run --print-config* shows the effective value of every option.
 
-This file, passwords, secrets, certificates and keys may have a byte-order mark and the line ends of Windows. UTF-16 is refused.
+This file, passwords, secrets, certificates and keys may have a byte-order mark and Windows line endings. UTF-16 is refused.
 
-Some values are taken as they stand, with a warning: a blank at either end, an IP address with a leading zero or fewer than four numbers, a password
-with quotes around it or with an invisible character. *galera-lease check* shows these warnings, too.
+Some values are used as written, but cause a warning: a space at either end, an IP address with a leading zero or fewer than four numbers, and a
+password in quotes or with an invisible character. *galera-lease check* also shows these warnings.
 
-A sidecar starts in spite of a few mistakes, because it can lead with them: a certificate or key that cannot be used, a backup in a hook folder, a
-comma that is missing in a list. It says so in its log, and \--check-config refuses them.
+A few errors do not prevent a sidecar from starting and leading: an unusable certificate or key, a backup file in a hook folder, and a missing
+comma in a list. The sidecar logs them, and \--check-config refuses them.
 
 # RELOADING
 
-On SIGHUP a running sidecar reads its file again, also while it leads; the controller is not touched. A file with any mistake changes
-nothing. Of a good one, the options marked *reload* below take effect at once; any other that was changed is named in the log and by
-*galera-lease status*, and keeps its value until the sidecar is started again. The files that *password_file* and the *tls_* options name
-are read at each connect anyway.
+On SIGHUP a sidecar reloads its file, even while it leads. The controller is not affected. If the file has any error, nothing changes. Otherwise
+the options marked *reload* below take effect at once. Other changes need a restart of the sidecar; the log and *galera-lease status* list them.
+The files named by *password_file* and the *tls_* options are read at each connect, without a reload.
 
 # THE LEASE AND ITS MEMBER
 
@@ -39,59 +38,61 @@ are read at each connect anyway.
 	The lease: one name for each controller service, the same on all its hosts. 1 to 63 letters, digits, dots, underscores or dashes.
 
 *member* (default the host name)
-	This member. Must differ between hosts: of two that bear one name the newcomer ends.
+	This member's name. It must differ between hosts. If two sidecars have the same name, the newer one exits.
 
 *address* (default ""; reload)
-	Where people and clients find this host's controller, like "10.0.0.1"; shown in the list. A network, like "10.0.0.0/24", is this host's address in it:
-	so one file serves all hosts.
+	The address of this host's controller, like "10.0.0.1"; shown in the list. A network, like "10.0.0.0/24", means this host's address in that
+	network. One file can then serve all hosts.
 
 *priority* (default 100; reload)
 	Higher leads first, up to 1000; 0 never leads.
 
 *controller_version* (default ""; reload)
-	Of the controller, shown in the list.
+	The controller's version, shown in the list.
 
 *controller_port* (default 0; reload)
-	Of the controller, shown in the list.
+	The controller's port, shown in the list.
 
 *controller_unit* (default "")
-	The controller's systemd unit, like "cmon.service". With it no hooks need to be given: the shipped _hooks/systemd_ is all four. *galera-lease
-	enable* then makes the unit start only where this member leads (*galera-lease*(1), *UNDER SYSTEMD*). With hooks of your own *galera-lease check* looks
-	whether the unit would start at boot, and whether it runs on a member that does not lead.
+	The controller's systemd unit, like "cmon.service". You then need no hooks: the shipped _hooks/systemd_ serves as all four. After *galera-lease
+	enable*, the unit starts only on the leader (*galera-lease*(1), *UNDER SYSTEMD*). If you use your own hooks, *galera-lease check* reports
+	whether the unit would start at boot, or runs on a member that does not lead.
 
 *controller_command* (default "")
-	For a controller that is no unit: a command that runs it in the foreground, like "/usr/sbin/cmon --nodaemon". With it no hooks need to be given,
-	either: the shipped _hooks/process_ is all four. It runs as the sidecar's user and gets none of its environment; a wrapper changes that:
+	For a controller that is not a unit: a command that runs it in the foreground, like "/usr/sbin/cmon --nodaemon". You then need no hooks: the
+	shipped _hooks/process_ serves as all four. The command runs as the sidecar's user, without the sidecar's environment. Use a wrapper to change
+	that:
 	"setpriv --reuid cmon --regid cmon --init-groups env HOME=/var/lib/cmon /usr/sbin/cmon --nodaemon".
 
 # HTTP
 
-_/_ is a page for people: who leads, the members, the last events, holds and alarms. Every member shows it, and it keeps itself up to date. A member without a
-database says so, and shows what it knew and since when. The page loads nothing from elsewhere.
+_/_ is the dashboard. It shows the leader, the members, recent events, holds and alarms. Every member serves it, and it refreshes itself. A
+member that cannot reach the database says so, and shows its last data with their age. The dashboard loads nothing from other sites.
 
 For programs, read only: _/leader_ (200 on the leader until its controller is to be stopped, else 503), _/follower_ (200 on a follower that is well),
 _/health_ (200, or 503 and why), _/status_ (JSON, as *galera-lease status --json*), _/status.json_ (what the page shows, see below), _/metrics_ (for Prometheus, see *METRICS*) and _/redirect_. Other
 methods than GET, HEAD and OPTIONS are refused.
 
 *http_listen* (default "")
-	A numeric address of this host and a port, like "127.0.0.1:8008" or "[::1]:8008"; "0.0.0.0:8008" or "[::]:8008" for all. Anybody who
-	reaches it may ask, and sees who asked for what. Empty: off. A port that cannot be had is tried again every 5 s; the lease does not depend on it.
+	A numeric address of this host and a port, like "127.0.0.1:8008" or "[::1]:8008". Use "0.0.0.0:8008" or "[::]:8008" for all addresses. Empty:
+	off. There is no authentication: every client can see who sent which request. If the port is not available, the sidecar retries every 5 s. The
+	lease is not affected.
 
 *http_tls_cert* (default "")
-	A certificate, and those between it and its authority, as PEM: HTTP goes through TLS. Read again when the file changes.
+	A certificate with its intermediate certificates, as PEM. It turns on TLS for HTTP. The sidecar reloads the file when it changes.
 
 *http_tls_key* (default "")
 	The key of that certificate.
 
 *http_redirect* (default "http://{address}:{port}/")
-	Where _/redirect_ sends a client, so that every host can be the bookmark: {address} and {port} become the leader's *address* and
-	*controller_port*. A user interface elsewhere: "https://{address}:9443/ui/". While nobody leads, or the
-	leader has no *address*, or no *controller_port* where {port} stands, the answer is 503.
+	The target of _/redirect_, so that a bookmark may point to any host. {address} and {port} become the leader's *address* and *controller_port*.
+	Example for a user interface on another port: "https://{address}:9443/ui/". The answer is 503 if there is no leader, or the leader has
+	no *address*. It is also 503 if {port} is used and the leader has no *controller_port*.
 
 ## What the page shows
 
-_/status.json_ has these fields. Texts are as people typed them: escape them before you show them. All times are UTC. The history is read from the database only after
-this route was asked for, every 2 s at most.
+_/status.json_ has these fields. Strings contain raw user input: escape them before you show them. All times are UTC. The sidecar reads the
+history from the database only after a request for this route, and at most every 2 s.
 
 [[ *Field*
 :[ *Meaning*
@@ -105,7 +106,7 @@ this route was asked for, every 2 s at most.
 |  *redirect*
 :  true: _/redirect_ leads to the leader's user interface
 |  *unwell*
-:  why the sidecar is not well, as _/health_ says; empty: it is
+:  why the sidecar is unhealthy, as in _/health_; empty if it is healthy
 |  *database_heard_s*, *members_read_s*, *history_read_s*
 :  how many seconds ago the database answered about the lease, the members and the history; null: never
 |  *members*
@@ -121,7 +122,8 @@ this route was asked for, every 2 s at most.
 
 # METRICS
 
-What _/metrics_ has, each with the prefix *galera_lease_* and the label lease; other labels in braces. What ends in \_total only rises.
+_/metrics_ exports these metrics. Each has the prefix *galera_lease_* and the label lease. Other labels are shown in braces. Names that end
+in \_total are counters.
 
 [[ *Metric*
 :[ *Meaning*
@@ -134,7 +136,7 @@ What _/metrics_ has, each with the prefix *galera_lease_* and the label lease; o
 |  *leader*
 :  1 while this member leads, as _/leader_ says
 |  *healthy*
-:  1 while the sidecar is well, as _/health_ says
+:  1 while the sidecar is healthy, as in _/health_
 |  *unstopped*
 :  1: the controller must be stopped, and its check hook does not confirm it
 |  *epoch*
@@ -166,7 +168,7 @@ What _/metrics_ has, each with the prefix *galera_lease_* and the label lease; o
 |  *hook_failures_total*
 :  {hook}: promote, demote, check and precheck that failed, ran out of time or could not be run (a fence is repeated until the stop is confirmed: *fence-unconfirmed* in the log)
 |  *controller_healthy*
-:  what *health_url* said last of the controller that leads here: 1 or 0; no sample where it is not asked
+:  the last result of *health_url* on the leader: 1 or 0; no sample where it is not polled
 |  *health_answers_total*
 :  {outcome}: answers of *health_url*: healthy, unhealthy
 |  *guardian_up*
@@ -182,7 +184,7 @@ What _/metrics_ has, each with the prefix *galera_lease_* and the label lease; o
 |  *watchdog_fault*
 :  1 while the configured watchdog cannot be used, by _fault_: missing, denied, busy, nowayout, no-magic-close, too-slow, failed, run-dir, untried
 |  *loop_stall_max_seconds*
-:  the longest that one callback kept the event loop
+:  the longest time that one callback blocked the event loop
 |  *loop_lateness_seconds*
 :  histogram: how late the loop's timers were
 |  *database_heard_age_seconds*
@@ -192,11 +194,11 @@ What _/metrics_ has, each with the prefix *galera_lease_* and the label lease; o
 |  *endpoint_failures_total*
 :  {endpoint}: its failures
 |  *endpoint_switches_total*
-:  times that the lease went on through another endpoint
+:  times that the lease switched to another endpoint
 |  *statements_total*
 :  statements sent to the database
 |  *bookkeeping_dropped_total*
-:  heartbeats, history and the like that found no room or no answer
+:  heartbeats, history and similar statements that were dropped: the queue was full, or no answer came
 |  *notices_total*
 :  {receiver, outcome}: notices of the notify hook and the webhooks: delivered, failed, dropped
 |  *notice_retries_total*
@@ -212,38 +214,36 @@ What _/metrics_ has, each with the prefix *galera_lease_* and the label lease; o
 
 ## Alerts
 
-_packaging/prometheus/galera-lease.rules.yml_ has alerts for Prometheus: two members lead, nobody leads, a controller that cannot be stopped, lost commits, a clock that
-is too fast or too slow, and what else an operator must know. Each says what to do. The head of the file says how to use it. The Debian package has it in
-_/usr/share/doc/galera-lease/examples_.
+_packaging/prometheus/galera-lease.rules.yml_ has alerts for Prometheus. They cover two leaders, no leader, a controller that cannot be stopped,
+lost commits, a fast or slow clock, and more. Each alert says what to do. The top of the file explains how to use it. The Debian package installs
+it in _/usr/share/doc/galera-lease/examples_.
 
-A fence after the death of the sidecar is in no metric: *GaleraLeaseMemberDown* tells of the death, and the log of that host of the fence.
+Fencing after the sidecar has crashed is not counted. *GaleraLeaseMemberDown* reports the crash, and that host's log shows the fence.
 
-*regression* lasts only until the next start with an epoch above everything remembered, which may be over before Prometheus asks: the rules use
-*alarms_total*. An alarm in the database stays open until it is acknowledged (*galera-lease alarm ack*): *galera-lease check* ends with 1 while one is open,
-*galera-lease list* shows them, and _events = ("alarm", "unstopped")_ sends them to a webhook.
+The metric *regression* lasts only until the next start with an epoch above all remembered ones. Prometheus may miss it, so the rules
+use *alarms_total*. An alarm in the database stays open until you acknowledge it (*galera-lease alarm ack*). While one is open, *galera-lease
+check* exits with 1, and *galera-lease list* shows it. _events = ("alarm", "unstopped")_ sends alarms to a webhook.
 
 # THE DATABASE
 
 *endpoints* (must be given)
-	Galera nodes in order of preference, 1 to 16: "unix:/path", "host:port", "host" or "[v6-address]:port". First the local socket, then the
-	others. A sidecar keeps two connections to the first and one, the spare, to the second. It has one more to *controller_endpoint* if that is not the first,
-	and needs another one for a short time. With many
-	members that all name the same node second, that one's max_connections must have room for a spare of each; better give
-	each host another order.
+	1 to 16 Galera nodes in order of preference: "unix:/path", "host:port", "host" or "[v6-address]:port". Put the local socket first. A sidecar
+	keeps two connections to the first endpoint, and a spare connection to the second. It keeps one more to *controller_endpoint*, if that is not
+	the first. It sometimes needs another for a short time. If many members list the same node second, its max_connections must allow one spare for
+	each. It is better to give each host a different order.
 
-	How a server is set for other needs does not matter to a sidecar: its sessions have their own character set, _sql_mode_, transactions and
-	limits, whatever the server, the account or _init_connect_ gives them. What a session cannot change, *galera-lease check* names: limits by the
-	hour on the account (_MAX_UPDATES_PER_HOUR_ and the like), _read_only_, _require_secure_transport_ with *tls* = false, a password that has expired.
+	A sidecar sets the character set, _sql_mode_, transaction mode and limits of its own sessions. These override the server, the account
+	and _init_connect_. *galera-lease check* reports what a session cannot change: hourly limits of the account (such
+	as _MAX_UPDATES_PER_HOUR_), _read_only_, _require_secure_transport_ with *tls* = false, and an expired password.
 
 *own_node_first* (default false)
 	true: one list serves all hosts. Each begins with its own node: by the socket, if this host has a database server, else by an endpoint with an address
 	of this host. The others follow in turn. A host without a server leaves out the socket.
 
 *controller_endpoint* (default the first one)
-	Which of them the controller itself uses, written as there. A new epoch must be seen there before the controller is started. So a
-	member that cannot read there is not elected, also when it is the only one left: it could hold the lease, but not start its
-	controller. If no member can read on its endpoint, there is no leader, and *galera-lease list* shows each member's reason. A member that leads already
-	stays leader when this endpoint fails.
+	The endpoint that the controller itself uses, written as in *endpoints*. A new epoch must be visible there before the controller starts. A
+	member that cannot read there could not start its controller. So it is not elected, even if it is the only one left. If this applies to all
+	members, there is no leader, and *galera-lease list* shows each member's reason. A leader keeps leading when this endpoint fails.
 
 *standalone* (default false)
 	true: the one endpoint may be a server without Galera, to try things out. No quorum decides then.
@@ -252,18 +252,18 @@ A fence after the death of the sidecar is in no metric: *GaleraLeaseMemberDown* 
 	Database account of the sidecar; *galera-lease init* makes it.
 
 *password_file* (default "")
-	The file with its password in the first line, the same on every host: *galera-lease init* makes the account with it. It must
-	belong to root or the running user, and group and others may have no permission. A server with a password plugin may ask for small and
-	capital letters, digits and other characters in it. It is read at each connect, so the password may
-	change. Empty: unix_socket authentication, for the OS user of that name, on unix sockets only.
+	The file whose first line is the account's password. The password must be the same on every host; *galera-lease init* creates the account with
+	it. The file must belong to root or the running user. Group and others must have no access. A server with a password plugin may require
+	lowercase and uppercase letters, digits and other characters. The file is read at each connect, so the password may change. Empty: unix_socket
+	authentication, for the OS user of that name, on unix sockets only.
 
 *tls* (default true)
-	false: endpoints on other hosts are spoken to in clear, where anybody may read and change what is said. Unix sockets and loopback do
-	without TLS anyway.
+	false: connections to other hosts are not encrypted, so the traffic can be read and changed on the network. Unix sockets and loopback do not use
+	TLS in either case.
 
 *tls_ca* (default "")
-	Certificates, as PEM, of those who vouch for the database servers. Must be given where endpoints are on other hosts, unless *tls*
-	is false. The server's certificate must be made out for the host as it is written in *endpoints*.
+	CA certificates for the database servers, as PEM. Required for endpoints on other hosts, unless *tls* is false. The server's certificate must be
+	issued for the host as it is written in *endpoints*.
 
 *tls_cert* (default "")
 	This host's own certificate, for servers that ask for one.
@@ -272,19 +272,21 @@ A fence after the death of the sidecar is in no metric: *GaleraLeaseMemberDown* 
 	The key of that certificate.
 
 *history_days* (default 90; reload)
-	The leader clears history that is older, 1 to 36500; alarms only once they are acknowledged. What was asked, by whom and why, stays.
+	The leader deletes history older than this many days, 1 to 36500. It deletes only acknowledged alarms. It keeps requests, with their user and
+	reason.
 
 # TIMES
 
-One knob, *ttl*; all others but *stop_timeout* follow from it and are set only when they must be. A set in which a rule of the lease cannot hold is refused,
-with the arithmetic. After a renewal a leader counts on the lease for a little less than *ttl*, and what belongs to its end is taken from there:
+Usually you set only *ttl*. All other times except *stop_timeout* are derived from it. Values that break a rule of the lease are refused, and the
+error shows the calculation. After a renewal, a leader relies on the lease for a little less than *ttl*. That includes the time to stop the
+controller:
 
 ```
 |- renew -|--- silence ---|- demote_budget -|- kill_budget -|- margin -|
 ^ renewal                 ^ demote hook     ^ fence hook               ^ end
 ```
 
-In _silence_ the database may say nothing, and the controller runs on: a node that dies costs that.
+During _silence_ the controller keeps running even if the database does not answer. The failure of a database node causes such a pause.
 
 [[ from *ttl*
 :- 4s
@@ -323,48 +325,49 @@ In _silence_ the database may say nothing, and the controller runs on: a node th
 :  2s
 :  2s
 
-Between two of these each lies between, in proportion; below 4s and above 20s they are in proportion to the ttl. *galera-lease run
-\--print-config* has them for your configuration, with the arithmetic.
+Between two columns, the values are interpolated linearly. Below 4s and above 20s they are proportional to the ttl. *galera-lease
+run --print-config* shows the values and the calculation for your configuration.
 
 *ttl* (default "20s")
-	How long one renewal lasts, 1s to 1h. When a Galera node dies, every other one blocks commits for up to 6.5 s at Galera's default times: *10s*
-	outlives that, *4s* the tuned times below. All members must have the same. To change it, change it on the followers first, one after the
-	other, each with a restart of its sidecar, then on the leader, and while no database node has to be brought up.
+	How long one renewal lasts, 1s to 1h. When a Galera node dies, the others block commits for up to 6.5 s at Galera's default timeouts. *10s*
+	survives that. *4s* is enough with the tuned timeouts below. All members must use the same value. Change it on the followers first, one at a
+	time, and restart each sidecar. Change the leader last. Do this while no database node has to be started.
 
 *renew* (default from ttl)
 	The leader renews this often.
 
 *demote_budget* (default from ttl)
-	Time for a graceful stop, with the check that confirms it, when it cannot wait: the lease was not renewed, or the controller runs where it
-	should not. One that has failed has 3 s while the database confirms the lease, a planned stop *stop_timeout*, both at least this.
+	Time for an urgent graceful stop, including the check that confirms it. A stop is urgent if the lease was not renewed, or the controller runs
+	where it should not. A failed controller gets 3 s while the database confirms the lease. A planned stop gets *stop_timeout*. Both get at least
+	this budget.
 
 *kill_budget* (default from ttl)
-	Time for a stop by force, with the check that confirms it. Where that was not enough it is tried again until the check confirms the stop,
-	with more time each time, up to four times this.
+	Time for a forced stop, including the check that confirms it. The fence is repeated until the check confirms the stop. Each attempt gets more
+	time, up to four times this budget.
 
 *margin* (default from ttl)
-	For what is late: at least ttl/50.
+	Safety margin for delays: at least ttl/50.
 
 *promote_budget* (default 3\*ttl, at least 60s)
-	Time for the promote hook. What the controller needs after that hook has ended is *start_timeout*.
+	Time for the promote hook. *start_timeout* covers the time that the controller needs after that hook has ended.
 
 *poll* (default from ttl)
 	Followers look at the lease this often.
 
 *check_interval* (default from ttl)
-	The check hook runs this often, and the precheck hook too. It runs at once when a process of the controller ends. Where *check* is a shipped
-	_hooks/process_ or _hooks/systemd_, unchanged, the sidecar looks by itself whether a process of the controller lives, and runs the hook only when
-	that is not as it should be. A hook of yours that calls a shipped one is run each time.
+	The check and precheck hooks run this often. The check also runs at once when a controller process exits. If *check* is an
+	unchanged _hooks/process_ or _hooks/systemd_, the sidecar itself tests whether a controller process is alive. It runs the hook only if the
+	result is unexpected. Your own hook runs every time, even if it calls a shipped one.
 
 *check_budget* (default from ttl)
 	Time for one check; at most *kill_budget* or ttl/5.
 
 *stop_timeout* (default "1m"; reload)
-	Time for the demote hook when a stop is planned (a shutdown of the sidecar, *step-down*, *switchover*), 1s to 1h. The leader renews the lease
-	meanwhile, so this does not depend on *ttl*, and no other controller starts before this one has ended. When the database falls silent,
-	the guardian is gone or a higher epoch is seen, the hook is ended, and runs again with *demote_budget*. Give it what the vendor gives the
-	controller, and more: the shipped _hooks/process_ and _hooks/systemd_ kill after 70 % of it. A unit of your own for the sidecar needs a longer *TimeoutStopSec*, or *Type=notify*
-	(*galera-lease*(1), *UNDER SYSTEMD*).
+	Time for the demote hook in a planned stop (a shutdown of the sidecar, *step-down*, *switchover*), 1s to 1h. The leader keeps renewing the
+	lease. So this time does not depend on *ttl*, and no other controller starts before this one has stopped. The hook is aborted if the database
+	stops answering, the guardian is gone, or a higher epoch appears. It then runs again with *demote_budget*. Set this above the vendor's stop
+	timeout: the shipped _hooks/process_ and _hooks/systemd_ kill after 70 % of it. Your own unit for the sidecar needs a longer *TimeoutStopSec*,
+	or *Type=notify* (*galera-lease*(1), *UNDER SYSTEMD*).
 
 *galera-lease check* reads the timeouts of your cluster, and says which ttl they allow. With these on every node a ttl of 4s works
 (evs.inactive_check_period takes effect with the next start of a node):
@@ -373,54 +376,56 @@ Between two of these each lies between, in proportion; below 4s and above 20s th
 wsrep_provider_options = "evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S"
 ```
 
-One more wait is not a failure: a sidecar that has just started, and finds a used lease free on a node that was itself started just now,
-watches it for a whole ttl before it takes it. Commits that were acknowledged may have been lost there.
+A newly started sidecar may find a previously used lease free on a newly started node. It then watches the lease for a whole ttl before it takes
+it. This is not a failure: the node may have lost acknowledged commits.
 
 # HOOKS
 
-A hook is an executable or a folder of executables, run in name order (demote and fence: in reverse). It must be writable by nobody but
-root or the running user, and so must every folder on the way. Exit 0 is success. What it prints goes to the log. A budget is for the whole
-folder. The parts of a fence share it: each has an equal part of what is left at its turn, so that one that hangs keeps no other from stopping
-what it can; so do those of notify.
+A hook is an executable, or a folder of executables. The parts of a folder run in name order; demote and fence run in reverse order. Only root or
+the running user may have write access to the hook and its parent folders. Exit code 0 means success. The output goes to the log. A budget covers
+the whole folder. Each part of a fence or notify hook gets an equal share of the remaining time. So a part that hangs does not block the others.
 
-*The controller is all that the promote hook has started*, also in the background, in another session or cgroup, as another user. Two small
-processes (_galera-lease-launch_) stand above it and live as long as it does. Three things follow:
+*The controller is everything that the promote hook has started.* This includes processes in the background, in another session or cgroup, or of
+another user. Two small processes (_galera-lease-launch_) supervise it for as long as it runs. This has three consequences:
 
-- A fence begins with SIGKILL to all of it; the fence hook runs after that, for what is no process of the hook's: an address, a systemd unit.
-- When the check hook says "stopped", the rest is killed before the stop counts. So promote must not start anything that is to outlive the
-  controller.
-- When a part of it ends, the check hook is asked at once.
+- A fence first sends SIGKILL to all these processes. The fence hook then stops the rest, such as an address or a systemd unit.
+- When the check hook says "stopped", the remaining processes are killed before the stop counts. So promote must not start anything that should
+  outlive the controller.
+- When a part of the controller exits, the check hook runs at once.
 
 Demote, fence and check hooks get CPU time before other processes (nice -10), so that a busy host does not delay a stop. The controller and
 whatever a hook starts keep the sidecar's original nice value. Nothing is changed if that value is not 0, or if the sidecar runs without root.
 
-What another daemon starts on the hook's behalf (systemd-run, at, Docker, a tmux server that runs already) is not below them: the fence hook
-has to stop it. A sidecar without root cannot kill processes of other users. A daemon that waits until its parent is process 1 waits for ever.
-As process 1 of a container the sidecar does not collect ended processes that are not its own: start the container with an init
-(_docker run \--init_).
+Processes that another daemon starts for the hook (systemd-run, at, Docker, a running tmux server) are not supervised. The fence hook must stop
+them. A sidecar without root cannot kill processes of other users. A daemon that waits until its parent is process 1 waits forever. As process 1
+of a container, the sidecar reaps only its own processes. Start the container with an init (_docker run \--init_).
 
-A folder has at most 32 parts; names that begin with a dot are left out, every other file must be executable. A file that is named like
-a backup (_10-hook~_, _10-hook.bak_, _10-hook.dpkg-old_, "10-hook (copy)") does not run: it would be one more hook. *run \--check-config* refuses it by name. While its original is missing,
-it may be the hook itself, which an editor has just moved away: then promote does not start.
+A folder has at most 32 parts. Names that begin with a dot are skipped. Every other file must be executable. A file that is named like a
+backup (_10-hook~_, _10-hook.bak_, _10-hook.dpkg-old_, "10-hook (copy)") does not run, because it would be an extra hook. *run \--check-config*
+refuses it by name. If its original is missing, promote does not start: an editor may just have renamed the real hook.
 
-*run \--check-config* also runs every hook with the line "# galera-lease: check-config", with this word as GALERA_LEASE_HOOK. Such a hook only looks at its own
-configuration. If it exits with another code than 0, the last line that it has printed is the mistake. The shipped hooks do that.
+*run \--check-config* also runs every hook that contains the line "# galera-lease: check-config". It sets GALERA_LEASE_HOOK to check-config. The
+hook should then only validate its own configuration. If its exit code is not 0, its last line of output is the error message. The shipped hooks
+support this.
 
-promote, check and precheck end at the first part that fails; demote, fence and notify run them all. A check is "stopped" only if every part
-exits with 3: parts that differ are unhealthy.
+promote, check and precheck stop at the first part that fails. demote, fence and notify run all parts. A check means "stopped" only if every part
+exits with 3. If the parts disagree, the result is unhealthy.
 
-The shipped _hooks/process_ is all four for any command: *controller_command*, or what a file says: _process.conf_ in *state_dir* (or the file that a wrapper script names in
-GALERA_LEASE_PROCESS_CONF) sets, as a shell would, COMMAND, and maybe LOG, the file to which the command's output is added. Without LOG that is _controller.log_ in
-*run_dir*, which lies in memory and grows: for a command that prints more than a little name a file that is rotated by copying and
-truncating it, or /dev/null. When the controller ends and no hook has stopped it, the last line of that file stands in the log. Only promote reads
-_process.conf_: a file that it cannot understand, or a COMMAND that is not there, starts nothing, and the log names file, line and cause. The
-hook knows only what its own promote started: a controller that a unit, a cron job or a person started it does not
-see, so that is neither stopped nor *rogue*. Where that can happen, have a check (and demote and fence) that finds the program itself.
+The shipped _hooks/process_ serves as all four hooks for any command. The command comes from *controller_command*, or from _process.conf_
+in *state_dir*. A wrapper script can name another file in GALERA_LEASE_PROCESS_CONF. The file sets COMMAND and optionally LOG, in shell syntax.
+Only promote reads it. If the file is invalid or COMMAND does not exist, nothing starts, and the log names the file, line and cause.
+
+The command's output is appended to LOG. The default is _controller.log_ in *run_dir*, which grows in memory. If the command prints much,
+use /dev/null or a file that is rotated by copying and truncating. If the controller exits and no hook has stopped it, the sidecar logs the last
+line of that file.
+
+The hook knows only what its own promote started. It does not see a controller that a unit, a cron job or a person started. Such a controller is
+neither stopped nor reported as *rogue*. If that can happen, write check, demote and fence hooks that find the program itself.
 
 *promote* (must be given)
-	Starts the controller. What it leaves stays, and is the controller; unless it fails or is out of time, or its sidecar ends before it does:
-	then all of that is killed. What the controller prints after the hook has ended stands in the log as _controller-output_, at most 200 lines
-	a minute, until its sidecar ends.
+	Starts the controller. The processes that it leaves running are the controller. They are all killed if the hook fails or times out, or if the
+	sidecar exits before the hook does. After the hook has ended, the sidecar logs the controller's output as _controller-output_. It logs at
+	most 200 lines a minute, until it exits.
 
 *demote* (must be given)
 	Stops it gracefully. Also runs when the sidecar starts.
@@ -429,29 +434,29 @@ see, so that is neither stopped nor *rogue*. Where that can happen, have a check
 	Stops it by force. The guardian runs it, also when the sidecar is gone.
 
 *check* (must be given)
-	Tells the truth: 0 it runs, 3 it is stopped and nothing of it is left, anything else: unhealthy.
+	Reports the controller's real state by exit code. 0: it runs. 3: it is stopped and nothing is left. Any other code: it is unhealthy.
 
 *precheck* (default "")
-	May this host lead? 0 yes; else the first line of output says why not. One that leads already leads on.
+	Decides whether this host may lead. Exit code 0 means yes. Otherwise the first line of output gives the reason. A leader keeps leading.
 
 *notify* (default "")
-	Hears of changes of role and alarms. Nothing waits for it.
+	Is notified of role changes and alarms. Nothing waits for it.
 
 *notify_budget* (default "10s"; reload)
 	Time for one notify hook, up to 1h.
 
 *health_url* (default "")
-	Asked every *check_interval* while the controller leads. An answer of 200 to 299 is healthy, anything else and no answer is not; both
-	are counted like checks, and apart from them. Redirects are not followed, proxies not used, TLS is verified.
+	The leader polls this URL every *check_interval*. A status of 200 to 299 is healthy. Any other status, or no answer, is unhealthy. Results count
+	like checks, but separately. The sidecar follows no redirects, uses no proxies, and verifies TLS.
 
 *health_text* (default "")
-	What the answer must hold, in its first 64 KB.
+	Text that the first 64 KB of the answer must contain.
 
 *health_timeout* (default "2s")
 	Time for one answer, 100ms to 1m.
 
 *health_ca* (default "")
-	Certificates of those who vouch for it, as PEM. Empty: as the system says.
+	CA certificates for *health_url*, as PEM. Empty: the system's CAs.
 
 *check_failures* (default 3; reload)
 	Unhealthy checks in a row, or answers of *health_url*, before the controller counts as failed, 1 to 100.
@@ -460,17 +465,17 @@ see, so that is neither stopped nor *rogue*. Where that can happen, have a check
 	Restarts in place before another host leads, 0 to 100. The first follows at once, the second after a second, each further one after five.
 
 *restart_window* (default "10m"; reload)
-	A controller that ran this long has earned its restarts back, 1s to 168h.
+	The count of restarts is reset after the controller has run this long, 1s to 168h.
 
 *start_timeout* (default "5m"; reload)
-	A controller that was started may take this long until *check* exits with 0 and *health_url*, where it is set, answers well, 1s to 24h. Until that
-	first good answer bad ones do not count; *galera-lease list*, _status_ and the history say _starting_. When the time runs out, the controller
-	is stopped and another host leads: here it is not restarted in place, whatever *restarts* says. One that has stopped (*check* exits with 3, or
-	all its processes have ended) is not waited for. After a restart of the sidecar bad answers count at once.
+	Time for a started controller to become healthy, 1s to 24h. It is healthy when *check* exits with 0 and *health_url*, if set, reports healthy.
+	Until then, unhealthy results do not count, and *galera-lease list*, _status_ and the history show _starting_. When the time runs out, the
+	controller is stopped and another host leads. It is not restarted in place, regardless of *restarts*. The sidecar does not wait for a controller
+	that has stopped (*check* exits with 3, or all its processes have exited). After a restart of the sidecar, unhealthy results count at once.
 
-	If your controller starts in seconds, say so here: then another host leads sooner when it does not.
+	If your controller starts in seconds, lower this value. Another host then takes over sooner after a failed start.
 
-Hooks inherit nothing of the sidecar's environment, nor does a controller that they start (there is no HOME). They find PATH, LANG=C.UTF-8 and:
+Hooks and their controller do not inherit the sidecar's environment, not even HOME. They get PATH, LANG=C.UTF-8 and these variables:
 
 [[ *Variable*
 :- *Meaning*
@@ -502,17 +507,17 @@ check get *ordered*, *deadline*, *sidecar-died* or *sigterm*, and a check that *
 # FILES
 
 *files* (default ())
-	Files of the controller that should be the same on all hosts: at most 8 absolute paths, without ',' and ':'. A path may be a pattern
-	(*glob*(7)), or a folder, which stands for all files in it but hidden ones: up to 1000 files, of up to 1 MB each. They are
-	hashed every *check_interval* and compared with the leader's; when nobody leads, with those of the last leader. A member that differs says
-	so in *galera-lease list*, and leads after those that do not. A file that is missing differs from one that is there.
+	Controller files that should be the same on all hosts: at most 8 absolute paths, without ',' and ':'. A path may be a pattern (*glob*(7)) or a
+	folder. A folder means all its files except hidden ones. The limit is 1000 files of up to 1 MB each. The sidecar hashes them
+	every *check_interval*. It compares them with the leader's, or with the last leader's if there is none. A member whose files differ is marked
+	in *galera-lease list*, and ranks after the others. A missing file differs from an existing one.
 
 *ignore_lines* (default ())
 	Lines that do not count: at most 16 extended regular expressions (*regex*(7)), like "^#".
 
 *require_match* (default false)
-	true: a member whose files differ, or have not been compared yet, does not lead. If the last leader is gone for good and nobody matches it,
-	nobody leads until files match again, or this is false. One that leads already leads on.
+	true: a member is not elected if its files differ or have not been compared yet. The last leader may be gone permanently while no member matches
+	it. Then there is no leader until the files match again, or you set this to false. A leader keeps leading.
 
 ```
 files = ("/etc/cmon.cnf", "/etc/cmon.d/*.cnf");
@@ -522,30 +527,31 @@ ignore_lines = ("^[[:space:]]*#", "^hostname=");
 # WEBHOOKS
 
 *webhooks* (default ())
-	Who else hears of changes of role and alarms: a list of at most 8 groups. Each receiver has a queue of its own (32 notices; the oldest
-	is dropped), and nothing waits for it. In a group:
+	HTTP endpoints that are notified of role changes and alarms: a list of at most 8 groups. Each receiver has its own queue of 32 notices. A full
+	queue drops the oldest. Nothing waits for a receiver. A group has these keys:
 
 [[ *Key*
 :- *Meaning*
 |  url
 :  where notices are posted to; http or https, with TLS verified. Proxies of the environment are not used
 |  secret_file
-:  what notices are signed with, in a file as private as *password_file*; read at each delivery. Not given: not signed
+:  the signing key, in a file as private as *password_file*; read at each delivery. Default: notices are not signed
 |  events
 :  ("role", "alarm") if not given; or by name: acquired, released, lost, stopped, unstopped, hold, unhold, rogue, regression, no-row, double, starting, started, start-timeout
 |  ca_file
-:  certificates of those who vouch for it, as PEM, and nobody else; not given: as the system says
+:  the only CA certificates to trust, as PEM. Default: the system's CAs
 |  timeout
 :  for one delivery, "100ms" to "1m"; "10s" if not given
 |  tries
-:  of one notice, 1 to 20; 5 if not given
+:  delivery attempts for one notice, 1 to 20; 5 if not given
 
 ```
 webhooks = ( { url = "https://alerts.example.net/cmon"; secret_file = "/etc/galera-lease/secret"; events = ("role", "alarm"); } );
 ```
 
-A notice is a POST of a JSON object: _version_ (1), _lease_, _member_, _event_ ("role" or what else happened), _from_ and _role_, _reason_,
-_epoch_, _alarm_ (true: somebody must look at it), _number_ (of this webhook since the sidecar started: a gap is a loss), _at_ (UTC).
+A notice is a POST of a JSON object: _version_ (1), _lease_, _member_, _event_ ("role" or another event), _from_
+and _role_, _reason_, _epoch_, _alarm_ (true: it needs an operator's attention), _number_ and _at_ (UTC). _number_ counts this webhook's notices
+since the sidecar started. A gap means a lost notice.
 The header X-Galera-Lease-Signature is "sha256=" and the HMAC-SHA256 of the body's bytes in hexadecimal.
 
 2xx is delivered. 408, 429, 5xx and no answer are tried again after 1s, 2s, 4s and so on, at most 1m; a receiver may get a notice twice.
@@ -554,19 +560,19 @@ Any other answer is final; redirects are not followed. *galera-lease status* cou
 # WHERE THINGS ARE
 
 *state_dir* (default /var/lib/galera-lease/NAME)
-	What survives a restart. Not to be shared between hosts, nor copied.
+	The folder for state that survives a restart. Do not share it between hosts, and do not copy it.
 
 *run_dir* (default /run/galera-lease/NAME)
-	What does not survive the boot: the status for the command line, and what says which controller is to be stopped. The sidecar takes
-	nothing in it over from another boot. Each configuration on a host has its own; a second sidecar with the same one is not started.
+	The folder for files that do not survive a reboot: the status for the command line, and the records that name the controller to stop. The sidecar
+	ignores files from another boot. Each configuration on a host needs its own folder. A second sidecar with the same one does not start.
 
 *libexec_dir* (default as installed)
 	Where the guardian and the launcher are.
 
 *watchdog* (default "off")
-	The kernel's watchdog resets this host if its controller cannot be stopped before the lease ends: when sidecar and guardian were both killed or
-	hang, or when the kernel does not let the controller end. "automatic": it is used where there is one; else the log and *check* warn.
-	"required": this member leads only with it, and steps down when the device is lost.
+	The kernel's watchdog resets this host if its controller cannot be stopped before the lease ends. This happens when sidecar and guardian are
+	both killed or hang, or when the kernel does not let the controller exit. "automatic": use a watchdog if there is one; otherwise the log
+	and *check* warn. "required": this member leads only with a watchdog, and steps down when the device is lost.
 
 	The guardian starts the device before each start of the controller, and stops it when the stop is confirmed. If a fence fails, the reset comes between *margin*
 	and 0.1s before the end of the lease, so *margin* is at least 1.3s: the shortest time-out of a device, 1s, and 300ms. A slower device needs a longer
@@ -576,11 +582,10 @@ Any other answer is final; redirects are not followed. *galera-lease status* cou
 	another lease), or if it stops when its program is killed. The log, *status*, *check* and the metric _watchdog_fault_ say so. The kernel must describe
 	the device in _/sys/class/watchdog_. A device that failed while it was open is tried again after a restart of the sidecar.
 
-	A hypervisor that stops a guest stops its watchdog, too. A guardian
-	that stands still for seconds, as in a debugger, also ends in a reset.
+	A hypervisor that pauses a guest also pauses its watchdog. A guardian that is paused for seconds, as in a debugger, causes a reset.
 
 *watchdog_device* (default "/dev/watchdog")
-	That device.
+	The path of the watchdog device.
 
 *cgroup* (default "auto")
 	"auto": cgroup v2 where it is writable, else sessions; "off": never.
