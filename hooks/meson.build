@@ -1,4 +1,4 @@
-# What they say in a routine check the sidecar knows by itself, as long as they are these very files (sidecar/hook/shipped.h).
+# The sidecar answers routine checks itself while these hooks are unchanged (sidecar/hook/shipped.h).
 shipped_hooks_h = custom_target('shipped_hooks.h',
   input: files('process', 'systemd'),
   output: 'shipped_hooks.h',

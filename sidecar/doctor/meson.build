@@ -1,4 +1,4 @@
-# The doctor: looks (look_*) and judges (judge_*, pure); the verb `check` prints.
+# The doctor collects facts (look_*) and judges them (judge_*, pure). The verb `check` prints the result.
 libdoctor = static_library('doctor', 'findings.c', 'provider.c', 'judge_cluster.c', 'judge_settings.c', 'judge_times.c',
   'judge_database.c', 'judge_members.c', 'judge_host.c', 'look_nodes.c', 'look_database.c', 'look_host.c', 'look_http.c', 'status_file.c',
   include_directories: inc_sidecar, dependencies: [conf_dep, db_dep, hook_dep, util_dep, dep_jansson, dep_threads],

@@ -1,5 +1,5 @@
-# Status pages and metrics: what they say is pure (pages), the server is libmicrohttpd's.
-# The page for people, in one piece.
+# HTTP status and metrics. The handlers are pure; libmicrohttpd is the server.
+# The dashboard, as one file.
 page_h = custom_target('dashboard_page.h', input: files('dashboard.html', 'dashboard.css', 'dashboard.js'), output: 'dashboard_page.h',
   command: [find_program('python3'), files('embed_page.py'), '@OUTPUT@', '@INPUT@'])
 libhttp_handlers = static_library('http_handlers', page_h, 'handler.c', 'board.c', 'counters.c', 'metrics.c', 'redirect.c', 'text.c',

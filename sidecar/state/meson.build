@@ -1,4 +1,4 @@
-# What a restart must know, and the thread that writes it.
+# The state that survives a restart, and the thread that writes it.
 libstate = static_library('state', 'state.c', 'saver.c', 'machine.c', include_directories: inc_sidecar)
 state_dep = declare_dependency(link_with: libstate, include_directories: inc_sidecar,
   dependencies: [core_dep, util_dep, dep_threads])

@@ -1,8 +1,8 @@
-# Events, commands and states as text, for scenarios, failing runs, recording and replay.
+# Events, commands and states as text, for scenarios, failing runs, traces and replay.
 libtrace = static_library('trace', 'fields.c', 'event.c', 'command.c', 'state.c', 'config.c', include_directories: inc_sidecar)
 trace_dep = declare_dependency(link_with: libtrace, include_directories: inc_sidecar, dependencies: core_dep)
 
-# What a sidecar did, step by step: kept in memory, recorded on disk, replayed.
+# The trace of a sidecar's steps: the ring in memory, the file, and replay.
 core_digest_h = custom_target('core_digest.h',
   input: core_sources + files('../core/lease.h', '../core/message.h', '../core/timing.h', '../core/internal.h'),
   output: 'core_digest.h',
