@@ -55,6 +55,8 @@ def in_role(group, role, slow_claims):
     if role == "fenced":
         group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,))
     wait_for(role, lambda: first.role() == role, 10)
+    if role == "follower":  # it may not have read the member table yet, and writes no row before that
+        wait_for("its row", lambda: first.node.causal("SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s", (group.lease, first.name)), 10)
     if role in ("promoting", "acquiring"):
         group.members[1].start()
     return first
