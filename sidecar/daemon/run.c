@@ -43,7 +43,7 @@ static void load_memory(const struct config *c, struct lease_memory *ret, struct
         log_info("state",
                  ret->rebooted ? "This host was restarted while it held the lease. The lease is released, "
                                  "unless another member has taken it"
-                               : "The saved state was loaded",
+                               : "The sidecar has looked for a saved state",
                  NULL, "lease=%s found=%s epoch_seen=%" PRIu64 " resume=%s", c->name,
                  r == STATE_OK       ? "yes"
                  : r == STATE_ABSENT ? "no"

@@ -62,7 +62,7 @@ int tracing_begin(struct node *n, const char *path)
         log_info("trace", "The trace is written to a file", NULL, "lease=%s path=%s", lease, path);
     else if (wrong_path(r))
         log_error("trace", "The sidecar cannot start", "Give --trace another file",
-                  "lease=%s path=%s what=\"--trace: not started: %s\"", lease, path, error_text(r));
+                  "lease=%s path=%s error=\"%s\"", lease, path, error_text(r));
     else
         log_error("trace", "Cannot write the trace. The lease is not affected",
                   "Fix the disk, then restart the sidecar", "lease=%s path=%s error=\"%s\"", lease, path,

@@ -120,5 +120,5 @@ def test_a_file_that_is_no_recording_is_left_alone(recording):
     recording.trace.write_text("important\n")
     process = subprocess.run([str(BINARY), "run", "--config", str(recording.config), "--trace", str(recording.trace)],
                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=10)
-    assert process.returncode == 2 and "not started: this is no trace, or not a file of this user: give another name" in process.stderr
+    assert process.returncode == 2 and "this is no trace, or not a file of this user: give another name" in process.stderr
     assert recording.trace.read_text() == "important\n"
