@@ -255,11 +255,19 @@ static void tighten(uint64_t seed, struct options *o)
     o->hook_ns = 20 * MS;
 }
 
-void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, struct options *o)
+/* Always draws, so that --ttl does not shift the other choices of a seed. */
+static uint64_t choose_ttl(uint64_t *r, uint64_t wanted_s)
 {
     static const uint64_t ttls_s[] = {4, 6, 6, 10, 20, 20, 30};
+    uint64_t drawn_s = ttls_s[draw(r, 0, 6)];
+
+    return (wanted_s ? wanted_s : drawn_s) * S;
+}
+
+void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, struct options *o)
+{
     uint64_t r = seed * UINT64_C(0xd1342543de82ef95) + 1;
-    uint64_t drawn_s = ttls_s[draw(&r, 0, 6)], ttl = (ttl_s ? ttl_s : drawn_s) * S;
+    uint64_t ttl = choose_ttl(&r, ttl_s);
 
     memset(o, 0, sizeof *o);
     o->seed = seed;
