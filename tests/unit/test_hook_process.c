@@ -191,9 +191,9 @@ static void stubborn_ends(enum hook_kind kind)
     assert_false(alive(pid) || alive(grandchild));
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
     if (kind == HOOK_DEMOTE) {
-        assert_true(took >= 28 * S / 10); /* it got its time to end */
+        assert_true(took >= 27 * S / 10); /* it gets 2.8 s, on a clock with steps of 10 ms */
     } else {
-        assert_true(took < 28 * S / 10);
+        assert_true(took < 27 * S / 10);
     }
 }
 
