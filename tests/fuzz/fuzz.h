@@ -1,11 +1,11 @@
 #pragma once
-/* One input of a fuzzer: libFuzzer calls this, or replay.c with the files of the corpus. Always 0. */
+/* Runs one fuzzer input. libFuzzer calls this, or replay.c does for each corpus file. Returns 0. */
 #include <stddef.h>
 #include <stdint.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* What must hold; ends the program with the line. */
+/* If the condition is false, prints the source line and ends the program. */
 #define FUZZ_MUST(cond) ((cond) ? (void)0 : fuzz_broken(#cond, __FILE__, __LINE__))
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* Configuration text: any bytes give a configuration that is in bounds, or sentences about what is wrong. */
+/* Fuzzes the configuration reader. Any input must give a valid configuration or error messages. */
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 /*
- * The core against whatever it may be told: answers to what it asked for, late and unasked-for ones, rows
- * with any numbers in them, clocks that jump. Its own invariants are the judge, and:
+ * Fuzzes the core with expected, late and unrequested answers, rows with any numbers, and clock jumps. The
+ * core's own invariants must hold, and also:
  *
  *   - it asks to be woken later than now, or never
  *   - the same state and the same event give the same commands and the same state
@@ -27,7 +27,7 @@ struct world {
     struct lease lease;
     struct lease_config config;
     struct lease_now now;
-    struct lease_row row; /* what the database has, as far as it is honest */
+    struct lease_row row; /* the row that a correct database would have */
     struct lease_command read, write, hook, save;
     struct lease_nonce nonces[8]; /* lately drawn by the core */
     unsigned draws;
@@ -52,7 +52,7 @@ static void take_name(struct input *in, char ret[LEASE_NAME_MAX + 1])
         strcpy(ret, names[b % (sizeof names / sizeof names[0])]);
 }
 
-/* Numbers near what is there, and at the edges. */
+/* Picks a number close to @near, or a boundary value. */
 static uint64_t take_number(struct input *in, uint64_t near)
 {
     static const uint64_t edges[] = {
@@ -65,7 +65,7 @@ static uint64_t take_number(struct input *in, uint64_t near)
     return b < 0xc0 ? near : near + (uint64_t)(b & 0x1f) - 8;
 }
 
-/* Of a row, which has passed its decoder. */
+/* Picks a version number that the row decoder would accept. */
 static uint64_t take_version(struct input *in, uint64_t near)
 {
     uint64_t n = take_number(in, near);
@@ -90,7 +90,7 @@ static uint64_t take_duration(struct input *in, uint64_t ttl_ns)
     return b >= 0xf8 ? odd[b % 6] : ttl_ns / 64 * b;
 }
 
-/* The clocks only go forward in a host; how far, and how far apart, is anybody's guess. */
+/* A host's clocks only go forward. The input decides how far each clock moves. */
 static void pass_time(struct world *w, struct input *in)
 {
     struct lease_now wake = lease_wake(&w->lease);

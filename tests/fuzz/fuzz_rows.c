@@ -1,6 +1,7 @@
 /*
- * Rows of the database: in bounds in every column, or malformed as a whole. An input is the decoder's first
- * letter, then the cells, one a line; \N is NULL, and what else a line holds is the cell, NULs too.
+ * Fuzzes the row decoders. Either every column is in bounds, or the whole row is malformed. An input is the
+ * decoder's first letter, then one cell per line. \N is NULL. Any other line is the cell's content, including
+ * NULs.
  */
 #include <string.h>
 

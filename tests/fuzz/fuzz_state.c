@@ -1,4 +1,4 @@
-/* The state file: what is taken is, byte for byte, what would be written; all else is refused. */
+/* Fuzzes the state file. An accepted file must equal, byte for byte, what the writer would produce. */
 #include <string.h>
 
 #include "fuzz.h"

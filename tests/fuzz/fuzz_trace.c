@@ -1,4 +1,4 @@
-/* Lines of traces: what can be read is printed, and read again the same. */
+/* Fuzzes trace lines. A line that parses is printed, and must parse to the same value again. */
 #include <string.h>
 
 #include "fuzz.h"

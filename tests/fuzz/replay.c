@@ -1,6 +1,6 @@
 /*
- * fuzz_NAME FOLDER…: plays every file of the folders, for builds without libFuzzer. An input that breaks
- * something ends the program; its name is the last one that was said.
+ * fuzz_NAME FOLDER…: runs every file in the folders, for builds without libFuzzer. A failing input ends the
+ * program. Its name is the last one printed.
  */
 #include <dirent.h>
 #include <stdio.h>
@@ -62,5 +62,5 @@ int main(int argc, char *argv[])
         free(entries);
     }
     printf("%u inputs played\n", played);
-    return played == 0; /* none is no test */
+    return played == 0; /* a run without inputs fails */
 }

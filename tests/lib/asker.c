@@ -1,7 +1,7 @@
 /*
- * Preloaded into a sidecar and its guardian: at every start of a hook, before it is started, asks /leader at
- * 127.0.0.1:$ASKER_PORT and appends "HOOK STATUS" to $ASKER_LOG. So the order of the two is known, not
- * guessed from times.
+ * Preloaded into a sidecar and its guardian. Just before each hook starts, this requests /leader at
+ * 127.0.0.1:$ASKER_PORT and appends "HOOK STATUS" to $ASKER_LOG. So the test knows the order of answer and
+ * hook without comparing timestamps.
  */
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -30,7 +30,7 @@ static const char *variable(char *const envp[], const char *name)
     return NULL;
 }
 
-/* 0: nobody answered. */
+/* Returns the HTTP status, or 0 if there was no answer. */
 static int ask(const char *port)
 {
     struct sockaddr_in to = {.sin_family = AF_INET,
@@ -49,7 +49,7 @@ static int ask(const char *port)
     return status;
 }
 
-/* The guardian gets a small environment of its own: what we need is put into it. */
+/* The guardian gets a minimal environment, so add our variables to it. */
 static char *const *with_ours(char *const envp[], char *ret[], size_t room)
 {
     static const char *const names[] = {"LD_PRELOAD", "ASKER_PORT", "ASKER_LOG"};
@@ -74,7 +74,7 @@ int posix_spawn(pid_t *pid, const char *path, const posix_spawn_file_actions_t *
     return next(pid, path, actions, attr, argv, guardian ? with_ours(envp, ours, 32) : envp);
 }
 
-/* What was answered before this thread's last fork: its child knows which hook it becomes. */
+/* The HTTP status before this thread's last fork. Only the child knows which hook it will run. */
 static _Thread_local int answered;
 
 pid_t _Fork(void)

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * An assertion of the core ends a step, not the driver: it comes back to where assert_trap_escape was set,
- * and assert_trap_text says which one it was.
+ * A failed assertion in the core ends the step, not the test driver. Control jumps to assert_trap_escape, and
+ * assert_trap_text names the assertion.
  */
 #include <setjmp.h>
 

@@ -1,5 +1,7 @@
-/* Preloaded: says so when the sidecar's exit handlers run. They take libraries apart, under threads that may
- * be left. */
+/*
+ * Preloaded: reports when the sidecar's exit handlers run. They shut down libraries that remaining threads
+ * may still use.
+ */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>

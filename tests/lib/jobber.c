@@ -141,7 +141,7 @@ static void *write_jobs(void *userdata)
             job_disconnect(j);
             pause_ms(200);
         } else if (!one_job(j)) {
-            job_disconnect(j); /* what the transaction has become nobody asks */
+            job_disconnect(j); /* the transaction's outcome is not checked */
             pause_ms(100);
         }
         pause_ms(20);

@@ -15,7 +15,7 @@ void member_begin(struct member *m)
     m->others = 3;
 }
 
-/* Somebody else renews whenever we look. */
+/* Another member renews the lease before each of our reads. */
 static void renew_elsewhere(struct member *m)
 {
     m->row.version.counter++;

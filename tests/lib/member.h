@@ -1,6 +1,8 @@
 #pragma once
-/* A member that has something to do: it starts, takes the free lease, leads, and hears of others. For tests
- * and benchmarks that need steps as a sidecar takes them, and no story. */
+/*
+ * A scripted member: it starts, takes the free lease, leads, and reads the member table. For tests and
+ * benchmarks that need realistic steps but no particular scenario.
+ */
 #include "core/lease.h"
 
 struct member {
@@ -8,13 +10,12 @@ struct member {
     struct lease_row row;
     struct lease_now now;
     uint64_t steps;
-    bool follows; /* somebody else holds the lease */
+    bool follows; /* another member holds the lease */
     size_t others;
     struct lease_member list[LEASE_MEMBERS_MAX];
 };
 
 void member_begin(struct member *member);
 
-/* What it is told next: an answer to what it asked, the members now and then, else half a second has passed.
- */
+/* Makes the next event: an answer to a command, sometimes the member list, or else a tick of 0.5 s. */
 void member_event(struct member *member, struct lease_event *ret);

@@ -1,6 +1,8 @@
-/* Preloaded: getrandom() fails while the file $NOENTROPY exists. The one thing that a sidecar cannot do
- * without, and that a test can take away: it ends as on any failed assertion. While the file $SLOWENTROPY
- * exists it takes 300 ms, and keeps the loop for as long. */
+/*
+ * Preloaded: getrandom() fails while the file $NOENTROPY exists. A sidecar needs random bytes, so a test can
+ * cause a failed assertion this way. While the file $SLOWENTROPY exists, getrandom() blocks the event loop
+ * for 300 ms.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/random.h>

@@ -8,5 +8,5 @@ struct role_coverage {
 
 void role_coverage_count(struct role_coverage *coverage, const struct lease_command *note);
 
-/* Every legal edge and every reason, also those with none. Ends the program if it can't. */
+/* Writes the count of every legal edge and reason, including zeros. Ends the program on error. */
 void role_coverage_write(const struct role_coverage *coverage, const char *path);

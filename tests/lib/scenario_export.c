@@ -1,10 +1,9 @@
 /*
- * A failing run, retold as a scenario of one member: what its core was told since its sidecar was started
- * last.
+ * Exports a failing run as a scenario of one member: the events that its core got since the sidecar last
+ * started.
  *
- * Polls, ticks and renewals that change nothing in the end are left out: an event stays away for as long as
- * the member's story (roles, hooks, claims, what it told people) is the same without it. Numbers of
- * statements and hooks follow from what is left, so that the scenario plays as it stands.
+ * Polls, ticks and renewals are dropped if the member's story (roles, hooks, claims, messages) stays the same
+ * without them. Statements and hooks are then renumbered, so the scenario runs without edits.
  */
 #include "scenario_export.h"
 
@@ -16,7 +15,7 @@
 #include "assert_trap.h"
 #include "trace/trace.h"
 
-#define STEPS_MAX UINT64_C(40000000) /* spent on leaving things out */
+#define STEPS_MAX UINT64_C(40000000) /* limit for shrinking the scenario */
 
 struct told {
     struct lease_event event;
@@ -80,7 +79,7 @@ static void mix(uint64_t *digest, uint64_t value)
     *digest ^= *digest >> 29;
 }
 
-/* What belongs to the story. */
+/* Adds the command to the digest if it is part of the story. */
 static void digest_command(uint64_t *digest, const struct lease_command *c)
 {
     bool renewal = c->type == LEASE_COMMAND_WRITE && c->write.kind == LEASE_WRITE_RENEW;
@@ -102,7 +101,7 @@ static void digest_command(uint64_t *digest, const struct lease_command *c)
     }
 }
 
-/* Its numbers as they are where something before it was left out. */
+/* Corrects the event's ids after earlier events were dropped. */
 static void renumber(const struct lease *l, struct lease_event *e)
 {
     switch (e->type) {
@@ -123,7 +122,7 @@ static void renumber(const struct lease *l, struct lease_event *e)
     }
 }
 
-/* Answers to what was given up on change nothing, and have no number that renumber() could find. */
+/* Answers to cancelled operations change nothing, and renumber() cannot find an id for them. */
 static bool stale(const struct lease *l, const struct lease_event *e)
 {
     return (e->type == LEASE_EVENT_READ && e->read.op != l->op.id) ||
@@ -140,7 +139,7 @@ static void print_event(const struct lease_event *e)
         printf("event %s\n", text);
 }
 
-/* One play of what is left; the digest of its story. */
+/* Plays the remaining events once. Returns the digest of the story. */
 static uint64_t play(unsigned host, bool original, bool print)
 {
     static struct lease lease;

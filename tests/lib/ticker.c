@@ -4,10 +4,9 @@
  *
  *     ticker FILE [--late MS] [--stubborn] [--exit-after MS] [--ends-after MS]
  *
- * --late: so long after its start it begins.
- * --stubborn: forks twice, calls setsid and ignores TERM, so that only killing everything that is left ends
- * it.
- * --ends-after: so long after TERM it still acts, and ends then.
+ * --late: waits MS before its first tick.
+ * --stubborn: forks twice, calls setsid and ignores TERM. Only killing all remaining processes ends it.
+ * --ends-after: keeps acting for MS after TERM, then exits.
  */
 #include <fcntl.h>
 #include <inttypes.h>

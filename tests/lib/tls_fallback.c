@@ -1,6 +1,6 @@
 /*
- * Preloaded: a connector that takes TLS where it is offered and goes on in clear where it is not, as some
- * versions do however they are asked.
+ * Preloaded: the connector falls back to plain text if the server offers no TLS. Some connector versions do
+ * this regardless of their options.
  */
 #include <dlfcn.h>
 #include <mysql.h>

@@ -1,10 +1,8 @@
 /*
- * Preloaded: moves the wall clock of a process, and nothing else, by the seconds that the file
- * $WALLCLOCK_OFFSET holds.
+ * Preloaded: shifts only the wall clock of a process, by the seconds in the file $WALLCLOCK_OFFSET.
  *
- * Not libfaketime: its timerfd_settime() moves absolute timers of CLOCK_BOOTTIME along (seen with 0.9.10), so
- * that a program that keeps to BOOTTIME, as a real step of the wall clock finds it, would be blamed for the
- * tool.
+ * libfaketime does not fit: its timerfd_settime() also shifts absolute CLOCK_BOOTTIME timers (seen with
+ * 0.9.10). A real step of the wall clock does not, so a correct program would fail the test.
  */
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,14 +1,15 @@
 /*
- * When are two worlds the same? When nothing that can come tells them apart: times count from now, and long
- * ago is long ago; numbers of statements and hooks only say whether they are the current ones; epochs and
- * counters are compared with one another, nonces only for being equal.
+ * The canonical form of a world. Two worlds are equal if no future step can distinguish them. Times are
+ * relative to now, and all very old times are equal. For a statement or hook id, it matters only whether it
+ * is current. Epochs and counters are compared with each other; nonces only for equality.
  *
- * Of a lease everything counts that is not named here: a field that is new makes more states, never fewer.
+ * Every lease field that this file does not name is part of the state. So a new field adds states, and never
+ * hides any.
  */
 #include "world.h"
 
 #define FAR_NS     (200 * TICK_NS) /* the 1 h of a check that never is due */
-#define GAP_MAX    3               /* numbers further apart than that are just apart */
+#define GAP_MAX    3               /* larger distances all count as equal */
 #define NUMBERS    128
 #define WORDS_MAX  1024
 #define LEASE_FROM offsetof(struct lease, now)
@@ -91,13 +92,13 @@ static void add_version(struct lease_version *v)
 
 /* ------------------------------------------------------------------ times */
 
-/* Instants within a tick are nanoseconds apart (member.c), and only keep two events from being one. */
+/* Rounds away the nanoseconds within a tick. They only keep events distinct (member.c). */
 static uint64_t apart(uint64_t from, uint64_t to)
 {
     return (to - from + 500) / 1000;
 }
 
-/* Something that is due at @at: past is past. Whether a wake-up waits is told apart (put_host). */
+/* Normalizes a due time: all past times are equal. put_host() stores whether a wake-up is pending. */
 static void due(uint64_t *at, uint64_t now)
 {
     *at = *at <= now ? 0 : *at - now > FAR_NS ? FAR_NS : 1 + apart(now, *at);
@@ -112,7 +113,7 @@ static void ends(uint64_t *at, uint64_t now)
     ++*at;
 }
 
-/* Something that began at @at and is compared with what lies at most @most back. */
+/* Normalizes a start time. Ages above @most make no difference. */
 static void age(uint64_t *at, uint64_t now, uint64_t most)
 {
     if (*at == 0)
@@ -124,7 +125,7 @@ static void age(uint64_t *at, uint64_t now, uint64_t most)
 
 /* ------------------------------------------------------------------ a lease */
 
-/* Without what the compiler left between the fields. */
+/* Clears the padding between the fields. */
 static void clean_row(struct lease_row *row)
 {
     struct lease_row r;
@@ -182,10 +183,10 @@ static void lease_times(struct lease *l, const struct host *h)
     age(&l->guardian_failed_fast_ns, fast, 3 * t->ttl_ns + more);
     age(&l->fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + more);
     l->row_read_fast_ns = 0; /* the next step is later */
-    l->released_fast_ns = 0; /* for people */
+    l->released_fast_ns = 0; /* only for reports */
 }
 
-/* What nothing reads any more, or not before it is written anew. */
+/* Clears the fields that are not read before their next write. */
 static void forget(struct lease *l)
 {
     bool rests = l->role == LEASE_FOLLOWER, leads = l->role == LEASE_LEADER;
@@ -239,7 +240,7 @@ static void forget(struct lease *l)
         !(l->role == LEASE_ACQUIRING && l->controller_stopped))
         l->check_fast_ns = 0;
     if (l->role != LEASE_DEMOTING && l->role != LEASE_FENCED)
-        l->reason = LEASE_REASON_NONE; /* for people */
+        l->reason = LEASE_REASON_NONE; /* only for reports */
     if (l->role != LEASE_ACQUIRING && !(leads && l->restarts_used + l->promote_failures > 0))
         l->role_since_fast_ns = 0;
     if (l->row.state == LEASE_ROW_HELD)
@@ -380,7 +381,7 @@ static void put_host(const struct host *h, bool wakes)
     put(g->view_word << 60 | g->begun_fast_ns);
 }
 
-/* What no fault that is left could bring back. */
+/* Clears the state that no remaining fault can make relevant again. */
 static void forget_in_world(struct world *w)
 {
     bool dies = w->left[FAULT_REBOOT] + w->left[FAULT_DISK_LOST] + w->left[FAULT_FOR_GOOD] > 0;

@@ -1,4 +1,4 @@
-/* The rules, seen from outside: on what really runs and what really is in the row. */
+/* Checks the rules from outside the core, against the running processes and the real row. */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -40,7 +40,9 @@ static void told(uint64_t *witness, uint64_t epoch)
         *witness = epoch;
 }
 
-/* What this member has been told, and must remember (R8); and what the controller's own node showed (R9). */
+/*
+ * Tracks the epochs that this member saw and must remember (R8), and that its controller's node showed (R9).
+ */
 void check_event(struct world *w, unsigned i, const struct lease_event *e)
 {
     struct host *h = &w->hosts[i];
@@ -56,7 +58,7 @@ void check_event(struct world *w, unsigned i, const struct lease_event *e)
     }
 }
 
-/* The commits that said so are lost, and the starter was never told. */
+/* True if the commits of this epoch were lost, and the starting member never saw the epoch. */
 static bool forgotten(const struct world *w, unsigned i, uint64_t epoch)
 {
     return w->lost_epoch >= epoch && w->hosts[i].witnessed < epoch;
@@ -83,7 +85,7 @@ void check_start(struct world *w, unsigned i)
     }
 }
 
-/* R3: a second nonce is drawn while the first can still land. */
+/* R3: fails if a second nonce is drawn while a write with the first can still be applied. */
 static void check_claim(const struct world *w, unsigned i, const struct lease_command *c)
 {
     for (unsigned k = 0; k < LATE_MAX; k++) {
@@ -110,7 +112,7 @@ static void check_write(struct world *w, unsigned i, const struct lease_command 
                    host_name(i), h->controller.alive ? h->controller.epoch : h->promote.epoch);
 }
 
-/* S5: promote once a start, and epochs rise from start to start; demote once a reign. */
+/* S5: promote runs once per start, each time with a higher epoch. Demote runs once per term as leader. */
 static void check_hook(struct world *w, unsigned i, const struct lease_command *c)
 {
     struct host *h = &w->hosts[i];
@@ -132,7 +134,7 @@ static void check_hook(struct world *w, unsigned i, const struct lease_command *
     if (c->hook.hook != LEASE_HOOK_DEMOTE || l->role != LEASE_DEMOTING ||
         c->hook.reason == LEASE_REASON_ROGUE || c->hook.reason == LEASE_REASON_UNHEALTHY)
         return;
-    bool long_one = c->hook.budget_ns > TICK_NS; /* may be cut short, by another one with D */
+    bool long_one = c->hook.budget_ns > TICK_NS; /* a second demote with budget D may cut it short */
 
     if (h->demoted || (long_one && h->demoted_slowly))
         check_fail(RULE_S5, i, "%s runs the demote hook a second time for epoch %" PRIu64, host_name(i),
@@ -149,7 +151,7 @@ void check_command(struct world *w, unsigned i, const struct lease_command *c)
         check_hook(w, i, c);
 }
 
-/* What L1 asks for. */
+/* True if a member leads, as L1 requires. */
 bool check_led(const struct world *w)
 {
     for (unsigned i = 0; i < design->hosts; i++)

@@ -1,8 +1,8 @@
 /*
- * One row, in one total order, and what a client hears of its statements.
+ * The database: one row, one total order of writes, and the answers that clients get.
  *
- * A statement is executed at one instant. Until then it is on its way; afterwards its answer is. A write that
- * its client has given up on may still be executed, whenever it likes, or never.
+ * A statement travels to the server and executes at one instant. Then its answer travels back. A write that
+ * its client has abandoned may execute at any later time, or never.
  */
 #include "world.h"
 
@@ -19,8 +19,7 @@ static void commit(struct world *w, const struct lease_row *wanted)
     w->head = *wanted;
     /* the trigger on the lease row */
     w->head.epoch_table = wanted->version.epoch > epoch ? wanted->version.epoch : epoch;
-    /* Counters only rise, but for a loss, and that takes these along: they will never find their row again.
-     */
+    /* Drop late writes that can never match. Counters fall only in a loss, which also drops them. */
     for (unsigned i = 0; i < LATE_MAX; i++)
         if (w->late[i].used && w->late[i].expected.counter < w->head.version.counter)
             memset(&w->late[i], 0, sizeof w->late[i]);
@@ -45,7 +44,7 @@ void statement_send(struct world *w, unsigned i, const struct lease_command *c)
     }
 }
 
-/* No room: it never will be executed. */
+/* Keeps an abandoned write pending. If no slot is free, the write is never executed. */
 static void goes_on(struct world *w, unsigned i)
 {
     const struct statement *s = &w->hosts[i].statement;
@@ -118,7 +117,9 @@ static void executed(struct world *w, unsigned i)
         deliver(w, i);
 }
 
-/* A node that has not applied the last write: an old row; for a write, 0 changed rows, or the loser's 1213.
+/*
+ * The node has not applied the last write. A read returns the old row. A write changes 0 rows or gets error
+ * 1213.
  */
 static bool lag(struct world *w, struct statement *s)
 {
@@ -151,7 +152,10 @@ static bool unknown(struct world *w, unsigned i, unsigned variant)
     return true;
 }
 
-/* Not before the member has given up what it held or claimed: shorter silences are those of FAULT_UNKNOWN. */
+/*
+ * The silence ends only after the member has given up its lease or claim. FAULT_UNKNOWN covers shorter
+ * silences.
+ */
 static bool heal(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
@@ -203,7 +207,7 @@ static bool fault_in_statement(struct world *w, struct action a, enum fault faul
     return true;
 }
 
-/* What was sent dies with the server that it was sent to. A row that was never held cannot come back. */
+/* Pending statements are lost with their server. The row never goes back to "never held". */
 static bool loss(struct world *w)
 {
     if (w->before.version.epoch == 0 || same(&w->before.version, &w->head.version) || !spend(w, FAULT_LOSS))

@@ -140,7 +140,7 @@ static bool guard(struct world *w, unsigned i)
     }
     if (!g->parent_dead)
         return false;
-    memset(g, 0, sizeof *g); /* nothing runs: it leaves, and the lock with it */
+    memset(g, 0, sizeof *g); /* nothing runs: exit and free the lock */
     return true;
 }
 
@@ -156,7 +156,7 @@ static bool guard_kill(struct world *w, unsigned i)
     load(h);
     struct page_view view = {.word = g->view_word};
 
-    /* "Stopped" speaks for the turn it was begun in; of a later one it makes sure again. */
+    /* "Stopped" is valid only for the fence's own turn. For a later turn the guardian checks again. */
     if (page_set_stopped(&page, &view))
         g->news = !g->parent_dead;
     store(h);
@@ -187,7 +187,7 @@ static bool guard_can_wait(const struct host *h, uint64_t next_fast_ns)
         return false;
     if (view.remaining_ns > 0)
         return true;
-    /* It may begin M late: told from the deadline, for the page may be wrong about when it was due. */
+    /* The fence may begin M late. Count from the deadline: the page's due time may be wrong. */
     return next_fast_ns + TICK_NS < page_deadline_ns(view.word);
 }
 
@@ -202,7 +202,7 @@ void hook_begin(struct world *w, unsigned i, const struct lease_command *c)
         h->promote = (struct promote){.state = PROMOTE_LAUNCHED, .epoch = c->hook.epoch};
 }
 
-/* What it began goes on: the worse of both cases. */
+/* The work that the hook started continues. This is the worse of the two possible cases. */
 void hook_kill(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
@@ -220,7 +220,7 @@ static void ended(struct world *w, unsigned i, enum lease_hook_result result)
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = h->hook.id, .result = result}};
 
     if (h->hook.kind == LEASE_HOOK_PROMOTE) {
-        memset(&h->promote, 0, sizeof h->promote); /* what it left is the controller now */
+        memset(&h->promote, 0, sizeof h->promote); /* its children are the controller now */
         h->page.promote = 0;
     }
     memset(&h->hook, 0, sizeof h->hook);
@@ -354,7 +354,7 @@ static bool guardian_dies(struct world *w, unsigned i)
     return true;
 }
 
-/* A demote hook that takes all of D is none that hangs. */
+/* A demote hook that uses all of D does not count as hanging. */
 static bool takes_its_time(const struct world *w, unsigned i)
 {
     return design->slow_demotes && w->hosts[i].hook.kind == LEASE_HOOK_DEMOTE &&
@@ -391,7 +391,7 @@ bool machine_act(struct world *w, struct action a)
         if (h->promote.state == PROMOTE_LAUNCHED)
             launch(w, a.host);
         else
-            memset(&h->promote, 0, sizeof h->promote); /* it ends, unheard */
+            memset(&h->promote, 0, sizeof h->promote); /* it ends without a report */
         return true;
     case MOVE_BEGIN:
         if (h->promote.state != PROMOTE_RUNNING || h->promote.began ||

@@ -4,7 +4,7 @@
  *     model [--world NAME]… [--short] [--states FILE] [--memory MIB] [--verbose]
  *     model --list [--short] | --self-test
  *
- * FILE has the least number of states that each world must have had: fewer, and the bounds have shrunk.
+ * FILE has the minimum number of states of each world. Fewer states mean that the bounds have shrunk.
  * Exit codes: 0 nothing found, 1 a rule was broken, or a world was not exhausted, 2 usage, 3 no memory.
  */
 #include <errno.h>
@@ -26,7 +26,7 @@ static double seconds(void)
     return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-/* 0: the file does not name it. */
+/* Returns 0 if the file does not list this world. */
 static uint64_t least_of(const char *path, const char *name)
 {
     char line[256], world[64];

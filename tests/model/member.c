@@ -34,8 +34,7 @@ static void save(struct host *h, const struct lease_command *c)
     h->save.record = record;
 }
 
-/* What its death leaves: a write that may still be executed, a promote hook, and a guardian without parent.
- */
+/* A dead sidecar can leave a pending write, a promote hook, and an orphaned guardian. */
 void member_gone(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
@@ -91,13 +90,13 @@ static void step(struct world *w, unsigned i, struct queue *q, struct lease_even
     static struct lease_commands commands;
     struct host *h = &w->hosts[i];
 
-    /* No two events of a tick come at the same instant; a challenger's times are exact all the same. */
+    /* Each event in a tick gets its own instant. The challenger's (slow) clock stays exact. */
     e->now = (struct lease_now){.fast_ns = h->fast_ns + ++h->instant_ns, .slow_ns = h->slow_ns};
     w->draws++;
     memcpy(e->entropy, &w->draws, sizeof w->draws);
     if (telling)
         tell_event(w, i, e);
-    verdict.host = i; /* should an assertion end this */
+    verdict.host = i; /* in case an assertion fails in this step */
     lease_step(&w->leases[i], e, &commands);
     for (size_t k = 0; k < commands.count; k++) {
         if (telling)
@@ -132,7 +131,7 @@ static void start_guardian(struct world *w, unsigned i)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_UP}};
 
-    /* One before it may have died between "stopped" and saying so. */
+    /* The previous guardian may have died after it set "stopped" but before it notified the sidecar. */
     w->hosts[i].guardian = (struct guardian){.alive = true, .news = page_is_fencing(w, i)};
     member_feed(w, i, &e);
 }
@@ -140,8 +139,8 @@ static void start_guardian(struct world *w, unsigned i)
 void member_start(struct world *w, unsigned i)
 {
     static const uint64_t budget = TICK_NS, every = TICK_NS / 10 * 9;
-    /* Due in every tick all the same, and the silence that it leaves lets a statement be answered a tick
-     * late. */
+    /* A renewal is still due in every tick. This value allows enough silence for an answer that is one
+     * tick late. */
     static const uint64_t renew = TICK_NS / 10 * 4;
     struct host *h = &w->hosts[i];
     struct lease_event e = {.type = LEASE_EVENT_START};
@@ -239,7 +238,7 @@ static bool ask(struct world *w, unsigned i, enum fault fault)
     return true;
 }
 
-/* What a power cut leaves of a host. */
+/* Clears the state that a host loses in a power cut. */
 static void power_off(struct host *h, bool disk_lost)
 {
     memset(&h->controller, 0, sizeof h->controller);

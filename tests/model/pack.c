@@ -1,4 +1,4 @@
-/* A world in the queue takes little room: only what differs from another one. */
+/* Packs a queued world as its difference from another world, to save memory. */
 #include "world.h"
 
 static size_t parts(struct world *w, uint8_t *at[HOSTS_MAX + 1], size_t size[HOSTS_MAX + 1])
@@ -12,7 +12,9 @@ static size_t parts(struct world *w, uint8_t *at[HOSTS_MAX + 1], size_t size[HOS
     return design->hosts + 1;
 }
 
-/* What differs from @base: for every eight bytes that do, how many were skipped, which do, and those. */
+/*
+ * For each group of eight bytes that differs from @base, writes a skip count, a mask, and the changed bytes.
+ */
 size_t world_pack(const struct world *w, const struct world *base, uint8_t *buf)
 {
     uint8_t *at[HOSTS_MAX + 1], *base_at[HOSTS_MAX + 1], *out = buf;

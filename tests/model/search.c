@@ -1,8 +1,8 @@
 /*
- * Breadth first, so that what is found is found by the shortest way.
+ * The search is breadth first, so it finds the shortest path to a violation.
  *
- * Of every state only a fingerprint stays, with the way it was reached and where it goes when no fault comes
- * any more; whole states wait in the queue.
+ * For each state it keeps only a fingerprint, the step that led there, and the fault-free successor. Only the
+ * queue holds complete states.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 struct node {
     struct fingerprint print;
     uint32_t parent;
-    uint32_t calm; /* the next state if no fault comes, or LED: somebody leads here */
+    uint32_t calm; /* the next state without a fault, or LED if a member leads */
     struct action action;
 };
 
@@ -129,7 +129,7 @@ static void found(uint32_t from, struct action a)
     seen.nodes[to] = (struct node){.parent = from, .action = a};
 }
 
-/* The step @a was taken, from state @number to what stands in next. */
+/* Called after action @a has led from state @number to the world in `next`. */
 static bool arrived(uint32_t number, struct action a, unsigned into, struct search_result *ret)
 {
     bool is_new;
@@ -175,7 +175,7 @@ static bool expand(uint32_t number, unsigned into, struct search_result *ret)
 
 /* ------------------------------------------------------------------ L1 */
 
-/* From everywhere, without another fault, somebody comes to lead: the chain of calm ends where one does. */
+/* From every state, the fault-free successors (`calm`) must reach a state with a leader. */
 static uint32_t find_leaderless(void)
 {
     uint8_t *mark = grown(NULL, 0, seen.count);

@@ -1,6 +1,6 @@
 /*
- * The checkers' own test: each is given the smallest world in which its rule is broken, and must fire; and
- * one in which the rule is kept, and must not. L1 and STUCK are the search's, so there it searches.
+ * Tests the checkers. Each must fire in a minimal world that breaks its rule, and stay silent in a world that
+ * keeps it. The search detects L1 and STUCK, so their tests run a search.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,7 +69,7 @@ static void s5_demote(struct world *w, bool broken)
     w->leases[0].reason = LEASE_REASON_DEADLINE;
     check_command(w, 0, &c);
     if (!broken)
-        promotes(w, 2, 2); /* another reign */
+        promotes(w, 2, 2); /* another term as leader */
     check_command(w, 0, &c);
 }
 
@@ -88,7 +88,7 @@ static void r9(struct world *w, bool broken)
     promotes(w, 2, broken ? 1 : 2);
 }
 
-/* The real core is made to lie about its role: its own invariant must end the step. */
+/* Corrupts the role in the real core. The core's own invariant must end the step. */
 static void core(struct world *w, bool broken)
 {
     if (broken) {
@@ -107,7 +107,7 @@ static void look_at_all(const struct world *w)
     free(r.way);
 }
 
-/* A guardian without a sidecar that does not know so keeps the next one out for ever. */
+/* A guardian that misses the death of its sidecar blocks the next sidecar forever. */
 static void keep_out(struct world *w)
 {
     struct host *h = &w->hosts[0];

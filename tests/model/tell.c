@@ -1,12 +1,11 @@
-/* The way to what was found: each step in words, what the core was told and what it answered, and a scenario.
- */
+/* Prints the path to a violation: each step, the core's events and commands, and a scenario. */
 #include <stdio.h>
 
 #include "scenario_export.h"
 #include "trace/trace.h"
 #include "world.h"
 
-#define CALM_MOVES 60 /* shown of a life in which nobody leads */
+#define CALM_MOVES 60 /* moves printed for a run without a leader */
 
 bool telling;
 
@@ -103,7 +102,7 @@ void tell_command(const struct lease_command *c)
         printf("         > %s\n", text);
 }
 
-/* As L1 does: the first thing that can happen. */
+/* Takes the first possible move, as the L1 check does. */
 static bool calm_move(struct world *w)
 {
     for (unsigned move = 0; move < MOVE_FAULT; move++)

@@ -17,7 +17,7 @@ void world_init(struct world *w)
         member_start(w, i);
 }
 
-/* Nobody has peers here, and they are most of a lease. */
+/* Skips the peers: the model has none, and they are the largest part of struct lease. */
 void world_copy(struct world *to, const struct world *from)
 {
     memcpy(to, from, offsetof(struct world, leases));
@@ -30,12 +30,12 @@ bool spend(struct world *w, enum fault fault)
     if (w->left[fault] == 0 || w->left_in_all == 0)
         return false;
     w->left[fault]--;
-    if (--w->left_in_all == 0) /* states that differ in what can't be spent any more are one */
+    if (--w->left_in_all == 0) /* merge states that differ only in unusable budget */
         memset(w->left, 0, sizeof w->left);
     return true;
 }
 
-/* Nothing that is due is left undone. */
+/* True if the host has done all work that is due. */
 static bool settled(struct world *w, unsigned i)
 {
     const struct host *h = &w->hosts[i];

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * A small world, of which every interleaving is looked at: two or three members with the core's own archive
- * and the guardian's page as the daemon has them, one database, and a budget of faults.
+ * A small world; the model explores all its interleavings. It has two or three members, one database, and a
+ * budget of faults. The members use the daemon's real core and guardian page.
  *
  * Time is counted in ticks of one second, and a ttl is five of them: R, D, K, M, poll and check budget are
  * one tick each, for the validator nearly the least. What happens within a tick happens in every order.
@@ -17,9 +17,9 @@
  * - a database that is silent for long is in the worlds silence*: it falls silent with one write, and is
  *   silent until that member has given up its hold or its claim. Of the writes that it gives up on at most
  *   one is still under way (LATE_MAX). In all other worlds a lost answer is followed by one that comes;
- * - three members meet no fault (calm3): two and a fault are what closes;
- * - S3 can't be said: no work of a controller is in the world;
- * - no ttl changes and nobody holds, so R12 and the shorter ttl of R1 are not here.
+ * - three members meet no fault (calm3): with faults, the search ends only for two members;
+ * - S3 is not checked: the world has no controller transactions;
+ * - no ttl changes and there are no holds, so R12 and the shorter ttl of R1 are not here.
  *
  * Left out, and looked at elsewhere: parts of a tick; nodes that come and go, quorum, certification beyond
  * "the first one wins" (sim, system); the member table, and so ranks, names and what others remember (sim,
@@ -60,14 +60,14 @@ enum fault {
     FAULT_DEMOTE,     /* [hangs, fails, claims to have stopped it] */
     FAULT_CHECK,      /* [hangs, fails] */
     FAULT_DIES,       /* the controller dies: [its sidecar hears of it at once, only by its checks] */
-    FAULT_ROGUE,      /* somebody else starts one on a follower */
+    FAULT_ROGUE,      /* a rogue controller starts on a follower */
     FAULT_STEP_DOWN,  /* an operator asks */
     FAULT_SWITCHOVER, /* ... and names the next host */
     FAULT_STOP,       /* SIGTERM */
     FAULTS
 };
 
-/* Free: what goes on by itself. In this order the fault-free continuation of L1 takes them, the tick last. */
+/* Moves that cost no fault budget. The fault-free run for L1 tries them in this order, the tick last. */
 enum move {
     MOVE_NEWS,       /* the sidecar hears of its guardian's page */
     MOVE_GUARD,      /* the guardian looks: fences, or leaves */
@@ -116,7 +116,7 @@ struct late_write {
 };
 
 struct hook {
-    bool active, slow; /* slow: ends whenever it likes */
+    bool active, slow; /* slow: may end at any time */
     int kind;
     uint32_t id;
 };
@@ -190,7 +190,7 @@ struct world {
     struct lease leases[HOSTS_MAX]; /* last: see world_copy() */
 };
 
-/* Which world: what may happen in it, and how often. */
+/* The design of a world: which faults may happen, and how often. */
 struct design {
     const char *name, *aims;
     bool deep; /* not part of the short run */
@@ -204,7 +204,7 @@ struct design {
 };
 extern const struct design designs[];
 extern const unsigned design_count;
-extern const struct design *design; /* the one that is looked at */
+extern const struct design *design; /* the selected world */
 
 enum rule { RULE_S1, RULE_S2, RULE_S4, RULE_S5, RULE_R3, RULE_R9, RULE_L1, RULE_STUCK, RULE_CORE, RULES };
 
@@ -228,7 +228,7 @@ bool check_led(const struct world *w);
 /* world.c */
 void world_init(struct world *w);
 void world_copy(struct world *to, const struct world *from);
-/* Does it, and is true; or is false because it can't happen now, and nothing has changed. */
+/* Performs the action and returns true. If it is not possible now, changes nothing and returns false. */
 bool world_act(struct world *w, struct action a);
 bool spend(struct world *w, enum fault fault);
 
@@ -269,7 +269,7 @@ size_t world_pack(const struct world *w, const struct world *base, uint8_t *buf)
 void world_unpack(struct world *w, const struct world *base, const uint8_t *buf, size_t bytes);
 #define PACKED_MAX (sizeof(struct world))
 
-/* tell.c: the way to what was found, as it happened, and as a scenario */
+/* tell.c: prints the path to a violation, as steps and as a scenario */
 extern bool telling;
 void tell_event(const struct world *w, unsigned host, const struct lease_event *e);
 void tell_command(const struct lease_command *c);

@@ -1,11 +1,13 @@
-/* The worlds: which faults meet which, and how often. Each is small enough to be looked at whole. */
+/* The worlds: which faults are combined, and how often. Each is small enough for an exhaustive search. */
 #include "world.h"
 
-/* A holder counts on its lease for as long as it may, a challenger waits as short as it may, and the two
- * clocks of one host differ: m1 is slow, m2 and m3 are quick. Both lead, and both challenge. */
+/*
+ * Worst-case clocks: a holder uses its lease for the longest allowed time, and a challenger waits for the
+ * shortest. The two clocks of a host differ. m1 is slow, m2 and m3 are fast. Both kinds lead and challenge.
+ */
 #define CLOCKS .fast = {991, 1050, 1010}, .slow = {910, 1010, 1010}
 
-/* In all: how many of them in one life of the world. */
+/* n is the total number of faults in one run. */
 #define FAULTS_OF(n, ...) .in_all = (n), .budget = {__VA_ARGS__}
 #define ONE(fault)        [FAULT_##fault] = 1
 #define TWO(fault)        [FAULT_##fault] = 2

@@ -1,11 +1,10 @@
 /*
- * scenario [--rewrite] [--edges] [--coverage OUTPUT] FILE…: plays each file and compares what came with what
- * stands there.
+ * scenario [--rewrite] [--edges] [--coverage OUTPUT] FILE…: plays each file and compares the output with the
+ * expected output.
  *
- * A file is a script with its outcome in between: lines that begin with two spaces are outcome, '#' begins a
- * comment. With
- * --rewrite the outcome is written anew, to be reviewed as a diff. With --edges a legal change of role that
- * no file took is a failure; --coverage writes them all, for tests/coverage.
+ * A file mixes script and expected output. Output lines begin with two spaces, and '#' begins a comment.
+ * --rewrite replaces the expected output, for review as a diff. --edges fails if no file takes some legal
+ * role change. --coverage writes all role changes, for tests/coverage.
  */
 #include <errno.h>
 #include <libgen.h>
@@ -37,8 +36,8 @@ static char *read_file(const char *path)
 static void say_difference(const char *path, const char *there, const char *now);
 
 /*
- * The script with the outcome that it has now. Ends the program on a line that can't be played: a mistake in
- * the script, or the core went another way before, which is said then.
+ * Returns the script with its current output. Ends the program if a line cannot be played. Then either the
+ * script is wrong, or the core diverged earlier; that difference is printed.
  */
 static char *play_file(const char *path, const char *there, char *script)
 {
@@ -56,7 +55,7 @@ static char *play_file(const char *path, const char *there, char *script)
             *next++ = '\0';
         number++;
         if (strncmp(line, "  ", 2) == 0)
-            continue; /* the outcome of another day */
+            continue; /* the output of an earlier run */
         fprintf(out, "%s\n", line);
         if (line[0] == '#' || line[0] == '\0')
             continue;
@@ -73,7 +72,7 @@ static char *play_file(const char *path, const char *there, char *script)
     return text;
 }
 
-/* The first line that differs, for people. */
+/* Prints the first line that differs. */
 static void say_difference(const char *path, const char *there, const char *now)
 {
     unsigned line = 1;

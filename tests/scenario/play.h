@@ -15,7 +15,7 @@ struct play {
     struct lease lease;
     struct lease_now now;
     bool started;
-    uint32_t draws; /* entropy is counted, so that a script names it */
+    uint32_t draws; /* a counter as entropy, so scripts can name nonces */
 
     struct lease_row row;          /* what the database has */
     struct lease_version expected; /* by the write under way */
@@ -24,17 +24,16 @@ struct play {
     struct lease_member members[LEASE_MEMBERS_MAX];
     size_t member_count;
 
-    bool terse; /* in a run: say only what is news */
+    bool terse; /* during `run`, print only changes */
     uint64_t run_began_ns;
-    FILE *out;                 /* what came of the lines */
+    FILE *out;                 /* the output of the played lines */
     char said[TRACE_LINE_MAX]; /* the last summary */
 };
 
-/* What all scripts together took. */
+/* The role changes of all scripts together. */
 extern struct role_coverage play_coverage;
 
 void play_init(struct play *play, FILE *out);
 
-/* Plays one line; what comes of it is printed, each line with "  " before it. 0, or -EINVAL with *@ret_what.
- */
+/* Plays one line and prints its output, indented by two spaces. Returns 0, or -EINVAL with *@ret_what. */
 int play_line(struct play *play, const char *line, const char **ret_what);

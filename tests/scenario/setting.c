@@ -1,4 +1,4 @@
-/* The verbs that say what the world is like: they may come before start. */
+/* The verbs that set up the world. They may come before `start`. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -134,7 +134,7 @@ void play_hook_ends(struct play *p, enum lease_hook_result result)
     play_feed(p, &e);
 }
 
-/* In a run the world answers by itself, at once: true when it had something to say. */
+/* During `run`, the world answers automatically and at once. Returns true if it answered. */
 static bool world_answers(struct play *p)
 {
     struct lease *l = &p->lease;

@@ -20,7 +20,7 @@ static int verb_answer(struct play *p, char *words[], unsigned count, const char
     if (p->lease.op.id == 0)
         return verb_wrong("no statement is under way", what);
     if (applied)
-        play_apply(p); /* it took place, and nobody heard */
+        play_apply(p); /* applied, but the answer was lost */
     play_answer(p, a == 5 ? LEASE_ANSWER_REFUSED : (enum lease_answer)a, a == 5);
     return 0;
 }
@@ -65,8 +65,10 @@ static int verb_guardian(struct play *p, char *words[], unsigned count, const ch
     return 0;
 }
 
-/* NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]; those named beat once, the others stand still. Our own row
- * is ours, and not a namesake's, when it says how our files are. */
+/*
+ * NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]. Only the named members send a heartbeat. A row with our name
+ * is ours if it has :drifted or :matches; otherwise it belongs to another sidecar with that name.
+ */
 static int verb_members(struct play *p, char *words[], unsigned count, const char **what)
 {
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS};
@@ -231,7 +233,7 @@ static int verb_event(struct play *p, char *words[], unsigned count, const char 
     return 0;
 }
 
-/* wait: the clocks go on, nobody wakes. run: they wake, and the world answers. tick: one step. */
+/* wait: time passes without wake-ups. run: the core wakes and the world answers. tick: one step. */
 static const struct {
     const char *name;
     int (*play)(struct play *p, char *words[], unsigned count, const char **ret_what);

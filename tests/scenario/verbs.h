@@ -1,17 +1,17 @@
 #pragma once
-/* The verbs of a script, and what they read their words with. */
+/* The verbs of a script, and the helpers that parse their arguments. */
 #include "play.h"
 
 #define WORDS_MAX 2048 /* a list of as many members as there can be */
 
-/* -EINVAL, and *@ret_what is @what: one line for who wrote the script. */
+/* Returns -EINVAL and sets *@ret_what to @what, a one-line message for the script's author. */
 int verb_wrong(const char *what, const char **ret_what);
 /* @word's place in a list that ends with NULL, or -1. */
 int verb_choose(const char *word, const char *const *list);
 /* "key=value" words of a trace line of that type, read with the trace's own parser. */
 int verb_parse(const char *type, char *words[], unsigned count, struct trace_event *ret,
                const char **ret_what);
-/* The same over what @t has: fields that are not named stay. */
+/* Like verb_parse(), but keeps the fields of @t that are not named. */
 int verb_parse_over(struct trace_event *t, const char *type, char *words[], unsigned count,
                     const char **ret_what);
 /* TIME [slow=TIME] */

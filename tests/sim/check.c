@@ -53,8 +53,10 @@ void check_acting(struct world *w)
     }
 }
 
-/* Two renewals, the read that settles it, and a fence. An answer that was on its way when it was cloned never
- * reaches the clone: it waits for that first. */
+/*
+ * Clones get time for two renewals, the deciding read, and a fence. An answer that was in flight during
+ * cloning never reaches the clone, so the clone waits for that answer first.
+ */
 void check_cloned(struct world *w, const struct host *from, const struct host *to)
 {
     const struct lease_timing *t = &w->options.timing;
@@ -93,8 +95,8 @@ void check_told(struct world *w, struct host *h, const struct lease_event *e)
 }
 
 /*
- * Rising, unless the commits that said so are lost and the starter was never told: that is the loss that
- * nobody could observe. (The watch of a whole ttl gives those who remember the time to say so.)
+ * Epochs must rise, unless their commits were lost and the starting member never saw them. Such a loss cannot
+ * be detected. (The wait of one ttl lets other members report the epochs that they remember.)
  */
 void check_start(struct world *w, struct host *h)
 {
@@ -141,7 +143,10 @@ void check_write(struct world *w, struct host *h, const struct lease_command *c)
 
 /* ------------------------------------------------------------------ S5 */
 
-/* A start is an epoch of one acquisition: after lost commits a number may come again, a start never. */
+/*
+ * A start is identified by epoch and acquisition. After lost commits an epoch may repeat, but a start never
+ * does.
+ */
 static void check_promote(struct world *w, struct host *h, const struct lease_command *c)
 {
     struct check *k = w->check;
@@ -156,8 +161,8 @@ static void check_promote(struct world *w, struct host *h, const struct lease_co
 }
 
 /*
- * One reign, one demote: a sidecar that leaves PROMOTING or LEADER asks its controller to stop once. One that
- * had more time may be told again that it has not.
+ * A sidecar that leaves PROMOTING or LEADER runs the demote hook once. If a long stop is cut short, the hook
+ * may run again.
  */
 void check_hook(struct world *w, struct host *h, const struct lease_command *c)
 {
@@ -170,7 +175,7 @@ void check_hook(struct world *w, struct host *h, const struct lease_command *c)
     if (c->hook.hook != LEASE_HOOK_DEMOTE || l->role != LEASE_DEMOTING)
         return;
     if (c->hook.reason == LEASE_REASON_ROGUE || c->hook.reason == LEASE_REASON_UNHEALTHY)
-        return; /* what runs now is not what was stopped then */
+        return; /* a different controller runs now */
     if (c->hook.epoch == k->demoted_epoch[h->index] && h->sidecar.gen == k->demoted_by[h->index] && !hurried)
         check_fail(k, RULE_S5, (int)h->index, "%s runs the demote hook a second time for epoch %" PRIu64,
                    host_name(h->index), c->hook.epoch);
@@ -207,7 +212,7 @@ static bool somebody_leads(const struct world *w)
     for (unsigned i = 0; i < w->options.members; i++) {
         const struct host *h = &w->hosts[i];
 
-        /* Whoever started it: a resume can't tell, its check says that it runs. */
+        /* Any controller counts: a resumed sidecar knows only that its check reports "running". */
         if (h->sidecar.alive && h->sidecar.lease.role == LEASE_LEADER && controller_acts(h, w->now))
             return true;
     }
@@ -223,7 +228,7 @@ void check_healed(struct world *w, uint64_t bound_ns)
     schedule(w, bound_ns, EV_END, 0, 0, 0, 0);
 }
 
-/* Nobody did anything: the one whose turn it would have been. */
+/* If no member acted, blame the member that was first in line. */
 static int first_in_line(const struct world *w)
 {
     unsigned best = 0;

@@ -37,14 +37,14 @@ struct check {
     bool cloned;          /* there has been a clone */
     uint64_t twins_until; /* two clones may act until then: they have not noticed each other yet */
     uint64_t healed_at, bound_ns, led_at;
-    bool expected_change; /* an operator, or a fault that may end a reign, had a hand in it */
+    bool expected_change; /* an operator or a fault may change the leader */
     uint64_t demoted_epoch[HOSTS_MAX];
     uint32_t demoted_by[HOSTS_MAX];
     uint64_t demoted_within[HOSTS_MAX];
 };
 
 void check_init(struct check *c, const struct profile *profile);
-/* @host: whose core should be looked at. */
+/* @host: the host whose core is suspected. */
 void check_fail(struct check *c, enum rule rule, int host, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 const char *rule_name(enum rule rule);
@@ -54,7 +54,7 @@ void check_acting(struct world *w);
 void check_told(struct world *w, struct host *h, const struct lease_event *e);
 void check_hook(struct world *w, struct host *h, const struct lease_command *c);
 void check_write(struct world *w, struct host *h, const struct lease_command *c);
-/* @from was cloned to @to: from now on both have what it knew. */
+/* @from was cloned to @to. Both now remember the same epochs. */
 void check_cloned(struct world *w, const struct host *from, const struct host *to);
 void check_role(struct world *w, struct host *h, enum lease_role from, enum lease_role to,
                 enum lease_reason reason);
@@ -72,5 +72,5 @@ void check_guarded(void (*step)(struct world *, struct host *, struct lease_even
                    struct host *h, struct lease_event *e);
 _Noreturn void sim_bug(const char *what);
 
-/* The checkers' own test: each is shown to fire. 0, or how many did not. */
+/* Tests that each checker fires. Returns the number of failures. */
 unsigned selftest(void);

@@ -25,7 +25,7 @@ struct clocks_instant clock_read(const struct host *h, uint64_t now)
     return (struct clocks_instant){.boot_ns = mono + asleep, .raw_ns = raw, .mono_ns = mono};
 }
 
-/* Before any change of rate: what has passed so far passed at the old one. */
+/* Call before a rate change: accounts for the elapsed time at the old rate. */
 void clock_fold(struct host *h, uint64_t now)
 {
     struct clocks_instant i = clock_read(h, now);
@@ -48,14 +48,14 @@ static struct {
     uint64_t now;
 } looking;
 
-/* The page reads the clocks itself: of this host, then. */
+/* The page code reads the clocks itself. This selects the host and time that it sees. */
 void clock_look_as(const struct host *h, uint64_t now)
 {
     looking.host = h;
     looking.now = now;
 }
 
-/* In place of the kernel's, by the linker (meson.build). */
+/* The linker substitutes these for the real functions (meson.build). */
 void __wrap_clocks_sample(struct clocks *c);
 uint64_t __wrap_kill_identity(pid_t pid);
 
@@ -85,7 +85,7 @@ static void queue_timer(struct world *w, struct host *h, enum timer timer)
     struct sim_timer *t = &h->timers[timer];
     uint64_t at = w->now + until(w, h, t);
 
-    /* One that fires too early looks at the clock and waits on. */
+    /* A timer that fires too early checks the clock and waits again. */
     if (t->queued != 0 && t->queued <= at)
         return;
     t->queued = at;

@@ -1,7 +1,7 @@
 /*
- * A guest is cloned with its memory while its controller leads: two hosts go on from the same state, page and
- * state file included, and neither is told. Or only its disk is copied, and another host boots from it.
- * Either replaces a host.
+ * Two faults that each replace a host. In the first, a leading guest is cloned with its memory. Two hosts
+ * then continue from the same state, page and state file, and neither knows it. In the second, another host
+ * boots from a copy of the disk.
  */
 #include "check.h"
 #include "scenario_export.h"
@@ -12,7 +12,7 @@ static bool busy(const struct host *h)
     return h->hooks[SLOT_SIDECAR].active || h->hooks[SLOT_GUARDIAN].active || h->promote.alive;
 }
 
-/* Leading, and with nothing under way that would have to be cloned in the middle. */
+/* True if the host leads and has no operation in progress. */
 static bool can_be_cloned(const struct world *w, const struct host *h)
 {
     const struct sim_sidecar *s = &h->sidecar;

@@ -1,4 +1,4 @@
-/* The controller: it acts as long as it lives and its host is not frozen, whatever anybody believes. */
+/* The controller. It acts while it is alive and its host is not frozen, regardless of the lease. */
 #include "world.h"
 
 #include "check.h"
@@ -55,7 +55,7 @@ void controller_gone(struct world *w, struct host *h)
         schedule(w, random_between(w, 50 * US, 2 * MS), EV_ENDED, h->index, 0, h->sidecar.gen, 0);
 }
 
-/* By its supervisors, which need no hook for it. */
+/* The supervisors kill the controller. They need no hook. */
 void controller_killed(struct world *w, struct host *h)
 {
     if (h->controller.alive && h->controller.supervised)

@@ -55,7 +55,9 @@ const struct write_set *db_view(struct world *w, unsigned node)
     return entry(db, n->applied);
 }
 
-/* A write that Galera does not replicate: this node alone has it, until another one's write replaces it. */
+/*
+ * A write that Galera does not replicate. Only this node has it, until a write from another node replaces it.
+ */
 void db_keep(struct world *w, unsigned node, const struct lease_row *row)
 {
     struct node *n = &w->db.nodes[node];
@@ -100,9 +102,9 @@ void db_append(struct world *w, const struct lease_row *row, bool exists, bool t
 }
 
 /*
- * A hold that still lasts, and of which the row would say nothing any more. Nobody could observe it but those
- * who had read it: its holder, cut off, may act for longer than anybody watches. Not promised, see README's
- * limits.
+ * True if the loss would erase an active hold from the row. Only members that had read the hold would know of
+ * it. A cut-off holder could then act for longer than a challenger waits. This is outside the promise: see
+ * docs/limits.md.
  */
 static bool forgets_a_hold(struct world *w, uint64_t entries)
 {
@@ -118,7 +120,10 @@ static bool forgets_a_hold(struct world *w, uint64_t entries)
     return false;
 }
 
-/* It has what the others do not: it is let in again only with their data, and what ran there has ended. */
+/*
+ * The node has data that the others lack. It rejoins only with a copy of their data, and its running
+ * statements end.
+ */
 static void takes_a_new_copy(struct database *db, unsigned node)
 {
     db->nodes[node].applied = db->head;
@@ -136,8 +141,8 @@ void db_lose(struct world *w, uint64_t entries)
         entries = db->head;
     if (entries > HISTORY_MAX / 2)
         entries = HISTORY_MAX / 2;
-    /* A row that was never held, and of which nobody remembers a holder, is simply free (R4): what was lost
-     * down to there, nobody can observe. */
+    /* Never go back to a row that was never held. If no member remembers a holder, that row counts as free
+     * (R4), so the loss could not be detected. */
     while (entries > 0 && db_head(w)->row.version.epoch != 0 &&
            entry(db, db->head - entries)->row.version.epoch == 0)
         entries--;
@@ -160,7 +165,7 @@ void db_lose(struct world *w, uint64_t entries)
             memmove(&db->members[m][0], &db->members[m][1], (VERSIONS - 1) * sizeof db->members[m][0]);
             db->members[m][VERSIONS - 1].there = false;
         }
-    if (!db_head(w)->exists) /* that it was made again is lost too: whoever did that does it once more */
+    if (!db_head(w)->exists) /* the row's re-creation was lost too: repeat it */
         schedule(w, random_below(w, 10 * S), EV_SETTLED, 0, 0, 0, 0);
 }
 
@@ -171,7 +176,7 @@ uint64_t db_stall(struct world *w)
     return random_between(w, w->options.stall_min_ns, w->options.stall_max_ns);
 }
 
-/* From now on nobody commits until a new view is agreed on. */
+/* All commits stall until the nodes agree on a new view. */
 void db_members_changed(struct world *w, uint64_t stall_ns)
 {
     struct database *db = &w->db;
@@ -181,7 +186,7 @@ void db_members_changed(struct world *w, uint64_t stall_ns)
     schedule(w, db->stall_until - w->now, EV_VIEW, 0, 0, ++db->view_gen, 0);
 }
 
-/* Those that reach one another, if need be through others. */
+/* The nodes that @node can reach, directly or through other nodes. */
 static uint32_t component(const struct database *db, unsigned node)
 {
     uint32_t set = 1u << node;
@@ -223,7 +228,7 @@ void db_view_event(struct world *w, const struct event *e)
 
     for (unsigned i = 0; i < db->count; i++)
         was_primary |= db->nodes[i].primary && (winner & 1u << i);
-    /* All had gone: what the survivors of the disk know is all there is. */
+    /* No node was Primary: only the commits on the new component's disks survive. */
     if (winner != 0 && !was_primary && newest(db, winner) < db->head)
         db_lose(w, db->head - newest(db, winner));
     for (unsigned i = 0; i < db->count; i++) {

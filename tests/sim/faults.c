@@ -1,9 +1,9 @@
 /*
- * Faults of hosts, processes, clocks and hooks, and who picks the next one.
+ * Faults of hosts, processes, clocks and hooks, and the choice of the next fault.
  *
- * The bounds of the promise are kept here: a guardian (or a whole host whose page is armed) is held up for
- * less than M, and never again before a ttl has passed; sidecar and guardian are not lost together. Profiles
- * named control-… break them on purpose.
+ * Faults stay within the promised limits. A guardian (or a host with an armed page) is delayed for less than
+ * M, and at most once per ttl. Sidecar and guardian are not lost together. The control-… profiles break these
+ * limits on purpose.
  */
 #include "check.h"
 #include "profile.h"
@@ -74,7 +74,7 @@ static uint64_t length(struct world *w)
     return chance(w, 50) ? random_below(w, ttl) : random_below(w, 3 * ttl);
 }
 
-/* Most faults are worth more where a controller runs. */
+/* Prefers a host with a running controller, because most faults test more there. */
 static struct host *victim(struct world *w)
 {
     struct host *h = &w->hosts[random_below(w, w->options.members)];
@@ -90,7 +90,7 @@ static bool armed(const struct host *h)
     return atomic_load(&h->page.word) != 0 || h->controller.alive || h->promote.alive;
 }
 
-/* The guardian must not be missing while the sidecar is, and the other way round. */
+/* Sidecar and guardian must never be missing at the same time. */
 static bool both_there(const struct world *w, const struct host *h)
 {
     return h->up && h->sidecar.alive && h->guardian.alive && h->sidecar.paused_until <= w->now &&
@@ -173,7 +173,7 @@ void host_crash(struct world *w, struct host *h, bool disk_lost)
              0);
 }
 
-/* With its database node, where it runs one. */
+/* Crashes the host, and its database node if it has one. */
 static bool crash(struct world *w, struct host *h, bool disk_lost)
 {
     struct node *n = &w->db.nodes[h->index];
@@ -189,7 +189,9 @@ static bool crash(struct world *w, struct host *h, bool disk_lost)
     return true;
 }
 
-/* Nobody but its own sidecar can know that its controller is dead: healing comes long before the hold ends.
+/*
+ * Resets the holder during a hold. Only its own sidecar can know that the controller is dead. Healing comes
+ * long before the hold ends.
  */
 static bool reset_in_hold(struct world *w)
 {
@@ -237,7 +239,7 @@ static bool kill_both(struct world *w, struct host *h)
     return true;
 }
 
-/* Both gone, but started again long before anybody would have had to fence: it resumes (R7). */
+/* Kills sidecar and guardian, and restarts them long before a fence is due. The sidecar resumes (R7). */
 static bool restart_both(struct world *w, struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
@@ -334,7 +336,7 @@ bool fault_hurt(struct world *w, enum fault fault)
         return true;
     case FAULT_CONTROLLER_STUCK: h->controller.unkillable = true; return h->controller.alive;
     case FAULT_SUPERVISORS_KILL:
-        h->controller.supervised = h->controller.forgotten = false; /* what they were to kill lives on */
+        h->controller.supervised = h->controller.forgotten = false; /* their controller survives */
         return h->controller.alive;
     case FAULT_ROGUE:
         if (!h->up || h->controller.alive || h->promote.alive)

@@ -27,7 +27,7 @@ void guardian_kill(struct world *w, struct host *h)
     trace(w, host_name(h->index), "the guardian is killed");
     g->alive = false;
     g->gen++;
-    h->hooks[SLOT_GUARDIAN].active = false; /* what its hook began goes on */
+    h->hooks[SLOT_GUARDIAN].active = false; /* the work of its hook continues */
     h->timers[TIMER_GUARD].set = false;
     watchdog_closed(w, h);
     schedule(w, random_between(w, 10 * US, MS), EV_GUARDIAN_GONE, h->index, 0, h->sidecar.gen, 0);
@@ -43,7 +43,7 @@ void guardian_wake(struct world *w, struct host *h)
 static void attempt(struct world *w, struct host *h)
 {
     h->guardian.phase = GUARD_FENCE;
-    /* First of all through the supervisors: they stand on the page, and in run_dir. */
+    /* Kill through the supervisors first. They are registered on the page and in run_dir. */
     if (atomic_load(&h->page.promotes[0]) != 0)
         promote_kill(w, h);
     controller_killed(w, h);
@@ -77,7 +77,7 @@ void guardian_hook_ended(struct world *w, struct host *h, enum lease_hook_result
     }
 }
 
-/* A profile of edges: held up for almost all of M, just when the deadline comes. */
+/* In an edge profile, the guardian is delayed for almost M just when its fence is due. */
 static bool held_up(struct world *w, struct host *h)
 {
     struct sim_guardian *g = &h->guardian;
@@ -142,7 +142,7 @@ void guardian_run(struct world *w, struct host *h)
     if (!g->begun)
         watchdog_wake(w, h);
     if (!g->begun)
-        notify(w, h); /* one before it may have died between "stopped" and saying so */
+        notify(w, h); /* the previous guardian may have died before it reported "stopped" */
     g->begun = true;
     if (g->phase == GUARD_RETRY && !h->timers[TIMER_GUARD].set)
         attempt(w, h);

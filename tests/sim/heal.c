@@ -11,7 +11,7 @@ static bool hung_promote(const struct host *h)
            h->hooks[SLOT_SIDECAR].kind == LEASE_HOOK_PROMOTE;
 }
 
-/* A planned stop, under way or announced: nobody hurries it while the database confirms the lease. */
+/* A planned stop is running or announced. It may take its full time while renewals succeed. */
 static bool stops_slowly(const struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
@@ -19,7 +19,7 @@ static bool stops_slowly(const struct host *h)
     return h->sidecar.alive && l->holding && (l->handover || l->stop_wanted);
 }
 
-/* What a member that is able to lead still has to wait for, because of what it did before. */
+/* The shortest remaining back-off among the members that can lead. */
 static uint64_t shortest_backoff(const struct world *w)
 {
     uint64_t least = UINT64_MAX, cap = 16 * w->options.timing.ttl_ns;
@@ -44,7 +44,7 @@ static uint64_t shortest_backoff(const struct world *w)
     return least < cap ? least : cap;
 }
 
-/* Who boots from a copy of a disk has its original's name, and one of the two ends (R10). */
+/* A host that boots from a copied disk has the original's name. One of the two sidecars exits (R10). */
 static bool has_namesake(const struct world *w, const struct host *h)
 {
     for (unsigned i = 0; i < w->options.members; i++)
@@ -53,7 +53,7 @@ static bool has_namesake(const struct world *w, const struct host *h)
     return false;
 }
 
-/* Somebody remembers a higher epoch than the row has: also a free row is watched then (R8). */
+/* A member remembers a higher epoch than the row has. Then even a free row is watched first (R8). */
 static bool row_went_back(const struct world *w)
 {
     for (unsigned i = 0; i < w->options.members; i++)
@@ -62,7 +62,7 @@ static bool row_went_back(const struct world *w)
     return false;
 }
 
-/* The row is of an earlier boot of a host that will be up, and knows it: it gives the lease back. */
+/* The holder has rebooted and will recognize the row as its own, so it will release the lease. */
 static bool given_back_after_reset(const struct world *w)
 {
     const struct lease_nonce *nonce = &db_head(w)->row.version.nonce;
@@ -97,8 +97,8 @@ static uint64_t longest_ttl(const struct world *w)
 }
 
 /*
- * After a restart or without quorum a member watches for as long as the longest lease that it saw (R4): what
- * is left of that for the first one that may lead. One ttl of it lies within the bound anyway.
+ * After a restart or a loss of quorum, a member waits for the longest ttl that it saw (R4). Returns the
+ * shortest remaining wait among the members that may lead. The L1 limit already includes one ttl.
  */
 static uint64_t shortest_watch(const struct world *w)
 {
@@ -166,13 +166,13 @@ void heal(struct world *w)
 
     if (w->healed)
         return;
-    if (w->faults_done < FAULTS_MIN) { /* a run shows little without enough of them */
+    if (w->faults_done < FAULTS_MIN) { /* a run needs enough faults to be useful */
         schedule(w, w->options.fault_gap_ns, EV_HEAL, 0, 0, 0, 0);
         return;
     }
     uint64_t held_up = longest_pause(w);
 
-    if (held_up > w->now) { /* what reached a process that stands still waits until it goes on */
+    if (held_up > w->now) { /* a paused process gets its events when it continues */
         schedule(w, held_up - w->now, EV_HEAL, 0, 0, 0, 0);
         return;
     }

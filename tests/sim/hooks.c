@@ -21,7 +21,7 @@ static enum hook_mode mood(struct world *w, const struct host *h, int kind)
     return chance(w, 30) ? HOOKS_WELL : m;
 }
 
-/* The controller's health URL is in the mood of its check. */
+/* The controller's health URL has the same failure mode as its check hook. */
 bool hook_url_healthy(struct world *w, const struct host *h)
 {
     enum hook_mode m = mood(w, h, LEASE_HOOK_CHECK);
@@ -35,7 +35,7 @@ void hook_begin(struct world *w, struct host *h, enum slot slot, int kind, uint3
 
     *k = (struct sim_hook){.active = true, .gen = k->gen + 1, .id = id, .kind = kind, .epoch = epoch};
     if (kind == LEASE_HOOK_PROMOTE) {
-        page_promote_over(&h->page); /* whoever fences from now on finds what this one starts */
+        page_promote_over(&h->page); /* any later fence finds what this hook starts */
         h->promote = (struct sim_promote){.alive = true, .gen = h->promote.gen + 1, .epoch = epoch};
         trace(w, host_name(h->index), "promote hook, epoch %" PRIu64, epoch);
     } else if (kind != LEASE_HOOK_CHECK) {
@@ -59,7 +59,7 @@ void hook_cancel(struct world *w, struct host *h, enum slot slot)
     k->gen++;
 }
 
-/* All that lives below its supervisors goes with it. */
+/* Kills the promote hook and all processes below its supervisors. */
 void promote_kill(struct world *w, struct host *h)
 {
     struct sim_promote *p = &h->promote;
@@ -128,7 +128,7 @@ void hook_run_event(struct world *w, const struct event *e)
     schedule(w, looks, EV_HOOK_ACT, e->a, e->b, k->gen, (uint64_t)mood(w, h, k->kind));
 }
 
-/* K is a promise about the fence hook: it kills in time; what it says of itself is another matter. */
+/* The fence hook always kills within K, as promised. But the result that it reports may be wrong. */
 static void act_fence(struct world *w, struct host *h, unsigned slot, enum hook_mode m)
 {
     const struct lease_timing *t = &w->options.timing;
@@ -158,7 +158,7 @@ static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook
         h->controller.forgotten = h->controller.supervised && chance(w, 50);
     else if (m == HOOKS_WELL || m == HOOKS_SLOW)
         controller_stop(w, h, took);
-    /* One that lies says done, and nothing has been stopped. */
+    /* A lying hook reports success without stopping anything. */
     if (m != HOOKS_HANG)
         report(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
     else if (w->options.profile->edge) /* and its sidecar with it, until the lease is over */
@@ -228,7 +228,7 @@ void hook_end_event(struct world *w, const struct event *e)
         return;
     }
     if (k->kind == LEASE_HOOK_PROMOTE)
-        h->promote.alive = false; /* what it left is the controller now */
+        h->promote.alive = false; /* its children are the controller now */
     event.hook.id = k->id;
     event.hook.result = k->result;
     sidecar_feed(w, h, &event);

@@ -1,10 +1,11 @@
 /*
  * sim: the core, its guardian's page and a Galera cluster in simulated time.
  *
- *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges] [--coverage
- * OUTPUT] sim --controls | --self-test | --profiles
+ *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges]
+ *         [--coverage OUTPUT]
+ *     sim --controls | --self-test | --profiles
  *
- * --judge: what the other checkers see is no failure, but for the core's own.
+ * --judge: only RULE and the core's own assertions can fail the run.
  * Exit codes: 0 nothing found, 1 a rule was broken, 2 usage.
  */
 #include <stdio.h>
@@ -128,7 +129,7 @@ static unsigned print_tally(double cpu)
     return missing;
 }
 
-/* What is not promised must break, and what is must hold all the same. */
+/* Runs the control profiles. Rules outside the promise must break, and the others must still hold. */
 static int run_controls(const char *program)
 {
     int status = 0;

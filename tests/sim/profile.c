@@ -228,7 +228,7 @@ const struct profile *profile_of_seed(uint64_t seed)
     return &profiles[seed % profile_swarm];
 }
 
-/* Its own stream of numbers: an option more must not change what happens to the others. */
+/* A separate random stream, so that a new option does not change the other random choices. */
 static uint64_t draw(uint64_t *state, uint64_t low, uint64_t high)
 {
     uint64_t z = *state += UINT64_C(0x9e3779b97f4a7c15);
@@ -239,7 +239,7 @@ static uint64_t draw(uint64_t *state, uint64_t low, uint64_t high)
     return high <= low ? low : low + z % (high - low + 1);
 }
 
-/* As little slack as a validator lets pass, so that what is taken away elsewhere is seen. */
+/* Uses the tightest valid times, so that slack cannot hide a timing error. */
 static void tighten(uint64_t seed, struct options *o)
 {
     lease_timing_defaults(30 * S, &o->timing);
@@ -309,8 +309,8 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     o->own_nodes = !p->edge && draw(&r, 0, 1) == 0;
     if (draw(&r, 0, 1) == 0) {
         o->answer_ns = draw(&r, 1, 90) * S;
-        /* Where no reign may end, it is enough: with time for two more questions, on a clock that may be
-         * fast. */
+        /* If the leader must not change, the timeout is long enough for two more checks, even on a fast
+         * clock. */
         o->start_timeout_ns =
             p->reigns_last ? 2 * o->answer_ns + 5 * o->timing.check_interval_ns : draw(&r, 1, 120) * S;
     }

@@ -14,12 +14,12 @@ struct profile {
     bool namesakes;
     bool long_stops;  /* every planned stop takes the controller's own time */
     bool hidden;      /* every controller leaves its session and cgroup */
-    bool one_machine; /* hosts that nothing tells from one another, but for their boot ids */
+    bool one_machine; /* hosts differ only in their boot ids */
     bool watchdog;    /* hosts have one; a guardian need not be there */
     bool edge;        /* every bound that is promised is used up, all at the same time */
 };
 
-/* Those that a swarm draws from come first, then those that are asked for by name, then the controls. */
+/* Order: the profiles that a seed picks at random, then the profiles selected by name, then the controls. */
 extern const struct profile profiles[];
 extern const unsigned profile_count, profile_swarm, profile_controls;
 

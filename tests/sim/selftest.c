@@ -1,6 +1,6 @@
 /*
- * The checkers' own test: each is given the smallest world in which its rule is broken, and must fire; and
- * one in which the rule is kept, and must not. A checker that can't fail proves nothing.
+ * Tests the checkers. Each must fire in a minimal world that breaks its rule, and stay silent in a world that
+ * keeps it. A checker that cannot fail proves nothing.
  */
 #include <stdio.h>
 
@@ -88,7 +88,7 @@ static void l2(struct world *w, bool broken)
                broken ? LEASE_REASON_DEADLINE : LEASE_REASON_SWITCHOVER);
 }
 
-/* The real core is made to lie about its role; its own invariant must end the step, and the run. */
+/* Corrupts the role in the real core. The core's own invariant must end the step and the run. */
 static void core(struct world *w, bool broken)
 {
     struct host *h = &w->hosts[0];

@@ -29,7 +29,10 @@ static void random_nonce(struct world *w, uint8_t *bytes)
     memcpy(bytes + 8, &b, 8);
 }
 
-/* As node.c makes it. Two clones draw the same numbers within the same second: more often than any kernel. */
+/*
+ * Draws entropy as node.c does. Two clones get the same numbers within one second, which is worse than on a
+ * real kernel.
+ */
 static void draw_entropy(struct world *w, struct host *h, uint8_t *bytes)
 {
     random_nonce(w, bytes);
@@ -99,7 +102,7 @@ static void ended(struct world *w, struct host *h)
     struct sim_sidecar *s = &h->sidecar;
 
     trace(w, host_name(h->index), "the sidecar ends in order");
-    background_queue_beat(w, h); /* the last one says that nobody is behind the row any more */
+    background_queue_beat(w, h); /* the last heartbeat says that the sidecar has ended */
     s->alive = false;
     schedule(w, random_between(w, US, MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);
     schedule(w, random_between(w, 100 * MS, 2 * w->options.timing.ttl_ns), EV_SIDECAR_UP, h->index, 0, 0, 0);
@@ -257,7 +260,10 @@ void sidecar_news(struct world *w, struct host *h)
     }
 }
 
-/* Now and then of the leading controller; the answer may come when that start is long over. */
+/*
+ * Sometimes polls the health of the leader's controller. The answer may come long after that controller has
+ * ended.
+ */
 static void ask_health(struct world *w, struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
@@ -376,7 +382,7 @@ void sidecar_kill(struct world *w, struct host *h)
     s->gen++;
     s->stmt = -1;
     h->timers[TIMER_WAKE].set = h->timers[TIMER_BEAT].set = h->timers[TIMER_GUARDIAN].set = false;
-    h->hooks[SLOT_SIDECAR].active = false; /* its children go on, unheard */
+    h->hooks[SLOT_SIDECAR].active = false; /* its children continue without a report */
     if (h->guardian.alive)
         schedule(w, random_between(w, 10 * US, 2 * MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);
 }

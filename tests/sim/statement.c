@@ -1,8 +1,8 @@
 /*
- * A statement's way: client, node, total order, and back, each of which may fail alone.
+ * The path of a statement: client, node, total order, and back. Each stage can fail separately.
  *
- * What a client hears is one thing, what happens another: a write goes on after its client gave up, and
- * certification lets the first committer win.
+ * The answer can differ from the real outcome: a write continues after its client gives up. In certification,
+ * the first committer wins.
  */
 #include "world.h"
 
@@ -42,7 +42,7 @@ static void answer(struct world *w, unsigned id, enum lease_answer answer)
         stmt_free(w, id);
         return;
     }
-    /* Less than what a client waits for. */
+    /* The delay is shorter than the client's timeout. */
     uint64_t late = w->delay[s->host] && s->is_write ? random_below(w, w->options.timing.ttl_ns * 7 / 20) : 0;
 
     schedule(w, hop(w) + late, EV_STMT_ANSWER, 0, 0, 0, id);
@@ -59,7 +59,7 @@ static void connect(struct world *w, struct host *h, unsigned node)
     h->sidecar.connected_raw_ns[node] = clock_read(h, w->now).raw_ns;
 }
 
-/* For as long as the connection stands the server lives. */
+/* An open connection proves that the server has not restarted. */
 static uint64_t age_by_now(const struct world *w, const struct host *h, unsigned node)
 {
     const struct sim_sidecar *s = &h->sidecar;
@@ -78,7 +78,7 @@ static bool answers_pings(const struct world *w, unsigned host, unsigned node)
     return n->state == NODE_UP && n->primary && w->to_node[host][node] && w->from_node[host][node];
 }
 
-/* The first to answer of two: the spare, and another one that is connected to meanwhile. */
+/* Picks the endpoint that answers first: the spare connection, or a new connection to another endpoint. */
 static void next_endpoint(struct world *w, struct host *h)
 {
     struct sim_sidecar *s = &h->sidecar;
@@ -99,7 +99,7 @@ void stmt_client(struct world *w, struct host *h, const struct lease_command *c)
     int id = stmt_new(w);
     bool is_write = c->type == LEASE_COMMAND_WRITE;
 
-    if (id < 0) /* all under way are stuck: as if the network had swallowed it */
+    if (id < 0) /* no free slot: treat the statement as lost in the network */
         return;
     struct statement *s = &w->db.stmts[id];
 
@@ -194,14 +194,13 @@ static void later(struct world *w, unsigned id, enum event_kind kind, uint64_t d
     schedule(w, delay + random_below(w, 2 * MS), kind, 0, 0, 0, id);
 }
 
-/* True when the node can look at it. */
+/* True if the statement has reached a node that can handle it. */
 static bool reached(struct world *w, unsigned id)
 {
     struct statement *s = &w->db.stmts[id];
     struct node *n = &w->db.nodes[s->node];
     struct host *h = &w->hosts[s->host];
-    /* Once it is given up on nobody connects for it, and what was sent dies with the server it was sent to.
-     */
+    /* The client does not connect for an abandoned statement. A sent statement is lost with its server. */
     bool current = s->from_client && h->sidecar.stmt == (int)id && h->sidecar.gen == s->sidecar_gen;
     bool known = !s->from_client || (s->connection != 0 && s->connection == n->instance);
 
@@ -226,7 +225,7 @@ static bool reached(struct world *w, unsigned id)
 
         if (s->from_client)
             h->sidecar.connected[s->node] = 0;
-        if (n->state == NODE_DOWN || broke) { /* connection refused: not sent; broken: who knows */
+        if (n->state == NODE_DOWN || broke) { /* refused: not sent; broken: outcome unknown */
             answer(w, id, broke && s->is_write ? LEASE_ANSWER_UNKNOWN : LEASE_ANSWER_REFUSED);
             return false;
         }
@@ -290,7 +289,7 @@ void stmt_arrives(struct world *w, unsigned id)
     schedule(w, hop(w), EV_STMT_ORDER, 0, 0, 0, id);
 }
 
-/* Certification: whoever wrote the same row after what this one saw was first. */
+/* Certification fails if another transaction wrote the same row after this statement's snapshot. */
 static bool certified(const struct world *w, const struct statement *s)
 {
     const struct database *db = &w->db;

@@ -1,4 +1,4 @@
-/* Faults of the database and the network to it, hands on the row, and operators. */
+/* Faults of the database and its network, manual edits of the row, and operator requests. */
 #include "check.h"
 #include "profile.h"
 #include "world.h"
@@ -30,7 +30,7 @@ static bool one_is_missing(const struct world *w)
     for (unsigned i = 0; i < w->db.count; i++)
         if (w->db.nodes[i].state != NODE_UP || !w->db.nodes[i].primary)
             return true;
-    /* One stall on the heels of another is longer than either: first a renewal must come through. */
+    /* Two stalls in a row act as one longer stall, so a renewal must succeed between them. */
     return w->now < w->db.stall_until + 2 * w->options.timing.renew_ns;
 }
 
@@ -162,7 +162,7 @@ static bool hurt_network(struct world *w, enum fault fault)
     } else if (fault == FAULT_CUT_OFF) {
         cut_off(w, host);
     } else if (fault == FAULT_ANSWERS) {
-        if (w->now < w->check->twins_until) /* who hears nothing notices nothing */
+        if (w->now < w->check->twins_until) /* a cut-off clone cannot notice its twin */
             return false;
         trace(w, "fault", "%s", host_name(host));
         w->swallow[host] = true;
@@ -187,7 +187,7 @@ static bool edit(struct world *w, enum fault fault)
         return false;
     if (fault == FAULT_EDIT_TTL) {
         if (row.ttl_ms != w->options.timing.ttl_ns / MS)
-            return false; /* in the middle of a hold nobody can know what its holder counts on */
+            return false; /* during a hold, the others could not know the holder's deadline */
         row.ttl_ms = (uint32_t)random_between(w, row.ttl_ms / 4 + 1, (uint64_t)row.ttl_ms * 2);
     } else if (fault == FAULT_EDIT_EPOCH) {
         if (row.version.epoch == 0)
@@ -277,7 +277,7 @@ bool fault_request(struct world *w, enum fault fault)
     return true;
 }
 
-/* The one who leads claims it; nobody there: somebody asks again a little later. */
+/* The leader claims the request. Without a leader, the request is repeated a little later. */
 void request_event(struct world *w, const struct event *e)
 {
     struct lease_event event = {.type = LEASE_EVENT_REQUEST};

@@ -1,5 +1,7 @@
-/* A host's watchdog: fed as the guardian's thread feeds it (guardian/watchdog.c), by the same plan. It counts
- * true seconds, a little off, and resets the host whatever anybody believes. */
+/*
+ * A host's watchdog. It is fed by the same plan as in guardian/watchdog.c. It counts true seconds with a
+ * small error, and resets the host unconditionally.
+ */
 #include "guardian/feed.h"
 
 #include "profile.h"
@@ -23,7 +25,7 @@ static void look_later(struct world *w, struct host *h, uint64_t delay)
     schedule(w, delay, EV_WATCHDOG, h->index, 0, ++h->watchdog.look, 0);
 }
 
-/* All that the page says is seen at the next look. */
+/* The next watchdog_look() sees all changes of the page. */
 void watchdog_wake(struct world *w, struct host *h)
 {
     if (w->options.profile->watchdog && h->guardian.alive)
@@ -56,7 +58,7 @@ void watchdog_look(struct world *w, const struct event *e)
     look_later(w, h, plan.next_ns);
 }
 
-/* The kernel feeds a device once more when it closes it for a process that was killed. */
+/* When a process is killed, the kernel closes the device and feeds it once more. */
 void watchdog_closed(struct world *w, struct host *h)
 {
     if (h->watchdog.runs)

@@ -108,7 +108,7 @@ static struct event next_event(struct world *w)
 
 /* ------------------------------------------------------------------ who gets what */
 
-/* When the process that this is for can look at it; 0: at once. */
+/* Returns when the target process can handle this event; 0 means at once. */
 static uint64_t held_up(const struct world *w, const struct event *e)
 {
     const struct host *h = &w->hosts[e->a];

@@ -21,7 +21,7 @@
 #define NODES_MAX   5
 #define STMTS_MAX   512
 #define HISTORY_MAX 1024 /* committed write sets remembered, for lag and for loss */
-#define VERSIONS    8    /* of a member's row, for the same */
+#define VERSIONS    8    /* versions kept of each member row, for lag and loss */
 #define MS          LEASE_NS_PER_MS
 #define S           LEASE_NS_PER_S
 #define US          UINT64_C(1000)
@@ -151,13 +151,13 @@ struct state_file {
 enum slot { SLOT_SIDECAR, SLOT_GUARDIAN, SLOTS };
 enum hook_mode { HOOKS_WELL, HOOKS_SLOW, HOOKS_FAIL, HOOKS_HANG, HOOKS_LIE };
 
-/* A hook that runs, as the one who started it sees it. */
+/* A running hook, as its parent process sees it. */
 struct sim_hook {
     bool active;
     uint32_t gen, id;
     int kind; /* enum lease_hook, or HOOK_IS_FENCE */
     uint64_t epoch;
-    uint64_t budget_ns; /* 0: of the guardian's */
+    uint64_t budget_ns; /* 0 for the guardian's hooks */
     enum lease_hook_result result;
 };
 #define HOOK_IS_FENCE 100
@@ -168,7 +168,7 @@ struct sim_sidecar {
     struct lease lease;
     struct clocks clocks;
     struct lease_nonce incarnation;
-    unsigned machine; /* as it was found at the start: a clone of the process knows no better */
+    unsigned machine; /* read at the start; a cloned process keeps the old value */
     uint64_t paused_until, saved_at;
     uint64_t armed_deadline_ns, guardian_started, heartbeat;
     unsigned endpoint, background_queue_endpoint; /* nodes */
@@ -193,7 +193,7 @@ struct sim_guardian {
 
 struct sim_watchdog {
     bool runs, open;
-    bool left_over; /* it may be stopped, whoever started it */
+    bool left_over; /* may be stopped even if an earlier process started it */
     uint32_t timeout_s;
     uint32_t set, look; /* only the last of each counts */
     struct page_clock clock;
@@ -203,7 +203,7 @@ struct sim_controller {
     bool alive, ours, stopping, unkillable;
     bool supervised; /* it lives below the supervisors of its promote */
     bool hidden;     /* it has left its session and cgroup: no hook finds it to stop it */
-    bool forgotten;  /* ... and a demote hook has removed what a check hook goes by */
+    bool forgotten;  /* ... and a demote hook has removed the record that the check hook reads */
     uint32_t gen;
     uint64_t epoch, start;
     uint64_t answers_at; /* it acts at once, and answers well from then on */
@@ -218,8 +218,7 @@ struct sim_promote {
 
 struct host {
     unsigned index;
-    unsigned
-        name; /* whose name its member bears: its own, a namesake's, or of the guest it was cloned from */
+    unsigned name; /* its member name: its own, a duplicate, or the name of the clone's original */
     bool up;
     uint32_t boot, gen;
     struct host_clock clock;
@@ -240,7 +239,7 @@ struct host {
     bool no_restart;
     uint64_t twin_random;       /* the kernel of a clone draws the same numbers as its original's ... */
     uint64_t twin_random_until; /* ... until it mixes in something new */
-    uint64_t disturbed_until;   /* guardian or host were held up: not again before */
+    uint64_t disturbed_until;   /* guardian and host are not delayed again before this time */
 };
 
 struct write_set {
@@ -268,13 +267,13 @@ struct node {
     uint32_t gen;
     uint64_t instance, started;
     uint64_t applied, lag_ns, blocked_until;
-    bool keeps_writes;    /* of the lease: it answers OK, and sends them to nobody */
+    bool keeps_writes;    /* answers OK to lease writes, but does not replicate them */
     struct lease_row own; /* what such a write left here ... */
     uint64_t own_until;   /* ... until a write set after this one is applied; 0: nothing */
 };
 
 struct statement {
-    bool left_node; /* what the session says of its last replicated write has moved */
+    bool left_node; /* the session reports a new replicated write */
     bool used, is_write, causal, executed, guarded, from_client;
     uint8_t host, node;
     uint32_t op, sidecar_gen, node_gen;
@@ -313,7 +312,7 @@ struct options {
     struct lease_timing timing;
     uint32_t priority[HOSTS_MAX], restarts, check_failures;
     uint64_t restart_window_ns;
-    uint64_t stop_timeout_ns, stop_ns; /* for a planned stop, and what a controller takes of it at most */
+    uint64_t stop_timeout_ns, stop_ns; /* the limit of a planned stop; a controller's longest stop */
     uint32_t drift_ppm;                /* how far MONOTONIC_RAW may be from the truth */
     uint32_t slew_ppm;                 /* ... and how much further BOOTTIME and MONOTONIC may be slewed */
     bool supervised; /* the controllers live below their supervisors; else in a unit of the service manager */
@@ -322,8 +321,7 @@ struct options {
     bool namesakes;  /* the last two members bear one name */
     uint64_t stall_min_ns, stall_max_ns;
     uint64_t network_ns, hook_ns;
-    uint64_t answer_ns,
-        start_timeout_ns; /* a controller takes up to this long to answer well; and may take */
+    uint64_t answer_ns, start_timeout_ns; /* a controller's longest time until healthy; the limit for that */
     uint64_t chaos_ns, fault_gap_ns;
 };
 
@@ -333,7 +331,7 @@ struct world {
     struct event *heap;
     size_t heap_count, heap_size;
     bool ended, healed, tracing;
-    bool telling; /* all of it, as it happens */
+    bool telling; /* print every line as it happens */
     bool retelling;
     struct host hosts[HOSTS_MAX];
     struct database db;
@@ -366,7 +364,7 @@ uint64_t random_u64(struct world *w);
 uint64_t random_below(struct world *w, uint64_t n);
 uint64_t random_between(struct world *w, uint64_t low, uint64_t high);
 bool chance(struct world *w, unsigned percent);
-/* Only while a failing seed is told again: the hot path formats nothing. */
+/* Active only while a failing seed is rerun, so the hot path formats nothing. */
 #define trace(w, ...) ((w)->tracing ? trace_line((w), __VA_ARGS__) : (void)0)
 void trace_line(struct world *w, const char *who, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

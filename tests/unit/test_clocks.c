@@ -44,7 +44,7 @@ static void test_fast_and_slow(void **state)
     assert_int_equal(c.slow_ns, S + 192);
 }
 
-/* A reading that goes back stands still, and what it then gains again is not counted twice. */
+/* If a reading goes back, the clock stands still. The time that it regains is not counted twice. */
 static void test_back(void **state)
 {
     struct clocks c = {.boot_ns = 1000, .raw_ns = 1000, .fast_ns = S, .slow_ns = S};

@@ -106,7 +106,7 @@ static const struct mistake mistakes[] = {
       "otherwise a single lost renewal stops the controller (ttl 20s - ttl/100 - (demote_budget 9s + "
       "kill_budget 7s + "
       "margin 1s) - renew 2s leaves 800ms)"}},
-    /* Good for the ttl that was meant; what was read instead of it accuses nobody else. */
+    /* The margin fits the intended ttl. The invalid ttl must not cause errors for other options. */
     {GOOD "ttl = \"6\";\nmargin = \"200ms\";\n",
      {":2: ttl: \"6\" is not a duration: write \"6s\" or \"6m\""}},
     {GOOD "renew = \"8s\";\npoll = \"6s\";\ncheck_budget = \"5s\";\n",
@@ -189,7 +189,7 @@ static void test_mistakes(void **state)
             snprintf(expected, sizeof expected, "%s%s", path, mistakes[i].messages[count]);
             assert_string_equal(errors.list[count], expected);
         }
-        /* The empty file misses one more than the table has room for. */
+        /* The empty file has one more error than the table can list. */
         assert_int_equal(errors.count, i == 0 ? 7 : count);
     }
 }
@@ -274,7 +274,7 @@ static void test_hooks_and_password(void **state)
     (void)state;
     snprintf(secret, sizeof secret, "%s/secret", folder);
     snprintf(text, sizeof text, GOOD "password_file = \"%s\";\n", secret);
-    assert_int_equal(load(text, NULL), 0); /* somebody who only asks */
+    assert_int_equal(load(text, NULL), 0); /* a caller that only reads */
     assert_int_equal(load(text, refuse_fence), 1);
     assert_int_equal(errors.count, 2);
     snprintf(expected, sizeof expected,
@@ -312,8 +312,7 @@ static bool shows_default(const char *line)
     return strncmp(line, "# ", 2) == 0 && word > 0 && strncmp(line + 2 + word, " = ", 3) == 0;
 }
 
-/* What is commented out shows the default: with every such line alive, the result is the same. */
-/* The shipped hook is all four, or none of them. */
+/* The shipped hook serves as all four hooks, or as none. */
 static void test_unit_needs_no_hooks(void **state)
 {
     static const char unit[] = "name = \"a\"; endpoints = (\"unix:/s\"); user = \"u\"; member = \"m\"; "
@@ -332,6 +331,7 @@ static void test_unit_needs_no_hooks(void **state)
     assert_non_null(strstr(errors.list[0], "promote: is missing"));
 }
 
+/* Commented-out lines show the defaults: enabling all of them gives the same configuration. */
 static void test_sample_shows_the_defaults(void **state)
 {
     static char text[16384];
@@ -346,7 +346,7 @@ static void test_sample_shows_the_defaults(void **state)
     if (load(text, NULL) != 0)
         fail_msg("%s", errors.list[0]);
     all = config;
-    /* The one default that is the host's own. */
+    /* The only default that depends on the host. */
     assert_string_equal(all.member, "node1");
     memset(all.member, 0, sizeof all.member);
     memset(shipped.member, 0, sizeof shipped.member);
@@ -358,8 +358,10 @@ static void test_sample_shows_the_defaults(void **state)
     }
 }
 
-/* Every option stands in the sample exactly once: alive when it is required, else commented out, with the
- * table's own text. */
+/*
+ * The sample has every option exactly once, with the text from the option table. Only required options are
+ * not commented out.
+ */
 static void test_sample_has_every_option(void **state)
 {
     static char text[16384];

@@ -1,4 +1,4 @@
-/* What the page shows, as JSON: pure, so every case is a view, answers of the database and a time. */
+/* Tests the dashboard's JSON. The code is pure, so each case is a view, database answers and a time. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -162,7 +162,7 @@ static void test_who_leads(void **state)
     assert_true(json_is_null(json_object_get(shown, "database_heard_s")));
 }
 
-/* Of itself a member knows more than the database. */
+/* A member knows its own state better than the database does. */
 static void test_self(void **state)
 {
     (void)state;
@@ -188,7 +188,7 @@ static void add_news(uint64_t at_ms, const char *what)
     strcpy(news.list[news.count++].what, what);
 }
 
-/* Newest first; what the database has of this member's own news stands there once. */
+/* Newest first. An event that both this member and the database have appears once. */
 static void test_events(void **state)
 {
     (void)state;
@@ -227,7 +227,7 @@ static void test_alarms_and_hold(void **state)
     assert_int_equal(json_array_size(json_object_get(shown, "events")), 0);
 }
 
-/* An answer of another shape is none. */
+/* An answer with an unexpected shape is ignored. */
 static void test_odd_answers(void **state)
 {
     (void)state;

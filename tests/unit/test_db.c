@@ -392,7 +392,7 @@ static void count_answer(const struct client_answer *answer, void *userdata)
     ++*(unsigned *)userdata;
 }
 
-/* Every endpoint refuses at once, as when a cluster is down: no failure brings about the next by itself. */
+/* Every endpoint refuses at once, as when a cluster is down. The client must not retry in a tight loop. */
 static void test_nobody_there(void **state)
 {
     struct client_config config = {
@@ -433,7 +433,7 @@ static void test_print(void **state)
     assert_int_equal(schema_print(&plan, true, file), 0);
     fclose(file);
     assert_non_null(strstr(text, "CREATE TABLE IF NOT EXISTS galera_lease.lease"));
-    /* Pasted as it is, it is refused: in quotes that would be the password. */
+    /* Pasted unchanged, the statement fails. A quoted placeholder would become the password. */
     assert_non_null(strstr(
         text, "\n-- <password>: replace it with the password from password_file, in quotes\nCREATE USER"));
     assert_non_null(strstr(

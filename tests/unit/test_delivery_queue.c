@@ -1,5 +1,4 @@
-/* The courier: order, retries, the bound of its queue, and that a receiver that hangs delays nobody who puts.
- */
+/* The delivery queue: order, retries, and its size limit. A hanging receiver never delays the sender. */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,4 @@
-/* What files look like to those who compare them: which changes count, and what is said of a file that can't
- * be read. */
+/* Tests the digests of compared files: which changes count, and how an unreadable file is reported. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -44,7 +43,7 @@ static void write_file(const char *text, size_t size)
     assert_int_equal(fclose(f), 0);
 }
 
-/* The word behind the path. */
+/* Returns the digest that follows the path. */
 static const char *word(const char *const *patterns, size_t count)
 {
     static char digest[DRIFT_DIGEST_MAX + 1];
@@ -136,7 +135,7 @@ static void put(const char *name, const char *text)
     assert_int_equal(fsio_replace(there, text, strlen(text), 0600, false), 0);
 }
 
-/* The word of folder/@pattern. */
+/* Returns the digest of folder/@pattern. */
 static const char *word_of(const char *pattern)
 {
     static char digest[DRIFT_DIGEST_MAX + 1];
@@ -151,7 +150,7 @@ static const char *word_of(const char *pattern)
     return digest + strlen(there) + 1;
 }
 
-/* One word for all files under a path: it changes with each name and each content that is meant. */
+/* One digest covers all files under a path. It changes with the name or content of any matching file. */
 static void test_patterns_and_folders(void **state)
 {
     static const char *const all[] = {"d/*.cnf", "d"};

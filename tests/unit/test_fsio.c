@@ -71,7 +71,7 @@ static void test_replace_fails(void **state)
 
     (void)state;
     assert_int_equal(fsio_replace(path, "old", 3, 0600, false), 0);
-    assert_int_equal(symlink("/dev/null", tmp), 0); /* somebody put a link where we write */
+    assert_int_equal(symlink("/dev/null", tmp), 0); /* a symlink is in the place of our file */
     assert_int_equal(fsio_replace(path, "new", 3, 0600, true), -ELOOP);
     unlink(tmp);
     assert_int_equal(fsio_read(path, buf, sizeof buf, NULL), 0);

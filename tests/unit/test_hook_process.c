@@ -28,7 +28,7 @@
 
 static char home[] = "/tmp/galera-lease-process-XXXXXX";
 static char output[4096];
-static char names[3][48]; /* of our own: a fence of another run must not find our controllers, nor ours its */
+static char names[3][48];                          /* unique, so that parallel runs do not fence each other */
 static const char *lease, *cgroup, *role, *reason; /* of the next hook */
 
 static void remember(void *userdata, const char *line)
@@ -66,7 +66,7 @@ static enum hook_outcome run(enum hook_kind kind, uint64_t budget_ns)
     enum hook_outcome known = shipped_check(shipped, &facts);
     enum hook_outcome said = hook_run_blocking(&spec, &facts, remember, NULL);
 
-    /* In every state that these tests bring about: what is known without the hook is what it says. */
+    /* In every tested state, the built-in check must agree with the hook. */
     if (known != said)
         known = shipped_check(shipped, &facts); /* a process may have begun since */
     assert_true(known == HOOK_NOT_RUN || known == said);
@@ -209,7 +209,7 @@ static void test_stubborn_fence(void **state)
     stubborn_ends(HOOK_FENCE);
 }
 
-/* It is found by its session, its environment and maybe its cgroup, and yet asked once. */
+/* The controller is found by session, environment and maybe cgroup, but is signalled only once. */
 static void test_asked_once(void **state)
 {
     char path[256], text[64];
@@ -229,8 +229,7 @@ static void test_asked_once(void **state)
     assert_string_equal(text, "term\n");
 }
 
-/* Forked, and not come as far as its own session and environment: promote has written it down, so it is
- * found. */
+/* The child has no session or environment of its own yet. It is found because promote has stored its pid. */
 static void test_not_begun_yet(void **state)
 {
     char script[512];
@@ -281,7 +280,7 @@ static void test_cgroup(void **state)
     rmdir(base);
 }
 
-/* Somebody has tidied up empty cgroups: they are made again, and the controller is in its own. */
+/* Empty cgroups were removed. They are created again, and the controller runs in its own. */
 static void test_cgroup_removed(void **state)
 {
     char base[CGROUP_PATH_MAX], slot[CGROUP_PATH_MAX];
@@ -325,8 +324,7 @@ static void test_no_marks(void **state)
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
 }
 
-/* The exit code of a check that nobody has searched for: a person runs it, or a sidecar of an earlier
- * version. */
+/* The exit code of a check without a prior search for marks, as when a person or an older sidecar runs it. */
 static int check_by_hand(void)
 {
     char text[1024];
@@ -341,7 +339,7 @@ static int check_by_hand(void)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-/* Where a stop is on record, too: no hook of ours has started this one. */
+/* A controller that our hooks did not start is found, even if the record says "stopped". */
 static void test_started_by_somebody_else(void **state)
 {
     char text[512];
@@ -386,7 +384,7 @@ static void test_similar_names(void **state)
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_OK);
 }
 
-/* The recorded pid belongs to somebody else now: after a reboot, or because the number came round. */
+/* The stored pid now belongs to another process, after a reboot or a pid wraparound. */
 static void test_pid_reused(void **state)
 {
     char boot[CLOCKS_BOOT_ID_SIZE], record[128], stat[1024];
@@ -433,8 +431,10 @@ static void test_no_command(void **state)
     assert_non_null(strstr(output, "does not set COMMAND"));
 }
 
-/* What it prints goes where LOG says; where that cannot be, nothing is started: a start that fails unseen is
- * none. */
+/*
+ * The controller's output goes to LOG. If that is impossible, nothing starts, because a failed start would be
+ * invisible.
+ */
 static void test_log(void **state)
 {
     char path[256], text[64];

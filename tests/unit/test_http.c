@@ -45,7 +45,7 @@ static void on_outcome(void *userdata, int error)
     atomic_store((atomic_int *)userdata, error);
 }
 
-/* What became of it: it serves, or which error. */
+/* The result of the server's start: serving, or an error. */
 static int outcome(void)
 {
     for (unsigned i = 0; i < 3000 && atomic_load(&last_outcome) > 0; i++)
@@ -65,7 +65,7 @@ static int open_with(const struct http_config *config)
     return http_server_new(&c, &server) < 0 ? -EAGAIN : outcome();
 }
 
-/* A port that nobody has just now. */
+/* Finds a port that is free now. */
 static int find_port(void)
 {
     socklen_t size = sizeof server_address;
@@ -180,7 +180,7 @@ static void test_methods(void **state)
                "Location: http://elsewhere/\r\n");
 }
 
-/* One connection serves many requests, also with bodies that nobody wants. */
+/* One connection serves many requests, even with unwanted bodies. */
 static void test_kept_alive(void **state)
 {
     int fd = dial();
@@ -214,8 +214,7 @@ static void test_too_long(void **state)
     assert_has(ask("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "200");
 }
 
-/* All places are held by clients that say half a request and fall silent: whoever comes is answered at once.
- */
+/* Stalled clients with half a request occupy all slots. A new client is still answered at once. */
 static void test_stalled(void **state)
 {
     static int stalled[MANY];
@@ -261,7 +260,7 @@ static void test_slow(void **state)
     close(fd);
 }
 
-/* What can't be had is reported, and tried again later: nobody waits for it. */
+/* A failure to start serving is reported and retried later. The caller does not wait. */
 static void test_outcomes(void **state)
 {
     struct http_config c = {.listen = listen_text};
@@ -318,8 +317,8 @@ static int outcome_within_s(int wanted, int limit_s)
 }
 
 /*
- * The certificate is there, its key cannot be read yet: no change of size or time tells when it can, as after
- * a chmod. The fault is said once, the old pair is served, and the new one within HTTP_RETRY_S.
+ * The new key is not readable yet. It becomes readable without a change of size or time, as after a chmod.
+ * The server reports the fault once and uses the old pair. It uses the new pair within HTTP_RETRY_S.
  */
 static void test_renewal_that_fails_at_first(void **state)
 {

@@ -146,7 +146,7 @@ static void test_health(void **state)
     assert_says("/health", 503, "the database does not answer\n");
 }
 
-/* Nothing was posted yet: nobody is well, nobody leads, and nothing breaks. */
+/* No view was posted yet. The member is neither healthy nor leader, and nothing crashes. */
 static void test_empty_view(void **state)
 {
     static const char *const paths[] = {"/leader", "/follower", "/health", "/status", "/redirect"};
@@ -185,7 +185,7 @@ static void test_redirect_of_a_follower(void **state)
     view.row_held = false;
     assert_int_equal(ask("/redirect"), 503);
     view.row_held = true;
-    /* A row that stands still for so long: its holder is about to be stopped. */
+    /* If the row is unchanged for this long, its holder is about to be stopped. */
     view.heard_fast_ns += 100 * S;
     live_ns(12 * S - 1);
     assert_int_equal(ask("/redirect"), 307);
@@ -344,7 +344,7 @@ static void test_metrics(void **state)
     view.health = VIEW_HEALTH_NOT_ASKED;
     assert_int_equal(ask("/metrics"), 200);
     assert_null(strstr(body, "\ngalera_lease_controller_healthy{"));
-    /* One that does not fit is none. */
+    /* A reply that does not fit is an error. */
     text_init(&reply.body, body, 1000);
     answer(&site, &view, &now, "/metrics", &reply);
     assert_int_equal(reply.status, 500);

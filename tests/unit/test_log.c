@@ -60,7 +60,7 @@ static void flood(void)
         log_info("flood", "Text", NULL, "line=%d filler=%0200d", i, 0);
 }
 
-/* All that is there to be read, as lines; the "lines=N" of the lost ones must complete the flood. */
+/* Reads all lines. Together with the "lines=N" counts of lost lines, they must add up to FLOOD. */
 static void read_and_count(void)
 {
     char *text = calloc(FLOOD, 400);
@@ -109,12 +109,12 @@ static void test_full_socket(void **state)
     read_and_count();
 }
 
-/* A pipe of somebody else can't be opened again: the log asks for room before it writes. */
+/* Another user's pipe cannot be reopened, so the log checks for space before it writes. */
 static void test_full_pipe_of_another_user(void **state)
 {
     (void)state;
     if (geteuid() != 0)
-        skip(); /* as anybody else there is nobody to become */
+        skip(); /* only root can switch to another user */
     assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
     dup2(fds[1], STDERR_FILENO);
     assert_int_equal(seteuid(65534), 0);
@@ -161,7 +161,7 @@ static void test_journal(void **state)
     fds[0] = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     assert_int_equal(bind(fds[0], (struct sockaddr *)&address, sizeof address), 0);
 
-    setenv("JOURNAL_STREAM", "1:1", 1); /* of somebody else's stderr */
+    setenv("JOURNAL_STREAM", "1:1", 1); /* the stderr of another process */
     journal_init("cmon", name);
     assert_int_equal(fstat(STDERR_FILENO, &st), 0);
     snprintf(entry, sizeof entry, "%llu:%llu", (unsigned long long)st.st_dev, (unsigned long long)st.st_ino);

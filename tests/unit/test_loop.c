@@ -92,8 +92,7 @@ static void on_next_turn(void *userdata)
     loop_timer(b->loop, 3, 30000000, end, b);
 }
 
-/* 5 ms before its time or after it: in the turn in which the loop is awake for something else, and not once
- * more. */
+/* The timer may fire 5 ms early or late. It shares a wake-up with another event, and causes no extra one. */
 static void test_timer_about(void **state)
 {
     struct box b = {.fd = eventfd(0, EFD_CLOEXEC)}, never = {0};
@@ -223,7 +222,7 @@ static void test_stall(void **state)
     (void)state;
     stall_of(busy, &whole, &own);
     assert_true(whole >= 5000000);
-    /* Waiting for something is its own doing ... */
+    /* Sleeping counts as the loop's own stall ... */
     stall_of(sleepy, &whole, &own);
     assert_true(whole >= 20000000 && own >= 15000000);
     /* ... waiting for a CPU is not. */

@@ -48,7 +48,7 @@ static pid_t start(const char *const environment[])
     pid_t pid = fork();
 
     if (pid == 0) {
-        prctl(PR_SET_PDEATHSIG, SIGKILL); /* whatever becomes of the test */
+        prctl(PR_SET_PDEATHSIG, SIGKILL); /* even if the test crashes */
         execve("/bin/sleep", argv, (char *const *)environment);
         _exit(127);
     }
@@ -108,14 +108,14 @@ static void test_several(void **state)
     (void)state;
     snprintf(expected, sizeof expected, "%d %d", (int)(one < two ? one : two), (int)(one < two ? two : one));
     assert_int_equal(marked_find(marks, HOME, found, sizeof found), 0);
-    int r = marked_find(marks, HOME, found, strlen(expected)); /* no room for all: not a part of them */
+    int r = marked_find(marks, HOME, found, strlen(expected)); /* too small: no partial result */
 
     end(one);
     end(two);
     assert_int_equal(r, -E2BIG);
 }
 
-/* Who could not look must not say that there is nothing. */
+/* A failed search must not report "nothing found". */
 static void test_could_not_look(void **state)
 {
     struct rlimit before, few;
@@ -125,7 +125,7 @@ static void test_could_not_look(void **state)
     (void)state;
     close(free_fd);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
-    for (unsigned i = 0; i < 2; i++) { /* not /proc itself, and no process in it */
+    for (unsigned i = 0; i < 2; i++) { /* cannot open /proc, then cannot open a process in it */
         few = (struct rlimit){.rlim_cur = (rlim_t)free_fd + i, .rlim_max = before.rlim_max};
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &few), 0);
         r[i] = marked_find(marks, HOME, found, sizeof found);

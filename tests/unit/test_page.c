@@ -121,7 +121,7 @@ static void test_without_an_anchor_it_is_due_now(void **state)
     assert_false(page_may_start(page, getpid(), 1));
 }
 
-/* "Stopped" speaks for what was armed or ordered last before the fence began, and for nothing later. */
+/* "Stopped" applies to the last arm or order before the fence began, never to a later one. */
 static void test_stopped_is_for_its_turn(void **state)
 {
     struct page_view view;
@@ -273,7 +273,10 @@ static void *guardian_obeys(void *userdata)
     return NULL;
 }
 
-/* Orders, waits for "stopped", disarms, arms: the guardian makes one fence of each order and none besides. */
+/*
+ * The sidecar orders a fence, waits for "stopped", disarms, and arms. The guardian fences exactly once per
+ * order.
+ */
 static void test_no_fence_that_nobody_ordered(void **state)
 {
     uint64_t end = now_ns() + S;
@@ -319,7 +322,7 @@ static void *guardian_begins(void *userdata)
     return NULL;
 }
 
-/* Both want the word at once: an extension that was granted came before the fence, always. */
+/* Sidecar and guardian race for the atomic word. A granted extension always came before the fence. */
 static void test_the_loser_obeys(void **state)
 {
     uint64_t end = now_ns() + S, epoch;
@@ -353,7 +356,7 @@ static void test_the_loser_obeys(void **state)
     pthread_join(thread, NULL);
 }
 
-/* What the guardian said of the watchdog before an epoch was armed is no word about that epoch. */
+/* A watchdog report from before an epoch was armed does not apply to that epoch. */
 static void test_watchdog(void **state)
 {
     struct page_view view = look();
@@ -373,7 +376,7 @@ static void test_watchdog(void **state)
     assert_true(current);
 }
 
-/* Of a fence the deadline stays: until then the host need not be reset. */
+/* A fence keeps the deadline. The host need not be reset before then. */
 static void test_time_left(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-/* The watcher: it asks again and again, its newest answer counts, and one that hangs holds nobody up. */
+/* The poller polls repeatedly, and its newest answer counts. A hanging poll does not block the caller. */
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -92,7 +92,7 @@ static void test_the_newest_counts(void **state)
 
 static void test_one_that_hangs_holds_nobody_up(void **state)
 {
-    static struct poller *w; /* left to the process's end: it must not look lost */
+    static struct poller *w; /* never freed; static, so it is not reported as a leak */
     struct poller_answer answer;
 
     (void)state;

@@ -127,7 +127,7 @@ static void test_grants(void **state)
     assert_false(schema_part_granted(cases[0].sql, NULL));
 }
 
-/* Of an administrator, also by a role: on all schemas, on ours, or on those that a pattern names. */
+/* An administrator's rights, also through a role: on all schemas, on ours, or by a pattern. */
 static void test_rights(void **state)
 {
     const struct table *one = TABLE(1, CELL("GRANT `dba` TO `alice`@`%`"),
@@ -154,8 +154,7 @@ static void test_rights(void **state)
     assert_false(schema_part_may("GRANT OPTION", "galera_lease", schema));
 }
 
-/* Code is replaced when its text is another one, or was edited since; never when a later revision wrote it.
- */
+/* Code is replaced if its text differs or was edited, but never if a later revision wrote it. */
 static void test_which_code_is_replaced(void **state)
 {
     static const char sql[] =

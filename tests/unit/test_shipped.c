@@ -1,6 +1,6 @@
 /*
- * What is known of a routine check without running the hook, beside what the hook says. $HOOKS is the folder
- * of the shipped hooks, $LAUNCHER the launcher.
+ * Compares the built-in routine check with the hook's result. $HOOKS is the folder of the shipped hooks,
+ * $LAUNCHER the launcher.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -135,7 +135,7 @@ static void random_event(struct trace_event *t)
         for (size_t i = 0; i < e->members.count; i++) {
             struct lease_member *m = &t->members[i];
 
-            m->name[0] = 'm'; /* a member without a name is none */
+            m->name[0] = 'm'; /* a member needs a name */
             name(m->name + 1 - (m->name[1] != 0));
             nonce(m->incarnation.bytes);
             m->heartbeat = number();

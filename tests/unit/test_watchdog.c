@@ -132,7 +132,7 @@ static void wake(void)
     watchdog_wake(watchdog);
 }
 
-/* Before a look at what must not happen. */
+/* Call this before checking that something did not happen. */
 static void settle(void)
 {
     wake();

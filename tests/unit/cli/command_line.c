@@ -1,5 +1,7 @@
-/* Which command line ends with which code, and what is said of a database that is of no use. There is none
- * here: what needs one is told so. */
+/*
+ * Tests exit codes, and the messages about an unusable database. No database runs here, so verbs that need
+ * one report an error.
+ */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -134,7 +136,7 @@ static void test_failures(void **state)
     }
 }
 
-/* Three numbers for one thing that somebody forgot. */
+/* Three error numbers have the same cause: `init` was not run. */
 static void test_hint_at_the_schema(void **state)
 {
     static const unsigned numbers[] = {1049, 1142, 1146};

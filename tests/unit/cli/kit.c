@@ -1,4 +1,4 @@
-/* Starts the program, and keeps what it said. */
+/* Starts the program and captures its output. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
- * The program as people call it: with a configuration whose database is not there, and a folder of its own
- * where a sidecar's status may lie.
+ * Runs the program as a user does. The configuration names a database that does not exist. A private folder
+ * may hold a sidecar's status file.
  */
 #ifndef TEST_CLI_KIT_H
 #define TEST_CLI_KIT_H
@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 extern char folder[64], status_path[128];
-extern char out[16384], err[16384]; /* what was said last */
+extern char out[16384], err[16384]; /* the output of the last run */
 
 /* Once for all tests. */
 int begin_all(void);
@@ -24,8 +24,8 @@ int temporary(void);
 void slurp(int fd, char *buf, size_t size);
 
 /*
- * The program's exit code; what it said is in out and err. In a child, as it would really run. The word
- * CONFIG stands for the configuration's path.
+ * Runs the program in a child process and returns its exit code. The output is in out and err. The word
+ * CONFIG is replaced by the configuration's path.
  */
 int program(const char *const words[], int count);
 /* The same, with its stdout elsewhere. */
@@ -34,7 +34,7 @@ int program_to(int out_fd, const char *const words[], int count);
 #define PROGRAM(...)                                                                                         \
     program((const char *[]){__VA_ARGS__}, (int)(sizeof((const char *[]){__VA_ARGS__}) / sizeof(char *)))
 
-/* The tests, a file each; they return how many failed. */
+/* One function per test file. Each returns the number of failed tests. */
 int cli_list(void);
 int cli_command_line(void);
 int cli_status(void);

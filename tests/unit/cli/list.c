@@ -102,8 +102,9 @@ static void test_odd_list(void **state)
 }
 
 /*
- * Whom the break-glass release does not overrule, also one that has just begun, whose row says so late; and
- * for whom it is, which is asked only of one that is seen now. Of all others the lease itself is asked.
+ * `acts`: the emergency release must not overrule this member. That includes a member that has just begun,
+ * because its row lags. `stops`: the release is meant for this member; only a member that is seen now can
+ * qualify. For all other members, the lease row decides.
  */
 static void test_who_acts(void **state)
 {
@@ -139,7 +140,7 @@ static void test_empty_list(void **state)
     assert_non_null(strstr(table(&l, true), "Total: 0 controller(s)\n"));
 }
 
-/* Who is called the holder of a free row leads nobody. */
+/* The holder named in a free row is not the leader. */
 static void test_free_row(void **state)
 {
     struct lease_row row = held;
@@ -194,7 +195,7 @@ static void test_notices(void **state)
     free(text);
 }
 
-/* What scripts read stays as it is: the role, the sign and the comment. */
+/* The fields that scripts read do not change: the role, the sign and the comment. */
 static void test_starting(void **state)
 {
     struct rows_member leader = three[0];

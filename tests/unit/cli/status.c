@@ -1,4 +1,4 @@
-/* What status says: of a sidecar that leads, of one that is frozen, and where there is none. */
+/* Tests `status` with a leading sidecar, a frozen sidecar, and no sidecar. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -54,7 +54,7 @@ static void test_status_of_a_leader(void **state)
     json_decref(j);
 }
 
-/* It lives but writes nothing: what it said last is shown, and not as if it were so. */
+/* The sidecar is alive but writes nothing. Its last status is shown, marked as stale. */
 static void test_status_of_a_frozen_sidecar(void **state)
 {
     (void)state;
@@ -63,12 +63,12 @@ static void test_status_of_a_frozen_sidecar(void **state)
     assert_non_null(strstr(err, " s old: the sidecar (pid "));
     assert_non_null(strstr(out, "role:       leader\n"));
     assert_null(strstr(out, "time left"));
-    /* A clock set back an hour is no accusation. */
+    /* A clock that was set back an hour does not make the sidecar look frozen. */
     write_status(getpid(), -3600);
     assert_int_equal(PROGRAM("status", "--config", "CONFIG"), CLI_OK);
 }
 
-/* Nothing that can be believed here: the database is asked, and there is none. */
+/* There is no valid status file, so `status` asks the database, which does not exist. */
 static void test_status_without_a_sidecar(void **state)
 {
     static const char *const broken[] = {

@@ -1,4 +1,4 @@
-/* Claims and resumes of which nobody knows whether they took place, and what rises above what. */
+/* Tests claims and resumes with an unknown outcome, and how epochs rise. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@ static void test_unsettled_nonce_is_not_replaced(void **state)
     tick(&w, S);
     answer_read(&w, LEASE_ANSWER_ROW);                                              /* not there, not yet */
     assert_memory_equal(&w.write.write.wanted.version.nonce, &first, sizeof first); /* R3 */
-    /* It lands late: a read is no proof of holding, a renewal is. */
+    /* The claim is applied late. Only a renewal proves that we hold the lease; a read does not. */
     w.row = w.write.write.wanted;
     answer_write(&w, LEASE_ANSWER_MISMATCH);
     answer_read(&w, LEASE_ANSWER_ROW);

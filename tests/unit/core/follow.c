@@ -133,7 +133,7 @@ static void test_rank_follows_priority_then_name(void **state)
     (void)state;
     follow(&w, &row);
     feed(&w, &e);
-    assert_int_equal(lease_rank(&w.lease), 0); /* nobody was seen moving yet */
+    assert_int_equal(lease_rank(&w.lease), 0); /* no heartbeat was seen yet */
     for (unsigned i = 0; i < 4; i++)
         members[i].heartbeat++;
     feed(&w, &e);
@@ -144,7 +144,7 @@ static void test_rank_follows_priority_then_name(void **state)
     assert_int_equal(lease_rank(&w.lease), 0); /* they went quiet */
 }
 
-/* Hosts come and go; the names of those that are gone keep no room from those that live. */
+/* The names of departed hosts must not take the slots of live hosts. */
 static void test_a_full_memory_of_names_makes_room(void **state)
 {
     struct world w;
@@ -164,7 +164,7 @@ static void test_a_full_memory_of_names_makes_room(void **state)
     living[0].heartbeat++;
     feed(&w, &e);
     assert_int_equal(lease_rank(&w.lease), 1); /* R11 */
-    /* Our own row is heard also when there is no room for it. */
+    /* Our own row is processed even if the member list is full. */
     gone[LEASE_MEMBERS_MAX - 1] = (struct lease_member){.name = "m1", .drifted = true};
     e.members.list = gone;
     e.members.count = LEASE_MEMBERS_MAX;

@@ -1,4 +1,4 @@
-/* A hold: longer when it is confirmed, shorter before it is asked, and ended by itself. */
+/* A hold extends the deadline only after confirmation, shortens it before the write, and ends by itself. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Two sidecars of one name: the newcomer ends, the dead make room, the leader stays. */
+/* Two sidecars with one name: the newer one exits, a dead one is replaced, and a leader keeps its name. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -45,8 +45,10 @@ static void test_timing(void **state)
     assert_int_equal(lease_timing_check(&t), LEASE_TIMING_CHECK_BUDGET);
 }
 
-/* At Galera's default times a dying node stops all writes for 6.5 s: the lease outlives it with a tenth to
- * spare, and nobody is taken for dead who could not write that he lives. */
+/*
+ * With Galera's default timeouts, a dying node stops all writes for 6.5 s. The lease survives this with a
+ * tenth to spare. No member counts as dead because of the missed heartbeats.
+ */
 static void test_a_node_dies(void **state)
 {
     struct lease_timing t;
@@ -62,7 +64,7 @@ static void test_a_node_dies(void **state)
     assert_int_equal(lease_timing_silent_ns(&t), 7400 * S / 1000);
 }
 
-/* What a configuration could say of its ttl and one more time when both had other defaults is still sound. */
+/* A configuration that set the ttl and one other time under the old defaults is still valid. */
 static void test_named_times_stay_sound(void **state)
 {
     static const size_t fields[] = {

@@ -1,7 +1,7 @@
 /*
- * A world of one member: the core driven by hand, a database that answers what the test says, and clocks
- * that the test moves. Every step is taken twice and must come out the same. Each test of this folder names
- * the rule that it would catch the loss of.
+ * A world with one member. The test drives the core, supplies the database's answers, and moves the clocks.
+ * Every step runs twice and must give the same result. Each test in this folder names the rule that it
+ * protects.
  */
 #ifndef TEST_CORE_WORLD_H
 #define TEST_CORE_WORLD_H
@@ -21,7 +21,7 @@ struct world {
     struct lease_row row;
 };
 
-/* One event, at the world's time; the commands that came of it stand in @w afterwards. */
+/* Gives the core one event at the world's time, and stores the resulting commands in @w. */
 void feed(struct world *w, struct lease_event *e);
 /* Both clocks go on by @ns, and the core is told. */
 void tick(struct world *w, uint64_t ns);
@@ -40,12 +40,12 @@ void start(struct world *w, const struct lease_memory *memory);
 /* Up to FOLLOWER, with the row read once. */
 void follow(struct world *w, const struct lease_row *row);
 void lead(struct world *w);
-/* Follows and reads whenever it asks, until @ns have passed or it claims. */
+/* Answers the follower's reads until @ns have passed or it claims the lease. */
 void watch(struct world *w, uint64_t ns);
 /* A row that m2 holds. */
 struct lease_row held_row(uint64_t epoch, uint64_t counter);
 
-/* The tests, a file each; they return how many failed. */
+/* One function per test file. Each returns the number of failed tests. */
 int core_lead(void);
 int core_follow(void);
 int core_claim(void);

@@ -1,4 +1,4 @@
-/* Connections: when another one takes over, how one is given up on, and how old the server is behind it. */
+/* Tests connections: failover, cancellation, and the server's uptime. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -6,7 +6,7 @@
 
 #include "kit.h"
 
-/* A schema that is gone is no endpoint's fault: no new connection at every look. */
+/* A missing schema is not the endpoint's fault, so the client does not reconnect for each read. */
 static void test_schema_gone(void **state)
 {
     struct seen seen = {};
@@ -33,7 +33,7 @@ static void test_schema_gone(void **state)
     blocking_close(db);
 }
 
-/* A connection that stands proves that the server lives: it grows old meanwhile. */
+/* An open connection proves that the server has not restarted, so its known uptime grows. */
 static void test_server_grows_old(void **state)
 {
     struct worker_config config = {.endpoint = root_endpoint,
@@ -62,12 +62,12 @@ static void test_server_grows_old(void **state)
     /* Two clocks of one machine: a little room. */
     assert_true(result.facts.up_ns - up_ns >= (asked_ns - after_ns) / 10 * 9);
     assert_true(result.facts.up_ns - up_ns <= (now_ns() - before_ns) / 10 * 11);
-    /* One that is closed proves nothing more. */
+    /* A closed connection proves nothing. */
     assert_int_equal(worker_submit(worker, 3, WORKER_CLOSE, false, NULL), 0);
     wait_worker(worker, &result);
     assert_false(result.connected);
     assert_true(result.facts.up_ns <= up_ns);
-    /* Nor does one that was made anew vouch for the time before: the server may be another. */
+    /* A new connection proves nothing about the time before it: the server may have changed. */
     struct worker *other = NULL;
     struct worker_result of_other;
     uint64_t again_ns = now_ns();
@@ -126,7 +126,7 @@ static void test_cancel(void **state)
     assert_true(now_ns() - start_ns < 2 * LEASE_NS_PER_S);
 }
 
-/* A lease statement given up on has no callback, and the next one goes through the spare at once. */
+/* A cancelled lease statement gets no callback. The next statement uses the spare connection at once. */
 static void test_client_cancel(void **state)
 {
     struct seen seen = {};
@@ -165,7 +165,9 @@ static bool asks(const struct client *client)
     return status.connections[CLIENT_CONTROLLER].open;
 }
 
-/* Whose heartbeats go to its controller's node need not ask whether that answers; who is silent asks. */
+/*
+ * Heartbeats through the controller's node prove that it answers. Without them, the client probes that node.
+ */
 static void test_heartbeats_tell(void **state)
 {
     struct client_heartbeat beat = {.role = "follower", .take_over = true};

@@ -135,7 +135,7 @@ void restart_server(const char *options)
 {
     bool started = false;
 
-    kill(server, SIGTERM); /* politely: it may begin a cluster again only then */
+    kill(server, SIGTERM); /* it can bootstrap again only after a clean stop */
     assert_int_equal(waitpid(server, NULL, 0), server);
     for (int i = 0; i < 3 && !started; i++)
         started = start_server(options);

@@ -35,7 +35,7 @@ struct blocking *open_as(const char *user, const char *password, bool lease_rule
 /* @sql must end with this error; 0: with none. */
 void exec_expect(struct blocking *db, const char *sql, unsigned expected);
 
-/* What a client's callback was told: how often, the last answer, and the first member and request of any. */
+/* The calls of a client's callback: their count, the last answer, and the first member and request. */
 struct seen {
     unsigned count;
     struct client_answer last;
@@ -61,7 +61,7 @@ enum lease_answer write_row(struct client *client, struct seen *seen, enum lease
 /* Free or not, the row is taken; returns it. */
 struct lease_row take(struct client *client, struct seen *seen);
 
-/* The tests, a file each; they return how many failed. */
+/* One function per test file. Each returns the number of failed tests. */
 int db_live_schema(void);
 int db_live_rows(void);
 int db_live_replication(void);

@@ -49,7 +49,7 @@ static void test_engines(void **state)
     client_free(client);
 }
 
-/* A session that began before goes on replicating (measured); none that begins now does. */
+/* Existing sessions keep replicating (measured). New sessions do not. */
 static void test_wsrep_off(void **state)
 {
     struct seen seen = {};
@@ -69,7 +69,7 @@ static void test_wsrep_off(void **state)
     client_free(client);
 }
 
-/* Within a session that stands: before a write, and for that write alone. */
+/* wsrep is switched off in an open session: before a write, and for that write only. */
 static void test_wsrep_off_for_the_session(void **state)
 {
 #define ADD_ONE "UPDATE galera_lease.lease SET counter = counter + 1 WHERE name = 'cmon'"
@@ -110,8 +110,7 @@ static void test_wsrep_off_for_the_session(void **state)
     worker_free(worker);
 }
 
-/* The answer to a renewal says whether somebody asks for something. That this cannot be said spoils no
- * renewal. */
+/* The answer to a renewal says whether a request is waiting. The renewal succeeds even if that is unknown. */
 static void test_requests_told(void **state)
 {
     struct seen seen = {};
@@ -167,7 +166,8 @@ static uint64_t count(const char *table)
     return rows;
 }
 
-/* An init that many run at one time would hold the lock on its node alone, and make the schema with others.
+/*
+ * init must refuse: its lock would exist on one node only, so several runs could create the schema at once.
  */
 static void refuse_init(void)
 {
@@ -188,7 +188,7 @@ static void refuse_init(void)
     blocking_close(root);
 }
 
-/* Rows that one node alone has would throw nodes out of the cluster later: none are made. */
+/* No rows are written: rows that exist on only one node would later evict nodes from the cluster. */
 static void test_binlog_filters(void **state)
 {
     static const char *const options[] = {"--binlog-ignore-db=galera_lease", "--binlog-do-db=app"};
@@ -221,7 +221,7 @@ static void test_binlog_filters(void **state)
     client_free(client);
 }
 
-/* What the proof needs may be missing: then the lease's own writes must tell. */
+/* The table for the replication proof may be missing. Then the lease writes must give the proof. */
 static void test_without_history(void **state)
 {
     struct seen seen = {};
@@ -266,7 +266,7 @@ static void run_init(struct blocking *root)
     char step[128], accepted[WORKER_CLUSTER_SIZE];
 
     cluster_accepted(root, accepted);
-    if (strcmp(accepted, ELSEWHERE) == 0) { /* only people know whether that one still runs */
+    if (strcmp(accepted, ELSEWHERE) == 0) { /* only an operator knows if that cluster still runs */
         assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_CLUSTER);
         assert_string_equal(step, ELSEWHERE);
         assert_false(cluster_is_accepted(root));

@@ -174,7 +174,7 @@ static void test_guard(void **state)
     blocking_close(db);
 }
 
-/* What every node would refuse is dropped at once; and history never stands in the way of a heartbeat. */
+/* An event that every node would refuse is dropped at once. History never blocks a heartbeat. */
 static void test_history_refused(void **state)
 {
     struct seen seen = {};
@@ -195,7 +195,7 @@ static void test_history_refused(void **state)
     assert_int_equal(seen.last.error, 1146);
     exec_expect(db, "RENAME TABLE galera_lease.event_away TO galera_lease.event", 0);
 
-    /* A lock is for the time being: it is tried again, and the heartbeat does not wait for it. */
+    /* A lock is temporary: the event is retried, and the heartbeat does not wait for it. */
     exec_expect(db, "LOCK TABLES galera_lease.event WRITE", 0);
     while (pushed < CLIENT_QUEUE_MAX && client_event(client, &event) == 0) {
         pushed++;

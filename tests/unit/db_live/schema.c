@@ -1,4 +1,6 @@
-/* What `init` makes: a schema that is known again, and users who may do what they must and no more. */
+/*
+ * Tests `init`: it creates a schema that it recognizes later, and users with only the rights that they need.
+ */
 #include "db/schema.h"
 #include "kit.h"
 
@@ -123,7 +125,9 @@ static void test_little_is_logged(void **state)
     blocking_close(root);
 }
 
-/* What it has replaced until then is of its revision: an earlier init leaves it alone, the next one goes on.
+/*
+ * Objects replaced so far have the new revision. An older init leaves them alone, and the next init
+ * continues.
  */
 static void test_an_init_that_ends_half_way(void **state)
 {
@@ -151,7 +155,7 @@ static void test_an_init_that_ends_half_way(void **state)
     blocking_close(root);
 }
 
-/* Without SUPER a server that replicates lets nobody make triggers: nothing is begun. */
+/* A replicating server requires SUPER to create triggers. Without it, init changes nothing. */
 static void test_who_may_not_make_triggers(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
@@ -179,7 +183,7 @@ static void test_who_may_not_make_triggers(void **state)
     blocking_close(root);
 }
 
-/* An administrator who may not grant the right to it: the rest is made all the same. */
+/* The administrator cannot grant the right to reduce logging. init still creates the rest. */
 static void test_who_may_not_log_less(void **state)
 {
     struct schema_plan plan = {.lease = "second", .ttl_ms = 20000};

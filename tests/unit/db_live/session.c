@@ -1,5 +1,4 @@
-/* Servers and accounts that are set for other needs: a sidecar's session has its own settings, whatever it is
- * given. */
+/* Servers and accounts with unusual defaults. A sidecar's session always uses its own settings. */
 #include <stdio.h>
 #include <string.h>
 
@@ -74,7 +73,7 @@ static void test_defaults(void **state)
     blocking_close(root);
 }
 
-/* What a session cannot lift is said, with what to do, for as long as it lasts. */
+/* If the session cannot override a limit, the limit is reported with a hint while it lasts. */
 static void test_limits_of_the_account(void **state)
 {
     struct seen seen = {};

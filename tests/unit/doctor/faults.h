@@ -1,6 +1,6 @@
 /*
- * What can be wrong: each function spoils one thing of the healthy lease. verdicts.c has for each what must
- * be said of it, and is the only one to include this.
+ * Each function breaks one thing in the healthy lease. Only verdicts.c includes this file; it has the
+ * expected verdict for each.
  */
 #ifndef TEST_DOCTOR_FAULTS_H
 #define TEST_DOCTOR_FAULTS_H

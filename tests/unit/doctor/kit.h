@@ -1,6 +1,6 @@
 /*
- * A healthy lease of three nodes and three members, as the doctor finds it when it has looked: x is what is
- * judged, f what came of it. faults.h has what can be wrong with it.
+ * The doctor's facts for a healthy lease with three nodes and three members. x holds the facts, f the
+ * findings. faults.h has the faults.
  */
 #ifndef TEST_DOCTOR_KIT_H
 #define TEST_DOCTOR_KIT_H
@@ -19,7 +19,7 @@ extern struct config config;
 extern struct findings f;
 extern struct rows_member members[3];
 
-/* All of the above anew. */
+/* Resets all of the above to the healthy state. */
 void healthy(void);
 /* What @n says of its variable @name. */
 void set(struct doctor_node *n, const char *name, const char *text);
@@ -27,10 +27,10 @@ void set(struct doctor_node *n, const char *name, const char *text);
 void grant(const char *text);
 /* The lease's ttl, and the times that follow from it. */
 void ttl(unsigned s);
-/* What was found, for who reads why a test failed. */
+/* Prints all findings, to explain a failed test. */
 void print_all(void);
 
-/* The tests, a file each; they return how many failed. */
+/* One function per test file. Each returns the number of failed tests. */
 int doctor_verdicts(void);
 int doctor_provider(void);
 

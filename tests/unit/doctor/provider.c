@@ -5,7 +5,7 @@
 #include "doctor/provider.h"
 #include "kit.h"
 
-/* The times that it recommends are such that it finds them good, for every ttl. */
+/* For every ttl, the doctor accepts the timeouts that it recommends. */
 static void test_recommends_what_it_accepts(void **state)
 {
     char options[512], value[32];

@@ -201,7 +201,7 @@ static const struct {
     {CASE(hook_slow), FINDING_WARN, "hooks", "took 1500ms of its check_budget of 2s", "faster"},
 };
 
-/* What is odd and yet no reason to warn. */
+/* Unusual states that must not cause a warning. */
 static const struct {
     const char *name;
     void (*change)(void);
@@ -255,7 +255,7 @@ static void test_cases(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         healthy();
         judge_all(&x, &f);
-        assert_false(found(i)); /* said of a healthy lease it would mean nothing */
+        assert_false(found(i)); /* a healthy lease must not have this finding */
         healthy();
         cases[i].spoil();
         judge_all(&x, &f);
@@ -264,13 +264,13 @@ static void test_cases(void **state)
             fail_msg("%s: not said: %s %s: %s", cases[i].name, finding_level_name(cases[i].level),
                      cases[i].topic, cases[i].says);
         }
-        /* Whatever is wrong has a remedy, and only that. */
+        /* Every problem has a fix, and no other finding has one. */
         for (size_t j = 0; j < f.count; j++)
             assert_int_equal(f.list[j].fix[0] != '\0', f.list[j].level >= FINDING_LATER);
     }
 }
 
-/* After an upgrade of the package alone all works: a monitoring system is not to wake anybody. */
+/* Everything works after an upgrade of only the package, so monitoring must not raise an alert. */
 static void test_an_older_schema_is_no_alarm(void **state)
 {
     (void)state;
@@ -282,7 +282,7 @@ static void test_an_older_schema_is_no_alarm(void **state)
     assert_string_equal(finding_level_name(FINDING_LATER), "WARN");
 }
 
-/* What servers and files say reaches a terminal. */
+/* Text from servers and files is printed to a terminal, so it must be sanitized. */
 static void test_findings_are_clean_and_bounded(void **state)
 {
     (void)state;

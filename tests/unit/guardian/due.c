@@ -1,4 +1,4 @@
-/* When it fences, and when it must not. */
+/* Tests when the guardian fences, and when it must not. */
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -31,7 +31,7 @@ static void test_deadline(void **state)
     assert_true(running()); /* it goes on watching */
 }
 
-/* A deadline that comes nearer wakes it; one that moves away again and again never lets it begin. */
+/* An earlier deadline wakes the guardian. While the deadline keeps moving later, no fence begins. */
 static void test_deadline_moves(void **state)
 {
     (void)state;
@@ -63,8 +63,10 @@ static void test_order_without_arming(void **state)
     assert_string_equal(contents("log"), "fence epoch=5 reason=ordered\n");
 }
 
-/* While 7 is being fenced the sidecar arms 8: "stopped" must come for 8, or nobody here starts anything
- * again. */
+/*
+ * The sidecar arms epoch 8 while 7 is being fenced. The guardian must report "stopped" for 8, or this host
+ * never starts a controller again.
+ */
 static void test_stopped_for_what_is_awaited(void **state)
 {
     uint64_t epoch;
@@ -110,12 +112,12 @@ static void test_budgets_fit_in_k(void **state)
     fence_ms = atol(contents("fence-ms"));
     check_ms = atol(contents("check-ms"));
     assert_true(fence_ms >= 400 && check_ms >= 100 && fence_ms + check_ms <= 1000);
-    /* Past the deadline each gets more than its own budget: on a slow host it would never come to an end. */
+    /* After the deadline each hook gets more than its budget. Else a slow host would never finish. */
     fence_ms = atol(strchr(contents("fence-ms"), '\n') + 1);
     assert_int_equal(fence_ms, 2000);
 }
 
-/* Takes over where the one before was killed, be it in the middle of a fence or before it could tell. */
+/* A new guardian takes over from one that was killed during a fence, or before it reported the result. */
 static void test_guardian_dies(void **state)
 {
     uint64_t count;

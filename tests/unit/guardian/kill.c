@@ -1,4 +1,4 @@
-/* What it kills, and what not: real sessions, orphans and cgroups. */
+/* Tests which processes the guardian kills, with real sessions, orphans and cgroups. */
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -24,12 +24,12 @@ static pid_t start_session(const char *const argv[])
     pid_t pid = fork();
 
     if (pid == 0) {
-        prctl(PR_SET_PDEATHSIG, SIGKILL); /* whatever becomes of the test */
+        prctl(PR_SET_PDEATHSIG, SIGKILL); /* even if the test crashes */
         setsid();
         execv(argv[0], (char *const *)argv);
         _exit(127);
     }
-    /* Until it is what it is to be: identity and session are read from outside. */
+    /* Wait until the child has its own session: identity and session are read from outside. */
     for (int i = 0; i < 1000 && getsid(pid) != pid; i++)
         poll(NULL, 0, 1);
     return pid;
@@ -63,7 +63,7 @@ static void assert_ends(pid_t pid)
     }
 }
 
-/* The number of a promote that is over may be anybody's by now. */
+/* The pid of a finished promote hook may now belong to another process. */
 static void test_reused_number(void **state)
 {
     static const char *const argv[] = {"/bin/sleep", "600", NULL};
@@ -81,7 +81,7 @@ static void test_reused_number(void **state)
     waitpid(innocent, NULL, 0);
 }
 
-/* A process that nobody is left to know of, but for its marks: its number, once it runs. */
+/* Starts an orphan that only its marks identify. Returns its pid once it runs. */
 static pid_t orphan_of(const char *lease, const char *program)
 {
     static const char body[] = "$1 & echo $! >\"$0\"; read x";
@@ -138,7 +138,7 @@ static void lose_tree(void)
     assert_int_equal(tree_look_all(folder), TREE_LOST);
 }
 
-/* Only what carries the marks of this lease, member and run_dir dies. Orphans are fetched by us. */
+/* Only processes with the marks of this lease, member and run_dir die. The test reaps the orphans. */
 static void test_both_supervisors_lost(void **state)
 {
     (void)state;
@@ -156,7 +156,7 @@ static void test_both_supervisors_lost(void **state)
     waitpid(foreign, NULL, 0);
 }
 
-/* While a program is being exchanged for the next one there is no environment to know a process by. */
+/* During an exec, a process has no environment that could identify it. */
 static void test_in_the_middle_of_an_exec(void **state)
 {
     static const char again[] = "#!/bin/sh\nexec $0\n";
@@ -175,7 +175,7 @@ static void test_in_the_middle_of_an_exec(void **state)
     }
 }
 
-/* What an earlier part of the folder left is on its way to start the controller, too. */
+/* Processes left by an earlier script in the promote folder could also start the controller. */
 static void test_earlier_parts_of_a_promote(void **state)
 {
     static const char *const sleeps[] = {"/bin/sleep", "600", NULL};
@@ -242,7 +242,7 @@ static void test_running_promote_is_killed(void **state)
     assert_false(exists("promoting"));
 }
 
-/* Where no cgroup can be had any more: a fence that stays outside is better than none, a start is not. */
+/* If the cgroup is unavailable, a fence still runs outside it, but a promote does not. */
 static void test_without_its_cgroup(void **state)
 {
     struct hook_facts facts = {.lease = "cmon",
@@ -277,8 +277,10 @@ static void test_without_its_cgroup(void **state)
     assert_true(exists("fenced"));
 }
 
-/* No hook can be started, or the one that is to stop it can't: what lives in the controller's cgroup dies
- * without one. The cgroup is a folder with a list, as where the kernel has no cgroup.kill. */
+/*
+ * No hook can start, or only the fence hook cannot. The processes in the controller's cgroup must still die.
+ * The fake cgroup is a folder with a pid list, as on a kernel without cgroup.kill.
+ */
 static void kill_without_hook(const char *launcher, const char *fence)
 {
     static const char *const sleeps[] = {"/bin/sleep", "600", NULL};
@@ -305,7 +307,7 @@ static void test_no_hook_can_be_started(void **state)
     (void)state;
     kill_without_hook("/nonexistent", FENCE_STOPS);
     assert_true(page_fencing(page));
-    assert_false(is_stopped()); /* nobody has looked */
+    assert_false(is_stopped()); /* no check has confirmed the stop */
 }
 
 static void test_fence_fails(void **state)
@@ -315,8 +317,10 @@ static void test_fence_fails(void **state)
     wait_until("stopped", is_stopped);
 }
 
-/* It matched the parent and not the workers, say: the same hook again would do no better. Long before the
- * last resort. */
+/*
+ * The fence hook misses processes, such as the workers. Repeating it would not help, so they are killed long
+ * before the last resort.
+ */
 static void test_fence_misses(void **state)
 {
     (void)state;
@@ -327,7 +331,7 @@ static void test_fence_misses(void **state)
     wait_until("stopped", is_stopped);
 }
 
-/* As it does where its log, or a hook that it looks at, lies on a file system that is away. */
+/* The guardian hangs, as it does when its log or a hook is on an unreachable file system. */
 static void test_guardian_hangs(void **state)
 {
     (void)state;
@@ -395,7 +399,7 @@ static void test_orphan(void **state)
 
     assert_int_equal(flock(lock, LOCK_EX), 0);
     assert_ends(start_session(order));
-    assert_true(lives(controller)); /* somebody looks after it */
+    assert_true(lives(controller)); /* the lock is still held */
     assert_int_equal(flock(lock, LOCK_UN), 0);
     pid_t orphan = start_session(order);
 

@@ -41,13 +41,13 @@ int tear_down(void **state);
 
 /* The path of @name in the test's folder; good until the fourth call after. */
 char *in_folder(const char *name);
-/* A hook: $D is the folder, and each call but a check's is told in "log". */
+/* Writes a hook. $D is the folder. Each call is logged in "log", except for checks. */
 void script(const char *name, const char *body);
 void touch(const char *name);
 const char *contents(const char *name);
 bool exists(const char *name);
 
-/* Everything up to the first guardian. */
+/* Does all setup that comes before the first guardian starts. */
 void begin(void);
 void start(void);
 /* @ns from now the guardian is due. */
@@ -61,7 +61,7 @@ bool is_fencing(void);
 bool fence_tried(void); /* the hook was run, whatever came of it */
 bool is_over(void);
 
-/* The tests, a file each; they return how many failed. */
+/* One function per test file. Each returns the number of failed tests. */
 int guardian_due(void);
 int guardian_sidecar(void);
 int guardian_kill(void);

@@ -1,4 +1,4 @@
-/* What must not keep it from its work: a full stderr, no descriptor left, no memory to spare. */
+/* The guardian must work with a full stderr, without free descriptors, and with little memory. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/resource.h>
@@ -13,7 +13,7 @@
 
 #define ANON_MAX_KB 300
 
-/* Nobody reads what it writes to stderr: a pipe, a socket. */
+/* The guardian's stderr is a full pipe or socket. */
 static void fence_with_full_stderr(int fds[2])
 {
     static const char noise[1024];
@@ -63,7 +63,7 @@ static void test_hooks_start_clean(void **state)
     unsigned long long ignored = 1, blocked = 1, pending = 1;
 
     (void)state;
-    /* Not of the shell, which blocks signals of its own accord while it waits. */
+    /* Do not read the shell's masks: the shell blocks signals itself while it waits. */
     script("fence", "rm $D/runs; exec sed -n 's/^ShdPnd:.//p; s/^SigBlk:.//p; s/^SigIgn:.//p' "
                     "/proc/self/status >$D/signals");
     begin();
@@ -76,7 +76,10 @@ static void test_hooks_start_clean(void **state)
     assert_int_equal(ignored, 0);
 }
 
-/* No descriptor left to watch it by: then it must not run. The next try would start another one beside it. */
+/*
+ * Without a descriptor to watch it, the guardian must not run. The next attempt would start a second
+ * guardian.
+ */
 static void test_unwatched(void **state)
 {
     struct rlimit before;

@@ -1,4 +1,4 @@
-/* What becomes of it when the sidecar dies, and which signals are orders. */
+/* Tests what the guardian does when the sidecar dies, and which signals it obeys. */
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -79,8 +79,10 @@ static void test_sidecar_dies_disarmed(void **state)
     assert_true(exists("runs"));
 }
 
-/* Sent before its main has begun, and also where the sidecar was started with signals ignored. */
-/* A connection of the sidecar's, say, whose other end must see when the sidecar dies. */
+/*
+ * The guardian must not keep other descriptors. For example, the peer of a connection must see when the
+ * sidecar dies.
+ */
 static void test_keeps_only_what_it_was_given(void **state)
 {
     (void)state;
@@ -104,6 +106,7 @@ static void test_keeps_only_what_it_was_given(void **state)
     close(high);
 }
 
+/* The signal arrives before main() begins. It must also work if the sidecar started with signals ignored. */
 static void test_early_sigterm(void **state)
 {
     static const int signals[] = {SIGTERM, SIGINT};
@@ -130,7 +133,7 @@ static void test_early_sigterm(void **state)
     assert_non_null(strstr(contents("log"), "fence epoch=0 reason=sigterm\nfence epoch=1 reason=sigterm\n"));
 }
 
-/* A terminal's end or a reload is the sidecar's matter. */
+/* The guardian ignores SIGHUP. The sidecar handles a closed terminal or a reload. */
 static void test_sighup_is_no_order(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-/* Which names in a hook folder are those of copies, and what is done with copies that turn up later. */
+/* Tests which names in a hook folder count as backups, and what happens to backups that appear later. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -102,7 +102,10 @@ static void test_hooks(void **state)
             fail_msg("\"%s\" is taken for a copy of \"%s\"", names[i], original);
 }
 
-/* Leaves of @names, divided by blanks, what would run, and says the first that must not be promoted. */
+/*
+ * Filters the space-separated @names. @expected are the scripts that would run, and @first is the first that
+ * blocks a promote.
+ */
 static void left(const char *names, const char *expected, const char *first)
 {
     char text[256], got[256] = "", *paths[16], *rest = text;
@@ -135,8 +138,10 @@ static void test_copies_that_turn_up(void **state)
     left("10-a", "10-a", NULL);
 }
 
-/* Somebody edits hooks while the sidecar runs: each part runs once, also beside more copies than a folder may
- * have parts. */
+/*
+ * Hooks are edited while the sidecar runs. Each script runs once, even if the backups exceed the folder's
+ * limit.
+ */
 static void test_edited_while_it_runs(void **state)
 {
     static const enum hook_kind kinds[] = {HOOK_PROMOTE, HOOK_DEMOTE,   HOOK_FENCE,
@@ -156,8 +161,10 @@ static void test_edited_while_it_runs(void **state)
     }
 }
 
-/* It may be the hook itself, which an editor has just moved away: whatever looks and stops runs it. A promote
- * does not start, and says why. */
+/*
+ * The backup may be the hook itself, just renamed by an editor. Checks and stops run it. A promote refuses,
+ * and says why.
+ */
 static void test_copy_without_its_original(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-/* What a hook is given, what is heard of it, which one is not run at all, and who may write one. */
+/* Tests a hook's input and output, which hooks are refused, and who may write to a hook. */
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -33,7 +33,10 @@ static void test_environment(void **state)
         strstr(output, "GALERA_LEASE_EVENT=rogue|GALERA_LEASE_FROM=follower|GALERA_LEASE_HOOK=notify|"));
 }
 
-/* Only where somebody else may have started a controller: to look into every process costs CPU time. */
+/*
+ * The search for marks runs only where a rogue controller is possible, because reading every process costs
+ * CPU time.
+ */
 static void test_marked(void **state)
 {
     (void)state;
@@ -69,8 +72,10 @@ static void test_fresh_process(void **state)
     assert_int_equal(strtoull(masks + 1, NULL, 16), 0);
 }
 
-/* What stops or looks comes before the other processes of the host; a controller does not, nor does what any
- * hook leaves running. */
+/*
+ * Hooks that stop or check get a raised priority. The controller does not, nor does any process that a hook
+ * leaves running.
+ */
 static void test_priority(void **state)
 {
     static const enum hook_kind urgent[] = {HOOK_DEMOTE, HOOK_FENCE, HOOK_CHECK};

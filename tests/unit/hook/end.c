@@ -1,4 +1,4 @@
-/* How a hook ends: out of time, failed, or with who started it; what is killed then, and what lives on. */
+/* Tests how a hook ends (timeout, failure, death of its parent), and which processes are killed then. */
 #include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -16,7 +16,7 @@
 #include "util/parse.h"
 #include "kit.h"
 
-#define HELD_MAX 8 /* killed hooks that do not end: then none is started any more */
+#define HELD_MAX 8 /* no hook starts once this many killed hooks have not ended */
 
 static pid_t read_pid(const char *name)
 {
@@ -30,7 +30,7 @@ static pid_t read_pid(const char *name)
     return (pid_t)pid;
 }
 
-/* Gone, or a zombie that nobody has fetched yet. */
+/* True if the process is gone, or is a zombie. */
 static int dead(pid_t pid)
 {
     char path[64], text[1024];
@@ -39,7 +39,7 @@ static int dead(pid_t pid)
     for (int i = 0; i < 500; i++) {
         if (fsio_read(path, text, sizeof text, NULL) < 0 || strstr(text, ") Z ") || strstr(text, ") X "))
             return 1;
-        poll(NULL, 0, 10); /* no event tells the end of somebody else's orphan without a race */
+        poll(NULL, 0, 10); /* no race-free event reports the end of a foreign orphan */
     }
     return 0;
 }
@@ -58,8 +58,10 @@ static void test_time_out_kills_all(void **state)
     assert_true(dead(read_pid("pid")));
 }
 
-/* A part of a fence that hangs uses up its share, and no more: the others stop what they can. A demote that
- * hangs is followed by a fence, so its parts share nothing. */
+/*
+ * A hanging fence script uses only its share of the budget, so the other scripts still run. Demote scripts do
+ * not split their budget, because a fence follows if one hangs.
+ */
 static void test_hanging_part(void **state)
 {
     long second, last;
@@ -81,7 +83,7 @@ static void test_hanging_part(void **state)
     assert_string_equal(output, "");
 }
 
-/* Also what an earlier part of its folder left, whether the last one fails or is out of time. */
+/* If the last script fails or times out, the processes of earlier scripts are killed too. */
 static void test_failed_promote_leaves_nothing(void **state)
 {
     static const struct {
@@ -126,7 +128,7 @@ static bool gone(pid_t pid)
     return fsio_read(path, text, sizeof text, NULL) < 0 || strstr(text, ") Z ") || strstr(text, ") X ");
 }
 
-/* The number in home/NAME, once it is there. */
+/* Waits for home/NAME and returns the pid in it. */
 static pid_t number_in(const char *name)
 {
     char path[512], text[32];
@@ -143,8 +145,10 @@ static pid_t number_in(const char *name)
     return 0;
 }
 
-/* Nobody would be left to hear of its end, or to stop it. What it has started lives on; but of a promote that
- * would be half a controller. */
+/*
+ * A hook dies with its parent, because nothing else would wait for it or stop it. Its children survive,
+ * except for promote: they would be a half-started controller.
+ */
 static void test_ends_with_who_started_it(void **state)
 {
     static const enum hook_kind kinds[] = {HOOK_PROMOTE, HOOK_DEMOTE, HOOK_CHECK, HOOK_NOTIFY};
@@ -179,9 +183,8 @@ static void test_ends_with_who_started_it(void **state)
 }
 
 /*
- * Processes that cannot be reaped, as those that hang in the kernel: a tracer that never waits for them keeps
- * their end back from their parent. It takes every process whose number appears in home/held, and counts
- * them.
+ * Simulates processes that hang in the kernel and cannot be reaped. A tracer that never waits hides their
+ * exit from their parent. It attaches to every pid in home/held, and counts them.
  */
 static _Noreturn void hold_back(atomic_uint *count)
 {
@@ -200,7 +203,7 @@ static _Noreturn void hold_back(atomic_uint *count)
     }
 }
 
-/* Starts one, and kills it once it is held. */
+/* Starts a hook, and kills it once the tracer has attached. */
 static void hang(const atomic_uint *count, unsigned held)
 {
     struct hook_run hook;
@@ -212,14 +215,14 @@ static void hang(const atomic_uint *count, unsigned held)
     hook_deinit(&hook);
 }
 
-/* They are not forgotten, and do not pile up: neither is anything started while too many are left. */
+/* Killed hooks that do not end are tracked. While there are too many, no new hook starts. */
 static void test_killed_and_not_ended(void **state)
 {
     atomic_uint *count = mmap(NULL, sizeof *count, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
     (void)state;
     tree_end(home, 5 * S);
-    while (waitpid(-1, NULL, 0) > 0) /* who stood above the promotes of the tests before */
+    while (waitpid(-1, NULL, 0) > 0) /* supervisors of earlier tests */
         ;
     pid_t tracer = fork();
 
@@ -227,7 +230,7 @@ static void test_killed_and_not_ended(void **state)
         hold_back(count);
     script("hangs", "echo $$ >>${0%/*}/held; exec sleep 600");
     script("quick", "exit 0");
-    /* What only tells leaves the last places to what stops. */
+    /* Notify hooks leave the last slots to the hooks that stop the controller. */
     for (unsigned i = 0; i < HELD_MAX; i++) {
         assert_int_equal(run(HOOK_NOTIFY, "quick", 5 * S), i < HELD_MAX / 2 ? HOOK_OK : HOOK_NOT_RUN);
         hang(count, i + 1);

@@ -1,4 +1,4 @@
-/* A folder of hooks: their order, what their exit codes make together, and which one is to blame. */
+/* Tests a hook folder: the order of scripts, their combined exit code, and which script is blamed. */
 #include <stdio.h>
 #include <string.h>
 
@@ -97,7 +97,7 @@ static void test_step_is_named(void **state)
     assert_string_equal(hook_outcome_name(HOOK_TIMED_OUT), "timed-out");
 }
 
-/* One receiver that fails keeps no other from hearing; one precheck that says no is enough. */
+/* A failing notify script does not stop the others. One failing precheck script fails the precheck. */
 static void test_notify_and_precheck(void **state)
 {
     (void)state;

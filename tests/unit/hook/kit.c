@@ -21,7 +21,10 @@ void remember(void *userdata, const char *line)
         strcat(strcat(output, line), "|");
 }
 
-/* Which script of a folder it was: while it speaks, and after the end the one to blame. */
+/*
+ * Stores the line with the name of the script that printed it. After the end, hook_step() names the script
+ * that failed.
+ */
 static void remember_step(void *userdata, const char *line)
 {
     char text[HOOK_LINE_MAX + 64];

@@ -31,15 +31,15 @@ void script(const char *name, const char *body);
 
 /* Runs home/NAME to its end, a file or a folder of them. */
 enum hook_outcome run(enum hook_kind kind, const char *name, uint64_t budget_ns);
-/* The same, with each line after the name of the script that said it. hook_deinit() is the caller's. */
+/* Like run(), but prefixes each line with its script's name. The caller must call hook_deinit(). */
 enum hook_outcome run_kept(enum hook_kind kind, const char *name);
-/* All of it; with @running, only the start. */
+/* Runs the hook to its end. With @running, only starts it. */
 enum hook_outcome go(enum hook_kind kind, const char *name, uint64_t budget_ns, struct hook_run *running,
                      hook_line_fn line_fn);
 /* For go(): puts the line into output. */
 void remember(void *userdata, const char *line);
 
-/* The tests, a file each; they return how many failed. */
+/* One function per test file. Each returns the number of failed tests. */
 int hook_contract(void);
 int hook_folder(void);
 int hook_backup(void);

@@ -1,4 +1,4 @@
-/* What a promote has started, whatever became of it: it is known, it can be killed, and its end is seen. */
+/* All processes that a promote hook starts are tracked and can be killed, and their end is detected. */
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "util/parse.h"
 #include "kit.h"
 
-/* Each of them writes its number into home/escaped, and stays. */
+/* Each script writes its pid to home/escaped and keeps running. */
 static const struct {
     const char *how, *body;
 } forms[] = {
@@ -65,7 +65,7 @@ static void test_nothing_escapes(void **state)
     }
 }
 
-/* Nobody gave an order: its end alone is noted. */
+/* The tree ends without an order, and its end is still noted. */
 static void test_its_own_end(void **state)
 {
     (void)state;
@@ -76,7 +76,7 @@ static void test_its_own_end(void **state)
     assert_stops();
 }
 
-/* Whichever of the two is killed, the other one ends the tree. */
+/* If the supervisor or the standby is killed, the other kills the tree. */
 static void test_one_supervisor_killed(void **state)
 {
     struct tree tree;
@@ -92,7 +92,7 @@ static void test_one_supervisor_killed(void **state)
     }
 }
 
-/* One that is stopped, by a debugger say, obeys all the same. */
+/* A stopped supervisor (for example, under a debugger) still obeys. */
 static void test_a_stopped_supervisor(void **state)
 {
     struct tree tree;
@@ -106,7 +106,7 @@ static void test_a_stopped_supervisor(void **state)
     assert_false(kill_alive(who));
 }
 
-/* Then only their record is left, and it does not say "stopped". */
+/* With both supervisors killed, only their record is left. It does not say "stopped". */
 static void test_both_killed(void **state)
 {
     struct tree tree;
@@ -125,7 +125,7 @@ static void test_both_killed(void **state)
     kill(pid, SIGKILL);
 }
 
-/* While it runs no second one is started, whatever the hook itself thinks. */
+/* While a controller runs, no second controller starts, whatever the hook does. */
 static void test_never_two(void **state)
 {
     (void)state;
@@ -136,8 +136,10 @@ static void test_never_two(void **state)
     assert_int_equal(tree_end(home, 5 * S), TREE_STOPPED); /* it was not forgotten */
 }
 
-/* It prints when its hook has ended, and nobody reads any more: it lives. While its hook runs nothing is
- * lost. */
+/*
+ * The controller survives if it prints after its hook has ended, with no reader left. While the hook runs, no
+ * output is lost.
+ */
 static void test_output(void **state)
 {
     (void)state;

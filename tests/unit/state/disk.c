@@ -1,4 +1,4 @@
-/* What is on the disk when a save has been answered, in which order it came there, and the lock beside it. */
+/* Tests what is on disk when a save is confirmed, the order of the writes, and the lock. */
 #include <errno.h>
 #include <signal.h>
 #include <sys/stat.h>
@@ -37,7 +37,7 @@ static void test_save_and_load(void **state)
     assert_true(memory.remaining_ns == 0);
 }
 
-/* The content is on the disk before its name, and the name before anybody hears of it. */
+/* The content is synced before the rename, and the rename before the save is confirmed. */
 static void test_order_to_disk(void **state)
 {
     struct state_record r = now_record(20 * S), newer = r;
@@ -48,7 +48,7 @@ static void test_order_to_disk(void **state)
     assert_int_equal(state_save(folder, &r), 0);
     assert_string_equal(calls, "sync-file rename sync-folder ");
 
-    newer.epoch_seen = 99; /* a disk that fails: said, and the old file stands */
+    newer.epoch_seen = 99; /* a disk error is reported, and the old file stays */
     calls[0] = '\0';
     atomic_store(&failing, true);
     assert_int_equal(state_save(folder, &newer), -EIO);
@@ -59,7 +59,7 @@ static void test_order_to_disk(void **state)
     assert_int_equal(state_save("/nonexistent", &r), -ENOENT);
 }
 
-/* A folder made for the state file is worth no more than its own name. */
+/* A new folder for the state file is durable only after its directory entry is synced. */
 static void test_new_folders_are_synced(void **state)
 {
     char inner[96], outer[80];
@@ -77,7 +77,7 @@ static void test_new_folders_are_synced(void **state)
     rmdir(outer);
 }
 
-/* What an interrupted save left behind counts for nothing and is in nobody's way. */
+/* A file left by an interrupted save is ignored and blocks nothing. */
 static void test_left_over(void **state)
 {
     struct state_record r = now_record(20 * S);

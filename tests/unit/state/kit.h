@@ -1,7 +1,6 @@
 /*
- * The state file, the flock, and the thread that saves. Files, locks and threads are real; fsync and rename
- * are the real ones too, but the linker leads the way to them through here, so that their order can be seen,
- * a slow disk can be played, and one that fails.
+ * Helpers for the state file, the flock, and the saver thread. Files, locks and threads are real. The linker
+ * wraps fsync and rename, so tests can see their order and simulate a slow or failing disk.
  */
 #ifndef TEST_STATE_KIT_H
 #define TEST_STATE_KIT_H
@@ -36,7 +35,7 @@ struct state_record now_record(uint64_t remaining_ns);
 int begin_all(void **state);
 int end_all(void **state);
 
-/* The tests, a file each; they return how many failed. */
+/* One function per test file. Each returns the number of failed tests. */
 int state_text(void);
 int state_disk(void);
 int state_saver(void);

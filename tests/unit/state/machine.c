@@ -10,7 +10,7 @@
 
 static char sys[80];
 
-/* @file below the /sys of this test; NULL: there is none. */
+/* Writes @file below the test's /sys. NULL means that the file does not exist. */
 static void say(const char *file, const char *text)
 {
     char full[160], *slash;
@@ -36,7 +36,7 @@ static int begin(void **state)
     return 0;
 }
 
-/* Does the mark change when @file says @text instead? What stands there afterwards is @before. */
+/* Does the mark change when @file contains @text? Restores @before afterwards. */
 static bool tells(const char *file, const char *before, const char *text)
 {
     struct machine_mark a = machine_mark(sys, folder);
@@ -59,7 +59,7 @@ static void test_machine_mark(void **state)
     say("net/eth0/address", "52:54:00:00:00:01\n");
     say("net/eth0/addr_assign_type", "0\n");
     assert_true(tells("net/eth0/address", "52:54:00:00:00:01\n", "52:54:00:00:00:02\n"));
-    /* Drawn anew in each boot, so it must not count beside a card of its own. */
+    /* This address changes with each boot, so it must not count if the host has a real network card. */
     assert_false(tells("net/veth1/address", "5a:0d:36:74:b8:6e\n", "5a:0d:36:74:b8:6f\n"));
     say("dmi/id/product_uuid", "6b0e6c1a-0000-4000-8000-000000000001\n");
     say("dmi/id/board_serial", "7\n");
@@ -89,7 +89,7 @@ static void test_machine_sign(void **state)
     assert_false(machine_signed(&mark, &nonce));
 }
 
-/* A file of another boot: its nonce is handed on where this host drew it, and nowhere else. */
+/* The nonce in a file from another boot is used only on the host that drew it. */
 static void test_machine_of_another_boot(void **state)
 {
     struct machine_mark mark = machine_mark(MACHINE_SYS, folder);

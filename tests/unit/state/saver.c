@@ -33,7 +33,10 @@ static void submit(struct saver *saver, uint32_t id, bool awaited, int result)
     assert_int_equal(saver_submit(saver, id, &r, awaited), result);
 }
 
-/* On a slow disk: nobody is answered before the disk has it, the caller never waits, order is kept. */
+/*
+ * On a slow disk, a save is confirmed only once it is stored. The caller never waits, and saves keep their
+ * order.
+ */
 static void test_saver_on_a_slow_disk(void **state)
 {
     struct saver *saver;
@@ -67,7 +70,7 @@ static void test_saver_on_a_slow_disk(void **state)
     assert_null(saver_free(NULL));
 }
 
-/* Also one that nobody awaits is on the disk in the right order: it may be the last before a power cut. */
+/* A save that is not awaited is also synced in order: it may be the last before a power cut. */
 static void test_saver_always_syncs(void **state)
 {
     struct saver *saver;
@@ -80,8 +83,7 @@ static void test_saver_always_syncs(void **state)
     assert_string_equal(calls, "sync-file rename sync-folder ");
 }
 
-/* How long the lease lasts changes all day, and means nothing after a power cut: the disk is not kept busy
- * with it. */
+/* The remaining lease time changes constantly and is useless after a power cut, so it is not synced. */
 static void test_saver_does_not_sync_time(void **state)
 {
     struct state_record r = now_record(10 * S);
@@ -118,14 +120,14 @@ static void test_saver_syncs_all_else(void **state)
         r.nonce.bytes[0] += changed == 2;
         r.next.bytes[0] += changed == 3;
         calls[0] = '\0';
-        /* The last time nothing changes, but somebody waits for it: it may be a shorter time (R1). */
+        /* The last save changes nothing, but it is awaited: it may hold a shorter time (R1). */
         assert_int_equal(saver_submit(saver, 2, &r, changed == 4), 0);
         saver_free(saver);
         assert_string_equal(calls, "sync-file rename sync-folder ");
     }
 }
 
-/* No result is lost: what can't be told later is not taken on. */
+/* No result is lost: the saver refuses a save if it has no room for the result. */
 static void test_saver_is_full(void **state)
 {
     struct state_record r = now_record(20 * S);
@@ -151,7 +153,7 @@ static void test_saver_is_full(void **state)
     saver_free(saver);
 }
 
-/* A failure is told, awaited or not. */
+/* A failure is reported even if the save is not awaited. */
 static void test_saver_tells_failures(void **state)
 {
     struct saver *saver;

@@ -105,7 +105,7 @@ static void flip_every_byte(char text[STATE_TEXT_MAX], size_t length)
     }
 }
 
-/* Every byte, every value that it does not have. */
+/* Changes each byte to every other value. */
 static void test_every_flipped_byte(void **state)
 {
     char text[STATE_TEXT_MAX];
@@ -124,7 +124,7 @@ static uint64_t fnv(const char *text, size_t length)
     return h;
 }
 
-/* Whoever writes with a right checksum but in other words was not us. */
+/* A file with a correct checksum but different wording is not ours. */
 static void test_only_our_own_words(void **state)
 {
     static const char *const changes[][2] = {

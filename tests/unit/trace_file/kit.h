@@ -1,6 +1,6 @@
 /*
- * A member that takes steps, what records them, and a replay of what was recorded. The disk does as it is
- * told: every write() of this program goes through the kit (the linker's --wrap).
+ * A member that takes steps, a trace writer, and a replay of the trace. Tests control the disk: every write()
+ * of this program goes through the kit (the linker's --wrap).
  */
 #ifndef TEST_TRACE_FILE_KIT_H
 #define TEST_TRACE_FILE_KIT_H
@@ -44,7 +44,7 @@ char *slurp(const char *from);              /* a whole file; free() it */
 enum replay_result replay_lines(char *all); /* after replay_init(); cuts @all into lines */
 void assert_as_recorded(void);              /* both files, from beginning to end */
 
-/* The tests, a file each; they return how many failed. */
+/* One function per test file. Each returns the number of failed tests. */
 int trace_file_ring(void);
 int trace_file_writer(void);
 int trace_file_replay(void);

@@ -118,7 +118,7 @@ static void test_other_core(void **state)
     core[5] = core[5] == '0' ? '1' : '0';
     char *read = strstr(all, "READ op=1");
 
-    read[8] = '9'; /* what it decided is its own affair */
+    read[8] = '9'; /* the steps of another core are not compared */
     replay_init(&replay);
     assert_int_equal(replay_lines(all), REPLAY_OK);
     assert_int_equal(replay_end(&replay, &error), REPLAY_OK);

@@ -1,4 +1,4 @@
-/* The last steps, kept in memory: what is saved of them replays, a failed assertion of the core too. */
+/* The ring keeps the last steps in memory. A saved ring can be replayed, including a failed assertion. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -72,7 +72,7 @@ static void test_ring_of_few(void **state)
     assert_int_equal(replay.dropped, 1);
 }
 
-/* A state that should not exist: what was saved fails in the same step, and in no other core. */
+/* The core reaches an invalid state. The saved trace must fail in the same step, on the same assertion. */
 static void test_assertion(void **state)
 {
     int status;
@@ -95,7 +95,7 @@ static void test_assertion(void **state)
     char *all = slurp(path), *last = strstr(all, "\nassert in_step file=invariant.c line=");
 
     assert_non_null(last);
-    /* as a core would find it that no longer stops there */
+    /* simulate a core that no longer fails on this assertion */
     char *armed = strstr(all, "expression=");
 
     armed[11] = 'X';

@@ -1,4 +1,4 @@
-/* Steps on disk: every segment replays, what is missing is said, and no disk holds up who records. */
+/* The trace file: every segment can be replayed, gaps are reported, and the disk never blocks the caller. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,7 +58,9 @@ static void test_bounded(void **state)
     assert_true(replay.steps > 100 && replay.steps < 2000);
 }
 
-/* Nobody waits for a disk that hangs; what was lost is counted, and what came before and after replays. */
+/*
+ * The caller does not wait for a hanging disk. Lost steps are counted, and the other steps can be replayed.
+ */
 static void test_gap(void **state)
 {
     struct trace_writer *r = record(WIDE);
@@ -118,7 +120,7 @@ static void test_disk_full(void **state)
     assert_int_equal(replay.steps + replay.dropped, member.steps);
 }
 
-/* The next sidecar goes on in the same file, whatever the one before left. */
+/* The next sidecar appends to the same file, in whatever state the previous sidecar left it. */
 static void test_restart(void **state)
 {
     static const char half[] = "tick at=100.5s entr";
