@@ -1,9 +1,7 @@
-"""
-The same cluster and sidecars as the system suite; one table for all.
+"""The benches use the cluster and sidecars of the system suite, and share one result table.
 
-Most benches wait for seconds to pass. They run side by side, each worker with a cluster of its own. What counts milliseconds or CPU time is
-marked `alone`, and comes when the others are over.
-"""
+Most benches mainly wait, so they run in parallel, each worker with its own cluster. Benches that measure milliseconds or CPU time are marked `alone`,
+and run last."""
 import importlib.util
 import pathlib
 
@@ -17,10 +15,10 @@ import pytest
 import table
 from sidecars import BINARY
 
-if not table.SHORT:  # whose numbers nobody looks at
+if not table.SHORT:  # the numbers of a short run do not matter
     room = _module.room
 
-# The longest first, so that the workers are done together. Each begins with two of them: the first, the third ...
+# The longest benches come first, so that the workers finish together. Each worker takes two at the start, so the first, the third ... begin at once.
 FIRST = ("test_host_cut_off[Galera's own times]", "test_growth[3]", "test_another_node_dies", "test_growth[10]",
          "test_host_cut_off[tuned]", "test_cut[etcdctl]", "test_cut[galera-lease]", "test_kill[galera-lease]")
 
@@ -34,7 +32,7 @@ def pytest_collection_modifyitems(items):
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_call():
-    """A bench fails when an aim was missed, and not before all that it measures is in the table."""
+    """A bench that misses an aim fails only after all its results are in the table."""
     table.missed.clear()
     outcome = yield
     outcome.get_result()

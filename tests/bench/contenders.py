@@ -1,5 +1,4 @@
-"""
-Who is compared: three of each, one on every host of the lab, with the same controller and watched by the same observer. Each offers
+"""The compared products. Each has three members, one per lab host, with the same controller and observer. Each class offers:
 
     names                   of its members
     start()                 all three, until one leads
@@ -30,7 +29,7 @@ class GaleraLease:
         self.group = Group(lab, folder, f"bench.{lab.tag}")
         for index in (1, 2, 3):
             member = self.group.add(index, ttl=f"{TTL_S}s")
-            member.options.pop("check_interval")  # as it comes
+            member.options.pop("check_interval")  # use the default
             member.derived_times = True
         for member in self.group.members:
             member.trace = None
@@ -47,7 +46,7 @@ class GaleraLease:
         self.settled()
 
     def settled(self):
-        """One leads, the others follow, and nobody backs off any more."""
+        """One member leads, the others follow, and no back-off is active."""
         wait_for("a leader and two followers", lambda: sorted(str(m.role()) for m in self.group.members)
                  == ["follower", "follower", "leader"], 8 * TTL_S)
         unable = "SELECT name FROM galera_lease.member WHERE lease = %s AND priority = 0"
@@ -134,10 +133,8 @@ class EtcdLock:
         return subprocess.run([*node.inside(), "etcdctl", f"--endpoints=http://{node.address}:2379", *words], capture_output=True, text=True)
 
     def settled(self):
-        """
-        Three wait or hold, and one controller acts. A holder that no fault met may have lost its lease all the same (its renewals went to
-        the host that was cut), and a waiter may have given up: then all begin anew, and that is counted.
-        """
+        """Three clients wait for or hold the lock, and one controller acts. A healthy holder may lose its lease if its renewals went to the cut-off
+        host, and a waiter may give up. Then all three restart, and the restart is counted."""
         end = time.monotonic() + 3 * TTL_S
         while not self._in_order():
             if time.monotonic() > end:

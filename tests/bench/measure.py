@@ -1,4 +1,4 @@
-"""What is read of processes, nodes and logs."""
+"""Reads measurements from processes, nodes and logs."""
 import os
 import re
 from datetime import datetime
@@ -9,7 +9,7 @@ def log_times(text, pattern):
 
 
 def smaps(pid):
-    """RSS and what of it is the process's own, in MB."""
+    """The RSS and its private part, in MB."""
     text = open(f"/proc/{pid}/smaps_rollup").read()
     return [int(re.search(rf"^{k}:\s+(\d+)", text, re.M).group(1)) / 1024 for k in ("Rss", "Anonymous")]
 
@@ -31,7 +31,7 @@ def counters(lab):
 
 
 def statements_of_counting(lab):
-    """What counting costs: two countings with nothing in between."""
+    """The cost of reading the counters: the difference between two readings in a row."""
     first = counters(lab)
     second = counters(lab)
     return second[0] - first[0]

@@ -9,7 +9,7 @@ import time
 
 SHORT = "GALERA_LEASE_BENCH_SHORT" in os.environ  # every bench once, and as quick as it can be: does it still work?
 RUNS = 1 if SHORT else int(os.environ.get("GALERA_LEASE_BENCH_RUNS", "20"))  # repetitions of a fault
-FEWER_RUNS = min(RUNS, 10)  # of one whose numbers differ little
+FEWER_RUNS = min(RUNS, 10)  # repetitions of a fault whose results vary little
 REST_S = 1 if SHORT else 30 if RUNS >= 5 else 5  # how long a quiet system is watched
 TTL_S = 6 if SHORT else 10  # of galera-lease and of what it is compared with
 
@@ -22,7 +22,7 @@ missed = []  # by the test that runs
 
 
 def any_phase(ttl_s):
-    """A fault that always came as long after a renewal would show one end of what a fail-over takes."""
+    """Waits a random time. A fault at a fixed time after a renewal would show only one extreme of the failover time."""
     time.sleep(random.uniform(0, ttl_s / 3))  # the longest of the contenders' times between two renewals
 
 
@@ -31,7 +31,7 @@ def _text(number):
 
 
 def summary(what, low, middle, high, unit, runs, remark="", who="galera-lease"):
-    """A row whose numbers somebody else has made."""
+    """Adds a row with statistics that were computed elsewhere."""
     rows.append((what, who, _text(low), _text(middle), _text(high), unit, str(runs), remark))
     print("\n| " + " | ".join(rows[-1]) + " |", end="", flush=True)
 
@@ -45,7 +45,7 @@ def row(what, values, unit, remark="", who="galera-lease"):
 
 
 def aim(what, values, unit, median, worst=None, noise=NOISE, remark=""):
-    """A row whose median, and whose worst number, must not be beyond the aim: else its test fails once it is over."""
+    """Adds a row. If its median or worst value misses the aim, the test fails at its end."""
     said = f"<= {median}" + (f", worst <= {worst}" if worst is not None else "")
     row(what, values, unit, f"{remark}; {said}" if remark else said)
     if SHORT:
@@ -67,7 +67,7 @@ def _packages(*names):
 
 
 def machine(binary):
-    """One line: what the numbers were taken on."""
+    """Describes the test machine in one line."""
     model = re.search(r"^model name\s*:\s*(.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.M)
     memory = re.search(r"^MemTotal:\s+(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
     return (f"{os.cpu_count()} x {model[1] if model else os.uname().machine}, {int(memory[1]) / 1048576:.0f} GB, "

@@ -53,10 +53,8 @@ def ends(contender, span):
 
 
 def fail_over(contender, strike, heal):
-    """
-    One fault: (next start, end of the old controller, how long both acted), in seconds, the first two from the fault on; whether somebody
-    stopped the old one, and whether the fault met the store's own leader.
-    """
+    """Injects one fault. Returns the seconds to the next start, the seconds to the old controller's end, and how long both acted. Also returns whether
+    the old controller was stopped, and whether the fault hit the store's own leader."""
     before = contender.observer.spans()
     old = before[-1]
     led = contender.leads_store(old[0])

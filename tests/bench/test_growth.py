@@ -1,13 +1,11 @@
-"""
-One lease with ever more members, on the three hosts of the lab. Printed, not asserted.
+"""One lease with a growing number of members, on the three lab hosts. Results are printed, not asserted.
 
-A failed claim is counted in the database, by its general log and not by the sidecars' own accounts: every compare and set of the lease row
-that somebody sent, less those that worked, by which the row's counter rose. (Com_update would be cheaper, but it counts on every node what
-the others' write sets change, heartbeats included.) The log is on during elections only.
+Failed claims are counted in the database's general log, not by the sidecars: all compare-and-set statements on the lease row, minus the rise of the
+row's counter. (Com_update would be cheaper, but on each node it also counts replicated changes, including heartbeats.) The log is on only during
+elections.
 
-All hosts share one machine here, so a check hook that looks through all of /proc, a hundred times as often as on a real host,
-would be what is measured. These members have a smaller one, which looks at what it started.
-"""
+All hosts share one machine. A check hook that scans /proc would run a hundred times as often as on a real host, and dominate the result. So these
+members use a smaller hook that checks only the process that it started."""
 import json
 import re
 import time
@@ -46,7 +44,7 @@ def many(group, count):
 
 
 def settled(group, timeout):
-    """One leads and all others follow; asked for rarely, because asking a hundred is work too."""
+    """Waits until one member leads and all others follow. Polls rarely, because polling a hundred members adds load."""
     end = time.monotonic() + timeout
     while sorted(str(m.role()) for m in group.members) != ["follower"] * (len(group.members) - 1) + ["leader"]:
         if time.monotonic() > end:
@@ -122,7 +120,7 @@ def kills(group, what):
             while len(group.observer.spans()) == len(spans):
                 assert time.monotonic() < deadline, "nobody leads"
                 time.sleep(0.05)
-            time.sleep(2)  # those who claim in vain have done so
+            time.sleep(2)  # let the failing claims finish
         waits.append((group.observer.spans()[len(spans)][3] - at) / 1e9)
         failed.append(claims.failed)
         claimed.append(sum(t > wall for m in group.members for t in log_times(m.log_text(), "level=info event=role .*to=acquiring")))
@@ -136,7 +134,7 @@ def kills(group, what):
 @pytest.mark.parametrize("count", [4] if SHORT else [3, 10, 30, pytest.param(100, marks=pytest.mark.alone)])
 def test_growth(group, count):
     for node in group.lab.nodes:
-        node.query("SET GLOBAL max_connections = 1000")  # 151 as it comes: see the row
+        node.query("SET GLOBAL max_connections = 1000")  # the default is 151: see the row
     what = f"{count} members"
     try:
         begun = time.monotonic()

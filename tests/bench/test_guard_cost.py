@@ -46,7 +46,7 @@ def test_guard(group, lab):
                 "guard()": ["START TRANSACTION", guard, "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"],
                 "protected table": ["START TRANSACTION", "INSERT INTO app.protected (v) VALUES (1)", "COMMIT"]}
     times, sizes = {name: [] for name in variants}, {name: [] for name in variants}
-    for turn in range(TURNS + 1):  # in turns: the machine has its moods; the first warms up
+    for turn in range(TURNS + 1):  # alternate, because the machine's speed varies; the first turn warms up
         for name, statements in variants.items():
             took, size = measure(connection, statements, BATCH)
             if turn > 0:

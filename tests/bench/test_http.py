@@ -32,7 +32,7 @@ def during(member, work):
 
 
 def percentile(buckets, part):
-    """The upper bound of the class in which it lies, in ms."""
+    """The upper bound of the bucket that holds the percentile, in ms."""
     total = buckets[-1][1]
     return next(bound for bound, count in buckets if count >= total * part) * 1000
 

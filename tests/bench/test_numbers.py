@@ -39,7 +39,7 @@ def test_step_down(three):
 
 
 def note_fences(member):
-    """Its fence hook writes down when it starts: the log has the fence once the first attempt is over."""
+    """Makes the fence hook store its start time. The log shows a fence only after the first attempt has ended."""
     hook = member.dir / "fence"
     hook.write_text(f"#!/bin/sh\ndate +%s.%N >>{member.dir}/fences\nexec {member.hook['fence']}\n")
     hook.chmod(0o755)
@@ -82,7 +82,7 @@ def test_at_rest(group, recorded):
             member.trace = None
     group.init().start()
     leader = group.wait_leader(20)
-    time.sleep(REST_S / 5)  # who has just started asks more than once
+    time.sleep(REST_S / 5)  # a member sends extra queries just after its start
     counting = statements_of_counting(group.lab)
     before, sent = cpu_s(leader.process.pid), counters(group.lab)
     hooks = {m: cpu_with_hooks(m) for m in group.members}
@@ -101,7 +101,7 @@ def test_at_rest(group, recorded):
     aim(at_rest + "anonymous", [anonymous], "MB", 3)
     aim(at_rest + "guardian, anonymous", [smaps(leader.guardian())[1]], "MB", 0.3)
     row(at_rest + "CPU of the leader's sidecar alone", [used], "% of a core")
-    if recorded:  # for who looks for a fault
+    if recorded:  # with a trace, as used for debugging
         return
     aim(at_rest + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE)
     aim(at_rest + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2, noise=CPU_NOISE)

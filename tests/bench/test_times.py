@@ -15,7 +15,7 @@ STOP_S = 3 if SHORT else 30
 
 @pytest.fixture
 def members(group, request):
-    """Three that follow and lead as they would with nothing but a ttl in their configuration."""
+    """Three members whose configuration sets only the ttl."""
     ttl_s = TUNED_TTL_S if "tuned" in request.node.name else TTL_S
     for index in (1, 2, 3):
         member = group.add(index, ttl=f"{ttl_s}s", restarts=3, stop_timeout="60s")

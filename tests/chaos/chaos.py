@@ -38,7 +38,7 @@ NOTEWORTHY = {"role", "acquired", "released", "stopped", "lost", "rogue", "fence
 
 
 class Timeline:
-    """What was done, what the sidecars said of it, and what the controllers did, in one order."""
+    """The faults, the sidecars' logs and the controllers' activity, in time order."""
 
     def __init__(self):
         self.lines = []
@@ -90,7 +90,7 @@ class Run:
             time.sleep(max(0.0, start + fault.after_s + fault.lasts_s - time.monotonic()))
             said = act.end()
             self.timeline.note(f"{what}: ended{', ' + said if said else ''}")
-        except Exception as error:  # what could not be done is the lab's fault, and must be seen
+        except Exception as error:  # a fault that cannot be injected is a lab error, and must be reported
             self.timeline.note(f"{what}: {type(error).__name__}: {error}")
             self.broken.append(f"LAB: {what}: {type(error).__name__}: {error}")
 
@@ -103,7 +103,7 @@ class Run:
         return dict(zip(plan.HOSTS, [leader, *others]))
 
     def round(self, r):
-        """Its problems."""
+        """Runs one round and returns its problems."""
         self.broken = []  # what could not be done or undone
         parts = self._parts()
         self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in parts.items()))
@@ -188,7 +188,7 @@ def run(seed, faults, beyond):
 
 
 def replay(world):
-    """What every sidecar's core was told, told again: it must answer alike."""
+    """Replays each sidecar's trace. The core must return the same commands."""
     try:
         said = world.group.replay()
     except AssertionError as error:

@@ -23,7 +23,7 @@ def run(*args):
 
 
 class Act:
-    """One fault on one host under way. begin() and end() say in a word what they hit; what is gone already is no error."""
+    """One active fault on one host. begin() and end() name their target. A target that is already gone is not an error."""
 
     def __init__(self, world, fault, member):
         self.world = world
@@ -116,14 +116,14 @@ class Act:
         self.frozen = []
         running = self.member.process and self.member.process.poll() is None
         self.pid = self.member.process.pid if running else 0
-        keepers = [self.member.guardian(), self.pid]  # in this order nobody has time to fence
+        keepers = [self.member.guardian(), self.pid]  # in this order, neither process has time to fence
         if self.how == "abandon":
             return self._signal_all(keepers, signal.SIGKILL)
         self.frozen = [pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name] + keepers
         return self._signal_all(self.frozen, signal.SIGSTOP)
 
     def end_host(self):
-        """The controller wakes first: until the others do, it acts on what it knew."""
+        """The controller thaws first. It acts on stale knowledge until the sidecar and the guardian thaw."""
         for pid in self.frozen:
             self._signal_all([pid], signal.SIGCONT)
             time.sleep(0.5)
@@ -176,7 +176,7 @@ class Act:
             self.connection.close()
 
     def begin_ddl(self):
-        """One after the other, for as long as it lasts: each stops every write of the cluster."""
+        """Runs DDL statements in a row while the fault lasts. Each blocks all writes in the cluster."""
         until, done = time.monotonic() + self.fault.lasts_s, 0
         try:
             with self.node.connect() as connection, connection.cursor() as cursor:

@@ -52,7 +52,7 @@ class Log:
 
 
 class Jobs:
-    """What the controllers were answered: for every key (epoch, pid, writer, seq) its last word."""
+    """The last outcome of each controller transaction, by key (epoch, pid, writer, seq)."""
 
     def __init__(self, members):
         self.readers = [Reader(m.dir / "jobs") for m in members]
@@ -82,7 +82,7 @@ class Judge:
         self.counts = Counter()
 
     def problems(self, promised=True):
-        """What is new since the last call. Every node must be up. Unless @promised, two that act are only counted."""
+        """Returns the new problems since the last call. Every node must be up. Unless @promised, overlapping controllers are only counted."""
         found = self.acting() + self.releases() + self.history() + self.starts() + self.rows()
         new = [p for p in found if p not in self.known]
         self.known.update(new)
@@ -115,7 +115,7 @@ class Judge:
         return []
 
     def history(self):
-        """As people read it, and in the order in which a sidecar told it: the stop of that epoch stands before its release."""
+        """In the history, in each sidecar's own order, the stop of an epoch must come before its release."""
         rows = self.causal("SELECT member, epoch, what, origin, number FROM galera_lease.event WHERE lease = %s"
                            " AND what IN ('stopped', 'released')", (self.group.lease,))
         stopped = {}

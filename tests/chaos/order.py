@@ -1,10 +1,8 @@
-"""The database's own order of commits: the binary logs of all nodes, merged by the sequence number that Galera gave.
+"""The database's commit order: the binary logs of all nodes, merged by Galera's sequence number.
 
-Neither auto_increment nor a clock is an order across nodes. A row that every transaction updates would be one, and would hide what
-is looked for: the conflict on it would stop a stale transaction, guard or not. In the binary log a transaction's Xid is its place
-in the cluster's total order, the same on every node (so a node that was away leaves no gap), and what is written there took no part
-in certification.
-"""
+Neither auto_increment nor a clock gives an order across nodes. A row that every transaction updates would, but its conflicts would stop stale
+transactions even without the guard. In the binary log, a transaction's Xid is its position in the cluster's total order. The Xid is the same on every
+node, so an absent node leaves no gap. The binary log does not affect certification."""
 import re
 import subprocess
 
@@ -24,7 +22,7 @@ class Order:
         self.done = set()
 
     def harvest(self, node, running):
-        """Reads what is new of this node's logs; of a node that runs, those that are closed."""
+        """Reads this node's new binary logs. On a running node it reads only the closed logs."""
         if running:
             node.insist("FLUSH LOCAL BINARY LOGS")
         files = sorted(node.binlog.glob("b.[0-9]*"))
@@ -78,7 +76,7 @@ class Order:
                 self.jobs[key] = place
 
     def stale(self):
-        """Rows that stand behind the beginning of a later epoch (S3): (key, place, that epoch, its place)."""
+        """Rows committed after a later epoch began (S3): (key, place, that epoch, its place)."""
         highest, begun, found = 0, 0, []
         for place in sorted(self.places):
             for what, value in self.places[place]:

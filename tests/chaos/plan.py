@@ -1,7 +1,6 @@
-"""What will be done to the cluster: a seed decides everything. And what will not, by name and with the reason.
+"""Plans the faults from a seed. Also lists the excluded faults, with the reasons.
 
-Hosts are named by their part at the beginning of a round (leader, second, third): who that is, is seen when it begins.
-"""
+The plan names hosts by their role (leader, second, third). The roles are resolved when each round begins."""
 import random
 from dataclasses import dataclass
 
@@ -10,7 +9,7 @@ HOSTS = ("leader", "second", "third")
 
 @dataclass(frozen=True)
 class Kind:
-    """A sort of fault. One of its object can be under way on a host at a time; a wide one has the whole cluster for itself."""
+    """A kind of fault. A host has at most one active fault per object. A wide fault runs alone in the cluster."""
     name: str
     weight: int
     shortest_s: float
@@ -68,8 +67,8 @@ KINDS = (
 # With --beyond: a controller outlives its lease. Then S1 is not judged, and all the others are: above all, no row of it is committed.
 BEYOND = (Kind("host.abandon", 25, 7, 14), Kind("host.freeze", 25, 7, 14))
 
-# Worlds in which the controller may outlive its lease: nobody promised otherwise, and only guarded rows are safe there. The
-# simulator has them as controls, the self-test of this suite as sabotage.
+# Cases outside the promise: the controller may outlive its lease, and only guarded rows are safe. The simulator uses them as controls, and this suite's
+# self-test as sabotage.
 NEVER = {
     "host.abandon": "sidecar and guardian killed: nobody is left who stops the controller",
     "host.freeze": "a host that stands still as a whole has no clock that runs: its controller acts on until somebody there wakes",
@@ -147,7 +146,7 @@ def rounds(seed, count, beyond=False):
                 left_out[why] = left_out.get(why, 0) + 1
                 continue
             faults.append(new)
-        if {f.kind.object for f in faults} <= HOOKS:  # a hook that nobody calls is no fault
+        if {f.kind.object for f in faults} <= HOOKS:  # a hook fault has no effect unless the hook runs
             faults.append(_draw(rng, REASONS_TO_STOP))
         pause = rng.uniform(0.2, 2)
         found.append(Round(len(found) + 1, tuple(faults), pause))

@@ -1,9 +1,7 @@
-"""The judge has teeth: sabotage of real members, and evidence that is forged, must make every rule fire; and only the right ones.
+"""Tests the judge: sabotaged members and forged evidence must make each rule fire, and only the expected rules.
 
-Both worlds are among those that nobody promised (plan.NEVER): another daemon starts the controller, where no guardian finds it,
-the check hook lies, the fence and demote hooks do nothing. In the first nothing is guarded. In the second the guard is what is
-left, and holds.
-"""
+Both worlds are outside the promise (plan.NEVER). Another daemon starts the controller, so no guardian finds it. The check hook lies, and the fence
+and demote hooks do nothing. The first world has no guard. In the second, the guard is the only protection, and it must hold."""
 import contextlib
 import os
 import shlex
@@ -19,7 +17,7 @@ from walltime import WallTime
 from world import World, new_lab
 
 LIE = "#!/bin/sh\nexit 3\n"
-# What it starts itself only lives: an empty tree would be looked into.
+# The hook itself starts only an idle process, because an empty process tree would trigger a check.
 ORDER = """#!/bin/sh
 cd {dir} || exit 1
 echo "$GALERA_LEASE_EPOCH" >>promotes
@@ -84,7 +82,7 @@ def end(world):
     world.group.end()
     world.daemon.end()
     world.observer.stop()
-    world.group.slay()  # where sidecar and guardian were killed nobody else ends what a promote hook started
+    world.group.slay()  # without sidecar and guardian, nothing else ends the promote hook's processes
 
 
 def fired(problems, rule):
@@ -145,7 +143,7 @@ def guarded(directory, lab, results):
     try:
         first = wait_for("a leader", world.leads, 10)
         work_of(run, 1)
-        for pid in (first.guardian(), first.process.pid):  # in this order nobody has time to fence
+        for pid in (first.guardian(), first.process.pid):  # in this order, neither process has time to fence
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
         first.process.wait()

@@ -1,4 +1,4 @@
-"""The cluster, the sidecars and their controllers of one run; and how all of it is made well again."""
+"""The cluster, sidecars and controllers of one run, and how to repair them."""
 import time
 
 import pymysql
@@ -80,7 +80,7 @@ class World:
         self._wait_whole()
 
     def _wait_primary(self, living):
-        """Whoever is left of a cluster that lost its majority has all that was acknowledged: a person would bootstrap it."""
+        """After a loss of quorum, the surviving nodes have all acknowledged commits. Bootstraps them, as an operator would."""
         waited = 0
         while not any(n.synced() for n in living):
             time.sleep(0.5)
@@ -90,7 +90,7 @@ class World:
                 wait_for("a Primary component", lambda: best.synced() or _bootstrap(best), 60)
 
     def _wait_whole(self):
-        """A node that nobody heard for a while says "synced" still when its link is back, and goes non-Primary a moment later."""
+        """A node that was cut off still reports "synced" when its link returns, and becomes non-Primary a moment later."""
         end = time.monotonic() + WHOLE_S
         while not self.lab.whole():
             if time.monotonic() > end:
@@ -120,7 +120,7 @@ class World:
         return self.lab.nodes[0].causal(sql, args)
 
     def leads(self):
-        """The member that leads with a controller that acts now; None: nobody."""
+        """The leader whose controller acts now, or None."""
         m = self.group.leader()
         if not m:
             return None

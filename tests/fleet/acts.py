@@ -1,4 +1,4 @@
-"""Who acted when: what the vendors' stand-ins on all machines wrote down."""
+"""Reads from the logs of all machines which stand-in controller acted when."""
 import collections
 
 Span = collections.namedtuple("Span", "begin end host epoch run")
@@ -19,13 +19,13 @@ def spans(machines, log="acts"):
 
 
 def gaps(machines):
-    """Seconds in which nobody acted between one start and the next."""
+    """The gaps between consecutive controllers, in seconds."""
     all_ = spans(machines)
     return [(after.begin - before.end) / 1e6 for before, after in zip(all_, all_[1:])]
 
 
 def number(epoch):
-    """That of a controller which was started without the lease is below all."""
+    """The epoch as a number. A controller that started without the lease sorts lowest."""
     return 0 if epoch == "-" else int(epoch)
 
 

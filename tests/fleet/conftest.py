@@ -103,7 +103,7 @@ def give_package(machine, package):
 
 
 def controller(machine):
-    """Its process; "0": none."""
+    """The controller's pid, or "0" if it does not run."""
     return machine.run("systemctl show -p MainPID --value cmon").stdout.strip()
 
 
@@ -115,7 +115,7 @@ def switch_over(leader, successor, lease="cmon"):
 
 
 class Hosts:
-    """The three of them, and who leads."""
+    """The three machines and their leader."""
 
     def __init__(self, fleet):
         self.fleet, self.machines = fleet, fleet.machines
@@ -181,7 +181,7 @@ class Hosts:
     def forget_acts(self):
         for machine in self.machines:
             if (log := machine.root / "var/log/acts").exists():
-                os.truncate(log, 0)  # who runs goes on writing to it
+                os.truncate(log, 0)  # a running controller keeps writing to this file
 
     def wait_whole(self):
         wait_for("two followers", lambda: self.leader() and len(self.followers()) == 2, 60)
@@ -241,7 +241,7 @@ def hosts(fleet):
     try:
         hosts.wait_whole()
     except AssertionError:
-        hosts.renew()  # one test tells it, and not all that follow
+        hosts.renew()  # only this test fails, not all later tests
         raise
     for machine in fleet.machines:
         machine.run("systemctl enable --quiet cmon")  # disable has disabled it

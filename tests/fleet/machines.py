@@ -25,7 +25,7 @@ def is_of_release(root):
 
 
 def make_base(folder):
-    """What all machines begin with."""
+    """Makes the base system that all machines start from."""
     assert not folder.exists() or is_of_release(folder), f"{folder} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
     command(str(DEBIAN), "make", str(folder), RELEASE, *PACKAGES)
 
@@ -79,7 +79,7 @@ class Machine:
         command("ip", "-n", self.fleet.bridge, "link", "set", f"p{self.name}", "up" if plugged else "down")
 
     def pid1(self):
-        """As this host counts; None: the machine is off."""
+        """The pid of the machine's init, as this host sees it. None if the machine is off."""
         if not self.nspawn or self.nspawn.poll() is not None:
             return None
         for pid in pathlib.Path(f"/proc/{self.nspawn.pid}/task/{self.nspawn.pid}/children").read_text().split():
@@ -92,7 +92,7 @@ class Machine:
         return None
 
     def boot(self):
-        """Begins to."""
+        """Starts the boot, and does not wait for it."""
         self.plug(True)
         self.cgroup.mkdir(exist_ok=True)
         with open(self.folder / "console", "ab") as console:
@@ -110,7 +110,7 @@ class Machine:
             time.sleep(0.1)
 
     def run(self, text, check=True, timeout=180):
-        """A shell command in it."""
+        """Runs a shell command in the machine."""
         pid = self.pid1()
         if pid is None:
             assert not check, f"{self.name} is off"
@@ -124,7 +124,7 @@ class Machine:
         return done
 
     def off(self):
-        """As if somebody pulled its plugs."""
+        """Simulates a power cut."""
         pid = self.pid1()
         self.plug(False)
         if pid:
@@ -134,7 +134,7 @@ class Machine:
         self.nspawn = None
 
     def reboot(self):
-        """In order. Begins to come up again when it has ended."""
+        """Shuts down cleanly, then starts the next boot."""
         self.run("systemctl reboot", check=False)  # the shell that says so may be ended by it
         self.nspawn.wait(120)  # with --keep-unit the next boot is left to us
         self.boot()

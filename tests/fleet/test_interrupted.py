@@ -31,7 +31,7 @@ def interrupted():
 
 
 def test_enable(hosts, interrupted):
-    """disable undoes what it has done; typed again, it completes."""
+    """After an interrupted enable, disable undoes the changes, and a second enable completes them."""
     machine = hosts.followers()[0]
     machine.run("galera-lease disable")
     for step in interrupted(machine, "galera-lease enable"):
@@ -42,7 +42,7 @@ def test_enable(hosts, interrupted):
 
 
 def test_disable_on_the_leader(hosts, interrupted):
-    """Typed again, it completes; enable undoes it."""
+    """After an interrupted disable, a second disable completes the changes, and enable undoes them."""
     for number, step in enumerate(interrupted(hosts.leader(), "galera-lease disable")):
         print(step)
         machine = next(m for m in hosts.machines if (m.root / "usr/local/sbin/systemctl").exists())

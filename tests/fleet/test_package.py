@@ -14,7 +14,7 @@ def apt(machine, words):
 
 
 def is_free(machine):
-    """The unit is its vendor's again: whoever starts it now gets it."""
+    """The unit is no longer tied to the lease, so it starts normally."""
     assert "galera-lease" not in machine.run("systemctl cat cmon").stdout
     assert machine.run("systemctl list-units --plain --no-legend 'galera-lease@*'").stdout == ""
     assert machine.run("pgrep -a galera-lease", check=False).stdout == ""
@@ -90,7 +90,7 @@ def test_removed_host_by_host(hosts):
 
 
 def test_removed_while_the_database_is_away(hosts):
-    """This host alone has lost it, so another one leads."""
+    """Only this host has lost the database, so another host leads."""
     leader = hosts.leader()
     wait_controller(leader)
     leader.plug(False)

@@ -13,7 +13,7 @@ SERVICE = "sidecar-of-cmon"  # people chose the name themselves
 
 
 def unit():
-    """The one in its manual."""
+    """The unit file from the released manual."""
     return released.source("packaging/man/galera-lease.1.scd").split("\n# UNDER SYSTEMD\n")[1].split("```\n")[1]
 
 
@@ -49,7 +49,7 @@ def furnished(fleet):
 
 @pytest.fixture
 def old(furnished):
-    """It runs. The second time it does so after the package, on the schema of that."""
+    """Runs the released version. The second time, it runs after the package, on the package's schema."""
     for machine in furnished.machines:
         machine.run("systemctl disable --now galera-lease@cmon", check=False)
         if not (program := machine.root / "usr/local/bin/galera-lease").exists():

@@ -10,7 +10,7 @@ KILLED_AFTER_S = (0.01, 0.05, 0.1, 0.2, 0.4, 0.8)
 
 
 def test_install_section(hosts, fleet):
-    """It was typed as the fleet was made."""
+    """The commands already ran when the fleet was set up."""
     print("seconds for each host:", *map(round, fleet.install_seconds))
     assert max(fleet.install_seconds) < 120
     for machine in hosts.machines:
@@ -52,7 +52,7 @@ def test_list_page_and_haproxy(hosts):
 
 @pytest.fixture
 def bare(hosts):
-    """Nothing of galera-lease but its programs."""
+    """Hosts that have only the programs of galera-lease."""
     hosts.also_without_lease = True
     for machine in hosts.machines:
         machine.run("galera-lease disable", timeout=120)
@@ -63,7 +63,7 @@ def bare(hosts):
 
 
 def test_first_host_is_interrupted(bare):
-    """kill -9 at any time: it is typed again, and goes on."""
+    """enable is killed with -9 at any point. A second run continues the work."""
     first, *others = bare.machines
     first.run("systemctl enable --now cmon")
     runs = controller(first)
@@ -86,7 +86,7 @@ def test_first_host_is_interrupted(bare):
 
 
 def test_two_hosts_at_the_same_moment(bare):
-    """One makes the account. The other keeps no password that is of no use, and says what to do, also where one was left behind."""
+    """One host creates the account. The other keeps no useless password and says what to do, even if a password was left behind."""
     enable = "galera-lease enable --unit cmon.service"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         answers = list(pool.map(lambda m: m.run(enable, check=False), bare.machines[:2]))

@@ -142,7 +142,7 @@ def test_disabled_and_enabled(hosts):
 
 
 def test_another_one_runs_when_it_is_enabled(hosts):
-    """Two ran before there was a lease: the second host stops its own."""
+    """Two controllers ran before the lease existed. The second host stops its controller."""
     leader = hosts.leader()
     other = hosts.followers()[0]
     other.run("galera-lease disable; systemctl enable --now cmon")

@@ -1,4 +1,4 @@
-"""What somebody reads the morning after: the logs of a group as one account, and whether the history tells the same."""
+"""Merges the logs of a group into one sequence of events, and compares them with the history."""
 import re
 
 ROLES = {"promoting": "promoting", "leader": "leading", "demoting": "demoting", "fenced": "fenced"}
@@ -38,7 +38,7 @@ def account(group):
 
 
 def of_history(group):
-    """What each start of a sidecar told the database, in its own order: (member, [(what, reason)])."""
+    """The history events of each sidecar run, in that run's order: (member, [(what, reason)])."""
     node = group.lab.nodes[0]
     if not node.causal("SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = 'event'"):
         return []  # no test has used this cluster yet, nor has this one: it has a server of its own
@@ -51,10 +51,8 @@ def of_history(group):
 
 
 def missing(story, lines):
-    """
-    The first part of a story ("L leading free 1; O acquired expired 2") that the lines do not tell at its place, or None. L and O
-    are whoever comes first in that part; "*" is anything.
-    """
+    """Returns the first part of a story ("L leading free 1; O acquired expired 2") that is missing or out of order in the lines, or None. L and O stand
+    for the first member that matches; "*" matches anything."""
     names, rest = {}, iter(lines)
     for part in filter(None, story.split("; ")):
         who, *words = part.split()
@@ -71,7 +69,7 @@ def missing(story, lines):
 
 
 def untold(events, log):
-    """The first of the events that the log does not tell, or not there, or None."""
+    """Returns the first event that is missing or out of order in the log, or None."""
     rest = iter(log)
     for what, reason in events:
         if not any(w == what and reason.startswith(r) for w, r in rest):
@@ -80,7 +78,7 @@ def untold(events, log):
 
 
 def contradictions(group):
-    """What the history tells and no log of a member of that name does, in that order."""
+    """Returns the history events that no log of a member with that name has in the same order."""
     logs = {}
     for member in group.members:
         if member.log.exists():  # else it writes to somewhere else

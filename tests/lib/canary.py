@@ -1,6 +1,6 @@
-"""Is the machine fit to judge how long something took? A process that does what a sidecar's loop does all the time: it sleeps a
-little, replaces a small file and starts a program, for which it does not wait. Its longest round, without what it had no CPU for (as the
-sidecar measures itself), says how long anybody may have to wait here."""
+"""Measures whether the machine is quiet enough for timing checks. The canary process imitates a sidecar's loop: it sleeps briefly, replaces a small
+file, and starts a program without waiting. Its longest round shows how long any process may be delayed here. Like the sidecar, it does not count the
+time that it waited for a CPU."""
 import os
 import pathlib
 import subprocess
@@ -8,13 +8,13 @@ import sys
 import time
 
 PAUSE = 0.02
-# More often than the longest stall that is allowed: what holds up every fork for longer (a lock of the kernel's over control groups)
-# cannot fall between two of ours, and is then seen for all but the time between them.
+# Spawn more often than the longest allowed stall. Then anything that blocks all forks for longer (such as the kernel's cgroup lock) also hits the
+# canary. The measurement misses at most the time between two spawns.
 SPAWN_EVERY = 2
 
 
 def pressure():
-    """Seconds, since boot, in which somebody here was ready to run and had no CPU; all of them, where the kernel does not say."""
+    """Seconds since boot in which some process waited for a CPU. If the kernel does not report this, all time counts."""
     try:
         return int(pathlib.Path("/proc/pressure/cpu").read_text().split()[4].removeprefix("total=")) / 1e6
     except OSError:
@@ -28,12 +28,12 @@ class Canary:
         self.process = subprocess.Popen([sys.executable, __file__, str(self.file)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def worst(self):
-        """Ends it. Seconds; without an end, where a sabotaged test has already ended all that bore its name."""
+        """Stops the canary and returns its longest round in seconds. Returns infinity if a sabotaged test has already killed it."""
         out, _ = self.process.communicate()
         return float(out) if out else float("inf")
 
     def crowded(self):
-        """The share of the time in which somebody had no CPU."""
+        """The share of the time in which some process waited for a CPU."""
         return (pressure() - self.pressed) / (time.monotonic() - self.begun)
 
 

@@ -36,7 +36,7 @@ class Authority:
                 "-out", request, "-subj", f"/CN={subject}")
         extensions = self.folder / "extensions"
         extensions.write_text(f"subjectAltName=IP:{address}\n" if address else "basicConstraints=CA:FALSE\n")
-        # Of openssl's commands this one alone, in every version, makes a certificate that has already ended.
+        # Only this openssl command can make an expired certificate in every version.
         signing = self.folder / "signing"
         signing.write_text(SIGNING.format(self.folder))
         (self.folder / "index").touch()

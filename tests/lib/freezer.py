@@ -1,4 +1,4 @@
-"""Stops a process so that it is stopped, or one thread of it, as a debugger does, and leaves the others alone."""
+"""Freezes a whole process, or freezes a single thread as a debugger does."""
 import contextlib
 import ctypes
 import os
@@ -19,7 +19,7 @@ def ptrace(request, thread):
 
 
 def freeze(pid, timeout=10):
-    """SIGSTOP, until it holds: kill() returns before every thread has heard of it, and until then one may still answer somebody."""
+    """Sends SIGSTOP and waits until all threads have stopped. kill() returns earlier, while a thread may still answer requests."""
     os.kill(pid, signal.SIGSTOP)
     end = time.monotonic() + timeout
     while any(_state(task) not in "TtZX" for task in pathlib.Path(f"/proc/{pid}/task").iterdir()):

@@ -20,7 +20,7 @@ from certificates import Authority
 from freezer import freeze
 
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
-TRUSTED_S = 9  # the ttl of most tests, and some: a server counts 0.9 s for a second, and two are taken off
+TRUSTED_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 STARTING = 10  # nice value of a node until it is synced
 TUNED = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
          "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S")
@@ -48,8 +48,8 @@ class Node:
         self.process = None
 
     def _server(self, binlog=True):
-        """What is the same whatever it is started for."""
-        # A server that starts removes the temporary tables it finds in its tmpdir: in /tmp they would be another's that lives.
+        """The server arguments that all kinds of start share."""
+        # A starting server removes the temporary tables in its tmpdir. In /tmp it would remove those of other running servers.
         args = [*self.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data", f"--tmpdir={self.dir}",
                 "--binlog-format=ROW",
                 "--default-storage-engine=InnoDB", "--innodb-autoinc-lock-mode=2", "--innodb-buffer-pool-size=64M",
@@ -80,8 +80,7 @@ class Node:
                                         stderr=subprocess.DEVNULL, start_new_session=True, preexec_fn=lambda: os.nice(STARTING))
 
     def come_up(self):
-        """From now on it gets as much of the machine as anybody. A node that starts, and is sent all its data, would keep everybody
-        else from what they are measured by."""
+        """Gives the node normal priority. It starts with a low priority, because a state transfer would disturb the timing of other tests."""
         for task in pathlib.Path(f"/proc/{self.pid()}/task").iterdir():
             with contextlib.suppress(ProcessLookupError):
                 os.setpriority(os.PRIO_PROCESS, int(task.name), 0)
@@ -111,7 +110,7 @@ class Node:
             return tuple(cursor.fetchall())  # newer PyMySQL has a list for no rows
 
     def insist(self, sql, args=None, patience_s=60, **options):
-        """A query that is asked again while the node is in a change of its view, or has no quorum because of one."""
+        """Retries the query while the node changes its view, or has no quorum because of that."""
         end = time.monotonic() + patience_s
         while True:
             try:
@@ -138,7 +137,7 @@ class Node:
             self.insist(statement)
 
     def causal(self, sql, args=None):
-        """After everything that was committed on any node is applied here."""
+        """Runs the query after this node has applied all commits of the cluster."""
         return self.insist(sql, args, init_command="SET SESSION wsrep_sync_wait = 1")
 
     def synced(self):
@@ -164,7 +163,7 @@ class Node:
         self.come_up()
 
     def age_s(self):
-        """As the sidecars judge it: by the loops of a timer."""
+        """The server's age as the sidecars measure it: by the loops of a timer."""
         return sum(int(v) for _, v in self.query("SHOW GLOBAL STATUS LIKE 'Innodb_master_thread_%_loops'"))
 
     def position(self):
@@ -226,7 +225,7 @@ class Lab:
             node.binlog.mkdir()
             node.certify()
         version = re.search(r"Ver (\S+)", sh("mariadbd", "--no-defaults", "--version")).group(1)
-        kept = self.kept = BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"  # made by this file as it is
+        kept = self.kept = BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"  # specific to this version of lab.py
         if not kept.exists():
             self._make(kept)
         for node in self.nodes:
@@ -238,9 +237,8 @@ class Lab:
         return self
 
     def _make(self, kept):
-        """The data of three nodes that lost their power at once, kept beside what is built. Started together from copies, they know whom
-        they had been a Primary component with and that nobody is behind (pc.recovery): nothing is sent, in a quarter of the time. And
-        that of a server which was never in a cluster."""
+        """Makes the template data in the build folder: three nodes that lost power at once, and one server that was never in a cluster. Copies of the
+        three recover their Primary component when they start together (pc.recovery). That needs no state transfer, and takes a quarter of the time."""
         first = self.nodes[0]
         for node in self.nodes[1:]:
             (node.dir / "data").mkdir()
@@ -296,7 +294,7 @@ class Lab:
 
     @contextlib.contextmanager
     def times(self, values):
-        """The nodes have these times of Galera's; one that dies meanwhile has those of the lab again."""
+        """Sets these Galera timeouts on all nodes. A node that restarts meanwhile returns to the lab's timeouts."""
         def give(times):
             for node in self.nodes:
                 node.provide(times)
@@ -308,7 +306,7 @@ class Lab:
             give(";".join(part for part in TUNED.split(";") if "inactive_check" not in part))
 
     def whole(self):
-        """All nodes synced, and all seen by all: one that has just been thawed says "synced" before it learns that the others left it."""
+        """All nodes are synced and see each other. A thawed node reports "synced" before it learns that the others have evicted it."""
         return all(node.synced() and node.cluster_size() == len(self.nodes) for node in self.nodes)
 
     def wait_whole(self, timeout=90):
@@ -321,14 +319,14 @@ class Lab:
             node.come_up()
 
     def wait_trusted(self):
-        """A lease found free on a server that has just started is watched for a ttl (R4): a test that does not mean that begins later."""
+        """Waits until the servers are old enough. On a freshly started server, even a free lease is watched for one ttl (R4)."""
         for node in self.nodes:
             while node.age_s() < TRUSTED_S:
                 time.sleep(0.1)
 
     def start_whole(self):
-        """After all were down. Those that fell together come up together; else it is bootstrapped from the node that has come
-        farthest, and goes on counting from there."""
+        """Starts the cluster after all nodes were down. Nodes that failed together recover together. Otherwise the most advanced node is bootstrapped,
+        and its sequence numbers continue."""
         positions = {node: node.position() for node in self.nodes}
         views = {node.last_view() for node in self.nodes}
         if len(views) == 1 and views != {""}:

@@ -16,7 +16,7 @@ def copy_sources(to):
 
 
 class Mutants:
-    """One tree, patched and mended in turn: each build makes anew only what the patch touched."""
+    """One source tree. Each patch is applied and then reverted, so each build recompiles only the patched files."""
 
     def __init__(self):
         self.tree = pathlib.Path(tempfile.mkdtemp(prefix="gl-mutants-"))

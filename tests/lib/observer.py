@@ -15,7 +15,7 @@ class Observer:
         self.group = group
         self.acts = {}  # (member, pid, epoch) -> [first tick, last tick]
         self.ends = {}  # … -> when the end was seen
-        self.alive = {}  # … -> when it was last seen alive, of those that ended
+        self.alive = {}  # … -> when an ended process was last seen alive
         self.watched = {}
         self.wall = WallTime()
         self.stopping = False
@@ -73,10 +73,8 @@ class Observer:
         return self.acts[(member, pid, epoch)][1]
 
     def spans(self):
-        """
-        (member, pid, epoch, start, end), by start. The end is the last tick; when it was last seen alive, where that was
-        much later (it lived without acting); now for one that lives.
-        """
+        """(member, pid, epoch, start, end), sorted by start. The end is normally the last tick. If the process lived much longer without acting, the end
+        is when it was last seen alive. For a live process, the end is now."""
         with self.lock:
             self._new_ticks()
             now = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
@@ -89,7 +87,7 @@ class Observer:
         return sorted(found, key=lambda s: s[3])
 
     def longest_gap_s(self):
-        """How long no controller acted between two that did, at most; None: there were no two."""
+        """The longest gap between two controllers. None if there were fewer than two."""
         spans = self.spans()
         gaps = [after[3] - max(s[4] for s in spans[:i + 1]) for i, after in enumerate(spans[1:])]
         return round(max(gaps) / 1e9, 3) if gaps else None
@@ -121,5 +119,5 @@ def watched(group):
 
 
 def stopped(group, timeout):
-    """In time, not some time."""
+    """The controller must stop within the timeout."""
     wait_for("the controller's end", lambda: not group.observer.watched, timeout, strict=True)

@@ -1,4 +1,4 @@
-"""Which changes of role the system suite's sidecars took, as their recordings tell; for tests/lib/check-role-coverage."""
+"""Collects the role changes from the system suite's traces, for tests/lib/check-role-coverage."""
 import os
 
 from sidecars import BUILD
@@ -7,7 +7,7 @@ _edges, _reasons = {}, {}
 
 
 def add(said):
-    """What `galera-lease replay --json` said of one recording."""
+    """Adds the output of `galera-lease replay --json` for one trace."""
     for edge in said.get("edges", []):
         key = (edge["from"], edge["to"])
         _edges[key] = _edges.get(key, 0) + edge["count"]
@@ -16,7 +16,7 @@ def add(said):
 
 
 def write(driver):
-    """Only a run that recorded something has something to say; there may be several at a time."""
+    """Writes the counts if this run has any traces. Several runs may write at the same time."""
     if not _edges:
         return
     lines = [f"edge {a} {b} {n}" for (a, b), n in sorted(_edges.items())] + [f"reason {r} {n}" for r, n in sorted(_reasons.items())]

@@ -1,4 +1,4 @@
-"""Named sabotages of a sidecar under test: what a test that can see is made to see. Each is applied as its member starts."""
+"""Named sabotages of a sidecar. They prove that a test notices the fault. Each is applied when its member starts."""
 import os
 import shutil
 import subprocess
@@ -26,13 +26,13 @@ def another_daemon_starts_it(member):
 
 
 def nothing_stops(member):
-    """Neither demote nor fence does anything, and the check says what the sidecar would like to hear."""
+    """Demote and fence do nothing, and the check reports the state that the sidecar expects."""
     fence_does_nothing(member)
     member.hook["demote"] = "/bin/true"
 
 
 def fence_does_nothing(member):
-    """And it is believed. The demote hook is the row's own."""
+    """The fence does nothing, but counts as successful. The test keeps its own demote hook."""
     another_daemon_starts_it(member)
     member.hook["fence"] = "/bin/true"
     member.hook["check"] = str(script(member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n'))
@@ -51,14 +51,14 @@ def guardian_starts_once(member):
     libexec = member.dir / "libexec"
     libexec.mkdir(exist_ok=True)
     shutil.copy(LIBEXEC / "galera-lease-launch", libexec)
-    # The later ones live for as long as it takes to be seen.
+    # Later guardians live just long enough for the test to see them.
     script(member, "libexec/galera-lease-guardian",
            f'mkdir {member.dir}/once 2>/dev/null || {{ sleep 0.2; exit 1; }}\nexec {LIBEXEC}/galera-lease-guardian "$@"\n')
     member.options["libexec_dir"] = str(libexec)
 
 
 def check_sees_nothing(member):
-    """A check that never finds what runs where nothing should, nor misses what should run."""
+    """The check always reports the expected state, whatever really runs."""
     member.hook["check"] = str(script(member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; follower) exit 3 ;; esac\n'
                                       'exec %s "$@"\n' % member.hook["check"]))
 
@@ -72,12 +72,12 @@ def own_node_only(member):
 
 
 def another_node_only(member):
-    """The one that the test is going to kill while this member leads."""
+    """The member uses only the node that the test will kill while the member leads."""
     member.endpoints = [next(f"{n.address}:3306" for n in member.group.lab.nodes if n is not member.node)]
 
 
 def first_endpoint_only(member):
-    """Of the test's own list."""
+    """The member uses only the first endpoint of the test's list."""
     if member.endpoints:
         member.endpoints = member.endpoints[:1]
         member.options.pop("controller_endpoint", None)
@@ -86,7 +86,7 @@ def first_endpoint_only(member):
 
 
 def only_the_first_leads(member):
-    """So whoever waits for another leader waits in vain."""
+    """A test that waits for another leader then times out."""
     if member is not member.group.members[0]:
         member.options["priority"] = 0
 
@@ -96,7 +96,7 @@ def promote_may_take_for_ever(member):
 
 
 def time_is_short(member):
-    """So short a lease that what it should survive it does not."""
+    """The lease is too short to survive the fault."""
     member.options["ttl"] = "2500ms"
     member.options.pop("check_interval", None)
 
@@ -106,7 +106,7 @@ def nobody_leads(member):
 
 
 def starts_once(member):
-    """It never comes back."""
+    """The sidecar cannot be restarted."""
     if member.process:
         member.binary = "/bin/false"
 
@@ -119,7 +119,7 @@ def _own_password(member, password):
 
 
 def keeps_its_password(member):
-    """Whatever becomes of the group's."""
+    """The member keeps its password when the test changes the group's password."""
     _own_password(member, "secret")
 
 
@@ -128,12 +128,12 @@ def knows_the_next_password(member):
 
 
 def a_disk_of_its_own(member):
-    """Whatever becomes of the state folder that the test spoils, this one is well."""
+    """The member uses a healthy state folder instead of the folder that the test breaks."""
     member.options["state_dir"] = str(member.dir / "own-state")
     (member.dir / "own-state").mkdir(exist_ok=True)
     (member.dir / "own-state/process.conf").write_text(f'COMMAND="{member.command}"\n')
 
 
 def waits_for_ever(member):
-    """Instead of saying what is wrong."""
+    """The sidecar hangs instead of reporting the error."""
     member.binary = script(member, "waits", "exec sleep 60\n")

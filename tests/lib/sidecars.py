@@ -20,14 +20,14 @@ def boottime_ns():
     return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
 
 
-PATIENT_FROM = 5  # seconds: a wait as long as this is for something to come at all, and not a bound on how fast
-patience = int(os.environ.get("PATIENCE", 3))  # such waits are so much longer where the machine is crowded; 1 where they are meant to run out
+PATIENT_FROM = 5  # seconds: a timeout this long only waits for an event, and does not check speed
+patience = int(os.environ.get("PATIENCE", 3))  # multiplies such timeouts, for busy machines; 1 where they should expire
 LATE_MS = int(os.environ.get("LATE_MS", 0))  # controllers begin to act so much later: a test that looks too early fails
-closest = {"used": 0.0, "what": ""}  # of the waits that came true since a test began, the one that took most of its time
+closest = {"used": 0.0, "what": ""}  # the successful wait of this test that came closest to its timeout
 
 
 def wait_for(what, condition, timeout, strict=False):
-    """The value of condition() once it is true; an error that names `what` after `timeout` seconds. Strict: it is a bound on how fast."""
+    """Returns condition() once it is true. After `timeout` seconds, raises an error that names `what`. With `strict`, the timeout is not extended."""
     begun, limit = time.monotonic(), timeout * (patience if timeout >= PATIENT_FROM and not strict else 1)
     while True:
         value = condition()
@@ -41,7 +41,7 @@ def wait_for(what, condition, timeout, strict=False):
         time.sleep(0.01)
 
 
-# A configuration that names its times, as parts of its ttl: a stop that cannot wait has longer than it has by default.
+# Explicit times, as divisors of the ttl. They give an urgent stop more time than the defaults do.
 TIMES = {"renew": 10, "demote_budget": 4, "kill_budget": 10, "margin": 20, "poll": 40, "check_budget": 10}
 
 
@@ -60,13 +60,13 @@ class Sidecar:
         self.run = self.dir / "run"
         self.log = self.dir / "log"
         self.ticks = self.dir / "ticks"
-        self.trace = self.dir / "trace"  # None: not recorded
+        self.trace = self.dir / "trace"  # None: no trace
         self.process = None
         self.binary = BINARY
         self.environment = {}
         self.cwd = None
-        self.derived_times = False  # True: what follows from its ttl
-        self.disturbed = False  # stopped and continued: what it measured meanwhile is not its own doing
+        self.derived_times = False  # True: derive the times from the ttl
+        self.disturbed = False  # True after a freeze: the stalls that it measured are not its fault
         self.command = f"{TICKER} {self.ticks}" + (f" --late {LATE_MS}" if LATE_MS else "")
         self.endpoints = None  # its own node's socket, then the others
         self.options = {"ttl": "6s", "check_interval": "500ms", "restarts": 0, "stop_timeout": "3s"} | options
@@ -139,14 +139,14 @@ class Sidecar:
         return self.process.wait(timeout)
 
     def replay(self):
-        """What replay says of its recording; None: it never took a step."""
+        """The result of replaying the member's trace. None if the core took no step."""
         if not self.trace or "event=role " not in self.log_text():
             return None
         done = subprocess.run([str(self.binary), "replay", "--json", str(self.trace)], capture_output=True, text=True, timeout=60)
         if done.returncode == 0:
             return json.loads(done.stdout)
         said = json.loads(done.stdout or "{}")
-        # A write that a signal ended leaves half a line; what stands before it was compared.
+        # A signal can interrupt a write and leave half a line. All earlier lines were compared.
         if self.process.returncode in (-signal.SIGKILL, -signal.SIGABRT) and said.get("what") == "the trace is cut off in this line":
             return said
         again = subprocess.run([str(self.binary), "replay", str(self.trace)], capture_output=True, text=True, timeout=60)
@@ -198,8 +198,8 @@ class Group:
         return self
 
     def stalls(self):
-        """Name -> the longest that a callback kept the loop, in seconds, without what the machine had no CPU for. Only of those
-        that run as they are: not frozen on the way, not with other people's code in them, nor with a sanitizer's."""
+        """Name -> the longest time that a callback blocked the loop, in seconds, without waits for a CPU. Skips sidecars that were frozen, or that run
+        with preloaded code or a sanitizer."""
         if "SANITIZED" in os.environ:
             return {}
         stalls = {}
@@ -230,7 +230,7 @@ class Group:
         return found
 
     def _guards(self, process, words):
-        """A guardian is told nothing but numbers; the lock that it holds is the group's."""
+        """A guardian's arguments are only numbers, so identify it by the group's lock that it holds."""
         if "galera-lease-guardian" not in words:
             return False
         try:
@@ -239,7 +239,7 @@ class Group:
             return False  # it has just ended
 
     def slay(self):
-        """What a sabotage let live must not outlive its test."""
+        """Kills the processes that a sabotage left alive."""
         for pid, _ in self.left():
             try:
                 os.kill(pid, signal.SIGKILL)
@@ -259,7 +259,7 @@ class Group:
                     m.kill()
 
     def replay(self):
-        """Every sidecar's recording, told to the core again: what each said. After end()."""
+        """Replays each sidecar's trace and returns the results. Call it after end()."""
         if self.replayed is None:
             self.replayed = [said for said in (m.replay() for m in self.members if m.process) if said]
         return self.replayed

@@ -1,4 +1,4 @@
-"""Times of the wall clock, which logs have, as CLOCK_BOOTTIME, which everything else here has."""
+"""Converts the wall-clock times of logs to CLOCK_BOOTTIME, which the rest of the tests use."""
 import time
 
 NOTEWORTHY_NS = 200_000
@@ -6,7 +6,7 @@ AT_ONCE_NS = 50_000
 
 
 class WallTime:
-    """A host or a time service may set the wall clock while a test runs: whoever watches calls look() all the time."""
+    """The wall clock may be set while a test runs, so the user of this class must call look() often."""
 
     def __init__(self):
         self.changes = []  # (CLOCK_BOOTTIME from which on, how far the wall clock is ahead of it)
@@ -28,7 +28,7 @@ class WallTime:
         self.looked = boottime_ns
 
     def boottime_ns(self, wall_ns):
-        """Where the clock was set back there are two such moments: the later one."""
+        """If the clock was set back, the wall time occurred twice. Returns the later moment."""
         for since_ns, ahead_ns in reversed(self.changes):
             if wall_ns - ahead_ns >= since_ns:
                 return wall_ns - ahead_ns

@@ -1,14 +1,12 @@
-"""
-What each fault leaves to be read the morning after: who did what, for which reason, under which epoch, in that order. L is the
-first that leads in the part where it stands first, O another one; other lines may stand between. Several stories of one test run side
-by side: whoever is quick has the lease before the one that gave it back hears that it did. The logs are asked; and the history must not
-contradict them (lib/account.py).
-"""
+"""The expected log story of each fault test: which member did what, for which reason, with which epoch, in order. L is the first member that matches the
+first part with an L; O is another member. Other log lines may come in between. A test can have several parallel stories, because a new leader may
+take the lease before the old leader's release is confirmed. The logs must contain the stories, and the history must not contradict the logs
+(lib/account.py)."""
 FAULTS = ("test_sidecar", "test_cluster", "test_faults", "test_hands", "test_disk", "test_roles", "test_endpoints", "test_story", "test_hold", "test_left_out")
 
 LED = "L acquired free 1; L promoting free 1; L leading free 1"
 ENDED = "; L demoting shutdown *"
-NOTHING = LED + ENDED  # one reign, and nothing in it
+NOTHING = LED + ENDED  # one term as leader, without incidents
 EXPIRED = "; O acquired expired 2; O promoting expired 2"
 HANDED = "; O acquired free 2; O promoting free 2"
 RESUMED = "; L acquired resume 1; L promoting resume 2"

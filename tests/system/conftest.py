@@ -20,7 +20,7 @@ from sidecars import Group, closest, wait_for
 
 
 STALL_MAX = 0.05  # seconds that one callback may keep a sidecar's loop
-# Where more of the time somebody has no CPU, a hold-up by the kernel or below it may hit a sidecar and miss the canary.
+# Above this share of CPU pressure, a delay in the kernel or below it may hit a sidecar and miss the canary.
 CROWDED, CROWDED_STALL_MAX = 0.25, 0.1
 
 
@@ -59,11 +59,11 @@ def pytest_runtest_teardown(item):
 
 @pytest.fixture(autouse=True)
 def room(request, tmp_path_factory):
-    """Two tests run at a time. One that leaves others no CPU is marked `alone`: how long their sidecars stood still would say nothing."""
+    """Two tests run at a time. A test that uses all CPUs is marked `alone`, because it would distort the other test's stall times."""
     alone = request.node.get_closest_marker("alone")
     folder = tmp_path_factory.getbasetemp().parent  # the same for all workers of a run
     with open(folder / "next", "w") as turn, open(folder / "room", "w") as room:
-        # Who wants to be alone waits at the door, and nobody else enters meanwhile.
+        # While an `alone` test waits for the room, it holds `turn`, so no other test starts.
         fcntl.flock(turn, fcntl.LOCK_EX)
         fcntl.flock(room, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
         fcntl.flock(turn, fcntl.LOCK_UN)
@@ -72,14 +72,13 @@ def room(request, tmp_path_factory):
 
 @pytest.fixture
 def group(lab, tmp_path, request):
-    """An empty group; the test adds members. Afterwards the observer judges, whatever the test
-    asserted, and what the sidecars recorded is told to the core again."""
+    """An empty group; the test adds members. After every test, the observer judges the run and the traces are replayed."""
     lab.repair()
     for parent in (tmp_path, *tmp_path.parents):
         if str(parent).startswith("/tmp/"):
             parent.chmod(0o755)
-    # Another run on this machine must not have the same lease: its hooks would take our processes for theirs.
-    # Nor may another row of this test: a name that is cut says which by its sum.
+    # The lease name must be unique on this machine, or the hooks of another run would take our processes for theirs. The checksum distinguishes test
+    # cases whose truncated names are equal.
     name = re.sub("[^A-Za-z0-9_]+", ".", request.node.name)
     lease = f"{name[:40].strip('.')}.{zlib.crc32(request.node.name.encode()):08x}.{lab.tag}"
     group = Group(lab, tmp_path, lease)
@@ -116,13 +115,13 @@ def group(lab, tmp_path, request):
         judge_account(group, request.node, lines)
     if stalls:
         request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), worst)))
-    # What the canary had to wait for is nobody's own doing.
+    # A delay that also hit the canary is not the sidecar's fault.
     bound = (CROWDED_STALL_MAX if crowded > CROWDED else STALL_MAX) + worst
     assert all(s <= bound for s in stalls.values()), f"the loop stalled: {stalls} s, others here {worst} s, {crowded:.0%} crowded"
 
 
 def judge_account(group, node, lines):
-    """Log and history tell one story; of a fault they tell what its account says, in that order."""
+    """Log and history must agree. For a fault test they must contain the story from accounts.py, in order."""
     if not any(m.process for m in group.members):
         return
     group.lab.repair()

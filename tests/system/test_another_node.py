@@ -1,4 +1,4 @@
-"""Another node than the leader's dies, and all writes stop: the ttl that the sample configuration has outlives it."""
+"""A node other than the leader's dies, and all writes stall. The ttl of the sample configuration survives this."""
 import contextlib
 import time
 
@@ -12,7 +12,7 @@ def row(node, group):
 
 
 def writes_stop(node):
-    """For how long."""
+    """Returns how long writes were blocked."""
     begun = time.monotonic()
     node.insist("INSERT INTO app.brake VALUES ()")
     return time.monotonic() - begun
@@ -22,7 +22,7 @@ def writes_stop(node):
 @pytest.mark.parametrize("ttl, values, least", [("10s", GALERAS_OWN, 4.5), ("4s", None, 0.8)], ids=["default", "tuned"])
 @pytest.mark.parametrize("how", ["kill", "cut"])
 def test_the_leader_stays(group, lab, ttl, values, least, how):
-    """The host that the leader's second connection leads to is the worst: there the lease must not move."""
+    """The worst case is the node of the leader's spare connection. Even then the leader must not change."""
     for index in (1, 2, 3):
         group.add(index, ttl=ttl, check_interval="5s").derived_times = True
     group.init().start()
@@ -34,7 +34,7 @@ def test_the_leader_stays(group, lab, ttl, values, least, how):
         time.sleep(2)
         epoch, _ = row(third, group)
         getattr(spare, how)()
-        assert writes_stop(third) > least  # or nothing was shown
+        assert writes_stop(third) > least  # otherwise the test proves nothing
         _, counter = row(third, group)
         wait_for("renewals", lambda: row(third, group)[1] > counter + 3, 10)
         assert leader.role() == "leader" and row(third, group)[0] == epoch

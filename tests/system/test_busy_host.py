@@ -12,7 +12,7 @@ import time
 import pytest
 from sidecars import wait_for
 
-FOREIGN = 2000  # all of the controller of another lease: they carry most of the marks that ours carries
+FOREIGN = 2000  # processes of another lease's controller: they have most of our marks
 LOAD = 30
 
 
@@ -51,8 +51,7 @@ def memory():
 @pytest.mark.deep
 @pytest.mark.alone
 def test_stops_and_starts_as_ever(memory, group, request):
-    """A look that went through all processes took minutes here, and meanwhile nobody could lead. Processes that waited for their turn made a
-    stop last 0.4 to 0.9 s."""
+    """Regression test. A scan of all processes took minutes here, and no member could lead meanwhile. Waiting for a CPU made a stop take 0.4 to 0.9 s."""
     m = group.add(1, ttl="20s")
     m.run = memory
     group.init().start()

@@ -23,7 +23,7 @@ def hook_script(member, text):
 
 
 def by_sockets(member):
-    """All three nodes through their sockets, so that nothing is said in clear."""
+    """Uses the sockets of all three nodes, so that no connection is unencrypted TCP."""
     nodes = [member.node] + [n for n in member.group.lab.nodes if n is not member.node]
     member.endpoints = [f"unix:{n.socket}" for n in nodes]
     member.write_config()
@@ -59,7 +59,7 @@ def well(group):
 
 
 def settled(member, *args):
-    """Members are shown as of their last heartbeat: of a lease that has just begun it may be missing."""
+    """check shows members as of their last heartbeat. A new lease may have no heartbeat yet."""
     end = time.monotonic() + 10
     checked = Checked(member, *args)
     while checked.bad() and time.monotonic() < end:
@@ -82,8 +82,8 @@ def test_nothing_to_say(well):
     assert all(line[:6] in ("OK    ", "SKIP  ") for line in lines[1:])
 
 
-# Set on the first node while everything runs; what sets it back; what check must say. Each group at once, so that one look finds
-# all of it. What is no statement is an option of Galera's. (evs.inactive_check_period cannot be set.)
+# Each row has a setting for the running first node, how to undo it, and the expected finding. A group is applied at once, so that one check finds all
+# of it. A setting that is not a statement is a Galera option. (evs.inactive_check_period cannot be set.)
 WRONG = [
     [("evs.suspect_timeout=PT2.9S", "evs.suspect_timeout=PT1S", "FAIL", "times", "up to 3450ms", 'ttl = "7s"'),
      ("pc.ignore_sb=true", "pc.ignore_sb=false", "FAIL", "setting", "pc.ignore_sb is ", "SET GLOBAL wsrep_provider_"),
@@ -102,7 +102,7 @@ WRONG = [
 
 
 def test_values_that_are_wrong_are_named(well):
-    """Named with their remedies, on the node where they are, and no more once they are set back."""
+    """check names each wrong value with its node and its fix. The finding disappears when the value is reset."""
     member = well.members[0]
     with member.node.connect() as admin, admin.cursor() as cursor:
         def do(what):
@@ -138,11 +138,11 @@ def test_check_hook_that_lies(well):
         by_sockets(member)
         checked = Checked(member, "--hooks")
         assert checked.code == FAIL and checked.says("FAIL", "hooks", text), checked.text
-    assert Checked(follower).code != FAIL  # unasked it is not run
+    assert Checked(follower).code != FAIL  # the hook runs only on request
 
 
 def test_configuration_of_a_hook(group):
-    """What the hook itself says of its file, before the host is asked to lead."""
+    """check shows the hook's own verdict on its configuration file, before the host has to lead."""
     member = group.add(1)
     group.init()
     by_sockets(member)
@@ -155,7 +155,7 @@ def test_configuration_of_a_hook(group):
 
 
 def test_last_words_of_the_controller(group):
-    """It ends at once wherever it starts: check shows what it printed, also where LOG names another file."""
+    """The controller exits at once on every host. check shows its output, even if LOG names another file."""
     member = group.add(1, restarts=0)
     member.command = "sh -c 'echo no licence; exit 1'"
     group.init()
@@ -252,7 +252,7 @@ def test_without_a_quorum(well):
 
 @pytest.mark.deep
 def test_bootstrapped_twice(group, lab):
-    """Two Primary components of one cluster: each lets somebody lead, and each says of itself that all is well."""
+    """One cluster has two Primary components. Each allows a leader, and each looks healthy alone."""
     member = group.add(1)
     group.init()
     by_sockets(member)
@@ -266,7 +266,7 @@ def test_bootstrapped_twice(group, lab):
         wait_for("the other component", lambda: all(n.synced() and n.cluster_size() == 2 for n in lab.nodes[1:]), 20)
         checked = Checked(member)
     finally:
-        half.stop()  # not killed: as one that was the last of its component it would come up as Primary again
+        half.stop()  # not killed: as the last node of its component it would restart as Primary
         half.heal()
         (half.dir / "data/grastate.dat").unlink()  # it takes over all data of the others
         half.start()
@@ -280,7 +280,7 @@ def test_bootstrapped_twice(group, lab):
 
 @pytest.fixture
 def foreign(lab, tmp_path):
-    """A cluster of another's own, of one node, without our schema."""
+    """An unrelated one-node cluster without our schema."""
     server = Plain(lab, tmp_path / "foreign")
     server.start("--wsrep-on=ON", f"--wsrep-provider={PROVIDER}", "--wsrep-new-cluster", "--wsrep-cluster-address=gcomm://",
                  "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2", "--wsrep-node-address=127.0.0.1",
@@ -337,7 +337,7 @@ def test_parts_of_the_schema_that_were_dropped(group, lab):
 
 @pytest.mark.deep
 def test_unit_that_starts_at_boot(group):
-    """Units are files: nobody is asked to read them anew, and this one would do nothing."""
+    """The test only writes unit files. It does not reload systemd, and the unit would do nothing."""
     name = f"galera-lease-test-{os.getpid()}.service"
     folder = pathlib.Path("/etc/systemd/system")
     unit, wanted = folder / name, folder / "multi-user.target.wants" / name
@@ -368,7 +368,7 @@ def test_configuration_with_mistakes(group):
 
 @pytest.mark.deep
 def test_http_port_that_is_closed_to_this_host(group):
-    """Two members serve others; of one the packets are dropped, as by a firewall."""
+    """Two members serve HTTP to other hosts. The packets of one member are dropped, as by a firewall."""
     for index in (1, 2):
         member = group.add(index, http_listen=f"0.0.0.0:{8000 + index}")
         by_sockets(member)

@@ -37,7 +37,7 @@ def test_leaders_host_cut_off(three, lab):
     leader.node.heal()
     wait_for("the old leader to follow", lambda: leader.role() == "follower", 30)
     assert three.leader() is other
-    # What it did while nobody heard of it is told afterwards, at the time when it happened.
+    # Events from the time without a database reach the history later, with their original times.
 
     def told_late():
         done = other.cli("history", "--json")  # refused while the view changes

@@ -18,7 +18,7 @@ def shown(member):
 
 
 def whole(member):
-    """Once it has read the history, too."""
+    """Waits until the dashboard has also read the history."""
     return wait_for("the history", lambda: (lambda s: s if s["history_read_s"] is not None else None)(shown(member)), 5)
 
 
@@ -64,7 +64,7 @@ def test_what_it_shows(group):
     wait_for("the hold", lambda: "new disks" in (shown(third)["hold"] or {"reason": ""})["reason"], 5)
     assert other.cli("unhold").returncode == 0
     wait_for("its end", lambda: shown(third)["hold"] is None, 5)
-    # What is in the database is not believed: neither the row of a member nor an alarm.
+    # Database content is untrusted, both member rows and alarms.
     group.lab.nodes[0].query("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) VALUES (%s, 7, 'm9', 'rogue', %s, "
                              "UTC_TIMESTAMP(3), 1)", (group.lease, EVIL))
     group.lab.nodes[0].query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, role, address, http_port, seen_at) "
@@ -75,7 +75,7 @@ def test_what_it_shows(group):
 
 
 def test_without_a_database(group):
-    """It says that it cannot tell, since when, and what it knew; and what it has done itself since."""
+    """The dashboard shows since when the state is unknown, the last known state, and this member's own later events."""
     three_served(group)
     leader = group.leader()
     before = whole(leader)

@@ -92,7 +92,7 @@ def test_state_disk_that_takes_nothing_while_leading(group, small_disk, spoil):
 
 @pytest.mark.deep
 def test_unhold_with_a_full_disk_keeps_no_other_request_waiting(group, small_disk):
-    """The disk must hear of the shorter lease first, and cannot."""
+    """The shorter lease must be saved first, and that save fails."""
     group.init()
     small_disk.start()
     group.wait_leader(10)
@@ -108,7 +108,7 @@ def test_unhold_with_a_full_disk_keeps_no_other_request_waiting(group, small_dis
 
 
 def test_log_on_a_disk_that_hangs_while_the_lease_is_lost(group, frozen_log):
-    """The guardian is told first; what is written about it may wait for as long as the disk likes."""
+    """The guardian is told first. Logging comes after, and may wait for the disk."""
     leader, disk = frozen_log
     group.init().start()
     group.wait_leader(10)
@@ -122,7 +122,7 @@ def test_log_on_a_disk_that_hangs_while_the_lease_is_lost(group, frozen_log):
 
 
 def test_state_disk_read_only_at_start(group, small_disk):
-    """Without the lock it may be the second one here: it ends, and says why."""
+    """Without the lock, another sidecar may be running here. So the sidecar exits and says why."""
     group.init()
     small_disk.write_config()
     (small_disk.state / "lock").touch()
@@ -145,7 +145,7 @@ def test_state_disk_full_at_start(group, small_disk):
     small_disk.write_config = lambda: None
     small_disk.start()
     time.sleep(TTL / 2)
-    assert spans(group) == [] and small_disk.process.poll() is None  # no start that is not remembered
+    assert spans(group) == [] and small_disk.process.poll() is None  # no start unless its epoch is saved
     assert "it can be written" in small_disk.log_text()
     mend(small_disk.state)
     assert group.wait_leader(15) is small_disk
@@ -163,7 +163,7 @@ def of_another_boot(file):
 
 @pytest.mark.parametrize("spoil, says", [(truncated, "damaged"), (of_another_boot, "found=other-boot")], ids=["truncated", "another_boot"])
 def test_state_file_that_does_not_count(three, spoil, says):
-    """Nothing is resumed on its word."""
+    """The sidecar does not resume from such a state file."""
     leader = three.leader()
     watched(three)
     leader.kill()

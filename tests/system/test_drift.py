@@ -1,4 +1,4 @@
-"""Files of the controller that differ between hosts: said where people look, ranked last, and with require_match not led with."""
+"""Drift: the controller's files differ between hosts. The member is reported and ranked last. With require_match it does not lead."""
 import signal
 
 import pytest
@@ -52,14 +52,14 @@ def test_who_differs_says_so_and_leads_last(group):
     assert view(third, second) == said and "differs" not in comment(first, third) and "differs" not in comment(second, first)
     wait_for("its own status", lambda: second.status()["drift"] == "cmon.cnf differs from the leader's.", 10)
     assert "drift:      cmon.cnf differs from the leader's." in second.cli("status").stdout
-    # It ranks last, whatever its priority, and it lasts: whoever leads is the reference.
+    # The drifted member ranks last, whatever its priority, and stays there. The current leader's files are the reference.
     wait_for("the ranks", lambda: (third.status().get("rank"), second.status().get("rank")) == (0, 1), 10)
     moved = second.cli("switchover", "--to", third.name, "--reason", "x")
     assert moved.returncode == 0 and group.wait_leader(15, other_than=first) is third, moved.stderr
     assert first.terminate() == 0
     assert comment(third, second).endswith("cmon.cnf differs from the leader's.")
     wait_for("the list", lambda: comment(third, second).endswith(said), 5)
-    # Missing is a state of its own; equal again is equal.
+    # A missing file is reported as missing. The drift ends when the files are equal again.
     second.file.unlink()
     wait_for("missing", lambda: comment(third, second).endswith("cmon.cnf is missing; the leader has it."), 10)
     wait_for("its own news", lambda: "is missing" in second.status()["drift"], 10)

@@ -42,7 +42,7 @@ def elsewhere(member, first):
 
 
 def error_of(member, endpoint):
-    """Its newest, as `status` tells it."""
+    """The endpoint's newest error, as `status` reports it."""
     return next((e["error"] for e in member.status().get("endpoints", []) if e["endpoint"] == endpoint), "")
 
 
@@ -146,7 +146,7 @@ def test_leaders_node_refuses(three, name, bad, error):
 
 
 def test_verbs_write_through_an_endpoint_that_takes_writes(group):
-    """The first takes none, or may lag without limit; where there is no other, its own word is told."""
+    """The first endpoint refuses writes, or may lag without limit. If there is no other endpoint, its error is reported."""
     leader, asked = group.add(1), group.add(2)
     group.init()
     leader.start()
@@ -202,7 +202,7 @@ def test_first_endpoint_has_no_connection_left(group, lab):
 
 @pytest.mark.deep
 def test_leaders_node_has_no_connection_left(group):
-    """While it leads: what it has is taken away, and there is no other to be had, nor when it tries to go back."""
+    """The leader's connections to its node are killed. The node accepts no new ones, even when the leader tries to return."""
     member = group.add(1)
     group.init().start()
     group.wait_leader(10)

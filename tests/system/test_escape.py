@@ -1,5 +1,5 @@
-"""Controllers that leave what a program is usually found by: session, process group, cgroup, user, environment. Whatever ends the reign, the
-old one is dead before the next one acts, and nothing is left behind."""
+"""Controllers that escape their session, process group, cgroup, user or environment. However the leader changes, the old controller is dead before the
+next one acts, and no process is left."""
 import pathlib
 import shutil
 import signal
@@ -23,8 +23,8 @@ def cgroup_mount():
 
 
 def clean(ticker, ticks, *options):
-    """The ticker, and nothing in its environment but its epoch. Its file is open already: no other user finds the way to it. The name
-    at the end is for whoever looks for what is left of a test."""
+    """The ticker command, with only the epoch in its environment. Its file is opened beforehand, because other users cannot reach the path. The name at
+    the end lets the cleanup find the process."""
     return " ".join(["env -i GALERA_LEASE_EPOCH=$GALERA_LEASE_EPOCH", str(ticker), "/dev/fd/3", *options, str(ticks)])
 
 
@@ -96,7 +96,7 @@ def reign_ends(group, ticker, form, cgroup, end, options):
     ENDS[end](group, leader)
     group.wait_leader(20, other_than=leader)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
-    # The fixture sees that they did not overlap, and that nothing is left in the end.
+    # The fixture checks that the controllers did not overlap, and that no process is left.
 
 
 @pytest.mark.deep
@@ -110,12 +110,12 @@ def test_everything_at_once(session_cgroup, group, ticker, end):
 @pytest.mark.parametrize("end", ENDS)
 @pytest.mark.parametrize("form", ["su", "daemon", "login"])
 def test_without_cgroups(session_cgroup, group, ticker, form, end):
-    """Where the sidecar may not make any: cgroup v1, an unprivileged container."""
+    """The sidecar cannot create cgroups, as with cgroup v1 or in an unprivileged container."""
     reign_ends(group, ticker, form, session_cgroup, end, {"cgroup": "off"})
 
 
 def test_supervisors_killed(session_cgroup, group, ticker):
-    """Somebody who kills one of the two above the controller ends the controller, and nothing else."""
+    """Killing the supervisor or the standby ends the controller, and nothing else."""
     m = group.add(1, restarts=2)
     escapes(m, ticker, "all", session_cgroup)
     group.init().start()
@@ -131,7 +131,7 @@ def test_supervisors_killed(session_cgroup, group, ticker):
 
 
 def test_death_is_noticed_at_once(group):
-    """Not by the next routine check."""
+    """The sidecar does not wait for the next routine check."""
     m = group.add(1, restarts=1, check_interval="60s", ttl="20s")
     group.init().start()
     group.wait_leader(10)
@@ -145,7 +145,7 @@ def test_death_is_noticed_at_once(group):
 
 
 def test_output_after_the_hook(group):
-    """`controller &` is what one writes first. It goes on printing when its hook has ended, and lives; the log has what it says."""
+    """The simplest hook is `controller &`. That controller keeps printing after the hook ends. It must survive, and its output must reach the log."""
     m = group.add(1)
     hook = m.dir / "promote"
     hook.write_text(f"#!/bin/sh\n(while sleep 0.05; do echo alive; done) &\nexec {m.hook['promote']}\n")
@@ -160,7 +160,7 @@ def test_output_after_the_hook(group):
 
 
 def test_what_the_hooks_do_not_know(group):
-    """Hooks that know one process of two: the other one is dead, too, before the lease is given back."""
+    """The hooks know only one of two processes. The other must also be dead before the lease is released."""
     for index in (1, 2):
         m = group.add(index)
         script = m.dir / "hook"

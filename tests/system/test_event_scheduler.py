@@ -43,7 +43,7 @@ def hook(node, kind, folder, budget_ms=3000, run_dir=None, **conf):
     (folder / "event-scheduler.conf").write_text("".join(f'{k}="{v}"\n' for k, v in settings.items()))
     environment = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR": str(folder),
                    "GALERA_LEASE_BUDGET_MS": str(budget_ms)}
-    if run_dir:  # what promote notes there is of one host; some tests ask several from one folder
+    if run_dir:  # promote stores per-host state there; some tests use one folder for several hosts
         environment["GALERA_LEASE_RUNDIR"] = str(run_dir)
     return subprocess.run([str(HOOK)], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=20)
 
@@ -93,7 +93,7 @@ def test_events_under_way_are_seen_to_their_end(events, tmp_path, kind, least, m
     assert hook(node, "promote", tmp_path).returncode == 0
     wait_for("the event", lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"), 5)
     node.query("SET GLOBAL event_scheduler = OFF")  # as a person would
-    assert hook(node, "check", tmp_path).returncode == RUNNING  # it is not over while one is under way
+    assert hook(node, "check", tmp_path).returncode == RUNNING  # not stopped while an event is running
     start = time.monotonic()
     done = hook(node, kind, tmp_path)
     took = time.monotonic() - start
@@ -179,7 +179,7 @@ def test_events_run_where_the_leader_is(events, three):
     first.node.heal()
     first.node.wait_synced()
 
-    # A follower's scheduler that somebody switches on is switched off.
+    # A scheduler that is switched on by hand on a follower is switched off again.
     follower = next(m for m in three.members if m is not second and m is not first)
     follower.node.query("SET GLOBAL event_scheduler = ON")
     wait_for("the scheduler off again", lambda: follower.node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),), 10)

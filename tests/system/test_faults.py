@@ -16,7 +16,7 @@ TTL = 6.0
 
 
 def test_whole_cluster_without_quorum(three, lab):
-    """Every node alone: all answer, none may commit. The leader stops in time; later somebody leads again by itself."""
+    """All nodes are isolated: they answer, but cannot commit. The leader stops in time. Later a member leads again without help."""
     watched(three)
     for node in lab.nodes:
         node.cut()
@@ -29,7 +29,7 @@ def test_whole_cluster_without_quorum(three, lab):
 
 
 def test_commit_outcome_unknown(three, lab):
-    """Group traffic reaches the leader's node no more, what it sends still leaves: its writes end unknown. Settled by nonce."""
+    """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The nonce resolves them."""
     leader = three.leader()
     watched(three)
     rules = ("add table inet deaf; add chain inet deaf in { type filter hook input priority 0; };"
@@ -82,7 +82,7 @@ def long_ddl(node, seconds):
 
 @pytest.mark.deep
 def test_ddl_longer_than_the_budget(three, lab):
-    """The controller is stopped in time, nothing overlaps, and somebody leads again by itself."""
+    """The controller stops in time, no controllers overlap, and a member leads again without help."""
     leader = three.leader()
     watched(three)
     ddl = long_ddl(next(n for n in lab.nodes if n is not leader.node), 1.5 * TTL)
@@ -96,7 +96,7 @@ def test_ddl_longer_than_the_budget(three, lab):
 
 @pytest.mark.deep
 def test_database_away_at_start(group, lab):
-    """No quorum anywhere: it waits, says so, ends at once when told to; and leads when there is one."""
+    """Without a quorum the sidecar waits, reports that, and exits at once on request. It leads when the quorum returns."""
     for index in (1, 2):
         group.add(index)
     group.init()
@@ -124,7 +124,7 @@ def clocks_with(environment):
 
 
 def guardian_in(environment, member):
-    """Its sidecar hands no environment on."""
+    """The sidecar does not pass its environment to the guardian, so this sets it."""
     libexec = member.dir / "libexec"
     libexec.mkdir()
     (libexec / "galera-lease-launch").symlink_to(LIBEXEC / "galera-lease-launch")
@@ -153,7 +153,7 @@ def test_wall_clock_an_hour_off(group):
             offset.write_text(change + "\n")
         time.sleep(TTL)
         written = leader.status()["written"]
-        assert abs(written - time.time() - int(change)) < 5  # the fake is real
+        assert abs(written - time.time() - int(change)) < 5  # the fake clock is in effect
         wall, boot = clocks_with(leader.environment)
         assert abs(wall - time.time() - int(change)) < 5 and abs(boot - boottime_ns() / 1e9) < 5
         assert boottime_ns() - group.observer.last_tick(*spans(group)[-1][:3]) < 1e9  # its controller acts

@@ -65,7 +65,7 @@ class Net:
         return {line.split()[0] for line in self.heard.read_text().splitlines()[1:] if line.split()[1:] == [address, host.mac]}
 
     def believed(self, address="10.9.8.100"):
-        """Which MAC the neighbour sends to, as it stands: looking asks nobody."""
+        """The MAC in the neighbour's cache. Reading it sends no request."""
         return next((w for w in self.neighbour.ip("neigh", "show", address).split() if w.count(":") == 5), None)
 
     def end(self):
@@ -90,7 +90,7 @@ def test_the_neighbour_follows_the_address(net):
     assert net.announced(net.a) == {"request", "reply"}
     sh(*net.neighbour.inside("ping", "-c", "1", "-W", "2", "10.9.8.100"))
     assert net.believed() == net.a.mac
-    # a's host is cut off and keeps its address: nobody but the announcement tells the neighbour.
+    # Host a is cut off and keeps its address. Only the announcement informs the neighbour.
     net.a.ip("link", "set", "eth0", "down")
     assert net.b.hook("promote").returncode == 0
     assert net.believed() == net.b.mac
@@ -112,7 +112,7 @@ def test_taken_away_again_and_again(net, kind):
 def test_the_address_before_an_edit_is_not_forgotten(net):
     assert net.a.hook("promote").returncode == 0
     net.a.configure("10.9.8.101")
-    assert net.a.hook("check").returncode == RUNNING  # of what was promised to be gone, something is there
+    assert net.a.hook("check").returncode == RUNNING  # a part of what should be removed is still there
     refused = net.a.hook("promote")
     assert refused.returncode == 1 and "not as configured" in refused.stdout and not net.a.has("10.9.8.101")
     assert net.a.hook("demote").returncode == 0
@@ -142,7 +142,7 @@ def test_what_cannot_be_told_is_not_stopped(net, tmp_path):
 
 
 def test_a_configuration_that_is_gone(net):
-    """Before a promote nobody knows the address; after it there is what promote wrote down."""
+    """Before a promote, the address is unknown. After it, the hook uses the address that promote stored."""
     net.a.conf.unlink()
     for kind in ("check", "demote", "fence", "promote"):
         done = net.a.hook(kind)
@@ -158,7 +158,7 @@ def test_a_configuration_that_is_gone(net):
 
 
 def test_a_leading_zero(net):
-    """ip takes 070 for 56: an address that nobody meant."""
+    """ip reads 070 as octal (56), which gives an unintended address."""
     net.a.configure("10.9.8.070")
     done = net.a.hook("promote")
     assert done.returncode == 1 and "may not begin with 0" in done.stdout

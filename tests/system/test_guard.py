@@ -97,7 +97,7 @@ def applier_held(lab, index):
     node, other, brake = lab.nodes[index - 1], lab.nodes[index % 3], Session(lab.nodes[index - 1])
     waiting = ("SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "
                "info LIKE 'INSERT INTO app.brake%%' AND state LIKE 'Waiting%%'")
-    # First what is on its way already: DDL that the applier meets would break the lock.
+    # Apply the pending write sets first: DDL in the applier would break the lock.
     assert brake("SET wsrep_sync_wait = 1", "SELECT COUNT(*) FROM app.brake", "SET wsrep_sync_wait = 0", "LOCK TABLES app.brake WRITE") == ()
     try:
         other.query("INSERT INTO app.brake VALUES ()")
@@ -109,7 +109,7 @@ def applier_held(lab, index):
 
 
 def still_running(thread):
-    """It was sent, and waits for its turn behind what the applier has not done."""
+    """The statement was sent, and waits behind the write sets that are not applied yet."""
     time.sleep(0.3)
     assert thread.is_alive()
 
@@ -165,7 +165,7 @@ def test_where_it_is_applied_the_guard_refuses_at_once(lease, lab):
     stale = Session(lab.nodes[0])
     lease.take(1, "m1")
     assert stale("START TRANSACTION", lease.guard(1)) == NO_PARENT
-    assert stale("ROLLBACK", "START TRANSACTION", lease.guard(3)) == NO_PARENT  # nor one that is not born yet
+    assert stale("ROLLBACK", "START TRANSACTION", lease.guard(3)) == NO_PARENT  # a future epoch is refused too
     assert stale("ROLLBACK", "START TRANSACTION", lease.guard(2), lease.work(2, "living"), "COMMIT") == ()
     assert lease.done() == [(2, "living")]
 
@@ -208,7 +208,7 @@ def test_a_late_acquire_never_reopens_its_epoch(lease, lab):
     assert acquire.result in (DEADLOCK, ())  # () is no change: the server tried again and found no such version
     for node in (1, 2, 3):
         assert lease.rows(f"galera_lease.epoch WHERE name = '{lease.name}'", node) == ((lease.name, 3),)
-    # Nor does a lease row that somebody lowers by hand.
+    # Lowering the lease row by hand does not reopen the epoch either.
     lease.root[0](lease.statement(2, "m3"))
     assert lease.rows(f"galera_lease.epoch WHERE name = '{lease.name}'") == ((lease.name, 3),)
     assert Session(lab.nodes[0])("START TRANSACTION", lease.guard(2)) == NO_PARENT
@@ -275,7 +275,7 @@ def test_a_controller_that_goes_on_after_an_error_of_the_guard_commits_nothing(l
 
 
 def test_guard_called_from_a_trigger(lease, lab):
-    """People may have triggers of their own that call it: there it refuses the statement, as it always did."""
+    """Users may call guard() from their own triggers. There it refuses the statement, as in earlier versions."""
     session = Session(lab.nodes[0])
     assert session(f"CREATE TRIGGER app.own BEFORE INSERT ON app.job FOR EACH ROW CALL galera_lease.guard('{lease.name}', NEW.v)") == ()
     assert session("START TRANSACTION", "INSERT INTO app.job VALUES (1, 7)") == NO_PARENT
@@ -352,7 +352,7 @@ def test_who_may_write_to_a_protected_table(protected, lab):
 
 @pytest.mark.parametrize("snapshot", [0, 1])
 def test_no_row_of_a_protected_table_without_a_guard(protected, lab, snapshot):
-    """Whatever the controller does after an error, and with IGNORE, which makes warnings of some."""
+    """This holds whatever the controller does after an error. It also holds with IGNORE, which turns some errors into warnings."""
     lease = protected
     stale, new = Session(lab.nodes[0], "cmon_m2"), Session(lab.nodes[0], "cmon_m1")
     for session in (stale, new):
@@ -361,7 +361,7 @@ def test_no_row_of_a_protected_table_without_a_guard(protected, lab, snapshot):
     lease.settle()
     statements = ("INSERT INTO app.job VALUES (1, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)", "REPLACE INTO app.job VALUES (3, 1)")
     refusals = {session(sql) for session in (stale, new) for sql in statements}
-    assert refusals <= {NO_PARENT, CHANGED, SIGNAL}, refusals  # what began before the takeover has the epochs of then
+    assert refusals <= {NO_PARENT, CHANGED, SIGNAL}, refusals  # a transaction from before the takeover sees the old epochs
     assert (stale("COMMIT"), new("COMMIT")) == ((), ()) and lease.rows("app.job") == ()
     assert {stale(sql) for sql in statements} == {NO_PARENT}
     assert new("START TRANSACTION", *statements, "COMMIT") == ()
@@ -369,7 +369,7 @@ def test_no_row_of_a_protected_table_without_a_guard(protected, lab, snapshot):
 
 
 def test_a_connection_stays_with_its_epoch(protected, lab):
-    """Restarted in place: what the dead process left on its connection does not go on under the epoch of its successor."""
+    """After a restart in place, work on the old process's connection must not continue under the new epoch."""
     lease = protected
     old = Session(lab.nodes[0], "cmon_m2")
     assert old("INSERT INTO app.job VALUES (1, 1)") == ()
@@ -434,7 +434,7 @@ def test_a_protected_table_that_is_renamed_or_replaced(lease, lab):
 
 
 def test_with_real_sidecars_the_right_to_write_goes_with_the_lease(group, lab):
-    """Nothing but the sidecars' own statements moves it: at a handover, and at a restart in place."""
+    """Only the sidecars' own statements move the right to write: at a handover, and at a restart in place."""
     for index in (1, 2):
         group.add(index, restarts=3)
     group.init()
@@ -474,8 +474,8 @@ def test_with_real_sidecars_the_right_to_write_goes_with_the_lease(group, lab):
 
 @pytest.mark.parametrize("how", ["unguarded", "guard", "protected"])
 def test_under_load_and_lag(lease, lab, how):
-    """Writers on two nodes go on for a while after each takeover, as stale controllers do; the order is that of the cluster's
-    own sequence numbers. Unguarded, some stale work commits: then the guarded rows have shown something."""
+    """Writers on two nodes continue for a while after each takeover, like stale controllers. Galera's sequence numbers give the order. The unguarded
+    case is the control: some stale work must commit there."""
     root = lease.root[0]
     for sql in ("CREATE OR REPLACE TABLE app.lag (id INT PRIMARY KEY, v INT) ENGINE=InnoDB",
                 "INSERT INTO app.lag SELECT seq, 0 FROM app.seq_1_to_20000"):

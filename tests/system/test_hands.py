@@ -1,4 +1,4 @@
-"""Hands in the database: schema, rows and versions that somebody changed, while one leads and while all follow."""
+"""Manual changes to the schema, rows and versions, with and without a leader."""
 import re
 import time
 
@@ -36,7 +36,7 @@ def schema(lab):
 
 
 def test_schema_of_another_version_at_start(group, schema):
-    """No waiting mends what is installed here: one line, and the exit code of a wrong configuration."""
+    """Waiting cannot fix this, so the sidecar prints one line and exits with the code for a bad configuration."""
     member = group.add(1)
     group.init()
     schema(99)
@@ -52,7 +52,7 @@ def test_schema_of_another_version_at_start(group, schema):
 
 @pytest.mark.deep
 def test_schema_of_another_version_while_one_leads(group, lab, schema):
-    """Connections that are open go on; a new one is refused by those that run already, and nobody ends."""
+    """Open connections keep working. Running sidecars refuse to use new connections, but do not exit."""
     for index in (1, 2):
         group.add(index)
     group.init().start()
@@ -76,7 +76,7 @@ def put_back(group):
 
 
 def last_resort(group):
-    """A ttl that nobody means is believed all the same: some holder may count on it. A person has to say that it is gone."""
+    """Even an absurd ttl is respected, because a holder may rely on it. An operator must confirm that the holder is gone."""
     time.sleep(TTL)
     assert group.leader() is None and "silent for" in group.members[1].status()["why_not_leader"]
     assert float(group.members[1].status()["why_not_leader"].split(" in ")[-1].split()[0]) > 86000
@@ -84,7 +84,7 @@ def last_resort(group):
     assert done.returncode == 0, done.stderr
 
 
-HANDS = {  # what is done while nobody leads, what the follower says of it, and how it gets well
+HANDS = {  # the edit made while no member leads, the follower's message, and the repair
     "row_deleted": (("DELETE FROM galera_lease.epoch WHERE name = '{0}'", "DELETE FROM galera_lease.lease WHERE name = '{0}'"),
                     "does not exist", put_back),
     "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), counter = counter + 1 WHERE name = '{0}'",), "silent for", None),
@@ -122,4 +122,4 @@ def test_hands_in_the_database_while_following(group, lab, what):
     name, _, epoch, start, *_ = spans(group)[-1]
     assert name == "m2" and epoch > 1
     if what == "row_edited":
-        assert (start - edited) / 1e9 >= TTL  # whoever wrote it may count on a lease from then on
+        assert (start - edited) / 1e9 >= TTL  # the writer of the row may rely on a lease from that moment

@@ -25,7 +25,7 @@ def outsider(lab):
 
 
 class Processes:
-    """What a test starts, and what ends with it."""
+    """Processes that a test starts. They end with the test."""
 
     def __init__(self):
         self.list = []
@@ -104,7 +104,7 @@ def test_clients_reach_the_leader_only(group, outsider, processes):
     config.write_text(adapted(SAMPLE, outsider, group.members))
     group.init().start()
     first = group.wait_leader(10)
-    # Until they have seen each other nobody would leave the row to the target.
+    # Followers leave the row to the switchover target only after they have seen each other.
     wait_for("followers that know each other", lambda: sorted(m.status().get("rank", 9) for m in group.members if m is not first) == [0, 1], 10)
     processes.start(*outsider.inside(), "haproxy", "-db", "-f", config, ready=False)
     client = Client(outsider)
@@ -125,11 +125,11 @@ def test_clients_reach_the_leader_only(group, outsider, processes):
 def judge(seen, spans, leaders):
     assert [s[0] for s in spans] == [m.name for m in leaders]
     names = {m.name for m in leaders}
-    # Who answered had a controller that ran then, or until one check before; never one that was still to come.
+    # Each answer came from a host whose controller was running, or had stopped at most one check earlier. No answer came before the start.
     for sent, received, who in seen:
         if who in names:
             assert any(s[0] == who and s[3] < received and sent < s[4] + (CHECK_S + SLACK_S) * 1e9 for s in spans), (sent, received, who)
-    # What failed, failed during a switch: from its announcement to the first check of the new leader.
+    # Requests failed only during a switchover: from its announcement to the first check of the new leader.
     for sent, _, who in seen:
         if who not in names:
             assert any(before[4] - SLACK_S * 1e9 < sent < after[3] + (CHECK_S + SLACK_S) * 1e9

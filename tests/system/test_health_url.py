@@ -1,4 +1,4 @@
-"""The controller's health URL: one that lives and does not answer well is restarted in place, then another host leads."""
+"""The health URL. A running but unhealthy controller is restarted in place; then another host leads."""
 import time
 
 import pytest
@@ -9,7 +9,7 @@ from test_http import PORT, metrics
 
 @pytest.fixture
 def pair(group):
-    """Two members, each with a far end whose answer stands in a file of its own."""
+    """Two members. Each has an HTTP receiver that reads its answer from its own file."""
     ends = []
     for i in (1, 2):
         m = group.add(i)
@@ -53,7 +53,7 @@ def test_restarted_in_place_then_released(pair, answer, why):
     wait_for("the other one's good answer", lambda: second.status().get("health_url", {}).get("state") == "healthy", 10)
     start = time.monotonic()
     second.health.write_text("hang")
-    time.sleep(0.6)  # it hangs in a question by now
+    time.sleep(0.6)  # a health request is hanging by now
     assert second.terminate() == 0
     assert time.monotonic() - start < 6
 
@@ -74,7 +74,7 @@ def test_one_bad_answer_is_forgiven(pair):
 
 
 def test_an_api_that_opens_later(group):
-    """It runs, and nobody answers at its port yet: it is given time, and the list, the status and the history say so."""
+    """The controller runs, but its port is not open yet. It gets time, and list, status and history report that."""
     m = group.add(1, check_failures=2, health_url="http://127.0.0.1:8100/", health_timeout="300ms")
     opens, program = m.dir / "opens", m.dir / "controller"
     program.write_text(f"#!/bin/sh\n{m.command} &\nwhile [ ! -e {opens} ]; do sleep 0.1; done\n"

@@ -69,7 +69,7 @@ def pair(group):
 
 @pytest.mark.deep
 def test_told_to_end_during_a_hold_with_the_database_away(pair):
-    """As a reboot of the leader's host would: it ends after a ttl, and its next start goes on with the lease, not the hold's end later."""
+    """As in a reboot of the leader's host: the sidecar exits after one ttl. Its next start resumes the lease without waiting for the hold to end."""
     leader = pair.leader()
     assert leader.cli("hold", "--for", "120s", "--reason", "upgrade of everything").returncode == 0
     for node in pair.lab.nodes:
@@ -95,7 +95,7 @@ def reset(member):
 
 
 def test_host_reset_during_a_hold(pair):
-    """No other host can know that its controller is dead, and all would wait for ten minutes. It knows, and gives the lease back."""
+    """Other hosts cannot know that the controller is dead, and would wait ten minutes. The reset host knows, and releases the lease."""
     leader = pair.leader()
     assert leader.cli("hold", "--for", "600s", "--reason", "new kernel").returncode == 0
     reset(leader)
@@ -106,7 +106,8 @@ def test_host_reset_during_a_hold(pair):
 
 
 def test_copy_of_a_leaders_disk_during_a_hold(pair):
-    """The original is cut off and leads on, as it may. The copy has its name and its state file, and nobody renews: it must not free the lease."""
+    """The original is cut off and keeps leading, as the hold allows. The copy has the same name and state file, and sees no renewals. It must not
+    release the lease."""
     leader = pair.leader()
     assert leader.cli("hold", "--for", "600s", "--reason", "new switch").returncode == 0
     leader.node.cut()
@@ -127,7 +128,7 @@ def test_copy_of_a_leaders_disk_during_a_hold(pair):
 
 
 def ask(group, call, *args):
-    """Through SQL, as people may. Returns the request's number."""
+    """Sends a request through SQL. Returns its id."""
     group.lab.nodes[0].query(f"CALL galera_lease.{call}", (group.lease, *args))
     return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s", (group.lease,))[0][0]
 
@@ -138,14 +139,14 @@ def outcome(group, request):
 
 
 def steps_down(group, leader):
-    """A leader with an open request hears no other one."""
+    """A leader with an open request accepts no other request."""
     assert outcome(group, ask(group, "step_down(%s, %s)", "still heard?")).startswith("done: ")
     group.wait_leader(15, other_than=leader)
 
 
 @contextlib.contextmanager
 def trigger(group, table, condition, action):
-    """Before every change of such a row of this lease, on every node."""
+    """Adds a trigger that runs before each change of a matching row of this lease, on every node."""
     group.lab.nodes[0].query(f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} FOR EACH ROW "
                              f"IF {condition} THEN {action}; END IF")
     try:
@@ -155,7 +156,7 @@ def trigger(group, table, condition, action):
 
 
 def test_hold_that_ends_before_it_is_confirmed(pair):
-    """No write with it is ever done, and the core has nothing to say of its end: the next request is heard all the same."""
+    """No write with the hold succeeds, and the core does not report the hold's end. The next request must still be handled."""
     leader = pair.leader()
     with trigger(pair, "lease", f"NEW.name = '{pair.lease}' AND NEW.hold_until IS NOT NULL", "SIGNAL SQLSTATE '45000'"):
         request = ask(pair, "hold(%s, %s, %s)", "1", "short")
@@ -165,7 +166,7 @@ def test_hold_that_ends_before_it_is_confirmed(pair):
 
 
 def test_claim_whose_answer_is_lost(pair):
-    """It is applied after the sidecar gave it up: not acted on, and finished all the same."""
+    """The claim is applied after the sidecar gave up on it. The request is not executed, but still gets an outcome."""
     leader = pair.leader()
     with trigger(pair, "request", f"NEW.lease = '{pair.lease}' AND OLD.claimed_by = ''", f"DO SLEEP({0.75 * TTL})"):
         request = ask(pair, "hold(%s, %s, %s)", "600", "long")

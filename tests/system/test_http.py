@@ -59,7 +59,7 @@ def three_served(group):
 
 
 def test_every_role(group):
-    """One member through all the roles that last, each made to last by a slow hook."""
+    """Takes one member through all lasting roles. A slow hook prolongs each role."""
     m = add(group, 1, demote_budget="2500ms", kill_budget="1500ms")
     m.hook["promote"] = hook_script(m, "promote", f"sleep 1\nexec {m.hook['promote']}\n")
     m.hook["demote"] = hook_script(m, "demote", f"sleep 1.5\nexec {m.hook['demote']}\n")
@@ -84,7 +84,7 @@ def test_every_role(group):
 
 
 def test_no_before_the_demote_hook(group):
-    """Asked at the instant before each hook is started: /leader is yes beside a check only."""
+    """Requests /leader just before each hook starts. It may answer yes only before a check hook."""
     m = add(group, 1, http_listen=f"127.0.0.1:{PORT}", restarts=1)
     m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")  # the shipped one alone need not run
     log = m.dir / "asked"
@@ -113,7 +113,7 @@ def test_no_before_the_demote_hook(group):
 
 
 def test_a_loop_that_hangs_is_not_believed(group):
-    """The thread that knows hangs, the one that answers does not: the deadline decides, before the guardian does."""
+    """The event loop hangs, but the HTTP thread runs. It uses the deadline to answer no before the guardian fences."""
     three_served(group)
     leader = group.leader()
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
@@ -202,7 +202,7 @@ def test_tls(group):
     assert time.monotonic() - begun < 1
     for connection in stalled:
         connection.close()
-    # Renewed ones are taken; what is none is said, and the old ones serve on.
+    # A renewed certificate is loaded. An invalid one is reported, and the old certificate stays in use.
     authority.issue(cert, key, "http", address=m.node.address)
     wait_for("the renewed one", lambda: m.log_text().count("tls=yes") == 2, 15)
     assert web(m, "/leader", tls=authority.certificate).status == 200
@@ -266,7 +266,7 @@ def test_what_it_says(group):
     after = metrics(leader)
     assert after["galera_lease_leader"] == 0 and after['galera_lease_role_changes_total{role="demoting"}'] == 1
     assert after['galera_lease_hook_duration_seconds_count{hook="demote"}'] == 2  # one at the start
-    # Nobody else has: nobody is told to go anywhere.
+    # The other members are frozen, so no leader is left to redirect to.
     for m in group.members:
         if m is not leader:
             m.signal(signal.SIGSTOP)

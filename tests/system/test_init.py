@@ -1,4 +1,4 @@
-"""init, by many at one instant, as a configuration manager runs it: every one ends well, and the cluster's other writes go on."""
+"""Many runs of init at once, as from a configuration manager. All succeed, and the cluster's other writes continue."""
 import contextlib
 import os
 import signal
@@ -108,7 +108,7 @@ def test_where_all_is_there_nothing_is_changed(hosts, lab):
 
 
 def test_one_waits_for_another_that_is_at_work(hosts, lab):
-    """Two that make the schema at one instant can stop the cluster, but do not each time. So the test takes the lock itself."""
+    """Two simultaneous runs can block the cluster, but not every time. So the test takes the lock itself."""
     together(hosts[:1], lab)
     lab.nodes[0].query("DROP VIEW galera_lease.leader")
     set_lock = "UPDATE galera_lease.schema_lock SET nonce = UNHEX(%s), counter = counter + 1 WHERE id = 1"
@@ -117,7 +117,7 @@ def test_one_waits_for_another_that_is_at_work(hosts, lab):
     late = begin(hosts[1])
     try:
         for _ in range(2):
-            end = time.monotonic() + 6.5  # so long no write ends when a database node dies
+            end = time.monotonic() + 6.5  # writes stall this long when a database node dies
             while time.monotonic() < end:
                 time.sleep(0.2)
                 assert late.poll() is None and [node.query(DDL) for node in lab.nodes] == before
@@ -130,7 +130,7 @@ def test_one_waits_for_another_that_is_at_work(hosts, lab):
 
 
 def test_an_init_that_died_is_completed(hosts, lab):
-    """The next one sees that its lock stands still, takes it, and makes the rest."""
+    """The next init sees that the lock is not renewed, takes it, and creates the rest."""
     forget(lab)
     first = begin(hosts[0])
     wait_for("the first has begun with what comes after the tables", lambda: lab.nodes[0].query(

@@ -1,4 +1,4 @@
-"""Members that a passing state of their own host or node must not leave out for long, nor let them hold up the others."""
+"""A temporary problem of a member's host or node must not exclude the member for long, or delay the others."""
 import shutil
 import time
 
@@ -28,7 +28,7 @@ def heartbeat(node, member):
 
 
 def test_rebooted_while_its_endpoint_lags(group, lab):
-    """The row of its name moves on there as the node catches up: that is its own past, and no living namesake."""
+    """The member's row changes while the node catches up. These are its own old heartbeats, not another sidecar with its name."""
     leader, member = group.add(3), group.add(1)
     group.init()
     leader.start()
@@ -60,7 +60,7 @@ UNREACHED = "The database node that its controller uses does not answer: "
 
 
 def test_not_elected_without_its_controllers_node(group):
-    """It would hold the lease for a whole ttl and start nothing, while another member could act."""
+    """Otherwise the member would hold the lease for a ttl and start nothing, while another member could act."""
     group.add(2)
     group.add(3)
     group.init().start()
@@ -96,7 +96,7 @@ def test_nobody_reaches_its_controllers_node(group):
 
 
 def test_switchover_to_a_dead_member_is_refused(three):
-    """Its controller would be stopped for one that starts nowhere."""
+    """Otherwise the leader would stop its controller for a target that cannot start one."""
     leader = three.leader()
     dead, other = (m for m in three.members if m is not leader)
     dead.kill()
@@ -141,7 +141,7 @@ def test_two_members_hand_over_and_back(two):
 
 
 def test_a_successor_that_fails_gives_back_at_once(two):
-    """It comes and goes between two reads of the first one, which need not stand back any longer."""
+    """The successor takes and releases the lease between two reads of the old leader. The old leader need not wait any longer."""
     for m in two.members:
         m.options["poll"] = "2s"
     broken = two.members[1]

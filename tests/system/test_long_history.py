@@ -1,4 +1,4 @@
-"""A lease of many years: what is asked every day reads no more of the history than it shows."""
+"""A lease with years of history. Everyday queries must read only the rows that they show."""
 import time
 
 from sidecars import wait_for
@@ -11,7 +11,7 @@ FEW = 10_000  # rows; a look that goes through the whole history reads ten times
 
 
 def fill(server, lease):
-    """Half a minute apart, up to now; what people asked for has been answered without a sidecar."""
+    """Inserts events half a minute apart, up to now, and requests that were answered without a sidecar."""
     server.query(
         "INSERT INTO event (lease, epoch, member, what, reason, at, origin, number, alarm, acked_at) SELECT %s, 0, 'm1', 'leading', 'free', "
         "UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 30 SECOND, 'of somebody else', seq, seq %% 100 = 0, IF(seq %% 100 = 0, UTC_TIMESTAMP(3), NULL) "
@@ -63,7 +63,7 @@ def test_a_long_history(made, group):  # noqa: F811 (the fixture)
 
 
 def test_old_history_goes_as_fast_as_it_came(made, group):  # noqa: F811 (the fixture)
-    """More than one part of it, and no part is large."""
+    """Old history is deleted in several small batches."""
     server, member = made
     server.query("INSERT INTO event (lease, epoch, member, what, at) SELECT %s, 0, 'm1', 'leading', UTC_TIMESTAMP(3) - INTERVAL 1 YEAR "
                  "FROM seq_1_to_350", (group.lease,), database="galera_lease")

@@ -21,7 +21,7 @@ def on_a_terminal(*command):
     while True:
         try:
             more = os.read(ours, 4096)
-        except OSError:  # the last one that had it open has ended
+        except OSError:  # the last process that had the terminal open has ended
             break
         if not more:
             break
@@ -36,7 +36,7 @@ def logged(text, event):
 
 
 def test_a_controller_that_takes_its_time(group):
-    """Nobody hurries it, nobody starts beside it, and who asked sees what takes so long."""
+    """The stop is not cut short, no other controller starts meanwhile, and the operator sees the reason for the wait."""
     for index in (1, 2, 3):
         group.add(index, ttl="20s", check_interval="5s", poll=f"{POLL:.0f}s", stop_timeout="30s").command += f" --ends-after {TAKES * 1000:.0f}"
     group.init().start()

@@ -1,4 +1,4 @@
-"""Two configurations on one host: neither stops, or is taken for, what the other one has started."""
+"""Two configurations on one host. Neither stops the other's controller, or mistakes it for its own."""
 import os
 
 import pytest
@@ -48,7 +48,7 @@ def test_the_same_names_for_two_databases(group, neighbour):
 
 
 def test_a_run_dir_has_one_owner(group, neighbour):
-    """What stands in it names the controller that a start has to stop."""
+    """The records in run_dir name the controller that a starting sidecar must stop."""
     m = group.add(1)
     good = m.hook["check"]
     m.hook["check"] = hook_script(m, "check", f"[ -e {m.dir}/spoilt ] && exit 1\n{good}\n")

@@ -1,4 +1,4 @@
-"""Who hears of what happens, and who may lead: the notify and precheck hooks. None of them may disturb the lease."""
+"""Tests the notify and precheck hooks. Neither may disturb the lease."""
 import os
 import signal
 import subprocess
@@ -22,7 +22,7 @@ def heard(path):
 
 
 def test_notify_hears_roles_and_alarms_in_order(group):
-    """Every change of role, each where the last one ended; and an alarm."""
+    """The hook gets every role change without gaps, and an alarm."""
     log = group.dir / "heard"
     for i in (1, 2):
         m = group.add(i)
@@ -35,13 +35,13 @@ def test_notify_hears_roles_and_alarms_in_order(group):
     mine = [h for h in heard(log) if h[0] == leader.name and h[1] == "role"]
     assert [h[2] for h in mine] == ["boot"] + [h[3] for h in mine[:-1]]
     assert mine[-1][2:] == ["promoting", "leader", "free", "1", "0"]
-    # An alarm: a controller that somebody else starts beside a follower; one that still boots stops it without a word.
+    # A rogue controller on a follower raises an alarm. A booting member would stop it silently.
     wait_for("a follower", lambda: other.role() == "follower", 10)
     rogue = subprocess.Popen(["sleep", "60"], env=os.environ | {
         "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_NAME": group.lease, "GALERA_LEASE_MEMBER": other.name})
     wait_for("the alarm", lambda: [h[0] for h in heard(log) if h[1] == "rogue" and h[6] == "1"] == [other.name], 10)
     rogue.wait(10)
-    # The last words go out too.
+    # The notices of the shutdown are delivered too.
     leader.terminate()
     wait_for("its end", lambda: any(h[0] == leader.name and h[3] == "follower" and h[4] == "shutdown" for h in heard(log)), 5)
     group.wait_leader(15, other_than=leader)
@@ -58,7 +58,7 @@ def test_a_notify_hook_that_hangs_disturbs_nothing(group):
     stuck = receiver(leader)
     assert stuck["delivered"] == 0 and stuck["waiting"] == stuck["put"] >= 3
     start = time.monotonic()
-    assert leader.terminate() == 0  # also then nobody waits for it
+    assert leader.terminate() == 0  # the shutdown does not wait for the hook either
     assert time.monotonic() - start < 5
     group.wait_leader(15, other_than=leader)
 
@@ -74,7 +74,7 @@ def test_a_notify_hook_that_fails_is_counted(group):
 
 
 def test_precheck_keeps_a_member_from_leading(group):
-    """The one with the highest priority may not lead; it says why where people look, and leads once it may."""
+    """The precheck fails on the member with the highest priority. The member reports why, and leads once the precheck passes."""
     for i in (1, 2):
         group.add(i)
     first, second = group.members
@@ -95,7 +95,7 @@ def test_precheck_keeps_a_member_from_leading(group):
     wait_for("its yes", lambda: "precheck" not in first.status().get("why_not_leader", "precheck"), 10)
     second.signal(signal.SIGTERM)
     assert group.wait_leader(15, other_than=second) is first
-    # One that leads leads on.
+    # A failing precheck does not stop a leader.
     (first.dir / "ready").unlink()
     wait_for("the no", lambda: first.log_text().count("may_lead=no") >= 2, 10)
     time.sleep(2)

@@ -1,4 +1,4 @@
-"""Members of an earlier release and of this one on the same schema: each leads in turn, whoever made it."""
+"""Members of an earlier release and of this version share a schema. Each leads in turn, whichever version created the schema."""
 import re
 import shutil
 import subprocess
@@ -45,8 +45,8 @@ def install(member, root):
 
 def add(group, index, root):
     member = group.add(index)
-    member.trace = None  # a recording is told again by the build that made it
-    member.disturbed = True  # what it says of its loop is of two builds
+    member.trace = None  # only the build that wrote a trace can replay it
+    member.disturbed = True  # its stall times come from two builds
     member.write_config()  # and what its controller is
     member.config.write_text(sample(member))
     member.write_config = lambda: None
@@ -85,7 +85,7 @@ def forget_schema(node):
 
 @pytest.mark.deep
 def test_an_upgrade_member_by_member(group, lab, released, current):
-    """On the released schema; then it is upgraded under a released leader; then the last member is."""
+    """Starts on the released schema. Then the schema is upgraded under a released leader. Then the last member is upgraded."""
     forget_schema(lab.nodes[0])
     old, new = add(group, 1, released), add(group, 2, released)
     init(old)

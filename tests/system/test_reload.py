@@ -1,4 +1,4 @@
-"""SIGHUP while leading: what may change does, and the controller is not touched. What else there is to it: unit/test_reload.py."""
+"""SIGHUP on a leader: reloadable options change, and the controller keeps running. See also unit/test_reload.py."""
 import os
 import signal
 
@@ -12,7 +12,7 @@ def reload(member, **options):
     member.signal(signal.SIGHUP)
     wait_for("the reload", lambda: "taken=" in member.log_text()[known:] or "mistakes=" in member.log_text()[known:], 5)
     file = member.run / "status.json"
-    seen = file.stat().st_mtime_ns  # what is written after that line knows of it; at the latest the next beat
+    seen = file.stat().st_mtime_ns  # any status written after that log line includes the reload; the next heartbeat writes one
     wait_for("the status", lambda: file.stat().st_mtime_ns > seen, 5)
 
 

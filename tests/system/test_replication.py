@@ -1,4 +1,4 @@
-"""A database that answers OK to a write of the lease and keeps it on its node: nobody leads on such a row, and all goes on once it is put right."""
+"""The database answers OK to a lease write but does not replicate it. No member leads on such a row, and the lease recovers after the fix."""
 import json
 import re
 import signal
@@ -37,7 +37,7 @@ def acted(group):
 
 
 def leads_nowhere(group, why, verdict):
-    """Every verb that people ask says which option it is."""
+    """Every diagnostic verb names the option at fault."""
     m = group.members[0]
     wait_for("its reason", lambda: why in m.status().get("why_not_leader", ""), TTL)
     assert why in m.cli("status").stdout
@@ -49,7 +49,7 @@ def leads_nowhere(group, why, verdict):
 
 
 def same_everywhere(lab):
-    """Members, that is: the lease is renewed between two looks."""
+    """Compares only the member rows, because the lease is renewed between two reads."""
     return len({node.causal("SELECT lease, name FROM galera_lease.member ORDER BY lease, name") for node in lab.nodes}) == 1
 
 
@@ -88,7 +88,7 @@ def test_binlog_filters(group, lab, configured):
 
 @pytest.mark.deep
 def test_bootstrapped_after_a_full_stop(three, lab):
-    """It is the same cluster as before, and nobody has to run init."""
+    """The cluster keeps its identity, so init need not run again."""
     for node in lab.nodes:
         node.stop()
     wait_for("the leader's end", lambda: not three.leader(), TTL + 2)
@@ -128,7 +128,7 @@ def test_bootstrapped_as_a_new_cluster(three, split):
     assert split.cli("list", inside=True).returncode == 0
     split.terminate()
 
-    # Without, it waits, and everybody who is asked gives the same reason.
+    # Without other endpoints the member waits, and every verb gives the same reason.
     split.endpoints = by_sockets[:1]
     split.start()
     wait_for("its reason", lambda: why in split.status().get("why_not_leader", ""), 3 * TTL)

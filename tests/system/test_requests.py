@@ -1,4 +1,4 @@
-"""Every request ends with an outcome: also of a sidecar that ended over it, and of a leader that is only being started."""
+"""Every request gets an outcome, even if the sidecar ends while handling it, or the leader is still starting."""
 import datetime
 import json
 import re
@@ -42,14 +42,14 @@ def slow(group):
 
 
 def asked_by_hand(group, member):
-    """A request that somebody has claimed, without an outcome."""
+    """Inserts a claimed request without an outcome."""
     group.lab.nodes[0].query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, claimed_by, claimed_at) VALUES "
                              "(%s, 'step_down', 1, 'somebody', UTC_TIMESTAMP(3), %s, UTC_TIMESTAMP(3))", (group.lease, member))
     return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s", (group.lease,))[0][0]
 
 
 def test_sidecar_killed_over_a_request(slow):
-    """Its next life says so, to who waits as well. What others have claimed is theirs to answer."""
+    """The restarted sidecar reports the outcome, also to the waiting client. It leaves the requests of other members alone."""
     leader, other = slow.members
     of_another = asked_by_hand(slow, "m3")
     asking = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "25s"], stdout=subprocess.PIPE,
@@ -61,7 +61,7 @@ def test_sidecar_killed_over_a_request(slow):
     assert (asking.returncode, out) == (FAILED, f"{leader.name}: {UNKNOWN}\n"), (out, said)
     assert request_row(slow, request) == ("unknown", leader.name, UNKNOWN, 1)
     assert request_row(slow, of_another)[:3] == ("claimed", "m3", "")
-    # And only what an earlier life left: its own requests get their own outcome.
+    # This applies only to requests of the previous run. New requests get their own outcome.
     slow.wait_leader(20)
     assert outcome(slow, ask(slow, "step_down(%s, %s)", "still heard?")).startswith("done: ")
 
@@ -78,9 +78,9 @@ def test_told_to_end_and_the_outcome_cannot_be_written(slow):
 
 
 def test_the_word_of_the_next_life_is_lost(slow):
-    """The first attempts are refused, then an answer does not come in time: it is said until it stands, and stands once."""
+    """The first writes of the outcome are refused, then one times out. The sidecar retries until the outcome is stored, exactly once."""
     leader, _ = slow.members
-    leader.signal(signal.SIGSTOP)  # or this life takes some for what the one before left
+    leader.signal(signal.SIGSTOP)  # or this run mistakes some requests for those of the previous run
     requests = [asked_by_hand(slow, leader.name) for _ in range(40)]
     leader.kill()
     with trigger(slow, "request", f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'", "SIGNAL SQLSTATE '45000'"):
@@ -106,7 +106,7 @@ def test_switchover_ends_when_the_next_controller_runs(slow):
     assert stopped == f"{leader.name}: done: the controller is stopped and the lease is given back"
     told = re.fullmatch(rf"{other.name} leads now with epoch 2; no controller acted for about (\d+\.\d) s", leads)
     assert told and float(told[1]) >= 1, leads
-    # Back, to nobody in particular, and for programs.
+    # Hand the lease back, without a target and with JSON output.
     done = other.cli("step-down", "--json")
     answer = json.loads(done.stdout)
     assert (answer["done"], answer["member"], answer["leader"], answer["epoch"]) == (True, other.name, leader.name, 3), done
@@ -150,7 +150,7 @@ def test_a_start_that_hangs_is_ended_by_an_operator(starting, verb):
     hold = ask(starting, "hold(%s, %s, %s)", "60", "not while it starts")
     done = other.cli(*verb, "--timeout", "12s")
     assert done.returncode == 0 and "done: the controller is stopped and the lease is given back" in done.stdout, (done.stdout, done.stderr)
-    # Nobody had led before: there is no time that could be told.
+    # No member led before, so there is no time to report.
     assert done.stdout.splitlines()[1:] == [f"{other.name} leads now with epoch 2"]
     assert request_row(starting, hold)[:2] in (("open", ""), ("claimed", other.name), ("refused", other.name))  # left alone by m1
     assert starting.wait_leader(15) is other
@@ -171,7 +171,7 @@ def test_a_hold_waits_until_it_leads(starting):
 
 
 def test_nobody_leads_after_a_switchover(slow):
-    """The next one's promote hook hangs. What was asked of the leader is done; who asked learns what it hangs on."""
+    """The successor's promote hook hangs. The old leader has done its part, and the operator is told what blocks the start."""
     leader, other = slow.members
     other.hook["promote"] = hook_script(other, "promote", f'while [ ! -e "{other.dir}/go" ]; do sleep 0.05; done\nexec {other.hook["promote"]}\n')
     other.options["promote_budget"] = "60s"

@@ -67,7 +67,7 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
 
 @pytest.mark.parametrize("role", ROLES)
 def test_terminated_in_every_role(group, role, slow_claims):
-    """It ends in order: nothing of it runs, its row says so, and the other leads."""
+    """The sidecar exits cleanly: none of its processes is left, its row says so, and the other member leads."""
     member = in_role(group, role, slow_claims)
     assert member.terminate(15) == 0
     assert [key for key in group.observer.watched if key[0] == member.name] == []
@@ -94,12 +94,12 @@ def test_killed_in_every_role(group, role, later, slow_claims):
 
 @pytest.mark.parametrize("first", ("sidecar", "guardian"))
 def test_sidecar_and_guardian_frozen_together(group, first):
-    """Nobody is left to fence in time: not promised. But whoever thaws first stops the old controller: the guardian at once; a sidecar
-    gives its guardian the time of a fence, then another one does it."""
+    """No process can fence in time, which is outside the promise. But the first process that thaws stops the old controller. The guardian does so at
+    once. A sidecar gives its guardian the time of a fence, then starts another guardian."""
     group.sabotaged = True  # the observer is asked here
     for index in (1, 2):
         member = group.add(index)
-        if first == "sidecar":  # its own demote would be a race against the word that the lease is lost
+        if first == "sidecar":  # its demote hook would race with the news that the lease is lost
             member.hook["demote"] = hook_script(member, "demote", "[ \"$GALERA_LEASE_REASON\" != deadline ] || exec sleep 600\n"
                                                 f"exec {member.hook['demote']} \"$@\"\n")
     group.init().start()

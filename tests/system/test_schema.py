@@ -29,7 +29,7 @@ DAMAGE = {  # what happened to the schema, and how init names what it mends
 
 
 def init(member, *args):
-    """What it mended."""
+    """Runs init and returns what it repaired."""
     done = member.cli("init", "--socket", str(member.node.socket), *args)
     assert done.returncode == 0, done.stderr
     return re.findall(r"^schema: (.*)$", done.stdout, re.M)
@@ -40,11 +40,11 @@ def one(group):
     member = group.add(1)
     group.init()
     yield member
-    group.init()  # the schema is everybody's
+    group.init()  # all tests share the schema
 
 
 def test_what_was_dropped_or_edited_is_mended(one, group, lab):
-    """Each by itself, and named; what it needs comes with it. The second run finds nothing to do."""
+    """init repairs and names each damaged object, with its dependencies. A second run finds nothing to do."""
     root = lab.nodes[0].connect()
     lease = answer(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'")
     for damage, mended in DAMAGE.items():
@@ -77,7 +77,7 @@ def test_a_leader_leads_on_while_all_code_is_replaced(group, lab):
 
 
 def test_no_text_of_a_later_revision_is_replaced(one, lab):
-    """An init of this build, after one of a later build: that one's view stays, what is missing is made."""
+    """This build's init runs after a later build's. It keeps the later view, and creates the missing objects."""
     root = lab.nodes[0].connect()
     later = "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost VIEW galera_lease.alarms AS SELECT 'later' AS lease"
     answer(root, later)
@@ -92,7 +92,7 @@ def test_no_text_of_a_later_revision_is_replaced(one, lab):
 
 
 def test_protected_tables_after_their_owner_was_dropped(one, group, lab):
-    """Its rights went with it: nobody could write to them."""
+    """The owner's rights were dropped too, so no account could write to the tables."""
     root = lab.nodes[0].connect()
     for sql in ("CREATE DATABASE `it's ``app`", "CREATE TABLE `it's ``app`.`a table` (id INT PRIMARY KEY) ENGINE=InnoDB",
                 f"CALL galera_lease.exempt_writer('root', '{group.lease}')", f"CALL galera_lease.protect_table('it''s `app', 'a table', '{group.lease}')",
@@ -126,7 +126,7 @@ def test_a_dump_without_routines_is_completed(group, lab):
 
 
 def test_what_is_printed_makes_the_same(one, lab):
-    """For somebody else to run: afterwards nothing is left to do."""
+    """The printed SQL is for an administrator to run. Afterwards init has nothing to do."""
     node = lab.nodes[0]
     sql = one.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
     node.insist("DROP VIEW galera_lease.leader")
@@ -136,7 +136,7 @@ def test_what_is_printed_makes_the_same(one, lab):
 
 
 def test_nothing_is_begun_that_may_not_be_ended(one, group, lab):
-    """An administrator of tables alone: first it is seen what he may do."""
+    """The administrator has rights only on tables. init checks the rights before it changes anything."""
     root = lab.nodes[0].connect()
     (group.dir / "dba").write_text("secret\n")
     (group.dir / "dba").chmod(0o600)
@@ -160,7 +160,7 @@ def test_nothing_is_begun_that_may_not_be_ended(one, group, lab):
 # ---- a member that is gone for good
 
 def test_forget(three, lab):
-    """Not one that lives, nor the leader; one whose host is gone, and then it is in no list."""
+    """forget refuses a live member and the leader. It removes a member whose host is gone from all lists."""
     leader = three.leader()
     follower, gone = (m for m in three.members if m is not leader)
     for member, why in ((follower, "is alive"), (leader, "holds the lease")):
@@ -180,7 +180,8 @@ def test_forget(three, lab):
 
 
 def test_what_a_member_remembers_is_not_forgotten(one, group, lab):
-    """A higher epoch than the lease's: commits were lost, and the next epoch must be above it. Nor is one that lives by another's clock."""
+    """forget refuses a member that remembers a higher epoch than the lease: commits were lost, and the next epoch must be higher still. It also refuses
+    a live member whose clock differs."""
     root = lab.nodes[0].connect()
     answer(root, "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) VALUES "
                  f"('{group.lease}', 'm7', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 DAY, 'ended')")
@@ -197,7 +198,7 @@ def test_what_a_member_remembers_is_not_forgotten(one, group, lab):
 
 
 def test_who_writes_again_after_a_stall_is_not_forgotten(one, group, lab):
-    """No write ends for 6.5 s when a database node dies, no heartbeat either."""
+    """When a database node dies, all writes stall for 6.5 s, including heartbeats."""
     root = lab.nodes[0].connect()
     answer(root, f"UPDATE galera_lease.lease SET ttl_ms = 10000 WHERE name = '{group.lease}'")
     answer(root, "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) VALUES "

@@ -15,7 +15,7 @@ GALERA = ("--wsrep-on=ON", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", 
           "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2", "--wsrep-node-address=127.0.0.1",
           "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681")
 pytestmark = pytest.mark.deep
-PASSWORD = "Gl-0a1b2c3d4e5f"  # with something of all that plugins ask for
+PASSWORD = "Gl-0a1b2c3d4e5f"  # has every character class that password plugins require
 PASSWORD_PLUGINS = ("--plugin-load-add=simple_password_check", "--plugin-load-add=password_reuse_check")
 
 WORKS = {
@@ -47,7 +47,7 @@ class Cluster(Plain):
 
 @pytest.fixture
 def cluster(lab):
-    """In a folder of its own: what is left in that of the test when it ends would be its sidecars' doing."""
+    """Uses a separate folder, because anything left in the test's folder would be blamed on the sidecars."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="gl-server-"))
     folder.chmod(0o755)
     server = Cluster(lab, folder / "server")
@@ -128,7 +128,7 @@ OBSTACLES = {  # what is done; what undoes it; the reason; what to do
 
 
 def same_word(member, reason, action):
-    """Everybody who is asked why nobody leads gives this reason, and the same thing to do first."""
+    """Every verb gives this reason for the missing leader, and the same first step."""
     wait_for("its reason", lambda: reason in member.status().get("why_not_leader", ""), 10)
     status, listed, checked = (member.cli(verb) for verb in ("status", "list", "check"))
     for verb, said in ("status", status.stdout), ("list", listed.stdout + listed.stderr), ("check", checked.stdout):
@@ -159,7 +159,7 @@ def test_one_reason_for_all_who_ask(made, group):
 
 
 def test_check_hook_that_cannot_tell(made, group):
-    """The only member makes sure for ever that nothing runs here: the database does not know of it."""
+    """The only member never confirms that its controller is stopped. The database does not know this member."""
     _, member = made
     hook = member.hook["check"]
     member.hook["check"] = str(member.dir / "hook")
@@ -194,7 +194,7 @@ def test_init_where_rows_stay_on_their_node(cluster, group, option):
 
 @pytest.mark.parametrize("right", ["BINLOG ADMIN", ""])
 def test_what_is_printed_makes_all_of_it(cluster, group, right):
-    """By the client, on a server that has nothing of galera-lease. Only the last part wants a right that not everybody has."""
+    """Runs the printed SQL with the client on an empty server. Only the last part needs a special privilege."""
     server = cluster()
     member = on(group, server)
     server.query(f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'")
@@ -212,7 +212,7 @@ def test_what_is_printed_makes_all_of_it(cluster, group, right):
 
 
 def test_administrator_without_super(cluster, group):
-    """Who may not make triggers begins nothing that would stop half way. With no more than the rights that init names it makes all."""
+    """Without the right to create triggers, init changes nothing. With only the rights that it names, it creates everything."""
     server = cluster()
     member = on(group, server)
     for sql in (f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'", "GRANT ALL ON galera_lease.* TO dba@localhost WITH GRANT OPTION",

@@ -24,7 +24,7 @@ def test_three_at_once_elect_exactly_one(group):
     group.start()
     group.wait_leader(10)
     spans = wait_for("a controller", group.observer.spans, 5)
-    assert (spans[0][3] - begun) / 1e9 < 2 + 2  # the second two for a crowded machine
+    assert (spans[0][3] - begun) / 1e9 < 2 + 2  # 2 s extra for a busy machine
     time.sleep(1.5)
     assert len(group.observer.spans()) == 1
     assert sorted(m.role() for m in group.members) == ["follower", "follower", "leader"]
@@ -65,7 +65,7 @@ def test_sidecar_killed_is_fenced_and_resumes(three):
     wait_for("the resume", lambda: leader.role() == "leader", TTL)
     wait_for("its controller", lambda: epochs(three) == [1, 2], 3)
     assert "reason=resume" in leader.log_text()
-    # Nobody could tell the history when it happened.
+    # No sidecar was running to write the fence to the history when it happened.
     told = "SELECT what, reason, epoch FROM galera_lease.event WHERE lease = %s AND member = %s ORDER BY at, number"
     wait_for("the fence in the history", lambda: ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(told, (three.lease, leader.name)), 5)
 
@@ -91,7 +91,7 @@ def test_sidecar_frozen_past_its_deadline(three):
 
 
 def guardians(member):
-    """The numbers of its guardians that live."""
+    """The pids of the member's live guardians."""
     found = []
     for pid in pathlib.Path(f"/proc/{member.process.pid}/task/{member.process.pid}/children").read_text().split():
         with contextlib.suppress(OSError):
@@ -188,7 +188,7 @@ def hook_script(member, name, text):
 
 
 def test_a_part_of_the_fence_that_hangs(group):
-    """It comes first, and without its own share of the budget the part that stops the controller would never be reached."""
+    """The hanging script comes first. Without a budget per script, the script that stops the controller would never run."""
     for index in (1, 2):
         m = group.add(index)
         (m.dir / "fence.d").mkdir()
@@ -220,7 +220,7 @@ def test_demote_hangs_is_fenced_never_released_early(group):
 
 
 def test_step_down_that_loses_the_lease_says_so(group):
-    """The row is another's before the stop is confirmed: nobody is told that the lease was given back."""
+    """Another member takes the row before the stop is confirmed. The outcome must not say that the lease was released."""
     leader = group.add(1)
     leader.hook["demote"] = hook_script(leader, "demote", "[ \"$GALERA_LEASE_REASON\" = start ] || sleep 600\n")
     group.init().start()
@@ -290,8 +290,8 @@ def lives(pid):
 
 @pytest.mark.parametrize("cgroup", ("auto", "off"))
 def test_killed_with_its_guardian_during_a_slow_promote(group, cgroup):
-    """What the unfinished part had begun ends with them. What the parts before it have started is half a controller: the next start does not
-    lead on with it, but ends it before it does anything else (R9)."""
+    """The processes of the unfinished script die with the sidecar and guardian. Earlier scripts leave a half-started controller. The next sidecar does
+    not resume with it, but stops it first (R9)."""
     m = group.add(1, cgroup=cgroup)
     parts = m.dir / "promote.d"
     parts.mkdir()
@@ -337,7 +337,7 @@ def test_terminate_twice_changes_nothing(group):
         m.hook["demote"] = hook_script(m, "demote", f"sleep 0.5\nexec {m.hook['demote']}\n")
     group.init().start()
     leader = group.wait_leader(10)
-    for count in (1, 2):  # two that wait together would be one
+    for count in (1, 2):  # two pending signals would merge into one
         leader.signal(signal.SIGTERM)
         wait_for("the signal", lambda c=count: leader.log_text().count("event=signal") == c, 2)
     assert leader.process.wait(20) == 0

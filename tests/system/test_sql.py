@@ -9,7 +9,7 @@ from sidecars import ROOT, wait_for
 ROLES = ("reader", "operator", "sidecar", "controller")
 SIGNAL = 1644
 
-# What is tried as every role: statement, and who may. Everybody else must meet one of the errors named.
+# Each row has a statement and the roles that may run it. All other roles must get one of the listed errors.
 NO_TABLE, NO_COLUMN, NO_PROCEDURE = 1142, 1143, 1370
 MATRIX = [
     *[(f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
@@ -138,7 +138,7 @@ def test_an_operator_has_an_account_of_his_own(held):
 
 
 def test_history_of_an_eventful_day(held):
-    """More than one answer holds: the newest are shown, in their order."""
+    """There are more events than fit in one answer. The newest are shown, in order."""
     rows = ", ".join(f"('{held.lease}', {n}, 'm1', 'promoted', 'start {n}', UTC_TIMESTAMP(3) - INTERVAL {2000 - n} SECOND)" for n in range(1200))
     answer(held.root, f"INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) VALUES {rows}")
     done = held.members[0].cli("history", "--json")
@@ -286,7 +286,7 @@ def test_views_read_well(held, lab):
         ("m1", "held", 7, "10.0.0.1"),)
     answer(held.root, f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held.lease}'")
     assert answer(reader, f"SELECT leader, state, address FROM galera_lease.leader WHERE lease = '{held.lease}'") == ((None, "free", None),)
-    # Whoever still says leader without the lease is not called one.
+    # A member that reports "leader" without holding the lease is not shown as leader.
     assert answer(reader, "SELECT standing FROM galera_lease.controllers WHERE name = 'm1' AND "
                           f"lease = '{held.lease}'") == (("unclear",),)
 
@@ -326,7 +326,7 @@ FORGED = 'new" level=error event=lost kernel="'
 
 
 def test_history_holds_what_happened_and_who_asked(group):
-    """With real sidecars: the events are theirs. Who may ask writes a reason, and no fields into the log."""
+    """Real sidecars write the events. An operator's reason must not inject fields into the log."""
     for index in (1, 2):
         group.add(index)
     group.init().start()

@@ -65,7 +65,7 @@ def test_refused_unless_it_is_meant(group, plain):
     assert refused.returncode == 1
     assert refused.stderr == (f"galera-lease: unix:{plain.socket} is not a member of a Galera cluster (or wsrep_on is off): "
                               "nothing was changed; a single server needs standalone = true\n")
-    # Somebody says so, makes the schema, and takes it back.
+    # Set standalone, create the schema, then unset it.
     member.options["standalone"] = True
     member.write_config()
     done = member.cli("init")
@@ -93,8 +93,8 @@ def test_alone_it_leads(group, plain):
     group.wait_leader(15)
     assert member.log_text().count("event=standalone ") == 1
     assert "event=server " not in member.log_text()
-    wait_for("its word in the database", lambda: member.cli("list").returncode == 0, 5)  # bookkeeping comes behind the lease
-    # It dies and comes back as an old version: somebody leads again, and is told.
+    wait_for("its word in the database", lambda: member.cli("list").returncode == 0, 5)  # the member row is written after the lease
+    # The server dies and returns as an old version. The member leads again, with a warning.
     plain.stop(signal.SIGKILL)
     wait_for("the stop", lambda: member.role() not in ("leader", "promoting"), 15)
     plain.start("--version=10.11.8-MariaDB-0ubuntu0.24.04.1")

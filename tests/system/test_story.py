@@ -1,4 +1,4 @@
-"""What somebody reads the morning after: history, alarms and the log tell one story. And the break-glass release."""
+"""After an incident, history, alarms and log must agree. Also tests the emergency release."""
 import json
 import os
 import signal
@@ -31,7 +31,7 @@ def told(events, *story):
 
 
 def moment(events, member, what, **more):
-    """When it happened, by the member's own clock; a text that sorts."""
+    """The event's time by the member's clock, as sortable text."""
     return next(e["at"] for e in events if e.items() >= ({"member": member, "what": what} | more).items())
 
 
@@ -44,7 +44,7 @@ def alarms(group):
 
 
 def test_history_is_kept_for_its_days(group):
-    """The leader clears what is older, but no alarm that nobody has acknowledged."""
+    """The leader deletes older events, but keeps unacknowledged alarms."""
     member = group.add(1, history_days=7)
     group.init()
     node = group.lab.nodes[0]
@@ -71,7 +71,7 @@ def test_history_of_a_step_down(three):
          ("", "asked: step_down", "new disk"), (leader.name, "demoting", "step-down, asked by sidecar@"),
          (leader.name, "stopped", "step-down, asked by"), (leader.name, "released", "step-down"))
     told(events, (leader.name, "stopped", "step-down, asked by"), (leader.name, "answered: step_down", "done: the controller is stopped"))
-    # Whoever is quick has the lease before the one that gave it away hears that it did.
+    # A fast successor takes the lease before the old leader's release is confirmed.
     told(events, (leader.name, "leading", "free"), (other.name, "acquired", "free"), (other.name, "leading", "free"))
     assert moment(events, leader.name, "stopped", epoch=1) <= moment(events, other.name, "acquired", epoch=2)
     assert [e["epoch"] for e in events if e["what"] == "leading"] == [1, 2]
@@ -118,7 +118,7 @@ def test_row_deleted_while_leading(three):
     assert leader.cli("list").returncode == 3
     assert leader.cli("init", "--socket", str(three.lab.nodes[0].socket)).returncode == 0
     wait_for("the next leader", lambda: len(three.observer.spans()) == 2, 4 * TTL)
-    assert three.observer.spans()[-1][2] > 1  # above every memory
+    assert three.observer.spans()[-1][2] > 1  # above every remembered epoch
 
 
 def test_ttl_edited_while_leading_is_overwritten(three):
@@ -139,7 +139,7 @@ def test_counter_edited_while_leading_is_a_twin(three):
 
 
 def test_release_of_a_controller_that_a_person_stopped(three):
-    """The leader's host is gone in the middle of a long hold: nobody can confirm the stop but a person."""
+    """The leader's host dies during a long hold. Only an operator can confirm the stop."""
     leader = three.leader()
     assert leader.cli("hold", "--for", "10m", "--reason", "long upgrade").returncode == 0
     other = next(m for m in three.members if m is not leader)
@@ -163,7 +163,7 @@ def test_release_of_a_controller_that_a_person_stopped(three):
 
 @pytest.mark.parametrize("said_last", ["leader", "follower", "demoting"])
 def test_release_of_a_leader_whose_heartbeat_alone_is_lost(group, said_last):
-    """Among the members it looks gone, or as it was before it led; the lease says that it is not."""
+    """The member table shows the leader as gone, or in its earlier role. The lease row shows that it is alive."""
     leader = group.add(1)
     group.init().start().wait_leader(10)
     node = group.lab.nodes[0]
@@ -182,8 +182,8 @@ def test_release_of_a_leader_whose_heartbeat_alone_is_lost(group, said_last):
 
 
 def test_a_restart_after_an_outage_loses_no_history(group):
-    """No node takes writes until the leader has stopped in time. Then they do, and at once the sidecar is told to end: what it could not
-    tell so far stood between two tries."""
+    """No node takes writes until the leader has stopped. Then writes work again, and the sidecar is told to exit at once. At that moment its unsent
+    events are waiting for a retry."""
     leader = group.add(1)
     group.init().start()
     group.wait_leader(10)
@@ -202,6 +202,6 @@ def test_a_restart_after_an_outage_loses_no_history(group):
         read_only(0)
     begun = time.monotonic()
     assert leader.terminate() == 0
-    assert time.monotonic() - begun < 2 + 2  # the second two for a crowded machine
+    assert time.monotonic() - begun < 2 + 2  # 2 s extra for a busy machine
     told(history(leader), (leader.name, "demoting", "deadline"), (leader.name, "stopped", "deadline"))
     assert "event=history " not in leader.log_text()

@@ -1,8 +1,7 @@
-"""Every row of the fault table has teeth: with a named sabotage it must fail, and on what the sabotage breaks.
+"""Proves that each fault test can fail: with a named sabotage it must fail, and for the expected reason.
 
-A row is a test of this suite, run here as it is; only its sidecars are spoiled. What it then says, or else what the observer
-says, must hold the words beside it: a row that fails for another reason has not noticed.
-"""
+Each row is an unchanged test of this suite, with sabotaged sidecars. The test's failure message, or else the observer's, must contain the row's text.
+A test that fails for another reason has not noticed the sabotage."""
 import inspect
 import os
 import re
@@ -39,8 +38,8 @@ OVERLAP = "overlap of"
 ENDS = "the controller's end"
 LEADER = "a leader: not within"
 
-# Rows that a mutant of tests/mutants names as its driver are seen to notice there, and are not said again here.
-# row, what is spoiled (a sabotage, or a mutant, or one that only a second start is), what must be said, parameters of the row
+# Tests that a mutant in tests/mutants names as its driver are proven there, and are not repeated here.
+# Columns: test, what is broken (a sabotage, a mutant, or a mutant for the second start only), expected text, test parameters.
 ROWS = [
     (test_sidecar.test_three_at_once_elect_exactly_one, "r4-no-watch", "== 1", {}),
     (test_sidecar.test_follower_restart_disturbs_nobody, "restarted r4-no-watch", "a follower: not within", {}),
@@ -110,7 +109,7 @@ ROWS = [
 ]
 
 
-# What stands beside the fault table in those files: verbs, stories, and ways back to what was.
+# The tests in those files that are not fault tests: verbs, stories, and recovery.
 BESIDE = {"test_history_is_kept_for_its_days", "test_a_part_of_the_fence_that_hangs", "test_a_restart_after_an_outage_loses_no_history", "test_back_to_the_first_endpoint",
           "test_claim_whose_answer_is_lost", "test_history_of_a_step_down", "test_hold_survives_a_cluster_that_is_away",
           "test_release_of_a_controller_that_a_person_stopped", "test_told_to_end_during_a_hold_with_the_database_away",

@@ -1,4 +1,4 @@
-"""What people write in their own language: the same bytes from the command line to the database, and to all who read it."""
+"""Non-ASCII text keeps its bytes from the command line to the database and to all readers."""
 import json
 
 from sidecars import wait_for

@@ -101,7 +101,7 @@ def test_refused_and_the_next_endpoint_serves(certified, group, spoil, words):
 
 @pytest.mark.deep
 def test_a_connector_that_goes_on_in_clear(certified, group):
-    """Whatever it was asked for: then the look at the cipher is the only protection."""
+    """The connector falls back to plain text despite its options. The cipher check is then the only protection."""
     bad, good = certified.nodes[1:]
     member = follow_n2_then_n3(group)
     member.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libtls_fallback.so")}

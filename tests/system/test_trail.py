@@ -1,4 +1,4 @@
-"""What a sidecar did is there when it is asked for: recorded, kept in memory for the day of a failed assertion, and replayed."""
+"""A sidecar's trace: written to a file, kept in memory for a failed assertion, and replayed."""
 import json
 import pathlib
 import re
@@ -18,7 +18,7 @@ def replay(binary, *args):
 
 
 def aborted(group, leader):
-    """The leader has stopped on an assertion: fenced at once, and its memory is in run_dir, for its owner only."""
+    """The leader aborted on an assertion. Its controller was fenced at once, and its trace is in run_dir, readable only by the owner."""
     assert leader.process.wait(15) == -signal.SIGABRT
     died = time.monotonic()
     wait_for("the fence", lambda: re.search("level=warning event=fence ", leader.log_text()), 5)
@@ -48,14 +48,14 @@ def test_an_assertion_fences_and_leaves_what_led_to_it(group):
     switch.unlink()
     leader.start()
     group.wait_leader(15)
-    # It goes on in the same recording.
+    # The restarted sidecar appends to the same trace.
     leader.terminate()
     said = json.loads(replay(BINARY, "--json", leader.trace)[1])
     assert said["result"] == "as-recorded" and said["runs"] == 2 and said["runs_cut_short"] == 1, said
 
 
 def test_a_loop_that_stalls_is_seen(group):
-    """The control of what every test asks of its sidecars (conftest.py): here one does what none may."""
+    """The control for the stall check in conftest.py: this sidecar blocks its loop on purpose."""
     slow = group.add(1)
     switch = slow.dir / "slow-entropy"
     slow.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libnoentropy.so"), "SLOWENTROPY": str(switch)}
@@ -87,7 +87,7 @@ def test_a_core_that_finds_itself_wrong_can_be_replayed(group):
     dump = aborted(group, leader)
     last = dump.read_text().splitlines()[-2:]
     assert last[1].startswith("assert in_step file=invariant.c line=") and not last[0].startswith(" "), last
-    # The core that did it does it again; the one without the mistake is another one, and says so.
+    # The faulty core reproduces the failure. The correct build reports that another core wrote the trace.
     assert replay(leader.binary, dump)[0] == 0
     code, out, err = replay(BINARY, dump)
     assert code == 2 and "with another core" in err, out + err

@@ -7,7 +7,7 @@ from sidecars import LIBEXEC, wait_for
 
 
 def test_helpers_are_replaced_while_it_leads(group):
-    """The old ones go on until the sidecar is started again: what guards the controller comes from one build."""
+    """The old helpers stay in use until the sidecar restarts, so sidecar and helpers always come from one build."""
     m = group.add(1, restarts=1)
     libexec = m.dir / "libexec"
     libexec.mkdir()

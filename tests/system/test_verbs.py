@@ -19,7 +19,7 @@ def verbs_of_the_program():
     return {line[2:13].strip() for line in text.splitlines() if line.startswith("  ") and line[2] != " "}
 
 
-# What is added to each verb that it may do its work. Those that are not asked of a cluster without a leader are named below.
+# The arguments that each verb needs. The verbs that are skipped on a cluster without a leader are listed below.
 VERBS = {
     "run": ["--check-config"],
     "init": [],
@@ -34,7 +34,7 @@ VERBS = {
     "alarm ack": ["--reason", "test"],
     "release": ["--i-stopped-it", "--reason", "test"],
     "forget": ["--member", "m9"],
-    "replay": None,  # of a recording, without a configuration: see tests/unit/test_replay.py
+    "replay": None,  # takes a trace, and no configuration: see tests/unit/test_replay.py
     "version": None,
 }
 OFFLINE = ("run", "replay", "version")  # need no database
@@ -58,15 +58,15 @@ def call(member, verb, *more):
 
 
 def test_every_verb_answers_in_json(three):
-    """In an order in which each has something to do."""
+    """The verbs run in an order that gives each of them work to do."""
     leader = three.leader()
     follower, other = (m for m in three.members if m is not leader)
-    wait_for("the leader in the list", lambda: follower.cli("list").returncode == OK, 5)  # bookkeeping comes behind the lease
+    wait_for("the leader in the list", lambda: follower.cli("list").returncode == OK, 5)  # the member row is written after the lease
     for verb in ("version", "run", "list", "status", "history"):
         code, answer, said, _ = call(follower, verb)
         assert code == OK and answer, (verb, code, said)
     code, answer, said, _ = call(follower, "check")
-    assert (code, answer["exit"]) == (1, 1), answer  # endpoints are spoken to in clear
+    assert (code, answer["exit"]) == (1, 1), answer  # the endpoints use no TLS
     code, answer, said, _ = call(leader, "init", "--socket", str(leader.node.socket))
     assert code == OK and answer["lease"] == three.lease, said
     code, answer, said, _ = call(other, "hold")
@@ -158,7 +158,7 @@ def test_nobody_knows_whether_the_request_was_written(three):
 @pytest.mark.deep
 @pytest.mark.parametrize("endpoints", [1, 2])
 def test_the_node_that_was_asked_dies_before_the_outcome(group, endpoints):
-    """Another endpoint knows it as well; without one nobody may take it for a failure, because it goes on."""
+    """Another endpoint can report the outcome. Without one, the verb must not report a failure, because the request continues."""
     leader, other = group.add(1), group.add(2)
     leader.hook["demote"] = hook_script(leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
     other.endpoints = [f"unix:{m.node.socket}" for m in (other, leader)][:endpoints]
@@ -179,7 +179,7 @@ def test_the_node_that_was_asked_dies_before_the_outcome(group, endpoints):
 
 
 def test_the_node_that_was_asked_falls_silent_before_the_outcome(group, lab):
-    """It resets nothing, and says nothing: its connection alone would take all of the time limit."""
+    """The node neither resets the connection nor answers. Waiting only for this node would use up the time limit."""
     leader, asked = group.add(1), group.add(2)
     leader.endpoints = [f"unix:{leader.node.socket}", f"{lab.nodes[2].address}:3306"]
     leader.hook["demote"] = hook_script(leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
@@ -203,7 +203,7 @@ def test_the_node_that_was_asked_falls_silent_before_the_outcome(group, lab):
 
 @pytest.mark.parametrize("catches_up", [True, False])
 def test_release_through_a_node_that_lags(group, lab, catches_up):
-    """There the leader looks gone, row and members alike, while it renews through another node."""
+    """On the lagging node, the lease row and the member table show the leader as gone. But it renews through another node."""
     leader, other = group.add(1), group.add(2)
     leader.endpoints = [f"unix:{leader.node.socket}", f"{lab.nodes[2].address}:3306"]
     other.endpoints = [f"unix:{other.node.socket}"]
@@ -246,7 +246,7 @@ WHY = {
 
 
 def test_status_says_why_it_does_not_lead(group):
-    """In one sentence, in every role that lasts long enough to be asked."""
+    """status gives one sentence, in every role that lasts long enough to query."""
     one = group.add(1, promote_budget="10s")
     hook = one.dir / "slow"
     hook.write_text('#!/bin/sh\nwhile [ -e "$GALERA_LEASE_STATEDIR/slow" ]; do sleep 0.05; done\n'
@@ -260,7 +260,7 @@ def test_status_says_why_it_does_not_lead(group):
 
     def asked(member, role):
         code, answer, said, _ = call(member, "status")
-        # Before it has written down how it is, the database is asked, which may know of it already.
+        # Until the sidecar has written its status file, status asks the database, which may already know the member.
         return answer if answer and answer.get("role") == role and answer["source"] == "sidecar" else None
 
     one.start()
@@ -292,7 +292,7 @@ def test_status_says_why_it_does_not_lead(group):
 # ---- many that are gone
 
 def test_hosts_of_long_ago_do_not_hide_those_that_live(group):
-    """Rows of members stay. Hosts that came and went under new names must not crowd out the living: from the list, nor from each other."""
+    """Member rows are kept. Rows of departed hosts must not hide live members from the list or from each other."""
     for index in (1, 2):
         group.add(index)
     group.init()
@@ -316,7 +316,7 @@ def test_hosts_of_long_ago_do_not_hide_those_that_live(group):
 
 @pytest.mark.deep
 def test_watch_goes_on_when_an_endpoint_is_lost(three):
-    """Blocks, as the output is no terminal. The first endpoint goes away and comes back; Ctrl-C ends it."""
+    """The output is not a terminal, so it is printed in blocks. The first endpoint fails and returns. Ctrl-C ends the watch."""
     member = three.leader()
     follower = next(m for m in three.members if m is not member)
     follower.endpoints = [f"unix:{follower.node.socket}", f"unix:{member.node.socket}"]

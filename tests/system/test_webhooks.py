@@ -39,7 +39,7 @@ def bodies(end, path):
 
 
 def test_what_arrives(group, far_ends):
-    """In order, without a gap, signed; each hears what it asked for; the last words too."""
+    """Notices arrive in order, complete and signed. Each receiver gets the events that it selected, including those of the shutdown."""
     m = group.add(1)
     end = FarEnd(group.dir, m.node)
     far_ends.append(end)
@@ -86,7 +86,7 @@ def test_alarms_arrive(group, far_ends):
     other.options |= {"priority": 0, "webhooks": webhooks(hook(end.url("/ok"), events=("alarm",)))}
     group.init().start()
     assert group.wait_leader(15) is m
-    wait_for("a follower", lambda: other.role() == "follower", 10)  # one that still boots stops it without a word
+    wait_for("a follower", lambda: other.role() == "follower", 10)  # a booting member would stop the rogue silently
     rogue = subprocess.Popen(["sleep", "60"], env=os.environ | {
         "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_NAME": group.lease, "GALERA_LEASE_MEMBER": other.name})
     wait_for("the alarm", lambda: [(b["event"], b["alarm"], b["number"]) for b in bodies(end, "/ok")] == [("rogue", True, 1)], 10)
@@ -94,7 +94,7 @@ def test_alarms_arrive(group, far_ends):
 
 
 def test_receivers_that_fail(group, far_ends):
-    """Each in its own way, all at once: what may get better is tried again, what won't is given up, and the lease goes on."""
+    """Several receivers fail in different ways. Temporary failures are retried, permanent failures are not, and the lease is unaffected."""
     m = group.add(1)
     authority = Authority(group.dir / "ca")
     stranger = Authority(group.dir / "stranger", "stranger")
@@ -126,5 +126,5 @@ def test_receivers_that_fail(group, far_ends):
     assert "webhook3:   0 delivered, 1 failed, 0 dropped, 0 waiting: it answered 410" in m.cli("status").stdout
     assert m.log_text().count("event=notice-lost") == 4
     start = time.monotonic()
-    assert m.terminate() == 0  # nobody waits for the one that hangs
+    assert m.terminate() == 0  # the sidecar does not wait for the hanging receiver
     assert time.monotonic() - start < 5

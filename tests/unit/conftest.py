@@ -3,5 +3,5 @@ import pytest
 
 @pytest.fixture
 def folder(tmp_path):
-    """Below folders that nobody else may write: pytest's own lie in /tmp, which is root's and sticky."""
+    """A folder whose parents other users cannot change. pytest's folders are in /tmp, which is sticky and owned by root."""
     return tmp_path

@@ -1,7 +1,6 @@
-"""What the tables of bad input share: a configuration to spoil, and how --check-config answers it.
+"""Helpers for the bad-input tests: a valid configuration to modify, and a call of --check-config.
 
-They run as root: some rows need files of somebody else.
-"""
+The tests run as root, because some cases need files of another user."""
 import os
 
 from program import ROOT, run

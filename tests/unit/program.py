@@ -7,8 +7,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build"))
 BINARY = BUILD / "sidecar/cli/galera-lease"
 
-# Under AddressSanitizer looking for leaks takes longer than all the rest of a program that says no and ends; the tests of the parser and
-# of each verb's code, and the fuzzer, look for them.
+# With AddressSanitizer, the leak check takes longer than a run that only reports an error. The parser tests, the verb tests and the fuzzer check for
+# leaks instead.
 os.environ["ASAN_OPTIONS"] = f'{os.environ.get("ASAN_OPTIONS", "")}:detect_leaks=0'
 
 # Everything that must be there, on line 1; what a test adds begins on line 2.

@@ -1,4 +1,4 @@
-"""The start of a sidecar: what it knows from before. No database answers; that is no hindrance."""
+"""Tests what a starting sidecar remembers from its previous run. These tests need no database."""
 import os
 import re
 import subprocess
@@ -24,7 +24,7 @@ def write_state(path):
 
 
 def test_held_up_between_the_state_file_and_the_core(tmp_path):
-    """The stored deadline comes no later for it (R1, R7): what remained of it when it was read has run out meanwhile."""
+    """A delay at the start must not extend the stored deadline (R1, R7). The remaining time runs out during the delay."""
     for folder in ("state", "run"):
         (tmp_path / folder).mkdir()
     os.mkfifo(tmp_path / "run/incarnation")  # read after the state file: nobody writes, so the start waits here
@@ -53,7 +53,7 @@ def test_held_up_between_the_state_file_and_the_core(tmp_path):
 
 
 def handed_over(folder, wrapper=()):
-    """What a start was told of the incarnation before it."""
+    """The previous incarnation, as a starting sidecar sees it."""
     trace = folder / "trace"
     trace.unlink(missing_ok=True)
     process = subprocess.Popen([*wrapper, BINARY, "run", "--config", str(folder / "conf"), "--trace", str(trace)], stdin=subprocess.DEVNULL,
@@ -70,7 +70,7 @@ def handed_over(folder, wrapper=()):
 
 
 def test_the_name_of_another_boot_is_not_taken_over(tmp_path):
-    """A run_dir that outlives the boot is in the image of its disk, and a clone must not take the name of the living original (R10)."""
+    """A persistent run_dir is part of the disk image. A clone must not take the name of the running original (R10)."""
     (tmp_path / "conf").write_text(GOOD + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
                                    f'libexec_dir = "{BUILD}/sidecar/guardian";\n')
     (tmp_path / "boot").write_text("01234567-89ab-cdef-0123-456789abcdef\n")

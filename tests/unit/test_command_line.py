@@ -5,7 +5,7 @@ import pytest
 from program import GOOD, run
 
 HELD = ("--reason", "x")
-VERBS = {  # verb: what makes its command line whole, but for --config
+VERBS = {  # verb: its required arguments, except --config
     "run": ("--check-config",), "enable": ("--dry-run",), "disable": ("--dry-run",), "init": ("--print-sql",),
     "list": (), "status": (), "step-down": (), "switchover": (),
     "hold": ("--for", "10m", *HELD), "unhold": (), "history": (), "alarm ack": HELD, "release": ("--i-stopped-it", *HELD),
@@ -90,7 +90,7 @@ def test_times_without_a_unit_that_is_known(verb, option, time, right):
 @pytest.mark.parametrize("verb, option, time", [("hold", "--for", "1h30m"), ("hold", "--for", "1d"), ("history", "--since", "7d12h"),
                                                 ("list", "--timeout", "1m30s")])
 def test_times_as_people_write_them(verb, option, time):
-    """They are taken: what is missing is the configuration."""
+    """These times are accepted. The only error is the missing configuration."""
     code, _, err = run(verb, "--lease", "no-such-lease", option, time, *(HELD if verb == "hold" else ()))
     assert (code, err) == (2, "/etc/galera-lease/no-such-lease.conf: cannot be read\n")
 
@@ -108,7 +108,7 @@ def test_a_verb_that_is_nearly_one(word):
 
 
 def test_help_fits_a_screen():
-    """With the next prompt below it."""
+    """The help and the next prompt must fit together."""
     lines = run("--help")[1].splitlines()
     assert len(lines) <= 23 and max(map(len, lines)) <= 80
     assert run() == (2, "", "\n".join(lines) + "\n")
@@ -160,7 +160,7 @@ def test_no_words_at_all():
 
 
 def test_account_host_without_a_password(folder):
-    """It was passed over in silence: an account that only a socket can prove has no other host."""
+    """The option used to be ignored silently. An account with socket authentication cannot have another host."""
     path = folder / "x.conf"
     path.write_text(GOOD)
     assert run("init", "--config", str(path), "--account-host", "10.0.0.%", "--print-sql") == (
@@ -168,7 +168,7 @@ def test_account_host_without_a_password(folder):
 
 
 def test_a_reason_is_not_cut(folder):
-    """Kept whole or refused before anything is asked: what the history says is what was given."""
+    """A reason is stored in full, or refused before the request is sent. So the history has exactly the given text."""
     path = folder / "x.conf"
     path.write_text(GOOD)
     long = "x" * 256

@@ -1,4 +1,4 @@
-"""What a configuration names on this host: hooks, passwords, certificates. Each as it may lie there, and what is said of it."""
+"""Tests the files that a configuration names (hooks, passwords, certificates): each possible state, and its message."""
 import os
 
 import pytest

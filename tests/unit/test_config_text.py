@@ -1,4 +1,4 @@
-"""The text of a configuration, in tables: what is given, the exact words it is answered with, and the exact exit code."""
+"""Tables of configuration texts, each with its exact messages and exit code."""
 import re
 
 import pytest

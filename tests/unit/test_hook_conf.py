@@ -1,8 +1,7 @@
-"""The shipped hooks and their configuration files as people save them: the result of the clean file, or what is wrong with it.
+"""Tests the shipped hooks with configuration files as editors save them. Each file must work like the clean file, or give a clear error.
 
-ip, arping and mariadb are played by scripts that keep an address, or a server's scheduler, in a file. The controller of the hook
-process is a real one that writes down how it was called.
-"""
+Scripts replace ip, arping and mariadb, and keep the address or the scheduler's state in a file. The hook `process` starts a real controller, which
+logs how it was called."""
 import pathlib
 import subprocess
 import time
@@ -78,7 +77,7 @@ class Host:
         return done.returncode, done.stdout.replace(str(self.conf), "CONF").replace(str(self.dir), "DIR")
 
     def runs(self):
-        """What promote brings up is there."""
+        """Whether the resource that promote starts is up."""
         if self.name == "process":
             return self.controller_runs()
         return "10.0.0.100/24" in self.addresses.read_text() if self.name == "floating-ip" else self.server.read_text() == "ON 0\n"
@@ -121,7 +120,7 @@ def each(fixture, cases):
 
 
 def cases_of(forms, for_each_hook):
-    """All hooks read with the same lines (tests/lint/check-hooks), so for most forms one of them is enough."""
+    """All hooks share the code that reads the file (tests/lint/check-hooks), so one hook is enough for most forms."""
     return [(hook, form) for form in forms for hook in (GOOD if form in for_each_hook else ["floating-ip"])]
 
 
@@ -264,7 +263,7 @@ def test_never_stopped_and_nothing_started(spoilt):
 
 @each("spoilt", [case for case in SPOILT if case[1] in ["missing", "misspelt", "a_folder", "quote_not_closed", "unset_variable", "exits"]])
 def test_spoilt_on_the_leader(spoilt):
-    """What promote wrote down is enough to see and to stop what it started; and then the lease can be given back."""
+    """The state that promote stored is enough to find and stop the controller. Then the lease can be released."""
     stop, shell = ("fence", BASH) if spoilt.name == "event-scheduler" else ("demote", DASH)
     words = spoilt.words if spoilt.name != "process" else ""  # it needs no configuration for that
     spoilt.conf.write_text(spoilt.good)
@@ -315,7 +314,7 @@ COMMANDS = {
     "env_and_no_quotes": b"COMMAND=env HOME=/tmp DIR/controller --in foreground\n",
     "variables_and_no_quotes": b"A=DIR B=foreground\nCOMMAND=$A/controller --in ${B}\n",
     "crlf_and_no_quotes": b"COMMAND=DIR/controller --in foreground\r\nLOG=/dev/null\r\n",
-    # What the shell takes is taken as the shell does.
+    # Valid shell syntax has the same meaning as in the shell.
     "two_on_a_line": b'LOG=/nowhere/log\nCOMMAND=DIR/controller\\ --in\\ foreground LOG="DIR/own log"\n',
     "a_default": b"COMMAND=${CMD:-DIR/controller --in foreground}\n",
     "a_substitution": b"COMMAND=\"DIR/controller $(echo \"--in foreground\")\"; LOG=/dev/null\n",
@@ -333,7 +332,7 @@ def test_commands(tmp_path, form):
 
 
 def test_why_a_controller_ended(tmp_path):
-    """What it printed last stands in the sidecar's log: once, and not when a hook has stopped it."""
+    """The controller's last output appears once in the sidecar's log, unless a hook stopped the controller."""
     for host in a_host(tmp_path, "process"):
         host.conf.write_text("COMMAND=\"sh -c 'echo one; echo the password is wrong; exit 1'\"\n")
         assert host.run("promote") == (0, "")
@@ -402,7 +401,7 @@ def test_another_login_that_does_not_work(events):
 
 
 def test_another_server_while_it_leads(events):
-    """Both count until it has ended on the first."""
+    """Both servers count until the scheduler has stopped on the first."""
     second = events.dir / "second.sock"
     second.write_text("OFF 0\n")
     assert events.run("promote") == (0, "")
@@ -414,7 +413,7 @@ def test_another_server_while_it_leads(events):
     assert events.run("check") == (STOPPED, "")
     assert events.run("promote") == (0, "") and second.read_text() == "ON 0\n"
     assert events.run("fence") == (0, "") and second.read_text() == "OFF 0\n"
-    events.server.write_text("ON 0\n")  # somebody else's by now
+    events.server.write_text("ON 0\n")  # this server is no longer ours
     second.unlink()
     assert events.run("check") == (STOPPED, "")
 

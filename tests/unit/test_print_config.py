@@ -1,4 +1,4 @@
-"""run --print-config: values, where they come from, and an arithmetic that is true."""
+"""run --print-config prints the values, their sources, and correct formulas."""
 import json
 import random
 import re
@@ -78,7 +78,7 @@ def exact(text):
 
 
 def test_the_arithmetic_is_true(config):
-    """Every formula gives the value beside it, every rule holds exactly when its formula does, and one that does not refuses."""
+    """Each formula gives the printed value. A rule holds exactly when its formula does, and a broken rule makes the configuration invalid."""
     seed = 20
     dice = random.Random(seed)
     refused = allowed = 0

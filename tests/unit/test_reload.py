@@ -1,4 +1,4 @@
-"""SIGHUP: what a running sidecar takes of its changed configuration, what it refuses, and what people are told of it."""
+"""SIGHUP: which changed options a running sidecar applies, which it refuses, and what it reports."""
 import json
 import os
 import re
@@ -15,7 +15,7 @@ RELOADABLE = {"address": '"there"', "check_failures": "4", "restarts": "1", "res
 
 
 class Running:
-    """No database answers; that is no hindrance."""
+    """A running sidecar. It needs no database."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -76,7 +76,7 @@ def test_what_may_change_changes(running):
     assert lines[-1] == "level=info event=reload file=FILE taken=12 waiting=0"
     running.wait(lambda: running.status()["reload"]["at"] > 0)
     assert any(line.startswith("reloaded:   20") for line in told(running))
-    # The same again is nothing new, and debug shows that the level counts.
+    # The same values change nothing. The debug line shows that the new log level applies.
     assert running.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items())) == [
         "level=info event=reload file=FILE taken=0 waiting=0"]
     # What is taken out of the file goes back to its default.
@@ -108,7 +108,7 @@ def test_mistakes_change_nothing(running):
 
 
 def test_a_backup_beside_a_hook(running):
-    """The folder was good when the sidecar started, and somebody edited a hook since."""
+    """The folder was valid when the sidecar started, and a hook was edited later."""
     hooks = running.folder / "hooks"
     hooks.mkdir()
     for name in ("10-hook", "10-hook~"):
@@ -136,12 +136,12 @@ def test_what_cannot_change_waits(running):
 
 
 def test_a_file_that_is_slow_to_come(running):
-    """One reading at a time; asked for meanwhile, it is read once more, for the file may have changed behind the reader."""
+    """Only one reload runs at a time. A SIGHUP during a reload causes another one, because the file may have changed meanwhile."""
     slow = running.folder / "slow"
     os.mkfifo(slow)
     running.write(f'priority = 7;\n@include "{slow}"\n')
     running.process.send_signal(signal.SIGHUP)
-    time.sleep(0.3)  # it waits for somebody who writes
+    time.sleep(0.3)  # the reader waits for a writer
     running.write("priority = 8;\n")
     running.process.send_signal(signal.SIGHUP)
     time.sleep(0.1)

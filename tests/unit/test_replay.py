@@ -38,7 +38,7 @@ class Sidecar:
 
 @pytest.fixture
 def recording(tmp_path):
-    """What a sidecar recorded that found its controller stopped, and no database."""
+    """The trace of a sidecar that found its controller stopped, and no database."""
     for parent in (tmp_path, *tmp_path.parents):
         if str(parent).startswith("/tmp/"):
             parent.chmod(0o755)
@@ -52,7 +52,7 @@ def recording(tmp_path):
 
 
 def edit(sidecar, old, new):
-    """The first time that it stands there; the number of that line."""
+    """Replaces the first occurrence, and returns its line number."""
     text = sidecar.trace.read_text()
     assert old in text
     sidecar.trace.write_text(text.replace(old, new, 1))

@@ -1,4 +1,4 @@
-"""Each kind of file as editors, Windows and spreadsheets save it: the result of the clean one, or the cause with file and line."""
+"""Each kind of file as editors, Windows and spreadsheets save it. It must work like the clean file, or give an error with file and line."""
 import json
 import pathlib
 import subprocess
@@ -33,7 +33,7 @@ TAKEN = {
 
 
 def values(path):
-    """What the configuration comes to; not where it stood."""
+    """The effective values, without their source locations."""
     code, out, err = run("run", "--print-config", "--json", "--config", str(path))
     assert (code, err) == (0, ""), err
     return {option["name"]: option["value"] for option in json.loads(out)["options"]}
@@ -146,7 +146,7 @@ def test_what_may_be_meant_so(folder, form):
 
 
 def test_includes(folder):
-    """Relative to the file in which it stands, at any depth; the working folder only where there is none."""
+    """A path is relative to the including file, at any depth. The working folder is only the fallback."""
     inner = folder / "conf/inner"
     inner.mkdir(parents=True)
     (folder / "conf/x.conf").write_text(GOOD + '@include "inner/a.conf"\npriority = 2000;\n')
@@ -360,7 +360,7 @@ CONFS = {
 
 @pytest.mark.parametrize("form", CONFS)
 def test_configurations_of_hooks(folder, form):
-    """Asked once, though the hook is all four; in a folder beside one that reads nothing and one that is a backup."""
+    """The hook is asked once, although it serves as all four hooks. Its folder also has a script without a configuration, and a backup."""
     data, code, said = CONFS[form]
     if data is not None:
         (folder / "process.conf").write_bytes(data)

@@ -1,4 +1,4 @@
-"""What keeps a sidecar from starting, or its guardian from staying: said once, with the path and what to do."""
+"""Problems that stop a sidecar from starting, or its guardian from running. Each is reported once, with the path and a hint."""
 import os
 import re
 import shutil
@@ -13,7 +13,7 @@ GUARDIAN, LAUNCHER = "galera-lease-guardian", "galera-lease-launch"
 
 @pytest.fixture
 def sidecar(tmp_path):
-    """(configuration, libexec_dir with both helpers in it). No database answers; that is no hindrance."""
+    """(configuration, libexec_dir with both helpers). No database is needed."""
     libexec = tmp_path / "libexec"
     libexec.mkdir()
     for name in (GUARDIAN, LAUNCHER):
@@ -34,7 +34,7 @@ def small_run_dir(sidecar):
 
 
 def refused(config):
-    """What it logs, without times, when it does not start for a mistake of the configuration."""
+    """The log, without times, of a sidecar that refuses to start because of a configuration error."""
     done = subprocess.run([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20)
     assert done.returncode == 2, done.stderr
     return [re.sub(r"^ts=\S+ ", "", line) for line in done.stderr.splitlines() if "level=error" in line]
@@ -81,7 +81,7 @@ def test_guardian_that_does_not_stay(sidecar, text, says):
 
 
 def test_a_full_run_dir_is_no_hanging_sidecar(sidecar, small_run_dir):
-    """What a controller prints may fill it: the log, status and check say that, and nobody advises to restart one that may lead."""
+    """Controller output can fill run_dir. Log, status and check report that, and do not advise restarting a sidecar that may be the leader."""
     config, folder = sidecar[0], small_run_dir
     config.write_text(config.read_text() + 'ttl = "6s";\n')
     process = subprocess.Popen([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
@@ -107,7 +107,7 @@ def test_a_full_run_dir_is_no_hanging_sidecar(sidecar, small_run_dir):
 
 
 def test_a_run_dir_that_is_full_at_the_start(sidecar, small_run_dir):
-    """It costs a warning, not the member."""
+    """The sidecar warns, and still starts."""
     with open(small_run_dir / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
         while True:
             log.write(b"x" * 4096)
@@ -120,7 +120,7 @@ def test_a_run_dir_that_is_full_at_the_start(sidecar, small_run_dir):
 
 
 def test_history_that_no_database_took_is_counted_at_the_end(sidecar):
-    """And nobody waits for a database that is away."""
+    """The sidecar exits without waiting for the unreachable database."""
     process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
     for line in process.stderr:
         if "event=stopped " in line:
@@ -134,7 +134,7 @@ def test_history_that_no_database_took_is_counted_at_the_end(sidecar):
 
 
 def test_a_recording_replaces_nothing_that_is_none(sidecar):
-    """FILE.1, too, is where a trace goes: what stands there is looked at before anything is written."""
+    """A trace also uses FILE.1, so that file is checked too before anything is written."""
     config, folder = sidecar[0], sidecar[0].parent
     (folder / "trace.1").write_text("of somebody\n")
     done = run("run", "--config", str(config), "--trace", str(folder / "trace"))
@@ -143,7 +143,7 @@ def test_a_recording_replaces_nothing_that_is_none(sidecar):
 
 
 def test_a_disk_that_takes_no_recording_keeps_nobody_from_leading(sidecar):
-    """A wrong path is a mistake, and nothing starts; a full disk is none."""
+    """A wrong path is an error, and the sidecar does not start. A full disk does not prevent the start."""
     config, folder = sidecar[0], sidecar[0].parent / "full"
     assert run("run", "--config", str(config), "--trace", str(folder / "trace"))[0] == 2
     folder.mkdir()
@@ -164,11 +164,11 @@ def test_a_disk_that_takes_no_recording_keeps_nobody_from_leading(sidecar):
 
 
 def test_the_end_runs_no_exit_handlers(sidecar):
-    """A thread that hangs in a question is left behind, and nothing may be taken apart under it."""
+    """A hanging thread is left running, so exit handlers must not free what it uses."""
     environment = os.environ | {"LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so"),
                                 "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
     done = subprocess.run([BINARY, "version"], capture_output=True, text=True, env=environment, timeout=20)
-    assert "exit handlers run" in done.stderr  # of a verb: else this could see nothing
+    assert "exit handlers run" in done.stderr  # the control: a verb does run exit handlers
     process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
                                env=environment)
     said = ""

@@ -1,4 +1,4 @@
-"""The cluster of the system suite and a member on it; the one that leads lives in a guest with a watchdog."""
+"""The system suite's cluster with one member. The leader runs in a guest with a watchdog."""
 import importlib.util
 import pathlib
 

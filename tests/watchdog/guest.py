@@ -35,7 +35,7 @@ while :; do ash </dev/ttyS0 >/dev/ttyS0 2>&1; done
 
 
 def fetch_kernel():
-    """Debian's own, once: the host's may lack the driver, and cannot be read from a container."""
+    """Downloads Debian's kernel once. The host's kernel may lack the driver, and a container cannot read it."""
     KERNEL.parent.mkdir(exist_ok=True)
     with open(KERNEL.with_suffix(".lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # two workers want it
@@ -153,7 +153,7 @@ class Guest:
         return self.console.partition(begin)[2].partition(end)[0].replace("\r", "").strip()
 
     def was_reset(self):
-        """When, by time.monotonic(); None: it was not."""
+        """The time of the reset, by time.monotonic(). None if there was no reset."""
         return self.events.get("WATCHDOG")
 
     def end(self):

@@ -60,7 +60,7 @@ class Member:
         return self.wait("a leader", lambda s: s["role"] == "leader" and not s["starting"] and s["watchdog"]["armed"] == armed)
 
     def signal_both(self, name):
-        """Frozen first: neither may act on the end of the other."""
+        """Freezes both processes first, so that neither reacts to the other's death."""
         both = f"{self.pid} {self.status()['guardian_pid']}"
         return f"kill -STOP {both}; kill -{name} {both}"
 
@@ -142,7 +142,7 @@ def test_no_orderly_end_is_a_reset(member, guest):
 
 
 def test_controller_in_the_hands_of_the_kernel(member, guest, group):
-    """Its disk takes no writes any more: not even SIGKILL ends it. Then the database is lost."""
+    """The controller hangs in a disk write, so even SIGKILL cannot end it. Then the database is lost."""
     guest.boot()
     guest.run("dd if=/dev/zero of=/disk bs=1M count=8; mke2fs -F /disk; mount -o loop /disk /data")
     member.start().leads()
@@ -176,7 +176,7 @@ def test_devices_then_both_are_frozen(member, guest, group):
     member.leads()
     assert "fault" not in member.metrics()
 
-    # It goes away under a leader.
+    # The device disappears while the member leads.
     guest.run(f"cd {DRIVER}; echo 0000:* >unbind; cd /")
     gone = time.monotonic()
     member.wait("a step-down", lambda s: s["role"] == "follower")
@@ -185,7 +185,7 @@ def test_devices_then_both_are_frozen(member, guest, group):
     time.sleep(max(0, gone + TTL_S - time.monotonic()))
     assert not guest.was_reset()
 
-    # It comes back, and does its work.
+    # The device returns, and resets the guest.
     guest.run("rmmod i6300esb; insmod /modules/i6300esb.ko")
     member.leads()
     guest.type(member.signal_both("STOP"))
