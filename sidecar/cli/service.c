@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proc/unit.h"
+#include "controller/unit.h"
 #include "util/fsio.h"
 
 #define DROP_IN_MAX 2048

@@ -34,7 +34,7 @@ void service_spare_no_more(const struct config *config);
 bool service_unit(const char *given, char *buf, size_t size);
 
 /*
- * The drop-in keeps the unit stopped while this member does not lead (proc/unit.h). So it is installed first
+ * The drop-in keeps the unit stopped while this member does not lead (controller/unit.h). So it is installed first
  * and removed last. Both return CLI_OK or CLI_FAILED.
  */
 int service_take(const struct cli_options *options, const struct config *config, const char *unit);

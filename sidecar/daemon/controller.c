@@ -9,7 +9,7 @@
 
 #include "proc/cgroup.h"
 #include "proc/kill.h"
-#include "proc/unit.h"
+#include "controller/unit.h"
 #include "util/log.h"
 
 #define MINUTE_NS UINT64_C(60000000000)

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Tracks what the last promote hook started: the live process trees (proc/tree.h) and the controller's
- * systemd unit (proc/unit.h). Notices their end at once, and logs the output of the trees. A stop is reported
+ * systemd unit (controller/unit.h). Notices their end at once, and logs the output of the trees. A stop is reported
  * only after the remaining processes are killed.
  *
  * Thread: the loop's. No function blocks.

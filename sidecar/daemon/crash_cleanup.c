@@ -14,7 +14,7 @@
 
 #include "daemon/node.h"
 #include "proc/kill.h"
-#include "proc/unit.h"
+#include "controller/unit.h"
 #include "util/fsio.h"
 #include "util/log.h"
 

@@ -33,7 +33,7 @@
 #include "proc/kill.h"
 #include "proc/priority.h"
 #include "proc/tree.h"
-#include "proc/unit.h"
+#include "controller/unit.h"
 #include "util/fsio.h"
 #include "util/journal.h"
 #include "util/log.h"
@@ -93,7 +93,7 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
 }
 
 /*
- * Kills the trees (proc/tree.h), the cgroup and the unit (proc/unit.h) of the last promote. Uses only system
+ * Kills the trees (proc/tree.h), the cgroup and the unit (controller/unit.h) of the last promote. Uses only system
  * calls. So it works when a disk hangs, or when the controller has used up the process limit.
  */
 static void kill_controller(const struct guardian *g)

@@ -9,7 +9,7 @@
 #include "guardian/device.h"
 #include "proc/kill.h"
 #include "proc/tree.h"
-#include "proc/unit.h"
+#include "controller/unit.h"
 #include "util/cleanup.h"
 #include "util/log.h"
 

@@ -13,7 +13,7 @@
 #include "proc/kill.h"
 #include "proc/marked.h"
 #include "proc/tree.h"
-#include "proc/unit.h"
+#include "controller/unit.h"
 #include "shipped_hooks.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

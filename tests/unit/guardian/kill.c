@@ -14,7 +14,7 @@
 #include "hook/hook.h"
 #include "proc/kill.h"
 #include "proc/tree.h"
-#include "proc/unit.h"
+#include "controller/unit.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "kit.h"

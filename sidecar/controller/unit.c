@@ -1,4 +1,4 @@
-#include "proc/unit.h"
+#include "controller/unit.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -34,4 +34,22 @@ bool unit_lives(const char *run_dir)
     char cgroup[CGROUP_PATH_MAX];
 
     return unit_cgroup(run_dir, cgroup, sizeof cgroup) && cgroup_populated(cgroup);
+}
+
+enum controller_state unit_probe(const char *run_dir)
+{
+    return unit_lives(run_dir) ? CONTROLLER_RUNNING : CONTROLLER_STOPPED;
+}
+
+bool unit_known_running(const char *run_dir)
+{
+    return unit_lives(run_dir);
+}
+
+bool unit_known_stopped(const char *run_dir)
+{
+    char path[PATH_MAX], cgroup[CGROUP_PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/unit.remains", run_dir);
+    return unit_cgroup(run_dir, cgroup, sizeof cgroup) && !cgroup_populated(cgroup) && access(path, F_OK) < 0;
 }

@@ -12,6 +12,8 @@
  */
 #include <stdbool.h>
 
+#include "controller/state.h"
+
 #define UNIT_RECORD      "unit.cgroup"
 #define UNIT_ENVIRONMENT "controller.env"              /* in run_dir: the lease variables for the unit */
 #define UNIT_GATE        "only-galera-lease-starts-it" /* systemd shows this name if it refuses a start */
@@ -23,3 +25,10 @@ bool unit_cgroup(const char *run_dir, char *ret_path, unsigned size);
 void unit_kill(const char *run_dir);
 
 bool unit_lives(const char *run_dir);
+
+/* Is anything of the units left? CONTROLLER_STOPPED also if the controller is not a unit. */
+enum controller_state unit_probe(const char *run_dir);
+
+/* For routine checks. False: only the check hook can tell. */
+bool unit_known_running(const char *run_dir);
+bool unit_known_stopped(const char *run_dir);

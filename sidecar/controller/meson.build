@@ -1,0 +1,7 @@
+# Finds and kills the controller. libc only: the guardian uses it too.
+libcontroller = static_library('controller',
+  'record.c',
+  'unit.c',
+  include_directories: inc_sidecar)
+controller_dep = declare_dependency(link_with: libcontroller, include_directories: inc_sidecar,
+  dependencies: [proc_dep, util_dep])
