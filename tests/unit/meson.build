@@ -51,3 +51,5 @@ foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_te
     suite: 'unit', env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [exe_galera_lease, exe_guardian, exe_launch, lib_exit_probe], timeout: name == 'hook_conf' ? 300 : 180,
     priority: name in ['command_line', 'config_files', 'hook_conf', 'start'] ? long : 0)
 endforeach
+test('mutant_refresh', find_program('/usr/bin/python3'), suite: 'unit', env: {'PYTHONDONTWRITEBYTECODE': '1'},
+  args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', files('test_mutant_refresh.py')])
