@@ -1,12 +1,15 @@
 #include "cli/adopt.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/service.h"
+#include "doctor/status_file.h"
 #include "db/statement.h"
 #include "db/blocking.h"
 #include "state/state.h"
@@ -14,6 +17,13 @@
 
 #define REPLICATES_NS (2 * LEASE_NS_PER_S)
 #define AGAIN_NS      (10 * LEASE_NS_PER_S)
+
+#define LOOK_MS 100
+
+struct adoption {
+    struct lease_version version; /* what the claim wrote */
+    uint64_t epoch;
+};
 
 static bool not_adopted(const char *why)
 {
@@ -90,7 +100,7 @@ static int claim(struct blocking *db, const struct config *c, const struct lease
     return blocking_exec(db, sql, &changed, &error) == BLOCKING_OK && changed == 1 ? 0 : -1;
 }
 
-bool adopt(const struct cli_options *o, const struct config *c, struct adoption *ret)
+static bool adopt(const struct cli_options *o, const struct config *c, struct adoption *ret)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(closep) int lock = -1;
@@ -122,7 +132,7 @@ bool adopt(const struct cli_options *o, const struct config *c, struct adoption 
     return true;
 }
 
-void adopt_give_back(const struct cli_options *o, const struct config *c, const struct adoption *a)
+static void adopt_give_back(const struct cli_options *o, const struct config *c, const struct adoption *a)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     char sql[WORKER_SQL_MAX];
@@ -136,4 +146,43 @@ void adopt_give_back(const struct cli_options *o, const struct config *c, const 
         statement_write(sql, sizeof sql, c->name, LEASE_WRITE_RELEASE, &a->version, &wanted, NULL,
                         !c->standalone) > 0)
         blocking_exec(db, sql, NULL, &error);
+}
+
+static bool leads(const struct config *c)
+{
+    long long age;
+    bool answers;
+    json_auto_t *status = status_file_read(c, &age, &answers);
+    const char *role = json_string_value(json_object_get(status, "role"));
+
+    return answers && role && strcmp(role, "leader") == 0;
+}
+
+/* Starts the sidecar, which resumes the claimed lease. That takes a second. */
+static int start_with(const struct cli_options *o, const struct config *c, const char *service,
+                      const char *unit, const struct adoption *a)
+{
+    int r = service_manage(o, "enable", "--now", service);
+
+    if (r != CLI_OK) {
+        adopt_give_back(o, c, a);
+        return r;
+    }
+    for (uint64_t ms = 0; ms < c->timing.ttl_ns / LEASE_NS_PER_MS && !leads(c); ms += LOOK_MS)
+        poll(NULL, 0, LOOK_MS);
+    if (leads(c))
+        printf("%s keeps running, and the lease controls it now, with epoch %" PRIu64 "\n", unit, a->epoch);
+    else
+        printf("%s is not controlled by the lease yet: galera-lease status says why\n", unit);
+    return CLI_OK;
+}
+
+int adopt_and_start(const struct cli_options *o, const struct config *c, const char *service,
+                    const char *controller_name)
+{
+    struct adoption adoption;
+
+    if (adopt(o, c, &adoption))
+        return start_with(o, c, service, controller_name, &adoption);
+    return service_manage(o, "enable", "--now", service);
 }

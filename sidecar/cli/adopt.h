@@ -14,14 +14,7 @@
 #include "config/config.h"
 #include "cli/cli.h"
 
-struct adoption {
-    struct lease_version version; /* what the claim wrote */
-    uint64_t epoch;
-};
-
-/* On failure, prints the reason on stdout and returns false. On success, start the sidecar at once. */
-bool adopt(const struct cli_options *options, const struct config *config, struct adoption *ret);
-
-/* Releases the claimed lease when the sidecar did not start. */
-void adopt_give_back(const struct cli_options *options, const struct config *config,
-                     const struct adoption *adoption);
+/* Enables and starts the sidecar's @service, and prints what became of the controller. CLI_OK or CLI_FAILED.
+ */
+int adopt_and_start(const struct cli_options *o, const struct config *c, const char *service,
+                    const char *controller_name);

@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <glob.h>
-#include <inttypes.h>
 #include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
@@ -125,14 +124,6 @@ static void role_of(const struct config *c, char *buf, size_t size)
     snprintf(buf, size, "%s", answers && role ? role : "");
 }
 
-static bool leads(const struct config *c)
-{
-    char role[32];
-
-    role_of(c, role, sizeof role);
-    return strcmp(role, "leader") == 0;
-}
-
 /* systemd reports the sidecar as started before it has checked its configuration, name and database. */
 static int wait_until_it_takes_part(const struct config *c, const char *service)
 {
@@ -151,29 +142,9 @@ static int wait_until_it_takes_part(const struct config *c, const char *service)
     return CLI_FAILED;
 }
 
-/* Starts the sidecar, which resumes the claimed lease. That takes a second. */
-static int start_with(const struct cli_options *o, const struct config *c, const char *service,
-                      const char *unit, const struct adoption *a)
-{
-    int r = service_manage(o, "enable", "--now", service);
-
-    if (r != CLI_OK) {
-        adopt_give_back(o, c, a);
-        return r;
-    }
-    for (uint64_t ms = 0; ms < c->timing.ttl_ns / LEASE_NS_PER_MS && !leads(c); ms += LOOK_MS)
-        poll(NULL, 0, LOOK_MS);
-    if (leads(c))
-        printf("%s keeps running, and the lease controls it now, with epoch %" PRIu64 "\n", unit, a->epoch);
-    else
-        printf("%s is not controlled by the lease yet: galera-lease status says why\n", unit);
-    return CLI_OK;
-}
-
 static int enable_unit(const struct cli_options *o, const struct config *c, const char *service)
 {
     char unit[CONFIG_PATH_MAX];
-    struct adoption adoption;
 
     if (!service_unit(c->controller_unit, unit, sizeof unit)) {
         fprintf(stderr, "%s: controller_unit: \"%s\" is not a valid unit name\n", c->file,
@@ -184,8 +155,8 @@ static int enable_unit(const struct cli_options *o, const struct config *c, cons
 
     if (!o->dry_run)
         service_spare(c, unit);
-    if (r == CLI_OK && !o->dry_run && service_is_active(unit) && adopt(o, c, &adoption))
-        return start_with(o, c, service, unit, &adoption);
+    if (r == CLI_OK && !o->dry_run && service_is_active(unit))
+        return adopt_and_start(o, c, service, unit);
     return r == CLI_OK ? service_manage(o, "enable", "--now", service) : r;
 }
 
