@@ -257,6 +257,8 @@ static void absorb_ended(struct lease *l, const struct lease_event *e)
         l->starting_ended = true;
         l->check_failures = l->health_failures = 0;
     }
+    if (e->ended.dead) /* R9: no check is asked, because what is left may pass it */
+        l->controller_dead = true;
 }
 
 void absorb(struct lease *l, const struct lease_event *e, struct lease_commands *out)

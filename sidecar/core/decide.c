@@ -161,7 +161,7 @@ static bool take_check(struct lease *l, struct lease_commands *out)
 
 static bool has_failed(struct lease *l, struct lease_commands *out)
 {
-    if (take_check(l, out))
+    if (l->controller_dead || take_check(l, out))
         return true;
     watch_start(l, out);
     if (!answers_badly(l) || excused(l))
@@ -203,6 +203,7 @@ void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reaso
     l->starting = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
     l->starting_noted = l->starting_ended = l->check_good = l->health_good = false;
     l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    l->controller_dead = false;
     become(l, out, LEASE_LEADER, reason);
 }
 

@@ -188,6 +188,7 @@ struct lease {
     uint32_t check_failures, restarts_used, promote_failures;
     uint64_t restart_fast_ns;
     uint32_t health_failures; /* consecutive health URL failures since the controller started */
+    bool controller_dead;     /* the driver has reported its death; processes may be left */
 
     /* since the promote hook ended, until the first good answer */
     bool starting;

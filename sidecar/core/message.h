@@ -247,6 +247,7 @@ struct lease_event {
         } health;
         struct {
             bool left; /* other parts of the controller still run */
+            bool dead; /* the driver knows that the controller has died; repeat this while it holds */
         } ended;
     };
 };

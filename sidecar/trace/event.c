@@ -63,7 +63,8 @@ static const struct field settings[] = {{"priority", FIELD_U32, EVENT(settings.p
                                         {NULL}};
 static const struct field health[] = {
     {"epoch", FIELD_U64, EVENT(health.epoch)}, {"healthy", FIELD_BOOL, EVENT(health.healthy)}, {NULL}};
-static const struct field ended[] = {{"left", FIELD_BOOL, EVENT(ended.left)}, {NULL}};
+static const struct field ended[] = {
+    {"left", FIELD_BOOL, EVENT(ended.left)}, {"dead", FIELD_BOOL, EVENT(ended.dead)}, {NULL}};
 static const struct field member_fields[] = {{"name", FIELD_NAME, MEMBER(name)},
                                              {"incarnation", FIELD_NONCE, MEMBER(incarnation)},
                                              {"heartbeat", FIELD_U64, MEMBER(heartbeat)},

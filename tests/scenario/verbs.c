@@ -172,13 +172,12 @@ static int verb_health(struct play *p, char *words[], unsigned count, const char
 
 static int verb_ended(struct play *p, char *words[], unsigned count, const char **what)
 {
-    static const char *const rest[] = {"left", NULL};
-    struct lease_event e = {.type = LEASE_EVENT_ENDED, .ended = {.left = count == 1}};
+    static struct trace_event t;
+    int r = verb_parse("ended", words, count, &t, what);
 
-    if (count > 1 || (count == 1 && verb_choose(words[0], rest) < 0))
-        return verb_wrong("ended, or ended left: other parts live on", what);
-    play_feed(p, &e);
-    return 0;
+    if (r == 0)
+        play_feed(p, &t.event);
+    return r;
 }
 
 static int verb_stop(struct play *p, char *words[], unsigned count, const char **what)

@@ -213,7 +213,8 @@ static bool somebody_leads(const struct world *w)
         const struct host *h = &w->hosts[i];
 
         /* Any controller counts: a resumed sidecar knows only that its check reports "running". */
-        if (h->sidecar.alive && h->sidecar.lease.role == LEASE_LEADER && controller_acts(h, w->now))
+        if (h->sidecar.alive && h->sidecar.lease.role == LEASE_LEADER && controller_acts(h, w->now) &&
+            !h->controller.dead)
             return true;
     }
     return false;

@@ -24,6 +24,7 @@ static const char *const names[FAULTS] = {
     [FAULT_DISK_COPY] = "host booted from a copy of the leader's disk",
     [FAULT_GUARDIAN_KILL] = "guardian killed",
     [FAULT_CONTROLLER_DIES] = "controller died",
+    [FAULT_MAIN_DIES] = "main process died, children left",
     [FAULT_CONTROLLER_STUCK] = "controller can't be killed",
     [FAULT_SUPERVISORS_KILL] = "supervisors killed",
     [FAULT_ROGUE] = "controller started by somebody else",
@@ -334,6 +335,10 @@ bool fault_hurt(struct world *w, enum fault fault)
             return false;
         controller_gone(w, h);
         return true;
+    case FAULT_MAIN_DIES:
+        h->controller.dead = true;
+        sidecar_report_death(w, h);
+        return h->controller.alive;
     case FAULT_CONTROLLER_STUCK: h->controller.unkillable = true; return h->controller.alive;
     case FAULT_SUPERVISORS_KILL:
         h->controller.supervised = h->controller.forgotten = false; /* their controller survives */

@@ -160,6 +160,9 @@ const struct profile profiles[] = {
                 [FAULT_HOLD] = 2},
      .members_min = 2,
      .watchdog = true},
+    {.name = "deaths",
+     .aims = "R6, R9: a controller dies, and leaves processes that pass its check",
+     .weight = {PROCESS_FAULTS, PEOPLE_FAULTS, [FAULT_CUT_OFF] = 2, [FAULT_MAIN_DIES] = 15}},
     /* controls: what is not promised must be seen to break */
     {.name = "control-drift",
      .aims = "clocks far beyond epsilon",
@@ -213,7 +216,7 @@ const struct profile profiles[] = {
 };
 const unsigned profile_count = sizeof profiles / sizeof profiles[0];
 const unsigned profile_swarm = 12;
-const unsigned profile_controls = 15; /* the first of them */
+const unsigned profile_controls = 16; /* the first of them */
 
 const struct profile *profile_find(const char *name)
 {

@@ -286,10 +286,17 @@ void sidecar_health(struct world *w, const struct event *e)
 void sidecar_controller_ended(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
-    struct lease_event event = {.type = LEASE_EVENT_ENDED};
+    bool dead = h->controller.alive && h->controller.dead;
+    struct lease_event event = {.type = LEASE_EVENT_ENDED, .ended = {.left = dead, .dead = dead}};
 
     if (h->sidecar.alive && h->sidecar.gen == e->gen)
         sidecar_feed(w, h, &event);
+}
+
+void sidecar_report_death(struct world *w, const struct host *h)
+{
+    if (h->controller.alive && h->controller.dead)
+        schedule(w, MS, EV_ENDED, h->index, 0, h->sidecar.gen, 0);
 }
 
 void sidecar_timer(struct world *w, struct host *h, enum timer timer)
@@ -305,6 +312,7 @@ void sidecar_timer(struct world *w, struct host *h, enum timer timer)
     } else if (timer == TIMER_BEAT) {
         background_queue_beat(w, h);
         ask_health(w, h);
+        sidecar_report_death(w, h);
         timer_arm(w, h, TIMER_BEAT, lease_timing_heartbeat_ns(&w->options.timing));
     }
 }

@@ -41,6 +41,7 @@ enum fault {
     FAULT_DISK_COPY,
     FAULT_GUARDIAN_KILL,
     FAULT_CONTROLLER_DIES,
+    FAULT_MAIN_DIES,
     FAULT_CONTROLLER_STUCK,
     FAULT_SUPERVISORS_KILL,
     FAULT_ROGUE,
@@ -201,6 +202,7 @@ struct sim_watchdog {
 
 struct sim_controller {
     bool alive, ours, stopping, unkillable;
+    bool dead;       /* its main process has died; the rest still acts, and passes the check */
     bool supervised; /* it lives below the supervisors of its promote */
     bool hidden;     /* it has left its session and cgroup: no hook finds it to stop it */
     bool forgotten;  /* ... and a demote hook has removed the record that the check hook reads */
@@ -416,6 +418,7 @@ void sidecar_kill(struct world *w, struct host *h);
 void sidecar_feed(struct world *w, struct host *h, struct lease_event *e);
 void sidecar_health(struct world *w, const struct event *e);
 void sidecar_controller_ended(struct world *w, const struct event *e);
+void sidecar_report_death(struct world *w, const struct host *h);
 void sidecar_timer(struct world *w, struct host *h, enum timer timer);
 void sidecar_guardian_gone(struct world *w, struct host *h);
 void sidecar_news(struct world *w, struct host *h);

@@ -166,7 +166,10 @@ static void random_event(struct trace_event *t)
         e->health.epoch = below(100);
         e->health.healthy = below(2);
         break;
-    case LEASE_EVENT_ENDED: e->ended.left = below(2); break;
+    case LEASE_EVENT_ENDED:
+        e->ended.left = below(2);
+        e->ended.dead = below(2);
+        break;
     case LEASE_EVENT_TICK:
     case LEASE_EVENT_STOP: break;
     }
