@@ -355,9 +355,10 @@ run --print-config* shows the values and the calculation for your configuration.
 	Followers look at the lease this often.
 
 *check_interval* (default from ttl)
-	The check and precheck hooks run this often. The check also runs at once when a controller process exits. If *check* is an
-	unchanged _hooks/process_ or _hooks/systemd_, the sidecar itself tests whether a controller process is alive. It runs the hook only if the
-	result is unexpected. Your own hook runs every time, even if it calls a shipped one.
+	The check and precheck hooks run this often. The check also runs at once when a controller process exits.
+	If *check* is _hooks/process_ or _hooks/systemd_ in *libexec_dir*, or a link to one, the sidecar answers
+	routine checks itself. It runs the hook at its start, at every 12th check of a follower, and if the result
+	is unexpected. So do not edit these files: edit a copy. A copy or your own hook runs every time.
 
 *check_budget* (default from ttl)
 	Time for one check; at most *kill_budget* or ttl/5.
@@ -491,6 +492,8 @@ Hooks and their controller do not inherit the sidecar's environment, not even HO
 :  how long it may take; a part of a folder: what is left at its turn, or its share of that
 |  GALERA_LEASE_STATEDIR, _RUNDIR, _CGROUP
 :  *state_dir*, *run_dir*, and the cgroup that the controller lives in, if there is one
+|  GALERA_LEASE_LIBEXECDIR
+:  *libexec_dir*: the shipped hooks find their programs there
 |  GALERA_LEASE_MARKED
 :  check only, on a member that does not lead: the pids of all processes on this host that have GALERA_LEASE_CONTROLLER=1, this lease and this
    member in their environment, with a blank between two. Empty: there is no such process. Not set: the sidecar has not searched, and the hook has to

@@ -65,6 +65,7 @@ static void ask(struct asked *a, const char *path)
                                .previous = "",
                                .run_dir = c->run_dir,
                                .state_dir = c->state_dir,
+                               .libexec_dir = config_libexec_dir(c),
                                .promote_cgroup = "",
                                .unit = c->controller_unit,
                                .command = c->controller_command,
@@ -72,8 +73,7 @@ static void ask(struct asked *a, const char *path)
     struct hook_spec spec = {
         .kind = HOOK_CONFIG, .path = path, .launcher = launcher, .page_fd = -1, .budget_ns = BUDGET_NS};
 
-    snprintf(launcher, sizeof launcher, "%s/galera-lease-launch",
-             c->libexec_dir[0] ? c->libexec_dir : GALERA_LEASE_LIBEXECDIR);
+    snprintf(launcher, sizeof launcher, "%s/galera-lease-launch", config_libexec_dir(c));
     a->last[0] = '\0';
     if (access(launcher, X_OK) == 0 && hook_run_blocking(&spec, &facts, keep_line, a) == HOOK_FAILED &&
         a->last[0])

@@ -354,3 +354,8 @@ int config_load(const char *path, config_verify_fn verify, struct config *ret, s
     config_text_free(&r.text);
     return errors->count > 0;
 }
+
+const char *config_libexec_dir(const struct config *c)
+{
+    return c->libexec_dir[0] ? c->libexec_dir : GALERA_LEASE_LIBEXECDIR;
+}

@@ -115,6 +115,9 @@ int config_load(const char *path, config_verify_fn verify, struct config *ret, s
 /* The endpoint that the controller itself uses. */
 const char *config_controller_endpoint(const struct config *config);
 
+/* libexec_dir, or else the installed directory. */
+const char *config_libexec_dir(const struct config *config);
+
 /* Is a watchdog configured? Is it required for leading? */
 bool config_wants_watchdog(const struct config *config);
 bool config_needs_watchdog(const struct config *config);

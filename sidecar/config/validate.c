@@ -199,8 +199,7 @@ static void take_shipped_hooks(struct config_reader *r, const config_t *file)
         config_lookup(file, "check"))
         return;
     for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++)
-        snprintf(hooks[i], CONFIG_PATH_MAX, "%s/hooks/%s",
-                 c->libexec_dir[0] ? c->libexec_dir : GALERA_LEASE_LIBEXECDIR,
+        snprintf(hooks[i], CONFIG_PATH_MAX, "%s/hooks/%s", config_libexec_dir(c),
                  c->controller_unit[0] ? "systemd" : "process");
 }
 

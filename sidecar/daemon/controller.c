@@ -1,15 +1,10 @@
 #include "daemon/controller.h"
 
-#include <limits.h>
-#include <stdio.h>
-#include <sys/inotify.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proc/cgroup.h"
 #include "proc/kill.h"
-#include "controller/unit.h"
 #include "util/log.h"
 
 #define MINUTE_NS UINT64_C(60000000000)
@@ -98,62 +93,19 @@ static void adopt(struct controller *c, unsigned part)
              "lease=%s supervisor=%d", c->lease, (int)kill_pid(tree.supervisor));
 }
 
-static void on_unit(void *userdata)
-{
-    struct controller *c = userdata;
-    struct inotify_event e[8];
-
-    while (read(c->unit_fd, e, sizeof e) > 0)
-        ;
-    if (!unit_lives(c->run_dir))
-        c->ended(c->userdata);
-}
-
-static void forget_unit(struct controller *c)
-{
-    if (c->unit_fd < 0)
-        return;
-    loop_unwatch(c->loop, c->unit_fd);
-    close(c->unit_fd);
-    c->unit_fd = -1;
-}
-
-/*
- * The kernel changes cgroup.events when the first process starts and when the last process ends. If the file
- * cannot be watched, the next routine check notices the end.
- */
-static void watch_unit(struct controller *c)
-{
-    char cgroup[CGROUP_PATH_MAX], events[CGROUP_PATH_MAX + 16];
-
-    forget_unit(c);
-    if (!unit_cgroup(c->run_dir, cgroup, sizeof cgroup))
-        return;
-    snprintf(events, sizeof events, "%s/cgroup.events", cgroup);
-    c->unit_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-    if (c->unit_fd < 0)
-        return;
-    if (inotify_add_watch(c->unit_fd, events, IN_MODIFY) < 0 ||
-        loop_watch(c->loop, c->unit_fd, on_unit, c) < 0) {
-        close(c->unit_fd);
-        c->unit_fd = -1;
-    }
-}
-
-void controller_init(struct controller *c, const char *lease, const char *run_dir, struct loop *loop,
-                     void (*ended)(void *userdata), void *userdata)
+void controller_init(struct controller *c, const char *lease, const char *run_dir, const char *cgroup,
+                     struct loop *loop, void (*ended)(void *userdata), void *userdata)
 {
     *c = (struct controller){.lease = lease,
                              .run_dir = run_dir,
                              .loop = loop,
                              .ended = ended,
                              .userdata = userdata,
-                             .unit_fd = -1};
+                             .cgroup = cgroup};
     for (unsigned i = 0; i < TREE_MAX; i++) {
         c->trees[i] = (struct controller_tree){.owner = c, .child = CHILD_NONE};
         adopt(c, i);
     }
-    watch_unit(c);
 }
 
 void controller_forget(struct controller *c)
@@ -161,7 +113,6 @@ void controller_forget(struct controller *c)
     for (unsigned i = 0; i < TREE_MAX; i++)
         drop(&c->trees[i]);
     tree_forget_all(c->run_dir);
-    forget_unit(c);
 }
 
 void controller_take(struct controller *c, struct hook_run *run)
@@ -176,35 +127,21 @@ void controller_take(struct controller *c, struct hook_run *run)
         t->standby = kill_identity(t->child.pid);
         watch(t);
     }
-    watch_unit(c);
 }
 
-void controller_look(struct controller *c)
+struct controller_ref controller_ref_of(const struct controller *c)
 {
-    if (c->unit_fd < 0)
-        watch_unit(c);
+    struct controller_ref ref = {.run_dir = c->run_dir, .lease = c->lease, .cgroup = c->cgroup};
+
+    for (unsigned i = 0; i < TREE_MAX; i++)
+        ref.trees[i] =
+            (struct tree){.supervisor = c->trees[i].child.supervisor, .standby = c->trees[i].standby};
+    return ref;
 }
 
 bool controller_lives(const struct controller *c)
 {
-    for (unsigned i = 0; i < TREE_MAX; i++) {
-        const struct controller_tree *t = &c->trees[i];
+    struct controller_ref ref = controller_ref_of(c);
 
-        /* The standby and the supervisor end only when the tree is empty. */
-        if (t->child.pidfd >= 0 && (kill_alive(t->standby) || kill_alive(t->child.supervisor)))
-            return true;
-    }
-    return unit_lives(c->run_dir);
-}
-
-void controller_kill(const struct controller *c)
-{
-    if (unit_lives(c->run_dir))
-        unit_kill(c->run_dir);
-    for (unsigned i = 0; i < TREE_MAX; i++) {
-        const struct controller_tree *t = &c->trees[i];
-
-        if (t->child.pidfd >= 0)
-            tree_kill(&(struct tree){.supervisor = t->child.supervisor, .standby = t->standby});
-    }
+    return controller_probe(&ref) != CONTROLLER_STOPPED;
 }

@@ -12,9 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controller/controller.h"
 #include "daemon/node.h"
-#include "proc/kill.h"
-#include "controller/unit.h"
 #include "util/fsio.h"
 #include "util/log.h"
 
@@ -50,18 +49,6 @@ void crash_cleanup_over(const struct node *n)
     unlink(path);
 }
 
-/* If both supervisors were killed too: kills every process that has the marks of that promote. */
-static void kill_by_marks(const struct node *n)
-{
-    char lease[LEASE_NAME_MAX + 32], member[LEASE_NAME_MAX + 32], run_dir[CONFIG_PATH_MAX + 32];
-    const char *const marks[] = {"GALERA_LEASE_HOOK=promote", lease, member, run_dir, NULL};
-
-    snprintf(lease, sizeof lease, "GALERA_LEASE_NAME=%s", n->config->name);
-    snprintf(member, sizeof member, "GALERA_LEASE_MEMBER=%s", n->config->member);
-    snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", n->config->run_dir);
-    kill_marked(marks);
-}
-
 bool crash_cleanup_kill(const struct node *n)
 {
     char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE], ours[CLOCKS_BOOT_ID_SIZE];
@@ -78,11 +65,12 @@ bool crash_cleanup_kill(const struct node *n)
     log_warning("hook-kill",
                 "Sidecar and guardian ended during the promote hook. Its remaining processes are killed",
                 NULL, "lease=%s hook=promote", n->config->name);
-    if (n->cgroups.controller[0])
-        cgroup_kill(n->cgroups.controller);
-    unit_kill(n->config->run_dir);
-    if (tree_end(n->config->run_dir, END_NS) != TREE_STOPPED)
-        kill_by_marks(n);
+    const struct controller_ref ref = {.run_dir = n->config->run_dir,
+                                       .lease = n->config->name,
+                                       .cgroup = n->cgroups.controller,
+                                       .promoted = true};
+
+    controller_kill_wait(&ref, END_NS); /* the first check confirms the stop */
     crash_cleanup_over(n);
     return true;
 }

@@ -27,6 +27,7 @@ static int make_page(struct node *n)
     snprintf(p.fence_hook, sizeof p.fence_hook, "%s", c->fence);
     snprintf(p.check_hook, sizeof p.check_hook, "%s", c->check);
     snprintf(p.launcher, sizeof p.launcher, "%s", n->launcher_path);
+    snprintf(p.libexec_dir, sizeof p.libexec_dir, "%s", config_libexec_dir(c));
     snprintf(p.cgroup_base, sizeof p.cgroup_base, "%s", n->cgroups.base);
     snprintf(p.promote_cgroup, sizeof p.promote_cgroup, "%s", n->cgroups.controller);
     snprintf(p.guardian_cgroup, sizeof p.guardian_cgroup, "%s", n->cgroups.guardian);

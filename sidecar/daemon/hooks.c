@@ -103,13 +103,6 @@ static enum lease_hook_result result_of(enum hook_outcome outcome)
                                      : LEASE_HOOK_FAILED;
 }
 
-/* A check has found the controller running. */
-static void look_for_unit(struct node *n)
-{
-    if (n->config->controller_unit[0])
-        controller_look(&n->controller);
-}
-
 static void hook_ended(struct node *n, enum hook_outcome outcome)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = n->hooks.id}};
@@ -121,8 +114,8 @@ static void hook_ended(struct node *n, enum hook_outcome outcome)
         controller_take(&n->controller, &n->hooks.run);
         crash_cleanup_over(n);
     }
-    if (n->hooks.kind == LEASE_HOOK_CHECK && outcome == HOOK_OK)
-        look_for_unit(n);
+    if (n->hooks.kind == LEASE_HOOK_CHECK)
+        n->hooks.check_works = outcome == HOOK_OK || outcome == HOOK_STOPPED;
     e.hook.result = result_of(outcome);
     hook_deinit(&n->hooks.run);
     n->hooks.id = 0;
@@ -130,7 +123,7 @@ static void hook_ended(struct node *n, enum hook_outcome outcome)
 }
 
 /*
- * The controller is stopped only if the check hook and the trees both say so. Processes that remain after the
+ * The controller is stopped only if the check hook and the probe both say so. Processes that remain after the
  * hook said "stopped" are unknown to the hook, and are killed. If that exceeds the check's budget, the core
  * ends the check, and the stop is not confirmed.
  */
@@ -140,12 +133,14 @@ static void end_rest(void *userdata)
 
     if (!n->hooks.killing_rest)
         return;
-    n->hooks.killing_rest = controller_lives(&n->controller);
+    struct controller_ref ref = controller_ref_of(&n->controller);
+
+    n->hooks.killing_rest = !controller_confirm_stop(&ref);
     if (!n->hooks.killing_rest) {
         hook_ended(n, HOOK_STOPPED);
         return;
     }
-    controller_kill(&n->controller);
+    controller_kill(&ref);
     loop_timer(n->loop, NODE_TIMER_REST, LEASE_NS_PER_MS, end_rest, n);
 }
 
@@ -189,6 +184,7 @@ static struct hook_facts facts_for(const struct node *n, const struct lease_comm
                                .previous = c->hook.previous,
                                .run_dir = n->config->run_dir,
                                .state_dir = n->config->state_dir,
+                               .libexec_dir = config_libexec_dir(n->config),
                                .promote_cgroup = n->cgroups.controller,
                                .unit = n->config->controller_unit,
                                .command =
@@ -240,15 +236,16 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
 }
 
 /*
- * Nearly all checks are routine: the leader's controller runs, or a follower has none. A follower still runs
- * the hook sometimes, because a member that cannot run the hook must not lead.
+ * Nearly all checks are routine: the leader's controller runs, a demote has stopped it, or a follower has
+ * none. A follower still runs the hook sometimes, because a member that cannot run the hook must not lead.
  */
 static bool is_routine(struct node *n, const struct lease_command *c)
 {
-    return c->hook.hook == LEASE_HOOK_CHECK &&
-           ((n->lease.role == LEASE_FOLLOWER && n->lease.check_failures == 0 &&
-             ++n->hooks.follower_checks % HOOK_EVERY != 0) ||
-            (n->lease.role == LEASE_LEADER && controller_lives(&n->controller)));
+    if (c->hook.hook != LEASE_HOOK_CHECK || !n->hooks.check_works)
+        return false;
+    if (n->lease.role == LEASE_FOLLOWER)
+        return n->lease.check_failures == 0 && ++n->hooks.follower_checks % HOOK_EVERY != 0;
+    return n->lease.role == LEASE_LEADER || n->lease.role == LEASE_DEMOTING;
 }
 
 void hooks_start(struct node *n, const struct lease_command *c)
@@ -257,12 +254,12 @@ void hooks_start(struct node *n, const struct lease_command *c)
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_begun(&n->counters, counted_as(c->hook.hook), hook_now_ns());
     if (is_routine(n, c)) {
-        struct hook_facts facts = facts_for(n, c);
+        bool seek_rogue =
+            command_rogue_possible(lease_role_name(n->lease.role), lease_reason_name(c->hook.reason));
+        enum hook_outcome expected = n->lease.role == LEASE_LEADER ? HOOK_OK : HOOK_STOPPED;
 
-        facts.previous = NULL; /* the thread may outlive these pointers */
-        facts.nonce = NULL;
         n->hooks.checking_quickly =
-            quick_check_begin(&n->hooks.quick_check, c->hook.id, n->config->check, &facts);
+            quick_check_begin(&n->hooks.quick_check, c->hook.id, expected, seek_rogue);
     }
     if (!n->hooks.checking_quickly) {
         run_hook_command(n, c);
@@ -289,8 +286,6 @@ static void on_quick_check(void *userdata)
 
         counters_hook_ended(&n->counters, COUNTERS_CHECK, false, hook_now_ns());
         n->hooks.check_code = 0;
-        if (outcome == HOOK_OK)
-            look_for_unit(n);
         node_feed(n, &e);
         return;
     }
@@ -327,7 +322,7 @@ void hooks_kill(struct node *n, uint32_t id)
 
 int hooks_init(struct node *n)
 {
-    int r = quick_check_init(&n->hooks.quick_check);
+    int r = quick_check_init(&n->hooks.quick_check, n->config);
 
     n->hooks.end_fd = n->hooks.out_fd = -1;
     return r < 0 ? r : loop_watch(n->loop, n->hooks.quick_check.fd, on_quick_check, n);

@@ -22,6 +22,7 @@ struct hooks {
     int check_code;    /* the last check's exit code if that was neither 0 nor 3; else 0 */
 
     struct quick_check quick_check;
+    bool check_works;              /* the check hook has run, and its last answer was running or stopped */
     bool checking_quickly;         /* the hook runs only if the quick check cannot tell */
     struct lease_command deferred; /* the command for that hook */
     unsigned follower_checks;

@@ -47,6 +47,7 @@ static void ask_precheck(void *userdata, struct poller_answer *ret)
                                .previous = "",
                                .run_dir = c->run_dir,
                                .state_dir = c->state_dir,
+                               .libexec_dir = config_libexec_dir(c),
                                .promote_cgroup = n->cgroups.controller,
                                .unit = c->controller_unit,
                                .nonce = nobody};

@@ -301,7 +301,8 @@ int node_start(struct node *n, const struct lease_memory *memory)
         r = loop_watch(n->loop, n->guardian.process.notify_fd, guardian_heard, n);
     if (r < 0)
         return r;
-    controller_init(&n->controller, n->config->name, n->config->run_dir, n->loop, on_controller_ended, n);
+    controller_init(&n->controller, n->config->name, n->config->run_dir, n->cgroups.controller, n->loop,
+                    on_controller_ended, n);
     http_view_start(n);
     notifications_start(n);
     monitors_start(n);

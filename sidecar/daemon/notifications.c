@@ -24,7 +24,7 @@ struct receiver {
     struct hook_spec hook;
     struct hook_run run;        /* owned by the delivery thread */
     _Atomic uint64_t budget_ns; /* a reload may change it */
-    const char *run_dir, *state_dir, *promote_cgroup, *unit;
+    const char *run_dir, *state_dir, *libexec_dir, *promote_cgroup, *unit;
     const struct config_webhook *webhook;
     struct delivery_queue *delivery_queue;
     pthread_mutex_t lock;
@@ -67,6 +67,7 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
                                .previous = "",
                                .run_dir = r->run_dir,
                                .state_dir = r->state_dir,
+                               .libexec_dir = r->libexec_dir,
                                .promote_cgroup = r->promote_cgroup,
                                .unit = r->unit,
                                .epoch = notice->epoch,
@@ -167,6 +168,7 @@ static struct receiver *receiver_new(const struct node *n, const char *name)
     r->member = n->config->member;
     r->run_dir = n->config->run_dir;
     r->state_dir = n->config->state_dir;
+    r->libexec_dir = config_libexec_dir(n->config);
     r->promote_cgroup = n->cgroups.controller;
     r->unit = n->config->controller_unit;
     return r;

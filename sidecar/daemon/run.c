@@ -71,7 +71,7 @@ static void pin_helper(char *path, size_t size, int as)
 static bool find_helpers(struct node *n)
 {
     const struct config *c = n->config;
-    const char *libexec = c->libexec_dir[0] ? c->libexec_dir : GALERA_LEASE_LIBEXECDIR;
+    const char *libexec = config_libexec_dir(c);
     const char *paths[] = {n->guardian_path, n->launcher_path};
     bool found = true;
 

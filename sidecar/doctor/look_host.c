@@ -93,8 +93,7 @@ static void look_files(struct doctor_facts *facts)
     struct doctor_host *h = &facts->host;
     char path[CONFIG_PATH_MAX + 32];
 
-    snprintf(h->libexec_dir, sizeof h->libexec_dir, "%s",
-             facts->config->libexec_dir[0] ? facts->config->libexec_dir : GALERA_LEASE_LIBEXECDIR);
+    snprintf(h->libexec_dir, sizeof h->libexec_dir, "%s", config_libexec_dir(facts->config));
     executable_path(facts, "galera-lease-guardian", path, sizeof path);
     h->guardian_file = access(path, X_OK) == 0;
     executable_path(facts, "galera-lease-launch", path, sizeof path);
@@ -235,6 +234,7 @@ void look_check_hook(struct doctor_facts *facts)
                               .previous = "",
                               .run_dir = c->run_dir,
                               .state_dir = c->state_dir,
+                              .libexec_dir = config_libexec_dir(c),
                               .promote_cgroup = "",
                               .unit = c->controller_unit,
                               .nonce = nobody};

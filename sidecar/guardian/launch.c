@@ -22,11 +22,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controller/command.h"
 #include "guardian/device.h"
 #include "guardian/page.h"
 #include "guardian/supervise.h"
 #include "proc/child.h"
-#include "proc/marked.h"
 #include "proc/priority.h"
 #include "util/cleanup.h"
 #include "util/parse.h"
@@ -144,16 +144,6 @@ static void end_with_parent(pid_t parent)
         raise(SIGKILL);
 }
 
-static const char *own_entry(const char *name)
-{
-    size_t length = strlen(name);
-
-    for (char **e = environ; *e; e++)
-        if (strncmp(*e, name, length) == 0 && (*e)[length] == '=')
-            return *e;
-    return name; /* matches no process */
-}
-
 /*
  * Searches on behalf of the check hook: a shell would need several processes, and checks run all day. If the
  * search fails, the variable stays unset and the hook must search itself. An empty value always means that a
@@ -161,11 +151,12 @@ static const char *own_entry(const char *name)
  */
 static void seek_marked(void)
 {
-    const char *const marks[] = {"GALERA_LEASE_CONTROLLER=1", own_entry("GALERA_LEASE_NAME"),
-                                 own_entry("GALERA_LEASE_MEMBER"), NULL};
+    struct command command = command_from_environment();
+    struct command_marks marks;
+    struct scan scan = command_scan(&command, &marks);
     char pids[4096];
 
-    if (marked_find(marks, own_entry("GALERA_LEASE_STATEDIR"), pids, sizeof pids) == 0)
+    if (scan_list(&scan, pids, sizeof pids) == 0)
         setenv("GALERA_LEASE_MARKED", pids, 1);
 }
 

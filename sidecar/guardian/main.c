@@ -24,16 +24,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controller/controller.h"
 #include "guardian/process.h"
 #include "guardian/orphan.h"
 #include "guardian/page.h"
 #include "guardian/watchdog.h"
 #include "hook/hook.h"
 #include "proc/cgroup.h"
-#include "proc/kill.h"
 #include "proc/priority.h"
-#include "proc/tree.h"
-#include "controller/unit.h"
 #include "util/fsio.h"
 #include "util/journal.h"
 #include "util/log.h"
@@ -79,6 +77,7 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
                                .previous = "",
                                .run_dir = c->run_dir,
                                .state_dir = c->state_dir,
+                               .libexec_dir = c->libexec_dir,
                                .promote_cgroup = c->promote_cgroup,
                                .unit = c->unit,
                                .epoch = atomic_load(&g->page->epoch)};
@@ -92,46 +91,22 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
     return hook_run_through(&g->hook, &spec, &facts, on_line, g);
 }
 
-/*
- * Kills the trees (proc/tree.h), the cgroup and the unit (controller/unit.h) of the last promote. Uses only system
- * calls. So it works when a disk hangs, or when the controller has used up the process limit.
- */
-static void kill_controller(const struct guardian *g)
+static struct controller_ref controller_of(const struct guardian *g)
 {
     const struct page_config *c = &g->page->config;
+    struct controller_ref ref = {.run_dir = c->run_dir, .lease = c->lease, .cgroup = c->promote_cgroup};
 
-    if (c->promote_cgroup[0])
-        cgroup_kill(c->promote_cgroup);
-    unit_kill(c->run_dir);
     for (unsigned i = 0; i < PAGE_PROMOTES; i++)
-        kill_exactly(atomic_load(&g->page->promotes[i]), TREE_KILL_SIGNAL);
+        ref.trees[i].supervisor = atomic_load(&g->page->promotes[i]);
+    return ref;
 }
 
-/* Both supervisors were killed from outside. Search the whole host for the marks of that promote. */
-static void kill_by_marks(const struct guardian *g)
+/* Kills once more, after the check hook. True: nothing is left that we know of. */
+static bool nothing_left(const struct guardian *g)
 {
-    const struct page_config *c = &g->page->config;
-    char lease[PAGE_TEXT_MAX + 32], member[PAGE_TEXT_MAX + 32], run_dir[PAGE_PATH_MAX + 32];
-    const char *const marks[] = {"GALERA_LEASE_HOOK=promote", lease, member, run_dir, NULL};
+    struct controller_ref ref = controller_of(g);
 
-    snprintf(lease, sizeof lease, "GALERA_LEASE_NAME=%s", c->lease);
-    snprintf(member, sizeof member, "GALERA_LEASE_MEMBER=%s", c->member);
-    snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", c->run_dir);
-    kill_marked(marks);
-}
-
-/* True when nothing is left that we know of. */
-static bool end_controller(const struct guardian *g, uint64_t patience_ns)
-{
-    const struct page_config *c = &g->page->config;
-
-    kill_controller(g);
-    enum tree_state state = tree_end(c->run_dir, patience_ns);
-
-    if (tree_any_lost(c->run_dir))
-        kill_by_marks(g);
-    return state != TREE_RUNNING && !(c->promote_cgroup[0] && cgroup_populated(c->promote_cgroup)) &&
-           !unit_lives(c->run_dir);
+    return controller_kill_wait(&ref, 0) != CONTROLLER_RUNNING && controller_confirm_stop(&ref);
 }
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
@@ -153,8 +128,9 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     uint64_t end = hook_now_ns() + c->kill_budget_ns;
     uint64_t times = min_u64(attempt, PAGE_ATTEMPT_TIMES_MAX);
     uint64_t fence_ns = times * c->kill_budget_ns, check_ns = times * c->check_budget_ns;
+    struct controller_ref ref = controller_of(g);
 
-    end_controller(g, c->kill_budget_ns / 4);
+    controller_kill_wait(&ref, c->kill_budget_ns / 4);
     if (first) {
         uint64_t now = hook_now_ns(), left = end > now ? end - now : 0;
 
@@ -169,7 +145,7 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     enum hook_outcome checked = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
 
     /* The check hook and our own view of the processes must both say "stopped". */
-    return checked == HOOK_STOPPED && !end_controller(g, 0) ? HOOK_FAILED : checked;
+    return checked == HOOK_STOPPED && !nothing_left(g) ? HOOK_FAILED : checked;
 }
 
 /* Call only after the first attempt: the log may be a file on a disk that hangs. */
@@ -212,7 +188,7 @@ static bool may_end(struct guardian *g, enum hook_outcome checked)
 
     g->ordered = read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si || g->ordered;
     return g->ordered && checked == HOOK_FAILED && (g->parent_dead || poll(&parent, 1, 0) > 0) &&
-           end_controller(g, 0);
+           nothing_left(g);
 }
 
 /* False: the guardian was told to exit, and the stop is not confirmed. */

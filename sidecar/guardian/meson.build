@@ -9,6 +9,10 @@ libguardian_process = static_library('guardian_process', 'process.c', include_di
 guardian_process_dep = declare_dependency(link_with: libguardian_process, include_directories: inc_sidecar)
 
 exe_launch = executable('galera-lease-launch', 'launch.c', 'supervise.c',
-  dependencies: [page_dep, device_dep], install: true, install_dir: pkglibexecdir)
+  dependencies: [page_dep, device_dep, controller_dep], install: true, install_dir: pkglibexecdir)
 exe_guardian = executable('galera-lease-guardian', 'main.c', 'orphan.c', 'watchdog.c',
   dependencies: [page_dep, device_dep, hook_dep, proc_dep, util_dep], install: true, install_dir: pkglibexecdir)
+
+# This directory is the libexec_dir of a build tree, so it has the shipped hooks too.
+build_libexecdir = meson.current_build_dir()
+run_command('ln', '-sfn', meson.project_source_root() / 'hooks', build_libexecdir / 'hooks', check: true)

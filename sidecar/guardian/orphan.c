@@ -6,18 +6,16 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "controller/controller.h"
 #include "guardian/device.h"
-#include "proc/kill.h"
-#include "proc/tree.h"
-#include "controller/unit.h"
 #include "util/cleanup.h"
 #include "util/log.h"
 
-#define ROUNDS   10
-#define ROUND_NS UINT64_C(1000000000)
+#define ROUND_NS   UINT64_C(1000000000)
+#define TIMEOUT_NS (10 * ROUND_NS)
 
 /* The process that has the lease's lock is responsible for the controller. */
-static bool somebody_looks_after_it(const char *state_dir)
+static bool lock_is_held(const char *state_dir)
 {
     char path[PATH_MAX];
 
@@ -27,39 +25,29 @@ static bool somebody_looks_after_it(const char *state_dir)
     return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0;
 }
 
-static bool end_once(const char *run_dir)
-{
-    char mark[PATH_MAX];
-    const char *const marks[] = {"GALERA_LEASE_HOOK=promote", mark, NULL};
-
-    snprintf(mark, sizeof mark, "GALERA_LEASE_RUNDIR=%s", run_dir);
-    unit_kill(run_dir);
-    enum tree_state state = tree_end(run_dir, ROUND_NS);
-
-    if (tree_any_lost(run_dir))
-        kill_marked(marks);
-    return state != TREE_RUNNING && !unit_lives(run_dir);
-}
-
 int orphan_end(const char *lease, const char *run_dir, const char *state_dir)
 {
-    enum tree_state state = tree_look_all(run_dir);
+    const struct controller_ref ref = {.run_dir = run_dir};
+    enum controller_state state = CONTROLLER_RUNNING;
 
-    if (somebody_looks_after_it(state_dir))
+    if (lock_is_held(state_dir))
         return 0;
     /* Leave the watchdog running: hooks may have started a controller that only their check can see. */
-    if (state != TREE_RUNNING && state != TREE_LOST && !unit_lives(run_dir))
+    if (controller_probe(&ref) == CONTROLLER_STOPPED)
         return 0;
     log_warning("fence", "Sidecar and guardian have ended, and the controller may still run. It is killed",
                 NULL, "lease=%s", lease);
-    for (unsigned i = 0; i < ROUNDS; i++) {
-        if (!end_once(run_dir))
-            continue;
+    for (uint64_t end = clocks_boot_ns() + TIMEOUT_NS; state == CONTROLLER_RUNNING && clocks_boot_ns() < end;)
+        state = controller_kill_wait(&ref, ROUND_NS);
+    if (state == CONTROLLER_STOPPED) {
         device_stop_left(run_dir);
         return 0;
     }
-    log_error("fence-unconfirmed",
-              "The controller cannot be killed. When the lease expires, a second controller starts",
-              "Stop the controller by hand now", "lease=%s", lease);
+    log_error(
+        "fence-unconfirmed",
+        state == CONTROLLER_RUNNING
+            ? "The controller cannot be killed. When the lease expires, a second controller starts"
+            : "The controller's stop cannot be proved. When the lease expires, another controller starts",
+        "Stop the controller by hand now", "lease=%s", lease);
     return 1;
 }

@@ -54,6 +54,7 @@ struct page_config {
     uint64_t kill_budget_ns, margin_ns, check_budget_ns;
     char lease[PAGE_TEXT_MAX], member[PAGE_TEXT_MAX];
     char fence_hook[PAGE_PATH_MAX], check_hook[PAGE_PATH_MAX], launcher[PAGE_PATH_MAX];
+    char libexec_dir[PAGE_PATH_MAX];
     char cgroup_base[PAGE_PATH_MAX * 2]; /* empty: no cgroups here */
     char promote_cgroup[PAGE_PATH_MAX * 2];
     char guardian_cgroup[PAGE_PATH_MAX * 2];

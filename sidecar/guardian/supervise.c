@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -28,6 +29,7 @@ struct supervisor {
     bool reported;
     char text[4096]; /* not passed on yet */
     size_t length;
+    size_t unread; /* what is left of the output that the pipe had at the end of the hook */
 };
 
 /* Supervisor and standby must not keep a folder busy, or wait for a disk when they have to kill. */
@@ -79,16 +81,26 @@ static bool read_output(struct supervisor *s)
         s->hook_fd = -1;
     }
     s->length = n > 0 ? (size_t)n : 0;
+    s->unread -= s->length < s->unread ? s->length : s->unread;
     return n > 0;
 }
 
 /*
  * While the hook runs, no output is lost: the hook waits for the reader, as with a plain pipe. After that the
  * controller must never wait, so we drop output that we cannot forward at once.
+ *
+ * Returns after @limit bytes, so that continuous output cannot delay a kill.
  */
-static void pass_on(struct supervisor *s)
+static void pass_on(struct supervisor *s, size_t limit)
 {
-    while (s->length > 0 || read_output(s)) {
+    size_t taken = 0;
+
+    for (;;) {
+        if (s->length == 0) {
+            if (taken >= limit || !read_output(s))
+                return;
+            taken += s->length;
+        }
         ssize_t n = write(OUT_FD, s->text, s->length);
 
         if (n < 0 && errno == EAGAIN && !s->reported)
@@ -112,13 +124,14 @@ static void obey(struct supervisor *s)
 /* True if a child is left. The hook's orphans are already our children when we see the hook's end. */
 static bool reap(struct supervisor *s)
 {
-    int status;
+    int status, bytes;
     pid_t pid;
 
     while ((pid = waitpid(-1, &status, WNOHANG | __WALL)) > 0)
         if (pid == s->hook) {
             s->report.status = status;
             s->hook = 0;
+            s->unread = ioctl(s->hook_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
         }
     return pid == 0;
 }
@@ -140,7 +153,7 @@ static void wait_for_news(struct supervisor *s)
 /* Forwards all output of the hook before reporting its end. */
 static void report_end(struct supervisor *s, bool left)
 {
-    pass_on(s);
+    pass_on(s, s->unread);
     if (s->length > 0)
         return;
     if (!left)
@@ -158,7 +171,8 @@ static _Noreturn void run(struct supervisor *s)
     for (;;) {
         wait_for_news(s);
         obey(s);
-        pass_on(s);
+        if (s->hook != 0 || s->reported)
+            pass_on(s, sizeof s->text);
         bool left = reap(s);
 
         if (s->hook == 0 && !s->reported)

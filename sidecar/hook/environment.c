@@ -47,6 +47,8 @@ void hook_environment(struct hook_run *run, const struct hook_spec *s, const str
     put(run, "GALERA_LEASE_CGROUP", f->promote_cgroup);
     put(run, "GALERA_LEASE_RUNDIR", f->run_dir);
     put(run, "GALERA_LEASE_STATEDIR", f->state_dir);
+    if (f->libexec_dir && f->libexec_dir[0])
+        put(run, "GALERA_LEASE_LIBEXECDIR", f->libexec_dir);
     if (f->unit && f->unit[0])
         put(run, "GALERA_LEASE_UNIT", f->unit);
     if (f->command && f->command[0])

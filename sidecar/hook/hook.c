@@ -13,10 +13,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "controller/command.h"
+#include "controller/controller.h"
+#include "controller/process.h"
 #include "hook/backup.h"
 #include "hook/environment.h"
 #include "proc/cgroup.h"
-#include "proc/kill.h"
 #include "proc/reap.h"
 #include "proc/tree.h"
 #include "util/clocks.h"
@@ -159,20 +161,6 @@ static int ask_room(struct hook_run *run)
     return -EBUSY;
 }
 
-static bool is(const char *text, const char *wanted)
-{
-    return text && strcmp(text, wanted) == 0;
-}
-
-/*
- * The supervisors know every controller except a rogue. We search for a rogue in the same roles as
- * hooks/process does (alien=1).
- */
-static bool seeks_marked(enum hook_kind kind, const struct hook_facts *f)
-{
-    return kind == HOOK_CHECK && (is(f->role, "boot") || is(f->role, "follower") || is(f->reason, "rogue"));
-}
-
 /* What is left of the budget, or this part's share of it. */
 static void begin_budget(struct hook_run *run)
 {
@@ -222,19 +210,22 @@ const char *hook_step(const struct hook_run *run)
 int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hook_facts *f,
                hook_line_fn line_fn, void *userdata)
 {
-    *run = (struct hook_run){.kind = s->kind,
-                             .page_fd = s->page_fd,
-                             .seek_marked = seeks_marked(s->kind, f),
-                             .epoch = f->epoch,
-                             .child = CHILD_NONE,
-                             .deadline_ns = hook_now_ns() + s->budget_ns,
-                             .output = {.line_fn = line_fn, .userdata = userdata},
-                             .run_dir = strdup(f->run_dir ? f->run_dir : ""),
-                             .launcher = strdup(s->launcher),
-                             .cgroup = s->cgroup ? strdup(s->cgroup) : NULL};
+    *run =
+        (struct hook_run){.kind = s->kind,
+                          .page_fd = s->page_fd,
+                          .seek_marked = s->kind == HOOK_CHECK && command_rogue_possible(f->role, f->reason),
+                          .epoch = f->epoch,
+                          .child = CHILD_NONE,
+                          .deadline_ns = hook_now_ns() + s->budget_ns,
+                          .output = {.line_fn = line_fn, .userdata = userdata},
+                          .run_dir = strdup(f->run_dir ? f->run_dir : ""),
+                          .launcher = strdup(s->launcher),
+                          .cgroup = s->cgroup ? strdup(s->cgroup) : NULL};
     hook_environment(run, s, f);
     int r = list_steps(run, s->path);
 
+    if (r == 0 && s->kind == HOOK_PROMOTE)
+        process_record(run->run_dir, s->cgroup, 0); /* if this fails, sidecar and guardian still know it */
     if (r == 0)
         r = start_step(run);
     if (r < 0) {
@@ -324,17 +315,13 @@ static void reap_killed(struct child *child)
 }
 
 /* The last part may not have reported its supervisor yet. Closing the report pipe kills that tree too. */
-static void kill_tree(struct child *standby)
+static void close_report(struct child *standby)
 {
     int status;
 
-    if (standby->pid <= 0)
-        return;
     child_ended(standby, &status);
     close(standby->report_fd);
     standby->report_fd = -1;
-    kill_exactly(standby->supervisor, TREE_KILL_SIGNAL);
-    reap_killed(standby);
 }
 
 /*
@@ -343,11 +330,19 @@ static void kill_tree(struct child *standby)
  */
 static void kill_trees(struct hook_run *run)
 {
-    if (run->cgroup)
-        cgroup_kill(run->cgroup);
-    kill_tree(&run->child);
+    struct controller_ref ref = {.run_dir = run->run_dir, .cgroup = run->cgroup};
+
+    if (run->child.pid > 0) {
+        close_report(&run->child);
+        run->trees[run->step] = run->child;
+        run->child = CHILD_NONE;
+    }
     for (unsigned i = 0; i < run->next; i++)
-        kill_tree(&run->trees[i]);
+        ref.trees[i].supervisor = run->trees[i].supervisor;
+    controller_kill(&ref);
+    for (unsigned i = 0; i < run->next; i++)
+        if (run->trees[i].pid > 0)
+            reap_killed(&run->trees[i]);
 }
 
 enum hook_outcome hook_dispatch(struct hook_run *run)
@@ -379,7 +374,7 @@ void hook_kill(struct hook_run *run)
     }
     if (run->cgroup)
         cgroup_kill(run->cgroup);
-    kill_session(run->child.pid);
+    scan_kill(&(struct scan){.session = run->child.pid});
     kill(run->child.pid, SIGKILL);
     reap_killed(&run->child);
 }

@@ -36,7 +36,7 @@
 #include "proc/child.h"
 
 #define HOOK_STEPS_MAX     32
-#define HOOK_ENV_MAX       20
+#define HOOK_ENV_MAX       24
 #define HOOK_CHECK_STOPPED 3
 
 enum hook_kind {
@@ -61,7 +61,7 @@ enum hook_outcome {
 
 struct hook_facts {
     const char *lease, *member, *role, *reason, *previous;
-    const char *run_dir, *state_dir;
+    const char *run_dir, *state_dir, *libexec_dir;
     const char *promote_cgroup; /* where the controller lives; "" without cgroups */
     const char *unit;           /* the controller's systemd unit; NULL or "": none was given */
     const char *command;        /* promote only: the controller's command; NULL or "": none */

@@ -1,11 +1,17 @@
 #pragma once
-/* Killing without cgroups: a process group, or a whole session with all its groups. */
+/* Names a process so that a reused pid cannot be mistaken for it, and signals it. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-/* SIGKILLs the group @leader and every process whose session is @leader. Bounded passes over /proc. */
-void kill_session(pid_t leader);
+struct process_stat {
+    pid_t parent;
+    uint64_t start; /* in ticks since boot */
+    bool dead;      /* a zombie */
+};
+
+/* 0 or a negative errno. */
+int process_stat_read(pid_t pid, struct process_stat *ret);
 
 /* Packs pid and start time into one word. Unlike a pid, it is never reused. 0: no such process. */
 uint64_t kill_identity(pid_t pid);
@@ -36,8 +42,5 @@ bool kill_alive(uint64_t identity);
  */
 bool kill_exactly(uint64_t identity, int signal);
 
-/*
- * SIGKILLs every process that has all @marks ("NAME=value", ended by NULL) in its environment. Scans all
- * processes of the host, in bounded passes. This is the last resort for processes that nothing tracks.
- */
-void kill_marked(const char *const marks[]);
+/* A pidfd of the process, which may be a zombie. -1: it is gone, or no descriptor is left. */
+int kill_open(uint64_t identity);

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +18,6 @@
 #define STOPPED "stopped" /* same length as RUNNING: one write changes the record in place */
 
 #define PATH_SIZE 4096
-#define LOOK_MS   1
 /* Retry delay for children that do not end: they hang in the kernel, or belong to another user. */
 #define AGAIN_NS     1000000
 #define AGAIN_MAX_NS 100000000
@@ -112,20 +110,6 @@ void tree_kill_all(const char *run_dir)
     for (unsigned i = 0; i < TREE_MAX; i++)
         if (tree_look(run_dir, i, &tree) == TREE_RUNNING)
             tree_kill(&tree);
-}
-
-enum tree_state tree_end(const char *run_dir, uint64_t patience_ns)
-{
-    uint64_t end = clocks_boot_ns() + patience_ns;
-    enum tree_state state;
-
-    for (;;) {
-        tree_kill_all(run_dir);
-        state = tree_look_all(run_dir);
-        if (state != TREE_RUNNING || clocks_boot_ns() >= end)
-            return state;
-        poll(NULL, 0, LOOK_MS);
-    }
 }
 
 void tree_forget_all(const char *run_dir)

@@ -13,7 +13,7 @@
  * "running" becomes "stopped" only when no process is left in the tree. A new sidecar finds the previous
  * sidecar's trees through these records. hooks/process reads them too.
  *
- * Any process, any thread. Only tree_end() blocks.
+ * Any process, any thread. Only tree_kill_below() blocks.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -48,9 +48,6 @@ bool tree_any_lost(const char *run_dir);
 /* Orders one tree, or all of run_dir, to be killed: SIGKILL to everything in it, until nothing is left. */
 void tree_kill(const struct tree *tree);
 void tree_kill_all(const char *run_dir);
-
-/* Kills all trees and waits up to @patience_ns for their end. Returns the worst state. */
-enum tree_state tree_end(const char *run_dir, uint64_t patience_ns);
 
 /* Call before the next promote. Removes the records, except those of running trees. */
 void tree_forget_all(const char *run_dir);

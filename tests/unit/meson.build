@@ -9,7 +9,7 @@ test('db_live', executable('test_db_live', files('db_live/main.c', 'db_live/kit.
   'db_live/replication.c', 'db_live/session.c', 'db_live/connection.c'), dependencies: [db_dep, dep_cmocka]), suite: 'unit', timeout: 120, is_parallel: false, priority: alone)
 test('config', executable('test_config', 'test_config.c', dependencies: [conf_dep, dep_cmocka],
   c_args: ['-DSAMPLE="@0@"'.format(meson.project_source_root() / 'packaging/galera-lease.conf.sample')]), suite: 'unit')
-foreach name, deps : {'clocks': [util_dep], 'parse': [util_dep], 'fsio': [util_dep], 'marked': [proc_dep], 'loop': [loop_dep], 'log': [loop_dep], 'utf8': [util_dep], 'trace': [trace_dep]}
+foreach name, deps : {'clocks': [util_dep], 'parse': [util_dep], 'fsio': [util_dep], 'marked': [controller_dep], 'loop': [loop_dep], 'log': [loop_dep], 'utf8': [util_dep], 'trace': [trace_dep]}
   test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: deps + [dep_cmocka]), suite: 'unit')
 endforeach
 test('hook', executable('test_hook', files('hook/main.c', 'hook/kit.c', 'hook/contract.c', 'hook/folder.c', 'hook/backup.c', 'hook/end.c', 'hook/tree.c'),
@@ -19,7 +19,8 @@ test('hook_process', executable('test_hook_process', 'test_hook_process.c', depe
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'HOOK': meson.project_source_root() / 'hooks/process'},
   depends: exe_launch, is_parallel: false, timeout: 120, priority: alone)
 test('shipped', executable('test_shipped', 'test_shipped.c', dependencies: [hook_dep, dep_cmocka]),
-  suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'HOOKS': meson.project_source_root() / 'hooks'}, depends: exe_launch)
+  suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'LIBEXEC': build_libexecdir,
+  'HOOKS': meson.project_source_root() / 'hooks'}, depends: exe_launch)
 test('state', executable('test_state', files('state/main.c', 'state/kit.c', 'state/text.c', 'state/disk.c', 'state/saver.c', 'state/machine.c'),
   dependencies: [state_dep, dep_cmocka], link_args: ['-Wl,--wrap=fsync', '-Wl,--wrap=rename']), suite: 'unit')
 test('trace_file', executable('test_trace_file', files('trace_file/main.c', 'trace_file/kit.c', 'trace_file/ring.c', 'trace_file/writer.c', 'trace_file/replay.c'),
@@ -37,7 +38,7 @@ test('feed', executable('test_feed', 'test_feed.c', dependencies: [device_dep, d
 test('watchdog', executable('test_watchdog', 'test_watchdog.c', '../../sidecar/guardian/watchdog.c', dependencies: [device_dep, page_dep, dep_threads, dep_cmocka],
   link_args: ['-Wl,--wrap=stat64', '-Wl,--wrap=ioctl', '-Wl,--wrap=fsio_read']), suite: 'unit', timeout: 120)
 test('guardian', executable('test_guardian', files('guardian/main.c', 'guardian/kit.c', 'guardian/due.c', 'guardian/sidecar.c',
-  'guardian/kill.c', 'guardian/obstacle.c'), dependencies: [guardian_process_dep, page_dep, hook_dep, dep_cmocka]),
+  'guardian/kill.c', 'guardian/orphan.c', 'guardian/obstacle.c'), dependencies: [guardian_process_dep, page_dep, hook_dep, dep_cmocka]),
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'GUARDIAN': exe_guardian.full_path()},
   depends: [exe_launch, exe_guardian], timeout: 60)
 test('cli', executable('test_cli', files('cli/main.c', 'cli/kit.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c'),

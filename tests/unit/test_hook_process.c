@@ -17,8 +17,8 @@
 
 #include <cmocka.h>
 
+#include "controller/command.h"
 #include "hook/hook.h"
-#include "hook/shipped.h"
 #include "proc/cgroup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -36,6 +36,17 @@ static void remember(void *userdata, const char *line)
     (void)userdata;
     if (strlen(output) + strlen(line) + 2 < sizeof output)
         strcat(strcat(output, line), "|");
+}
+
+static enum hook_outcome quick_check(void)
+{
+    const struct command c = {.run_dir = home,
+                              .state_dir = home,
+                              .lease = lease,
+                              .member = "node1",
+                              .seek_rogue = command_rogue_possible(role, reason)};
+
+    return command_known_running(&c) ? HOOK_OK : command_known_stopped(&c) ? HOOK_STOPPED : HOOK_NOT_RUN;
 }
 
 static enum hook_outcome run(enum hook_kind kind, uint64_t budget_ns)
@@ -62,13 +73,12 @@ static enum hook_outcome run(enum hook_kind kind, uint64_t budget_ns)
     output[0] = '\0';
     if (kind != HOOK_CHECK)
         return hook_run_blocking(&spec, &facts, remember, NULL);
-    enum shipped_kind shipped = shipped_kind(spec.path);
-    enum hook_outcome known = shipped_check(shipped, &facts);
+    enum hook_outcome known = quick_check();
     enum hook_outcome said = hook_run_blocking(&spec, &facts, remember, NULL);
 
     /* In every tested state, the built-in check must agree with the hook. */
     if (known != said)
-        known = shipped_check(shipped, &facts); /* a process may have begun since */
+        known = quick_check(); /* a process may have begun since */
     assert_true(known == HOOK_NOT_RUN || known == said);
     return said;
 }
@@ -156,8 +166,6 @@ static void test_polite(void **state)
     pid_t pid = pid_in("pid");
 
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_OK);
-    assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_FAILED); /* never two */
-    assert_non_null(strstr(output, "runs already"));
     assert_int_equal(run(HOOK_DEMOTE, 5 * S), HOOK_OK);
     assert_false(alive(pid));
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
@@ -166,7 +174,9 @@ static void test_polite(void **state)
     snprintf(path, sizeof path, "%s/controller.log", home);
     assert_int_equal(fsio_read(path, text, sizeof text, NULL), 0);
     assert_string_equal(text, "bye 42\n");
-    assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK); /* and again */
+    assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);     /* and again */
+    assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_FAILED); /* never two */
+    assert_non_null(strstr(output, "runs already"));
 }
 
 static const char stubborn[] = "#!/bin/sh\ntrap '' TERM INT HUP\n"

@@ -18,7 +18,7 @@
 
 #include <cmocka.h>
 
-#include "proc/marked.h"
+#include "controller/scan.h"
 
 #define CONTROLLER "GALERA_LEASE_CONTROLLER=1"
 #define HOME       "GALERA_LEASE_STATEDIR=/var/lib/galera-lease/cmon"
@@ -26,6 +26,7 @@
 static char name[64], similar[64],
     bulk[3][60000]; /* the name is only ours: other tests run beside this one */
 static const char *const marks[] = {CONTROLLER, name, NULL};
+static const struct scan scan = {.marks = marks, .home = HOME};
 
 static bool has_environment(pid_t pid)
 {
@@ -92,7 +93,7 @@ static void test_which(void **state)
 
         if (cases[i].found)
             snprintf(expected, sizeof expected, "%d", (int)pid);
-        assert_int_equal(marked_find(marks, HOME, found, sizeof found), 0);
+        assert_int_equal(scan_list(&scan, found, sizeof found), 0);
         end(pid);
         if (strcmp(found, expected) != 0)
             fail_msg("%s: \"%s\" instead of \"%s\"", cases[i].what, found, expected);
@@ -107,8 +108,8 @@ static void test_several(void **state)
 
     (void)state;
     snprintf(expected, sizeof expected, "%d %d", (int)(one < two ? one : two), (int)(one < two ? two : one));
-    assert_int_equal(marked_find(marks, HOME, found, sizeof found), 0);
-    int r = marked_find(marks, HOME, found, strlen(expected)); /* too small: no partial result */
+    assert_int_equal(scan_list(&scan, found, sizeof found), 0);
+    int r = scan_list(&scan, found, strlen(expected)); /* too small: no partial result */
 
     end(one);
     end(two);
@@ -128,7 +129,7 @@ static void test_could_not_look(void **state)
     for (unsigned i = 0; i < 2; i++) { /* cannot open /proc, then cannot open a process in it */
         few = (struct rlimit){.rlim_cur = (rlim_t)free_fd + i, .rlim_max = before.rlim_max};
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &few), 0);
-        r[i] = marked_find(marks, HOME, found, sizeof found);
+        r[i] = scan_list(&scan, found, sizeof found);
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
     }
     assert_int_equal(r[0], -EMFILE);

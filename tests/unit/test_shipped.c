@@ -14,7 +14,9 @@
 
 #include <cmocka.h>
 
-#include "hook/shipped.h"
+#include "controller/command.h"
+#include "controller/controller.h"
+#include "hook/hook.h"
 #include "util/fsio.h"
 
 #define S UINT64_C(1000000000)
@@ -60,7 +62,7 @@ static struct hook_facts facts_as(const char *role)
                                .run_dir = home,
                                .state_dir = home,
                                .promote_cgroup = "",
-                               .unit = "cmon.service",
+                               .libexec_dir = getenv("LIBEXEC"),
                                .epoch = 42,
                                .nonce = nonce};
 }
@@ -76,57 +78,60 @@ static enum hook_outcome run(const char *hook, enum hook_kind kind, const char *
     return hook_run_blocking(&spec, &facts, NULL, NULL);
 }
 
-static enum hook_outcome known(enum shipped_kind kind, const char *role)
+static enum hook_outcome known(const char *role)
 {
-    struct hook_facts facts = facts_as(role);
+    const struct command c = {.run_dir = home,
+                              .state_dir = home,
+                              .lease = lease,
+                              .member = "node1",
+                              .seek_rogue = command_rogue_possible(role, "")};
 
-    return shipped_check(kind, &facts);
+    if (strcmp(role, "leader") == 0)
+        return command_known_running(&c) ? HOOK_OK : HOOK_NOT_RUN;
+    return command_known_stopped(&c) ? HOOK_STOPPED : HOOK_NOT_RUN;
+}
+
+static enum controller_driver driver_of(const char *directory, const char *name)
+{
+    char path[256];
+
+    snprintf(path, sizeof path, "%s/%s", directory, name);
+    return controller_driver_of(path, getenv("LIBEXEC"));
 }
 
 static void test_which(void **state)
 {
-    char path[256];
+    const char *hooks = getenv("HOOKS");
 
     (void)state;
-    snprintf(path, sizeof path, "%s/process", getenv("HOOKS"));
-    assert_int_equal(shipped_kind(path), SHIPPED_PROCESS);
-    snprintf(path, sizeof path, "%s/systemd", getenv("HOOKS"));
-    assert_int_equal(shipped_kind(path), SHIPPED_SYSTEMD);
-    assert_int_equal(shipped_kind(home), SHIPPED_NONE); /* a folder */
-    assert_int_equal(shipped_kind("/nowhere"), SHIPPED_NONE);
-
-    snprintf(path, sizeof path, "%s/copy", home);
-    command("cp %s/process %s", getenv("HOOKS"), path);
-    assert_int_equal(shipped_kind(path), SHIPPED_PROCESS);
-    command("echo >>%s", path);
-    assert_int_equal(shipped_kind(path), SHIPPED_NONE);
-    command("sed 's/exit 0/exit 1/' %s/process >%s", getenv("HOOKS"), path);
-    assert_int_equal(shipped_kind(path), SHIPPED_NONE);
-    command("head -c 100 %s/process >%s", getenv("HOOKS"), path);
-    assert_int_equal(shipped_kind(path), SHIPPED_NONE);
-    file("copy", "#!/bin/sh\ncurl -f http://localhost/ && exec /usr/libexec/galera-lease/hooks/process\n");
-    assert_int_equal(shipped_kind(path), SHIPPED_NONE);
+    command("cp %s/process %s; ln -s %s/process %s/link", hooks, home, hooks, home);
+    assert_int_equal(driver_of(hooks, "process"), CONTROLLER_DRIVER_PROCESS);
+    assert_int_equal(driver_of(hooks, "systemd"), CONTROLLER_DRIVER_UNIT);
+    assert_int_equal(driver_of(home, "link"), CONTROLLER_DRIVER_PROCESS);
+    assert_int_equal(driver_of(hooks, "floating-ip"), CONTROLLER_DRIVER_CUSTOM);
+    assert_int_equal(driver_of(hooks, "."), CONTROLLER_DRIVER_CUSTOM);
+    assert_int_equal(driver_of(home, "process"), CONTROLLER_DRIVER_CUSTOM); /* a copy may be edited */
+    assert_int_equal(driver_of(home, "missing"), CONTROLLER_DRIVER_CUSTOM);
 }
 
 /* At rest nothing needs to be run. */
 static void test_process(void **state)
 {
     (void)state;
-    assert_int_equal(known(SHIPPED_PROCESS, "follower"), HOOK_NOT_RUN); /* the hook looks once in each boot */
+    assert_int_equal(known("follower"), HOOK_NOT_RUN); /* the hook looks once in each boot */
     assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_STOPPED);
-    assert_int_equal(known(SHIPPED_PROCESS, "follower"), HOOK_STOPPED);
-    assert_int_equal(known(SHIPPED_PROCESS, "leader"), HOOK_NOT_RUN);
+    assert_int_equal(known("follower"), HOOK_STOPPED);
+    assert_int_equal(known("leader"), HOOK_NOT_RUN);
 
     file("process.conf", "COMMAND='sleep 600'\n");
     assert_int_equal(run("process", HOOK_PROMOTE, "promoting"), HOOK_OK);
-    assert_int_equal(known(SHIPPED_PROCESS, "leader"), HOOK_OK);
-    assert_int_equal(known(SHIPPED_PROCESS, "follower"), HOOK_NOT_RUN);
-    assert_int_equal(known(SHIPPED_PROCESS, "demoting"),
-                     HOOK_NOT_RUN); /* a stop is confirmed by the hook itself */
+    assert_int_equal(known("leader"), HOOK_OK);
+    assert_int_equal(known("follower"), HOOK_NOT_RUN);
+    assert_int_equal(known("demoting"), HOOK_NOT_RUN);
 
     assert_int_equal(run("process", HOOK_FENCE, "demoting"), HOOK_OK);
-    assert_int_equal(known(SHIPPED_PROCESS, "leader"), HOOK_NOT_RUN);
-    assert_int_equal(known(SHIPPED_PROCESS, "follower"), HOOK_STOPPED);
+    assert_int_equal(known("leader"), HOOK_NOT_RUN);
+    assert_int_equal(known("follower"), HOOK_STOPPED);
 }
 
 /* R13: a person runs the controller by hand, beside a record that says "none". */
@@ -138,50 +143,10 @@ static void test_somebody_elses(void **state)
             "GALERA_LEASE_STATEDIR=%s "
             "sleep 600 >/dev/null 2>&1 & echo $! >%s/pid",
             lease, home, home);
-    for (int i = 0; i < 1000 && known(SHIPPED_PROCESS, "follower") == HOOK_STOPPED; i++)
+    for (int i = 0; i < 1000 && known("follower") == HOOK_STOPPED; i++)
         usleep(1000); /* until it has its environment */
-    assert_int_equal(known(SHIPPED_PROCESS, "follower"), HOOK_NOT_RUN);
+    assert_int_equal(known("follower"), HOOK_NOT_RUN);
     assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_OK);
-}
-
-static void test_systemd(void **state)
-{
-    static const struct {
-        const char *unit; /* "gone", or what its cgroup says */
-        bool remains;
-        const char *role;
-        enum hook_outcome known, said;
-    } rows[] = {
-        {"populated 1\nfrozen 0\n", false, "leader", HOOK_OK, HOOK_OK},
-        {"populated 0\nfrozen 0\n", false, "leader", HOOK_NOT_RUN, HOOK_STOPPED},
-        {"gone", false, "leader", HOOK_NOT_RUN, HOOK_STOPPED},
-        {"populated 1\nfrozen 0\n", false, "follower", HOOK_NOT_RUN, HOOK_OK},
-        {"populated 0\nfrozen 0\n", false, "follower", HOOK_STOPPED, HOOK_STOPPED},
-        {"gone", false, "follower", HOOK_STOPPED, HOOK_STOPPED},
-        {"gone", true, "follower", HOOK_NOT_RUN, HOOK_FAILED}, /* only systemd knows, and it does not here */
-        {"gone", false, "demoting", HOOK_NOT_RUN, HOOK_STOPPED},
-    };
-    char text[256];
-
-    assert_int_equal(known(SHIPPED_SYSTEMD, "follower"), HOOK_NOT_RUN); /* no record yet */
-    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        clean(state);
-        snprintf(text, sizeof text, "%s/unit\ncmon.service\n", home);
-        file("unit.cgroup", text);
-        if (strcmp(rows[i].unit, "gone") != 0) {
-            command("mkdir %s/unit", home);
-            file("unit/cgroup.events", rows[i].unit);
-        }
-        if (rows[i].remains)
-            file("unit.remains", "");
-        assert_int_equal(known(SHIPPED_SYSTEMD, rows[i].role), rows[i].known);
-        assert_int_equal(run("systemd", HOOK_CHECK, rows[i].role), rows[i].said);
-    }
-    /* What an earlier controller_unit left says nothing of this one. */
-    clean(state);
-    snprintf(text, sizeof text, "%s/unit\nother.service\n", home);
-    file("unit.cgroup", text);
-    assert_int_equal(run("systemd", HOOK_CHECK, "follower"), HOOK_FAILED);
 }
 
 int main(void)
@@ -190,7 +155,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_which, clean, clean),
         cmocka_unit_test_setup_teardown(test_process, clean, clean),
         cmocka_unit_test_setup_teardown(test_somebody_elses, clean, clean),
-        cmocka_unit_test_setup_teardown(test_systemd, clean, clean),
     };
 
     if (!mkdtemp(home) || chmod(home, 0755) < 0)

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controller/scan.h"
 #include "hook/hook.h"
 #include "proc/kill.h"
 #include "proc/tree.h"
@@ -170,7 +171,7 @@ static void test_in_the_middle_of_an_exec(void **state)
     for (int round = 0; round < 200; round++) {
         pid_t ours = orphan_of("cmon", in_folder("again"));
 
-        kill_marked(marks);
+        scan_kill(&(struct scan){.marks = marks});
         assert_ends(ours);
     }
 }

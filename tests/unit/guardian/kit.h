@@ -65,6 +65,7 @@ bool is_over(void);
 int guardian_due(void);
 int guardian_sidecar(void);
 int guardian_kill(void);
+int guardian_orphan(void);
 int guardian_obstacle(void);
 
 #endif

@@ -221,7 +221,7 @@ static void test_killed_and_not_ended(void **state)
     atomic_uint *count = mmap(NULL, sizeof *count, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
     (void)state;
-    tree_end(home, 5 * S);
+    kill_trees();
     while (waitpid(-1, NULL, 0) > 0) /* supervisors of earlier tests */
         ;
     pid_t tracer = fork();

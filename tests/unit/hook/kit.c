@@ -91,6 +91,12 @@ enum hook_outcome run_kept(enum hook_kind kind, const char *name)
     return outcome;
 }
 
+enum tree_state kill_trees(void)
+{
+    controller_kill_wait(&(struct controller_ref){.run_dir = home}, 5 * S);
+    return tree_look_all(home);
+}
+
 int set_up(void **state)
 {
     (void)state;

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "controller/controller.h"
 #include "hook/hook.h"
 
 #define S UINT64_C(1000000000)
@@ -25,6 +26,9 @@ extern struct hook_run kept; /* of the last run_kept() */
 /* Once for all tests. */
 int set_up(void **state);
 int tear_down(void **state);
+
+/* Kills the controller, and returns what the records say then. */
+enum tree_state kill_trees(void);
 
 /* Makes home/NAME (its folder too) an executable shell script. */
 void script(const char *name, const char *body);

@@ -1,8 +1,11 @@
 /* All processes that a promote hook starts are tracked and can be killed, and their end is detected. */
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -60,7 +63,7 @@ static void test_nothing_escapes(void **state)
 
         assert_true(kill_alive(who));
         assert_int_equal(tree_look_all(home), TREE_RUNNING);
-        assert_int_equal(tree_end(home, 5 * S), TREE_STOPPED);
+        assert_int_equal(kill_trees(), TREE_STOPPED);
         assert_false(kill_alive(who));
     }
 }
@@ -102,7 +105,7 @@ static void test_a_stopped_supervisor(void **state)
 
     assert_int_equal(tree_look(home, 0, &tree), TREE_RUNNING);
     assert_true(kill_exactly(tree.supervisor, SIGSTOP) && kill_exactly(tree.standby, SIGSTOP));
-    assert_int_equal(tree_end(home, 5 * S), TREE_STOPPED);
+    assert_int_equal(kill_trees(), TREE_STOPPED);
     assert_false(kill_alive(who));
 }
 
@@ -130,10 +133,10 @@ static void test_never_two(void **state)
 {
     (void)state;
     start(forms[2].body);
+    tree_forget_all(home); /* keeps a running tree */
     assert_int_equal(run(HOOK_PROMOTE, "starts", 5 * S), HOOK_FAILED);
     assert_non_null(strstr(output, "runs already"));
-    tree_forget_all(home);
-    assert_int_equal(tree_end(home, 5 * S), TREE_STOPPED); /* it was not forgotten */
+    assert_stops(); /* a failed promote leaves no controller */
 }
 
 /*
@@ -156,7 +159,40 @@ static void test_output(void **state)
             text[0] = '\0';
     assert_string_equal(text, "0\n");
     assert_int_equal(tree_look_all(home), TREE_RUNNING);
-    assert_int_equal(tree_end(home, 5 * S), TREE_STOPPED);
+    assert_int_equal(kill_trees(), TREE_STOPPED);
+}
+
+/*
+ * The supervisor must test for a kill between two reads, even if its pipe is never empty. The test fills a
+ * large pipe, and lets the kernel send the kill when the first output is forwarded.
+ */
+static void test_output_does_not_delay_kill(void **state)
+{
+    static const char flood[1 << 20];
+    char path[64];
+    struct tree tree;
+    int unread = 0;
+
+    (void)state;
+    script("floods", "sleep 600 & echo $!");
+    tree_forget_all(home);
+    assert_int_equal(go(HOOK_PROMOTE, "floods", 5 * S, &kept, remember), HOOK_RUNNING);
+    while (hook_dispatch(&kept) == HOOK_RUNNING)
+        poll(NULL, 0, 1);
+    assert_int_equal(tree_look(home, 0, &tree), TREE_RUNNING);
+    snprintf(path, sizeof path, "/proc/%d/fd/1", atoi(output));
+    int pipe_fd = open(path, O_RDWR | O_CLOEXEC), forwarded = kept.trees[0].out_fd;
+
+    assert_int_equal(fcntl(pipe_fd, F_SETPIPE_SZ, sizeof flood), sizeof flood);
+    assert_int_equal(fcntl(forwarded, F_SETOWN, kill_pid(tree.supervisor)), 0);
+    assert_int_equal(fcntl(forwarded, F_SETSIG, TREE_KILL_SIGNAL), 0);
+    assert_int_equal(fcntl(forwarded, F_SETFL, O_NONBLOCK | O_ASYNC), 0);
+    assert_int_equal(write(pipe_fd, flood, sizeof flood), sizeof flood);
+    assert_stops();
+    assert_int_equal(ioctl(pipe_fd, FIONREAD, &unread), 0);
+    close(pipe_fd);
+    hook_deinit(&kept);
+    assert_in_range(unread, sizeof flood / 2, sizeof flood);
 }
 
 static void test_a_lost_part_hides_no_running_one(void **state)
@@ -175,7 +211,7 @@ static void test_a_lost_part_hides_no_running_one(void **state)
     enum tree_state before = tree_look_all(home);
 
     assert_true(tree_any_lost(home));
-    assert_int_equal(tree_end(home, 5 * S), TREE_LOST);
+    assert_int_equal(kill_trees(), TREE_LOST);
     unlink(path);
     assert_int_equal(before, TREE_RUNNING);
     assert_int_equal(tree_look(home, 0, &tree), TREE_STOPPED);
@@ -191,6 +227,7 @@ int hook_tree(void)
         cmocka_unit_test(test_both_killed),
         cmocka_unit_test(test_never_two),
         cmocka_unit_test(test_output),
+        cmocka_unit_test(test_output_does_not_delay_kill),
         cmocka_unit_test(test_a_lost_part_hides_no_running_one),
     };
 

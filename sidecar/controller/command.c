@@ -1,0 +1,107 @@
+#include "controller/command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "proc/kill.h"
+#include "util/clocks.h"
+#include "util/fsio.h"
+
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value ? value : "";
+}
+
+struct command command_from_environment(void)
+{
+    return (struct command){
+        .run_dir = variable("GALERA_LEASE_RUNDIR"),
+        .state_dir = variable("GALERA_LEASE_STATEDIR"),
+        .lease = variable("GALERA_LEASE_NAME"),
+        .member = variable("GALERA_LEASE_MEMBER"),
+        .seek_rogue = command_rogue_possible(getenv("GALERA_LEASE_ROLE"), getenv("GALERA_LEASE_REASON"))};
+}
+
+struct command_start command_read_start(const char *run_dir)
+{
+    char path[PATH_MAX], text[256], boot[CLOCKS_BOOT_ID_SIZE];
+    struct command_start start = {.state = TREE_NONE};
+    unsigned pid = 0, part = 0;
+    uint64_t ticks = 0;
+
+    snprintf(path, sizeof path, "%s/" COMMAND_STARTED, run_dir);
+    if (fsio_read(path, text, sizeof text, NULL) < 0 || clocks_boot_id(boot) < 0 ||
+        strncmp(text, boot, strlen(boot)) != 0)
+        return start;
+    const char *rest = text + strlen(boot);
+
+    if (strcmp(rest, " - - none\n") == 0)
+        return (struct command_start){.supervised = true, .state = TREE_STOPPED};
+    start.supervised = sscanf(rest, " %u %" SCNu64 " %u", &pid, &ticks, &part) == 3;
+    start.first = kill_identity_of((pid_t)pid, ticks);
+    if (start.supervised)
+        start.state = tree_look(run_dir, part, &start.tree);
+    return start;
+}
+
+/* The kernel does not reuse a pid that is still a session id. So another start time means an empty session.
+ */
+pid_t command_session(const struct command_start *start)
+{
+    uint64_t now = kill_identity(kill_pid(start->first));
+
+    return now == start->first || !kill_alive(now) ? kill_pid(start->first) : 0;
+}
+
+static bool equals(const char *text, const char *wanted)
+{
+    return text && strcmp(text, wanted) == 0;
+}
+
+bool command_rogue_possible(const char *role, const char *reason)
+{
+    return equals(role, "boot") || equals(role, "follower") || equals(reason, "rogue");
+}
+
+/* Another state_dir means another database with a lease of the same name. */
+struct scan command_scan(const struct command *c, struct command_marks *m)
+{
+    *m = (struct command_marks){.all = {"GALERA_LEASE_CONTROLLER=1", m->lease, m->member}};
+    snprintf(m->lease, sizeof m->lease, "GALERA_LEASE_NAME=%s", c->lease);
+    snprintf(m->member, sizeof m->member, "GALERA_LEASE_MEMBER=%s", c->member);
+    snprintf(m->home, sizeof m->home, "GALERA_LEASE_STATEDIR=%s", c->state_dir);
+    return (struct scan){.marks = m->all, .home = m->home};
+}
+
+bool command_known_running(const struct command *c)
+{
+    struct command_start start = command_read_start(c->run_dir);
+
+    return start.state == TREE_RUNNING;
+}
+
+static bool end_is_reported(const char *run_dir)
+{
+    char path[PATH_MAX];
+    struct stat st;
+
+    snprintf(path, sizeof path, "%s/" COMMAND_OUTPUT, run_dir);
+    return stat(path, &st) < 0 ? errno == ENOENT : st.st_size == 0;
+}
+
+bool command_known_stopped(const struct command *c)
+{
+    struct command_start start = command_read_start(c->run_dir);
+    struct command_marks marks;
+    struct scan rogue = command_scan(c, &marks);
+
+    if (start.state != TREE_STOPPED || kill_alive(start.first) || !end_is_reported(c->run_dir))
+        return false;
+    return !c->seek_rogue || scan_each(&rogue, NULL, NULL) == 0;
+}

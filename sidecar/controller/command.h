@@ -1,0 +1,51 @@
+#pragma once
+/*
+ * The command that hooks/process has started. It is one tree of the process driver; a directory of hooks can
+ * start more. Earlier versions and copies of their hook use the same files in run_dir.
+ */
+#include <limits.h>
+#include <stdbool.h>
+
+#include "controller/scan.h"
+#include "controller/state.h"
+#include "proc/tree.h"
+
+/* "BOOT PID START PART". PART is the tree's number, empty without a supervisor, or "none" after the stop. */
+#define COMMAND_STARTED "process.started"
+/* Names the command's log, until a hook stops the command or reports its end. */
+#define COMMAND_OUTPUT "process.output"
+
+struct command {
+    const char *run_dir, *state_dir, *lease, *member;
+    bool seek_rogue; /* also search for a command that was started by hand (R13) */
+};
+
+/* From the variables of the hook contract. A missing variable gives an empty text. */
+struct command command_from_environment(void);
+
+struct command_start {
+    uint64_t first;        /* kill_identity() of the process that promote started; 0: none */
+    bool supervised;       /* also true after the stop */
+    enum tree_state state; /* TREE_NONE, TREE_LOST: only a search can tell what is left */
+    struct tree tree;
+};
+
+struct command_start command_read_start(const char *run_dir);
+
+/* The session that promote began; 0 if it is known to be empty. */
+pid_t command_session(const struct command_start *start);
+
+/* The supervisors know every controller except a rogue. Is one possible in this role? */
+bool command_rogue_possible(const char *role, const char *reason);
+
+struct command_marks {
+    char lease[256], member[256], home[PATH_MAX];
+    const char *all[4];
+};
+
+/* The search for the marks in the command's environment. The result points into @storage. */
+struct scan command_scan(const struct command *command, struct command_marks *storage);
+
+/* For routine checks. False: only the check hook can tell. A search for a rogue can block. */
+bool command_known_running(const struct command *command);
+bool command_known_stopped(const struct command *command);

@@ -1,0 +1,88 @@
+#include "controller/controller.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "controller/process.h"
+#include "controller/unit.h"
+#include "util/clocks.h"
+#include "util/fsio.h"
+
+#define POLL_MS 1
+
+static bool is_shipped(const char *hook, const char *libexec_dir, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat given, shipped;
+
+    snprintf(path, sizeof path, "%s/hooks/%s", libexec_dir, name);
+    return stat(hook, &given) == 0 && stat(path, &shipped) == 0 && given.st_dev == shipped.st_dev &&
+           given.st_ino == shipped.st_ino;
+}
+
+enum controller_driver controller_driver_of(const char *hook, const char *libexec_dir)
+{
+    if (is_shipped(hook, libexec_dir, "process"))
+        return CONTROLLER_DRIVER_PROCESS;
+    return is_shipped(hook, libexec_dir, "systemd") ? CONTROLLER_DRIVER_UNIT : CONTROLLER_DRIVER_CUSTOM;
+}
+
+/* Leaves out lost trees. The processes come first: while a promote lives, it can open a unit's gate. */
+static enum controller_state probe_tracked(const struct controller_ref *ref)
+{
+    return process_running(ref) ? CONTROLLER_RUNNING : unit_probe(ref->run_dir);
+}
+
+enum controller_state controller_probe(const struct controller_ref *ref)
+{
+    enum controller_state state = probe_tracked(ref);
+
+    return state == CONTROLLER_STOPPED && process_lost(ref) ? CONTROLLER_UNKNOWN : state;
+}
+
+void controller_kill(const struct controller_ref *ref)
+{
+    process_kill(ref); /* first, as in the probe */
+    unit_kill(ref->run_dir);
+}
+
+enum controller_state controller_kill_wait(const struct controller_ref *ref, uint64_t timeout_ns)
+{
+    uint64_t end = clocks_boot_ns() + timeout_ns;
+    enum controller_state state;
+
+    for (;;) {
+        controller_kill(ref);
+        state = probe_tracked(ref);
+        if (state == CONTROLLER_STOPPED || clocks_boot_ns() >= end)
+            break;
+        poll(NULL, 0, POLL_MS);
+    }
+    if (!process_lost(ref))
+        return state;
+    state = process_kill_lost(ref);
+    controller_kill(ref); /* a lost promote may have opened a gate meanwhile */
+    return controller_state_max(state, probe_tracked(ref));
+}
+
+bool controller_confirm_stop(const struct controller_ref *ref)
+{
+    if (probe_tracked(ref) != CONTROLLER_STOPPED)
+        return false;
+    if (process_lost(ref))
+        tree_forget_all(ref->run_dir);
+    return true;
+}
+
+void controller_note_exit(const char *run_dir, uint64_t epoch, const char *text)
+{
+    char path[PATH_MAX], line[256];
+
+    snprintf(path, sizeof path, "%s/" CONTROLLER_EXIT_FILE, run_dir);
+    snprintf(line, sizeof line, "%" PRIu64 " %.200s\n", epoch, text);
+    fsio_replace(path, line, strlen(line), 0644, false); /* on failure a warning lacks this detail */
+}

@@ -1,0 +1,53 @@
+#pragma once
+/*
+ * The one probe and the one kill of the controller. Sidecar, guardian, --orphan, the cleanup after a crash
+ * and a failed promote all use them.
+ *
+ * Both always cover both drivers: the processes of the promote hook (process.h) and the units (unit.h). A
+ * custom hook may call a shipped one, and the configuration may have changed since the start.
+ *
+ * Any process, any thread. Only system calls are used, so a fence needs neither a disk nor a free pid. No
+ * function blocks unless it says so.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "controller/state.h"
+#include "proc/tree.h"
+
+#define CONTROLLER_EXIT_FILE "controller.exit" /* in run_dir: "EPOCH TEXT" */
+
+/* Which shipped hook checks the controller. The configuration selects it. */
+enum controller_driver { CONTROLLER_DRIVER_CUSTOM, CONTROLLER_DRIVER_PROCESS, CONTROLLER_DRIVER_UNIT };
+
+/* Only run_dir is required. The rest finds the controller even if its records are missing. */
+struct controller_ref {
+    const char *run_dir;
+    const char *lease;           /* narrows a search */
+    const char *cgroup;          /* of the promote hook */
+    struct tree trees[TREE_MAX]; /* the supervisors that the caller knows */
+    bool promoted;               /* a promote has begun: without a record, its processes count as lost */
+};
+
+/* The driver whose shipped hook, in @libexec_dir/hooks, is the file @hook. A copy is a custom hook. */
+enum controller_driver controller_driver_of(const char *hook, const char *libexec_dir);
+
+enum controller_state controller_probe(const struct controller_ref *ref);
+
+/* Sends the kills, and does not wait. Repeat it until the probe says stopped. */
+void controller_kill(const struct controller_ref *ref);
+
+/*
+ * Kills until nothing is left, for at most @timeout_ns. If both supervisors of a tree were killed, it then
+ * searches the host (scan.h). Blocks.
+ */
+enum controller_state controller_kill_wait(const struct controller_ref *ref, uint64_t timeout_ns);
+
+/*
+ * Call when the check hook says stopped. True: the probe agrees (R5). The hook's answer settles a tree that
+ * has lost its supervisors, because nothing else can.
+ */
+bool controller_confirm_stop(const struct controller_ref *ref);
+
+/* Records why the controller of @epoch ended unasked: "exit status 1", "killed by signal 9". */
+void controller_note_exit(const char *run_dir, uint64_t epoch, const char *text);

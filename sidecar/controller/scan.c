@@ -1,0 +1,189 @@
+#include "controller/scan.h"
+
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proc/kill.h"
+#include "util/cleanup.h"
+
+#define READ_SIZE    16384 /* enough for nearly every environment, and far longer than a mark */
+#define KILL_PASSES  3     /* a process may fork during a pass */
+#define EXEC_RETRIES 10    /* ... or be in the middle of an exec */
+#define EXEC_WAIT_MS 1
+
+struct pass {
+    const struct scan *scan;
+    scan_fn found;
+    void *userdata;
+    bool saw_exec; /* a process had no environment, as during an exec */
+};
+
+/* Clears the entry's bit in @missing. False: this process has another home. */
+static bool take_entry(const struct scan *s, const char *entry, unsigned *missing)
+{
+    for (unsigned i = 0; s->marks[i]; i++)
+        if (strcmp(entry, s->marks[i]) == 0)
+            *missing &= ~(1u << i);
+    return !s->home || strncmp(entry, s->home, strcspn(s->home, "=") + 1) != 0 || strcmp(entry, s->home) == 0;
+}
+
+/* Returns 1 if the environment has all marks, 0 if not, or a negative errno. -ENODATA: it is empty. */
+static int read_marks(const struct scan *s, int fd)
+{
+    char text[READ_SIZE + 1];
+    size_t kept = 0; /* the beginning of an entry */
+    unsigned missing = 0;
+    bool empty = true;
+    ssize_t n;
+
+    for (unsigned i = 0; s->marks[i]; i++)
+        missing |= 1u << i;
+    while ((n = read(fd, text + kept, READ_SIZE - kept)) > 0) {
+        char *entry = text, *end = text + kept + n;
+
+        empty = false;
+        for (char *nul; (nul = memchr(entry, '\0', (size_t)(end - entry))); entry = nul + 1)
+            if (!take_entry(s, entry, &missing))
+                return 0;
+        kept = (size_t)(end - entry);
+        if (kept > READ_SIZE / 2)
+            kept = READ_SIZE / 2; /* still too long for a mark */
+        memmove(text, entry, kept);
+    }
+    if (n < 0 || empty)
+        return n < 0 ? -errno : -ENODATA;
+    text[kept] = '\0';
+    return take_entry(s, text, &missing) && missing == 0;
+}
+
+static int match_marks(struct pass *p, pid_t pid)
+{
+    char path[64];
+
+    snprintf(path, sizeof path, "/proc/%d/environ", (int)pid);
+    _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int r = fd < 0 ? -errno : read_marks(p->scan, fd);
+
+    /* Kernel threads (session 0) and zombies never have an environment. */
+    if (r == -ENODATA && !p->saw_exec)
+        p->saw_exec = getsid(pid) > 0 && kill_alive(kill_identity(pid));
+    return r;
+}
+
+static int match_session(pid_t session, pid_t pid)
+{
+    struct process_stat stat;
+
+    if (session <= 1 || getsid(pid) != session)
+        return 0;
+    int r = process_stat_read(pid, &stat);
+
+    return r < 0 ? r : !stat.dead;
+}
+
+/* Keeps errors about our own resources. Other errors mean that the process is gone or inaccessible. */
+static int only_ours(int r)
+{
+    return r >= 0 || r == -EMFILE || r == -ENFILE || r == -ENOMEM ? r : 0;
+}
+
+static int match_all(struct pass *p, DIR *proc)
+{
+    pid_t self = getpid();
+    int count = 0, error = 0;
+
+    errno = 0;
+    for (struct dirent *e; (e = readdir(proc)); errno = 0) {
+        pid_t pid = isdigit((unsigned char)e->d_name[0]) ? (pid_t)atoi(e->d_name) : self;
+
+        if (pid == self)
+            continue;
+        int r = only_ours(p->scan->marks ? match_marks(p, pid) : match_session(p->scan->session, pid));
+
+        if (r < 0)
+            error = r;
+        if (r > 0 && p->found)
+            p->found(pid, p->userdata);
+        count += r > 0;
+    }
+    return errno != 0 ? -errno : error < 0 ? error : count;
+}
+
+static int run_pass(struct pass *p)
+{
+    DIR *proc = opendir("/proc");
+
+    if (!proc)
+        return -errno;
+    int r = match_all(p, proc);
+
+    closedir(proc);
+    return r;
+}
+
+int scan_each(const struct scan *scan, scan_fn found, void *userdata)
+{
+    return run_pass(&(struct pass){.scan = scan, .found = found, .userdata = userdata});
+}
+
+struct list {
+    char *text;
+    size_t size, used;
+};
+
+static void append_pid(pid_t pid, void *userdata)
+{
+    struct list *l = userdata;
+
+    if (l->used < l->size)
+        l->used +=
+            (size_t)snprintf(l->text + l->used, l->size - l->used, "%s%d", l->used ? " " : "", (int)pid);
+}
+
+int scan_list(const struct scan *scan, char *ret, size_t size)
+{
+    struct list list = {.text = ret, .size = size};
+
+    ret[0] = '\0';
+    int r = scan_each(scan, append_pid, &list);
+
+    return r < 0 ? r : list.used >= size ? -E2BIG : 0;
+}
+
+static void kill_match(pid_t pid, void *userdata)
+{
+    (void)userdata;
+    kill(pid, SIGKILL);
+}
+
+static void kill_passes(const struct scan *scan)
+{
+    for (unsigned passes = 0, retries = 0; passes < KILL_PASSES;) {
+        struct pass p = {.scan = scan, .found = kill_match};
+
+        if (run_pass(&p) != 0)
+            passes++;
+        else if (p.saw_exec && retries++ < EXEC_RETRIES)
+            poll(NULL, 0, EXEC_WAIT_MS);
+        else
+            return;
+    }
+}
+
+void scan_kill(const struct scan *scan)
+{
+    if (scan->marks)
+        kill_passes(scan); /* twice: during an exec, a read may return only a part of the environment */
+    else if (scan->session > 1)
+        kill(-scan->session, SIGKILL); /* reaches a whole group at once, however fast it forks */
+    kill_passes(scan);
+}

@@ -1,0 +1,26 @@
+#pragma once
+/*
+ * The one search through all processes of the host. It is the last resort for processes that nothing tracks.
+ *
+ * A search skips zombies, the caller, and processes that this user may not inspect. A search for marks can
+ * hang if a process hangs in the kernel, so the event loop may only search by session.
+ */
+#include <stddef.h>
+#include <sys/types.h>
+
+struct scan {
+    const char *const *marks; /* "NAME=value", ended by NULL: the environment has all of them */
+    const char *home;         /* optional: this mark may be missing, but must not have another value */
+    pid_t session;            /* without marks: the process is in this session */
+};
+
+typedef void (*scan_fn)(pid_t pid, void *userdata);
+
+/* Calls @found, if given, for each match. Returns their number, or a negative errno if it is incomplete. */
+int scan_each(const struct scan *scan, scan_fn found, void *userdata);
+
+/* Writes the pids into @ret, separated by spaces. 0, or a negative errno: @ret is then meaningless. */
+int scan_list(const struct scan *scan, char *ret, size_t size);
+
+/* SIGKILLs the matches, in a bounded number of passes. */
+void scan_kill(const struct scan *scan);

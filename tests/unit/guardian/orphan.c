@@ -1,0 +1,101 @@
+/* --orphan after sidecar, guardian and both supervisors were killed. The controller has no environment. */
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "hook/hook.h"
+#include "proc/cgroup.h"
+#include "proc/kill.h"
+#include "proc/tree.h"
+#include "kit.h"
+
+static bool has_started(void)
+{
+    return strchr(contents("pid"), '\n') != NULL;
+}
+
+static bool is_lost(void)
+{
+    return tree_any_lost(folder);
+}
+
+static uint64_t start_and_lose(const char *cgroup)
+{
+    struct hook_facts facts = {.lease = "cmon", .member = "node1", .run_dir = folder, .state_dir = folder};
+    struct hook_spec spec = {.kind = HOOK_PROMOTE,
+                             .launcher = config.launcher,
+                             .cgroup = cgroup,
+                             .page_fd = -1,
+                             .budget_ns = PATIENCE};
+    struct tree tree;
+
+    script("promote", "env -i setsid sh -c 'echo $$; exec sleep 60' >$D/pid 2>&1 &");
+    spec.path = in_folder("promote");
+    assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_OK);
+    wait_until("the controller runs", has_started);
+    assert_int_equal(tree_look(folder, 0, &tree), TREE_RUNNING);
+    kill_exactly(tree.standby, SIGSTOP); /* it would see the other's end */
+    kill_exactly(tree.supervisor, SIGKILL);
+    kill_exactly(tree.standby, SIGKILL);
+    wait_until("the tree is lost", is_lost);
+    uint64_t controller = kill_identity(atoi(contents("pid")));
+
+    assert_true(kill_alive(controller));
+    return controller;
+}
+
+static int run_orphan(void)
+{
+    char command[512];
+
+    snprintf(command, sizeof command, "$GUARDIAN --orphan cmon %s %s/unlocked", folder, folder);
+    int status = system(command);
+
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+static void test_orphan_kills_recorded_cgroup(void **state)
+{
+    char name[64], cgroup[CGROUP_PATH_MAX];
+
+    (void)state;
+    begin();
+    snprintf(name, sizeof name, "orphan-%d", (int)getpid());
+    assert_int_equal(cgroup_base(name, cgroup), 0);
+    uint64_t controller = start_and_lose(cgroup);
+    int code = run_orphan();
+    bool survived = cgroup_populated(cgroup);
+
+    kill_exactly(controller, SIGKILL);
+    cgroup_remove(cgroup);
+    assert_false(survived);
+    assert_int_equal(code, 0);
+}
+
+/* Without a cgroup, only a check hook can confirm the stop. */
+static void test_orphan_fails_without_proof(void **state)
+{
+    (void)state;
+    begin();
+    uint64_t controller = start_and_lose(NULL);
+    int code = run_orphan();
+
+    kill_exactly(controller, SIGKILL);
+    assert_int_equal(code, 1);
+    start();
+    arm(7, 0);
+    wait_until("stopped", is_stopped);
+    assert_int_equal(run_orphan(), 0);
+}
+
+int guardian_orphan(void)
+{
+    const struct CMUnitTest tests[] = {
+        KIT_TEST(test_orphan_kills_recorded_cgroup),
+        KIT_TEST(test_orphan_fails_without_proof),
+    };
+
+    return cmocka_run_group_tests_name("orphan", tests, NULL, NULL);
+}
