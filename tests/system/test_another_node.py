@@ -19,6 +19,7 @@ def writes_stop(node):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("ttl, values, least", [("10s", GALERAS_OWN, 4.5), ("4s", None, 0.8)], ids=["default", "tuned"])
 @pytest.mark.parametrize("how", ["kill", "cut"])
 def test_the_leader_stays(group, lab, ttl, values, least, how):

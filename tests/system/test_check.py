@@ -167,6 +167,7 @@ def test_last_words_of_the_controller(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_sidecar_that_hangs_or_is_gone(well):
     member = next(m for m in well.members if m is not well.leader())
     member.signal(19)  # SIGSTOP
@@ -178,6 +179,7 @@ def test_sidecar_that_hangs_or_is_gone(well):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_another_with_this_name(well):
     one, other = well.members[:2]
     one.options["member"] = other.name
@@ -200,6 +202,7 @@ def test_database_away(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_silent_endpoint_delays_no_other(well):
     """A server that is frozen answers nothing; the others are looked at all the same, within the limit."""
     member = well.members[0]
@@ -251,6 +254,7 @@ def test_without_a_quorum(well):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_bootstrapped_twice(group, lab):
     """One cluster has two Primary components. Each allows a leader, and each looks healthy alone."""
     member = group.add(1)
@@ -290,6 +294,7 @@ def foreign(lab, tmp_path):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_endpoint_of_another_cluster_and_without_a_schema(group, foreign):
     member = group.add(1)
     group.init()
@@ -312,6 +317,7 @@ def query(connection, sql):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_parts_of_the_schema_that_were_dropped(group, lab):
     """Each is named, and init makes it again."""
     member = group.add(1)
@@ -367,6 +373,7 @@ def test_configuration_with_mistakes(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_http_port_that_is_closed_to_this_host(group):
     """Two members serve HTTP to other hosts. The packets of one member are dropped, as by a firewall."""
     for index in (1, 2):

@@ -18,6 +18,7 @@ def test_leaders_node_killed_same_leader_goes_on(three, lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_another_node_killed_is_a_stall_only(three, lab):
     leader = three.leader()
     next(n for n in lab.nodes if n is not leader.node).kill()

@@ -201,6 +201,7 @@ def test_first_endpoint_has_no_connection_left(group, lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_leaders_node_has_no_connection_left(group):
     """The leader's connections to its node are killed. The node accepts no new ones, even when the leader tries to return."""
     member = group.add(1)

@@ -107,6 +107,7 @@ def test_everything_at_once(session_cgroup, group, ticker, end):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("end", ENDS)
 @pytest.mark.parametrize("form", ["su", "daemon", "login"])
 def test_without_cgroups(session_cgroup, group, ticker, form, end):

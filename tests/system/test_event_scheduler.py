@@ -114,6 +114,7 @@ def test_demote_lets_short_events_end(events, tmp_path):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_a_server_that_is_gone_and_one_that_hangs(events, tmp_path):
     node = events.nodes[1]
     every_second(node)
@@ -158,6 +159,7 @@ def test_a_configuration_that_is_spoilt_on_the_leader(events, tmp_path):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_events_run_where_the_leader_is(events, three):
     lab = events
     three.end()

@@ -81,6 +81,7 @@ def long_ddl(node, seconds):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_ddl_longer_than_the_budget(three, lab):
     """The controller stops in time, no controllers overlap, and a member leads again without help."""
     leader = three.leader()
@@ -135,6 +136,7 @@ def guardian_in(environment, member):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_wall_clock_an_hour_off(group):
     """The wall clock of every sidecar and guardian jumps, as after a wrong NTP server; the clocks of leases do not. At last no two
     hosts agree on the time, and the leader dies."""

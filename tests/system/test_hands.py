@@ -51,6 +51,7 @@ def test_schema_of_another_version_at_start(group, schema):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_schema_of_another_version_while_one_leads(group, lab, schema):
     """Open connections keep working. Running sidecars refuse to use new connections, but do not exit."""
     for index in (1, 2):
@@ -95,6 +96,7 @@ HANDS = {  # the edit made while no member leads, the follower's message, and th
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("what", HANDS)
 def test_hands_in_the_database_while_following(group, lab, what):
     statements, says, cure = HANDS[what]

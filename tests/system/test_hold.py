@@ -20,6 +20,7 @@ def row(group, node=None):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_hold_survives_a_cluster_that_is_away(three):
     """Three times the ttl without any database: the controller is not even restarted."""
     leader = three.leader()
@@ -68,6 +69,7 @@ def pair(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_told_to_end_during_a_hold_with_the_database_away(pair):
     """As in a reboot of the leader's host: the sidecar exits after one ttl. Its next start resumes the lease without waiting for the hold to end."""
     leader = pair.leader()

@@ -69,6 +69,7 @@ def test_engine_under_a_leader(three, lab, engine):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_binlog_filters(group, lab, configured):
     """my.cnf as for an asynchronous replica, in both ways to write it."""
     for index in (1, 2, 3):
@@ -87,6 +88,7 @@ def test_binlog_filters(group, lab, configured):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_bootstrapped_after_a_full_stop(three, lab):
     """The cluster keeps its identity, so init need not run again."""
     for node in lab.nodes:
@@ -114,6 +116,7 @@ def split(three, lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_bootstrapped_as_a_new_cluster(three, split):
     leader, why = three.leader(), "the lease belongs to cluster"
     by_sockets = [f"unix:{n.socket}" for n in (split.node, *(m.node for m in three.members if m is not split))]

@@ -81,6 +81,7 @@ def done(member, *args):
 
 
 @pytest.mark.parametrize("name", WORKS)
+@pytest.mark.full
 def test_works_with(cluster, group, name):
     """A lease from nothing: made, taken, looked at, held and given back."""
     server = cluster(*WORKS[name])
@@ -158,6 +159,7 @@ def test_one_reason_for_all_who_ask(made, group):
     group.wait_leader(10)
 
 
+@pytest.mark.full
 def test_check_hook_that_cannot_tell(made, group):
     """The only member never confirms that its controller is stopped. The database does not know this member."""
     _, member = made
@@ -173,6 +175,7 @@ def test_check_hook_that_cannot_tell(made, group):
     group.wait_leader(10)
 
 
+@pytest.mark.full
 def test_password_that_a_plugin_refuses(cluster, group):
     server = cluster(*PASSWORD_PLUGINS)
     refused = on(group, server, "0a1b2c3d4e5f").cli("init", "--socket", str(server.socket))
@@ -180,6 +183,7 @@ def test_password_that_a_plugin_refuses(cluster, group):
 
 
 @pytest.mark.parametrize("option", ["--binlog-do-db=app", "--binlog-ignore-db=galera_lease"])
+@pytest.mark.full
 def test_init_where_rows_stay_on_their_node(cluster, group, option):
     """Each node would have a lock of its own, and several init would make the schema at one time."""
     server = cluster(option)
@@ -193,6 +197,7 @@ def test_init_where_rows_stay_on_their_node(cluster, group, option):
 
 
 @pytest.mark.parametrize("right", ["BINLOG ADMIN", ""])
+@pytest.mark.full
 def test_what_is_printed_makes_all_of_it(cluster, group, right):
     """Runs the printed SQL with the client on an empty server. Only the last part needs a special privilege."""
     server = cluster()
@@ -211,6 +216,7 @@ def test_what_is_printed_makes_all_of_it(cluster, group, right):
     group.wait_leader(10)
 
 
+@pytest.mark.full
 def test_administrator_without_super(cluster, group):
     """Without the right to create triggers, init changes nothing. With only the rights that it names, it creates everything."""
     server = cluster()
@@ -239,6 +245,7 @@ def test_administrator_without_super(cluster, group):
     assert "added TRIGGER lease_makes_epoch" in done(member, *as_dba)
 
 
+@pytest.mark.full
 def test_disk_of_the_server_is_full(lab, group):
     """With a binary log commits wait for room, and reads are answered."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="gl-disk-"))

@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import time
+import zlib
 
 import pytest
 import sabotage
@@ -140,7 +141,12 @@ def name_of(row):
     return "-".join(words).replace(" ", "_")
 
 
-@pytest.mark.parametrize("row", ROWS, ids=name_of)
+def sampled(row):
+    """CI runs about one row in twelve. Its name decides, so a new row displaces no other."""
+    return pytest.param(row, marks=[pytest.mark.full] if zlib.crc32(name_of(row).encode()) % 12 else [])
+
+
+@pytest.mark.parametrize("row", map(sampled, ROWS), ids=name_of)
 def test_notices(request, group, mutants, monkeypatch, row):
     test, how, words, parameters = row
     monkeypatch.setattr(sidecars, "patience", 1)

@@ -67,6 +67,7 @@ def test_a_loop_that_stalls_is_seen(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_a_core_that_finds_itself_wrong_can_be_replayed(group):
     """A core whose invariant fails three seconds after it began to lead."""
     tree = pathlib.Path(f"{BUILD}-wrong-src")

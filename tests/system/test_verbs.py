@@ -127,6 +127,7 @@ def test_database_away_every_verb_says_so_at_once(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_silent_database_every_verb_keeps_its_limit(group):
     """A server that takes connections and answers nothing."""
     member = group.add(1)
@@ -156,6 +157,7 @@ def test_nobody_knows_whether_the_request_was_written(three):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("endpoints", [1, 2])
 def test_the_node_that_was_asked_dies_before_the_outcome(group, endpoints):
     """Another endpoint can report the outcome. Without one, the verb must not report a failure, because the request continues."""

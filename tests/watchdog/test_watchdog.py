@@ -105,6 +105,7 @@ def assert_reset_before_the_deadline(guest, group):
     assert 0 < early < TTL_S + 1
 
 
+@pytest.mark.full
 def test_no_orderly_end_is_a_reset(member, guest):
     guest.boot()
     first = member.start().leads()
@@ -150,6 +151,7 @@ def test_controller_in_the_hands_of_the_kernel(member, guest, group):
     assert_reset_before_the_deadline(guest, group)
 
 
+@pytest.mark.full
 def test_devices_then_both_are_frozen(member, guest, group):
     """A fault is named everywhere. With "required" the member does not lead, with "automatic" it does."""
     other = Member(group, guest, "automatic", group.lease + ".2", 8002)
