@@ -420,6 +420,14 @@ The command's output is appended to LOG. The default is _controller.log_ in *run
 use /dev/null or a file that is rotated by copying and truncating. If the controller exits and no hook has stopped it, the sidecar logs the last
 line of that file.
 
+The first process of the command is its main process. If it is killed or exits with an error, the controller
+has died: the sidecar stops the remaining processes at once. Exit status 0 means that the command has
+daemonized. If it leaves one process, with any children, that is the new main process. If it leaves several,
+the controller runs until the last one ends. Prefer a command that stays in the foreground.
+
+The hook calls the program _galera-lease-process_ in *libexec_dir*. If GALERA_LEASE_LIBEXECDIR does not lead
+to it, the hook searches above and beside its own file, then in the usual prefixes.
+
 The hook knows only what its own promote started. It does not see a controller that a unit, a cron job or a person started. Such a controller is
 neither stopped nor reported as *rogue*. If that can happen, write check, demote and fence hooks that find the program itself.
 

@@ -1,6 +1,7 @@
 #include "controller/command.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "proc/kill.h"
+#include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
 
@@ -23,6 +25,7 @@ struct command command_from_environment(void)
     return (struct command){
         .run_dir = variable("GALERA_LEASE_RUNDIR"),
         .state_dir = variable("GALERA_LEASE_STATEDIR"),
+        .cgroup = variable("GALERA_LEASE_CGROUP"),
         .lease = variable("GALERA_LEASE_NAME"),
         .member = variable("GALERA_LEASE_MEMBER"),
         .seek_rogue = command_rogue_possible(getenv("GALERA_LEASE_ROLE"), getenv("GALERA_LEASE_REASON"))};
@@ -48,6 +51,58 @@ struct command_start command_read_start(const char *run_dir)
     if (start.supervised)
         start.state = tree_look(run_dir, part, &start.tree);
     return start;
+}
+
+/* Writes in place, which also works on a full file system. A reader that sees an empty file searches. */
+static int write_line(const char *run_dir, const char *name, const char *line)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", run_dir, name);
+    _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644);
+
+    return fd < 0 || dprintf(fd, "%s\n", line) < 0 ? -errno : 0;
+}
+
+static int write_started(const char *run_dir, const char *fields)
+{
+    char boot[CLOCKS_BOOT_ID_SIZE], line[128];
+    int r = clocks_boot_id(boot);
+
+    if (r < 0)
+        return r;
+    snprintf(line, sizeof line, "%s %s", boot, fields);
+    return write_line(run_dir, COMMAND_STARTED, line);
+}
+
+int command_record_start(const char *run_dir, uint64_t first, int part, const char *log)
+{
+    char fields[64], number[16] = "";
+
+    if (part >= 0)
+        snprintf(number, sizeof number, " %d", part);
+    snprintf(fields, sizeof fields, "%d %" PRIu64 "%s", (int)kill_pid(first), kill_start(first), number);
+    int r = write_started(run_dir, fields);
+
+    write_line(run_dir, COMMAND_LOG, log);
+    write_line(run_dir, COMMAND_OUTPUT, log);
+    return r;
+}
+
+void command_record_stop(const char *run_dir)
+{
+    write_started(run_dir, "- - none");
+}
+
+bool command_take_log(const char *run_dir, char ret_log[PATH_MAX])
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/" COMMAND_OUTPUT, run_dir);
+    if (fsio_read(path, ret_log, PATH_MAX, NULL) < 0 || unlink(path) < 0)
+        return false;
+    ret_log[strcspn(ret_log, "\n")] = '\0';
+    return ret_log[0] != '\0';
 }
 
 /* The kernel does not reuse a pid that is still a session id. So another start time means an empty session.
@@ -83,7 +138,7 @@ bool command_known_running(const struct command *c)
 {
     struct command_start start = command_read_start(c->run_dir);
 
-    return start.state == TREE_RUNNING;
+    return start.state == TREE_RUNNING && start.tree.exit != TREE_EXIT_MAIN;
 }
 
 static bool end_is_reported(const char *run_dir)

@@ -14,10 +14,13 @@
 #define COMMAND_STARTED "process.started"
 /* Names the command's log, until a hook stops the command or reports its end. */
 #define COMMAND_OUTPUT "process.output"
+/* Names the log for as long as run_dir lasts, for the doctor. */
+#define COMMAND_LOG "process.log"
 
 struct command {
     const char *run_dir, *state_dir, *lease, *member;
-    bool seek_rogue; /* also search for a command that was started by hand (R13) */
+    const char *cgroup; /* only for the hook; empty: none */
+    bool seek_rogue;    /* also search for a command that was started by hand (R13) */
 };
 
 /* From the variables of the hook contract. A missing variable gives an empty text. */
@@ -31,6 +34,15 @@ struct command_start {
 };
 
 struct command_start command_read_start(const char *run_dir);
+
+/* @part is the number of the command's tree, or -1. Returns 0 or a negative errno. */
+int command_record_start(const char *run_dir, uint64_t first, int part, const char *log);
+
+/* Nothing is left, so later checks need no search. */
+void command_record_stop(const char *run_dir);
+
+/* Gives the path of the log, once for each start. */
+bool command_take_log(const char *run_dir, char ret_log[PATH_MAX]);
 
 /* The session that promote began; 0 if it is known to be empty. */
 pid_t command_session(const struct command_start *start);

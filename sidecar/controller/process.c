@@ -2,6 +2,7 @@
 
 #include <limits.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "controller/command.h"
 #include "controller/record.h"
@@ -26,6 +27,39 @@ static struct record_entry read_record(const char *run_dir)
     if (record_open(run_dir, PROCESS_RECORD, &record) < 0 || record_next(record, &entry) <= 0)
         return (struct record_entry){0};
     return entry;
+}
+
+uint64_t process_main(const char *run_dir)
+{
+    return read_record(run_dir).main;
+}
+
+void process_set_main(const char *run_dir, uint64_t main_process)
+{
+    struct record_entry recorded = read_record(run_dir);
+
+    process_record(run_dir, recorded.cgroup,
+                   main_process); /* if this fails, a routine check sees the death */
+}
+
+bool process_main_died(const char *run_dir)
+{
+    struct command_start start = command_read_start(run_dir);
+
+    return start.state == TREE_RUNNING && start.tree.exit == TREE_EXIT_MAIN;
+}
+
+bool process_exit_text(const char *run_dir, char *ret, size_t size)
+{
+    struct tree tree = command_read_start(run_dir).tree;
+
+    for (unsigned i = TREE_MAX; i > 0 && tree.exit == TREE_EXIT_NONE; i--)
+        tree_look(run_dir, i - 1, &tree);
+    if (WIFSIGNALED(tree.status))
+        snprintf(ret, size, "killed by signal %d", WTERMSIG(tree.status));
+    else
+        snprintf(ret, size, "exit status %d", WEXITSTATUS(tree.status));
+    return tree.exit != TREE_EXIT_NONE;
 }
 
 static bool is_set(const char *text)

@@ -4,10 +4,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "controller/command.h"
+#include "controller/process.h"
+#include "daemon/node.h"
 #include "proc/kill.h"
+#include "util/cleanup.h"
 #include "util/log.h"
 
-#define MINUTE_NS UINT64_C(60000000000)
+#define MINUTE_NS    UINT64_C(60000000000)
+#define REAP_WAIT_NS (10 * LEASE_NS_PER_MS)
+#define REPEAT_NS    (200 * LEASE_NS_PER_MS)
 
 static void on_line(void *userdata, const char *line)
 {
@@ -93,6 +99,33 @@ static void adopt(struct controller *c, unsigned part)
              "lease=%s supervisor=%d", c->lease, (int)kill_pid(tree.supervisor));
 }
 
+static void unwatch_main(struct controller *c)
+{
+    if (c->main_fd < 0)
+        return;
+    loop_unwatch(c->loop, c->main_fd);
+    close(steal_fd(&c->main_fd));
+}
+
+/* Follows the main process. Its pidfd only wakes us: the supervisor's records say what its end means. */
+static void watch_main(void *userdata)
+{
+    struct controller *c = userdata;
+    uint64_t watched = process_main(c->run_dir);
+
+    unwatch_main(c);
+    _cleanup_(closep) int fd = kill_open(watched);
+
+    if (fd >= 0 && kill_alive(watched) && loop_watch(c->loop, fd, watch_main, c) >= 0) {
+        c->main_fd = steal_fd(&fd);
+    } else if (process_main_died(c->run_dir)) {
+        loop_timer(c->loop, NODE_TIMER_MAIN_PROCESS, REPEAT_NS, watch_main, c); /* only a leader reacts */
+        c->ended(c->userdata);
+    } else if ((fd >= 0 || process_main(c->run_dir) != watched) && controller_lives(c)) {
+        loop_timer(c->loop, NODE_TIMER_MAIN_PROCESS, REAP_WAIT_NS, watch_main, c);
+    }
+}
+
 void controller_init(struct controller *c, const char *lease, const char *run_dir, const char *cgroup,
                      struct loop *loop, void (*ended)(void *userdata), void *userdata)
 {
@@ -101,11 +134,13 @@ void controller_init(struct controller *c, const char *lease, const char *run_di
                              .loop = loop,
                              .ended = ended,
                              .userdata = userdata,
-                             .cgroup = cgroup};
+                             .cgroup = cgroup,
+                             .main_fd = -1};
     for (unsigned i = 0; i < TREE_MAX; i++) {
         c->trees[i] = (struct controller_tree){.owner = c, .child = CHILD_NONE};
         adopt(c, i);
     }
+    loop_timer(c->loop, NODE_TIMER_MAIN_PROCESS, 0, watch_main, c);
 }
 
 void controller_forget(struct controller *c)
@@ -113,6 +148,18 @@ void controller_forget(struct controller *c)
     for (unsigned i = 0; i < TREE_MAX; i++)
         drop(&c->trees[i]);
     tree_forget_all(c->run_dir);
+    unwatch_main(c);
+}
+
+/* A command can end before its promote hook does. There is no tree to watch then. */
+static void after_promote(void *userdata)
+{
+    struct controller *c = userdata;
+
+    if (command_read_start(c->run_dir).tree.exit != TREE_EXIT_NONE && !process_main_died(c->run_dir))
+        c->ended(c->userdata);
+    else
+        watch_main(c);
 }
 
 void controller_take(struct controller *c, struct hook_run *run)
@@ -127,6 +174,7 @@ void controller_take(struct controller *c, struct hook_run *run)
         t->standby = kill_identity(t->child.pid);
         watch(t);
     }
+    loop_timer(c->loop, NODE_TIMER_MAIN_PROCESS, 0, after_promote, c);
 }
 
 struct controller_ref controller_ref_of(const struct controller *c)

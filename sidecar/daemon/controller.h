@@ -24,9 +24,10 @@ struct controller_tree {
 struct controller {
     const char *lease, *run_dir, *cgroup; /* not owned */
     struct loop *loop;
-    void (*ended)(void *userdata); /* a tree has ended: run the check hook */
+    void (*ended)(void *userdata); /* a tree has ended, or the main process has died */
     void *userdata;
     uint64_t minute_ns; /* output is counted from this time on */
+    int main_fd;        /* pidfd of the main process (controller/process.h); -1: none */
     struct controller_tree trees[TREE_MAX];
 };
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controller/process.h"
 #include "daemon/node.h"
 #include "util/log.h"
 
@@ -103,6 +104,15 @@ static enum lease_hook_result result_of(enum hook_outcome outcome)
                                      : LEASE_HOOK_FAILED;
 }
 
+void hooks_note_exit(const struct node *n)
+{
+    char text[64];
+
+    if (n->lease.role == LEASE_LEADER && !page_fencing(n->guardian.page) &&
+        process_exit_text(n->config->run_dir, text, sizeof text))
+        controller_note_exit(n->config->run_dir, atomic_load(&n->guardian.page->epoch), text);
+}
+
 static void hook_ended(struct node *n, enum hook_outcome outcome)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = n->hooks.id}};
@@ -156,6 +166,7 @@ static void on_hook_ready(void *userdata)
     if (outcome == HOOK_RUNNING) {
         watch_hook(n);
     } else if (outcome == HOOK_STOPPED) {
+        hooks_note_exit(n);
         n->hooks.killing_rest = true;
         end_rest(n);
     } else {

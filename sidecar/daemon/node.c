@@ -8,6 +8,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "controller/process.h"
 #include "db/worker.h"
 #include "util/log.h"
 #include "util/service.h"
@@ -277,6 +278,9 @@ static void on_controller_ended(void *userdata)
     struct node *n = userdata;
     struct lease_event e = {.type = LEASE_EVENT_ENDED, .ended = {.left = controller_lives(&n->controller)}};
 
+    e.ended.dead = process_main_died(n->config->run_dir);
+    if (e.ended.dead || !e.ended.left)
+        hooks_note_exit(n);
     node_feed(n, &e);
 }
 

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -14,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "controller/process.h"
 #include "proc/child.h"
 #include "proc/kill.h"
 #include "proc/priority.h"
@@ -22,7 +24,10 @@
 enum { OUT_FD = 1 };
 
 struct supervisor {
+    const char *run_dir;
     pid_t hook;
+    uint64_t main; /* controller/process.h; 0: none */
+    bool main_died;
     int record_fd, report_fd, standby_fd, signal_fd;
     int hook_fd; /* what the hook and all below it print */
     struct child_report report;
@@ -121,19 +126,58 @@ static void obey(struct supervisor *s)
             end_all(s);
 }
 
+static void on_main_exit(struct supervisor *s, pid_t pid, int status)
+{
+    pid_t heir = tree_only_child(pid, s->hook);
+
+    s->main = 0;
+    if (heir == 0 && s->hook == 0)
+        return; /* the tree ends */
+    if (status != 0) {
+        s->main_died = true;
+        tree_record_exit(s->record_fd, TREE_EXIT_MAIN, status);
+        return;
+    }
+    s->main = kill_identity(heir);
+    process_set_main(s->run_dir, s->main);
+}
+
+/* Call before the child is reaped. */
+static void on_child_exit(struct supervisor *s, pid_t pid, int status)
+{
+    int bytes;
+
+    if (s->hook != 0 && s->run_dir)
+        s->main = process_main(s->run_dir); /* the hook may have named it by now */
+    if (pid == s->hook) {
+        s->report.status = status;
+        s->hook = 0;
+        s->unread = ioctl(s->hook_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
+    } else if (pid == kill_pid(s->main) && kill_identity(pid) == s->main) {
+        on_main_exit(s, pid, status);
+    }
+}
+
 /* True if a child is left. The hook's orphans are already our children when we see the hook's end. */
 static bool reap(struct supervisor *s)
 {
-    int status, bytes;
-    pid_t pid;
+    int last = -1; /* the status of the last child that is not the hook */
+    siginfo_t si = {0};
 
-    while ((pid = waitpid(-1, &status, WNOHANG | __WALL)) > 0)
-        if (pid == s->hook) {
-            s->report.status = status;
-            s->hook = 0;
-            s->unread = ioctl(s->hook_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
-        }
-    return pid == 0;
+    while (waitid(P_ALL, 0, &si, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0) {
+        if (si.si_pid == 0)
+            return true;
+        int status = si.si_code == CLD_EXITED ? W_EXITCODE(si.si_status, 0) : si.si_status;
+
+        if (si.si_pid != s->hook)
+            last = status;
+        on_child_exit(s, si.si_pid, status);
+        waitpid(si.si_pid, NULL, WNOHANG | __WALL);
+        obey(s); /* a stream of orphans must not delay a kill */
+    }
+    if (last >= 0 && !s->main_died)
+        tree_record_exit(s->record_fd, TREE_EXIT_LAST, last);
+    return false;
 }
 
 static void wait_for_news(struct supervisor *s)
@@ -212,7 +256,8 @@ static pid_t start_hook(struct supervisor *s)
 
 static int as_supervisor(const char *record, int record_fd, int report_fd, pid_t standby)
 {
-    struct supervisor s = {.record_fd = record_fd,
+    struct supervisor s = {.run_dir = getenv("GALERA_LEASE_RUNDIR"),
+                           .record_fd = record_fd,
                            .report_fd = report_fd,
                            .report.supervisor = kill_identity(getpid()),
                            .standby_fd = (int)syscall(SYS_pidfd_open, standby, 0),

@@ -44,6 +44,11 @@ static enum tree_state read_record(const char *path, struct tree *ret)
         return TREE_NONE;
     *ret = (struct tree){.supervisor = kill_identity_of((pid_t)pids[0], starts[0]),
                          .standby = kill_identity_of((pid_t)pids[1], starts[1])};
+    at += 1 + strlen(boot) + used;
+    if (sscanf(at, " main %d", &ret->status) == 1)
+        ret->exit = TREE_EXIT_MAIN;
+    else if (sscanf(at, " last %d", &ret->status) == 1)
+        ret->exit = TREE_EXIT_LAST;
     return strncmp(text, STOPPED " ", sizeof STOPPED) == 0 ? TREE_STOPPED : TREE_RUNNING;
 }
 
@@ -155,28 +160,62 @@ int tree_record_running(int fd, const char *path, const struct tree *tree)
     return r;
 }
 
+void tree_record_exit(int fd, enum tree_exit exit, int status)
+{
+    if (fd >= 0)
+        dprintf(fd, "%s %d\n", exit == TREE_EXIT_MAIN ? "main" : "last", status);
+}
+
 void tree_record_stopped(int fd)
 {
     if (fd >= 0 && pwrite(fd, STOPPED, sizeof STOPPED - 1, 0) < 0)
         errno = 0; /* the record stays "running", so the tree will count as lost */
 }
 
-/*
- * Kills the children that the kernel lists. The list can miss a live child while other children exit. So only
- * waitpid() proves that no child is left.
- */
-static void kill_listed(void)
+/* The list can miss a live child while other children are reaped. Only waitpid() proves that none is left. */
+static void list_children(char *text, size_t size)
 {
-    char path[64], text[4096], *at = text, *end;
+    char path[64];
 
     snprintf(path, sizeof path, "/proc/self/task/%d/children", (int)getpid());
     _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
+    ssize_t n = fd < 0 ? -1 : read(fd, text, size - 1);
 
     text[n > 0 ? n : 0] = '\0';
-    /* A number that was cut off at the end of the buffer has no blank behind it. */
-    for (long pid; (pid = strtol(at, &end, 10)) > 0 && *end == ' '; at = end)
-        kill((pid_t)pid, SIGKILL);
+}
+
+/* 0 at the end of the list. A number that was cut off at the end of the buffer has no blank behind it. */
+static pid_t next_child(char **at)
+{
+    long pid = strtol(*at, at, 10);
+
+    return **at == ' ' ? (pid_t)pid : 0;
+}
+
+pid_t tree_only_child(pid_t ended, pid_t hook)
+{
+    char text[4096], *at = text;
+    pid_t alive = 0, zombie = 0;
+
+    list_children(text, sizeof text);
+    for (pid_t pid; (pid = next_child(&at)) > 0;) {
+        if (pid == ended || pid == hook)
+            continue;
+        if (kill_alive(kill_identity(pid)))
+            alive = alive == 0 ? pid : -1;
+        else
+            zombie = pid;
+    }
+    return alive != 0 ? alive : zombie; /* a fresh zombie may have left a child that the list lacks */
+}
+
+static void kill_listed(void)
+{
+    char text[4096], *at = text;
+
+    list_children(text, sizeof text);
+    for (pid_t pid; (pid = next_child(&at)) > 0;)
+        kill(pid, SIGKILL);
 }
 
 void tree_kill_below(void)

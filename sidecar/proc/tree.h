@@ -9,6 +9,7 @@
  * The tree's record is the file controller.N in run_dir, where N is the number of the part:
  *
  *     running BOOT SUPERVISOR ITS-START STANDBY ITS-START
+ *     main|last STATUS       (added later: enum tree_exit)
  *
  * "running" becomes "stopped" only when no process is left in the tree. A new sidecar finds the previous
  * sidecar's trees through these records. hooks/process reads them too.
@@ -33,11 +34,19 @@ enum tree_state {
     TREE_RUNNING,
 };
 
-struct tree {
-    uint64_t supervisor, standby; /* kill_identity() */
+enum tree_exit {
+    TREE_EXIT_NONE,
+    TREE_EXIT_LAST, /* the last process that the hook left behind has ended */
+    TREE_EXIT_MAIN, /* the main process (controller/process.h) has died before the others */
 };
 
-/* Fills @ret_tree if the tree is running or lost. @path is the tree's record. */
+struct tree {
+    uint64_t supervisor, standby; /* kill_identity() */
+    enum tree_exit exit;
+    int status; /* of that exit, as from waitpid() */
+};
+
+/* Fills @ret_tree if there is a record. @path is the tree's record. */
 enum tree_state tree_look(const char *run_dir, unsigned part, struct tree *ret_tree);
 enum tree_state tree_look_at(const char *path, struct tree *ret_tree);
 
@@ -60,7 +69,11 @@ void tree_forget_all(const char *run_dir);
  */
 int tree_record_open(const char *path);
 int tree_record_running(int fd, const char *path, const struct tree *tree);
+void tree_record_exit(int fd, enum tree_exit exit, int status); /* at most once */
 void tree_record_stopped(int fd);
+
+/* The caller's only child, apart from @ended and @hook. 0: it has none. -1: it has several. */
+pid_t tree_only_child(pid_t ended, pid_t hook);
 
 /* Kills every process below the caller, a subreaper, until none is left. */
 void tree_kill_below(void);

@@ -43,6 +43,7 @@ def guardian_never_fences(member):
     if not libexec.exists():
         libexec.mkdir()
         shutil.copy(LIBEXEC / "galera-lease-launch", libexec)
+        shutil.copy(LIBEXEC / "galera-lease-process", libexec)
         script(member, "libexec/galera-lease-guardian", QUIET_GUARDIAN)
     member.options["libexec_dir"] = str(libexec)
 
@@ -51,6 +52,7 @@ def guardian_starts_once(member):
     libexec = member.dir / "libexec"
     libexec.mkdir(exist_ok=True)
     shutil.copy(LIBEXEC / "galera-lease-launch", libexec)
+    shutil.copy(LIBEXEC / "galera-lease-process", libexec)
     # Later guardians live just long enough for the test to see them.
     script(member, "libexec/galera-lease-guardian",
            f'mkdir {member.dir}/once 2>/dev/null || {{ sleep 0.2; exit 1; }}\nexec {LIBEXEC}/galera-lease-guardian "$@"\n')

@@ -129,6 +129,7 @@ def guardian_in(environment, member):
     libexec = member.dir / "libexec"
     libexec.mkdir()
     (libexec / "galera-lease-launch").symlink_to(LIBEXEC / "galera-lease-launch")
+    (libexec / "galera-lease-process").symlink_to(LIBEXEC / "galera-lease-process")
     guardian = libexec / "galera-lease-guardian"
     guardian.write_text(f"#!/bin/sh\nexec env {' '.join(f'{k}={v}' for k, v in environment.items())} {LIBEXEC}/galera-lease-guardian \"$@\"\n")
     guardian.chmod(0o755)

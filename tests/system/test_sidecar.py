@@ -7,7 +7,7 @@ import signal
 import time
 
 import pytest
-from sidecars import TICKER, boottime_ns, wait_for
+from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for
 
 TTL = 6.0
 
@@ -146,6 +146,7 @@ def test_controller_started_behind_our_back_is_stopped(three):
                    "GALERA_LEASE_EPOCH": "0", "PATH": os.environ["PATH"], "GALERA_LEASE_PROCESS_CONF": str(rogue)}
     rogue.write_text(f'COMMAND="{TICKER} {ticks}"\n')
     # Not in the cgroup of the controller, as from a shell: the hook's check must find it all the same.
+    environment["GALERA_LEASE_LIBEXECDIR"] = str(LIBEXEC)  # the hook is not installed
     assert os.spawnve(os.P_WAIT, follower.hook["promote"], [follower.hook["promote"]], environment) == 0
     pid = int(wait_for("its ticks", lambda: ticks.exists() and ticks.read_text(), 5).split()[1])
     wait_for("the alarm", lambda: "event=rogue" in follower.log_text(), 10)

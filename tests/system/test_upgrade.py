@@ -11,7 +11,7 @@ def test_helpers_are_replaced_while_it_leads(group):
     m = group.add(1, restarts=1)
     libexec = m.dir / "libexec"
     libexec.mkdir()
-    for name in ("galera-lease-guardian", "galera-lease-launch"):
+    for name in ("galera-lease-guardian", "galera-lease-launch", "galera-lease-process"):
         shutil.copy(LIBEXEC / name, libexec)
     m.options["libexec_dir"] = str(libexec)
     group.init().start()

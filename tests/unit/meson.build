@@ -16,11 +16,12 @@ test('hook', executable('test_hook', files('hook/main.c', 'hook/kit.c', 'hook/co
   dependencies: [hook_dep, dep_cmocka], link_args: '-Wl,--wrap=execve'), suite: 'unit', env: {'LAUNCHER': exe_launch.full_path()},
   depends: exe_launch)
 test('hook_process', executable('test_hook_process', 'test_hook_process.c', dependencies: [hook_dep, dep_cmocka]),
-  suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'HOOK': meson.project_source_root() / 'hooks/process'},
-  depends: exe_launch, is_parallel: false, timeout: 120, priority: alone)
+  suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'LIBEXEC': build_libexecdir,
+  'HOOK': meson.project_source_root() / 'hooks/process'},
+  depends: [exe_launch, exe_process], is_parallel: false, timeout: 120, priority: alone)
 test('shipped', executable('test_shipped', 'test_shipped.c', dependencies: [hook_dep, dep_cmocka]),
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'LIBEXEC': build_libexecdir,
-  'HOOKS': meson.project_source_root() / 'hooks'}, depends: exe_launch)
+  'HOOKS': meson.project_source_root() / 'hooks'}, depends: [exe_launch, exe_process])
 test('state', executable('test_state', files('state/main.c', 'state/kit.c', 'state/text.c', 'state/disk.c', 'state/saver.c', 'state/machine.c'),
   dependencies: [state_dep, dep_cmocka], link_args: ['-Wl,--wrap=fsync', '-Wl,--wrap=rename']), suite: 'unit')
 test('trace_file', executable('test_trace_file', files('trace_file/main.c', 'trace_file/kit.c', 'trace_file/ring.c', 'trace_file/writer.c', 'trace_file/replay.c'),
@@ -49,7 +50,8 @@ test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 
 # the program as people start it; pytest, because such tables read better in Python.
 foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_text', 'hook_conf', 'print_config', 'reload', 'replay', 'saved_files', 'start']
   test(name, find_program('/usr/bin/python3'), args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', files('test_' + name + '.py')],
-    suite: 'unit', env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [exe_galera_lease, exe_guardian, exe_launch, lib_exit_probe], timeout: name == 'hook_conf' ? 300 : 180,
+    suite: 'unit', env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [exe_galera_lease, exe_guardian, exe_launch,
+    exe_process, lib_exit_probe], timeout: name == 'hook_conf' ? 300 : 180,
     priority: name in ['command_line', 'config_files', 'hook_conf', 'start'] ? long : 0)
 endforeach
 test('mutant_refresh', find_program('/usr/bin/python3'), suite: 'unit', env: {'PYTHONDONTWRITEBYTECODE': '1'},

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from program import ROOT
+from program import BUILD, ROOT
 
 RUNNING, STOPPED = 0, 3
 DASH, BASH = "dash", "bash --posix"  # what /bin/sh is on most hosts
@@ -70,6 +70,7 @@ class Host:
         bash = f"{self.dir}/bash:" if shell == BASH else ""  # also where a hook says "sh"
         environment = {"PATH": f"{bash}{self.dir}:/usr/bin:/bin", "LANG": "C.UTF-8", "TOOLS": str(self.dir),
                        "GALERA_LEASE_NAME": "cmon", "GALERA_LEASE_MEMBER": "node1", "GALERA_LEASE_HOOK": kind,
+                       "GALERA_LEASE_LIBEXECDIR": str(BUILD / "sidecar/guardian"),
                        "GALERA_LEASE_RUNDIR": str(self.dir), "GALERA_LEASE_STATEDIR": str(self.dir), "GALERA_LEASE_BUDGET_MS": "3000"}
         command = ["timeout", "-s", "KILL", "20", *shell.split(), str(ROOT / "hooks" / self.name)]  # kills what the hook runs, too
         done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

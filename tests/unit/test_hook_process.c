@@ -59,6 +59,7 @@ static enum hook_outcome run(enum hook_kind kind, uint64_t budget_ns)
                                .previous = "",
                                .run_dir = home,
                                .state_dir = home,
+                               .libexec_dir = getenv("LIBEXEC"),
                                .promote_cgroup = cgroup,
                                .epoch = 42,
                                .nonce = nonce};
@@ -272,7 +273,7 @@ static void test_cgroup(void **state)
         skip();
     cgroup = slot;
     assert_false(cgroup_populated(slot));
-    file("c", 0755, "#!/bin/sh\necho $$ >$GALERA_LEASE_RUNDIR/pid\n(exec env -i setsid sleep 600) &\nwait\n");
+    file("c", 0755, "#!/bin/sh\n(exec env -i setsid sleep 600) &\necho $$ >$GALERA_LEASE_RUNDIR/pid\nwait\n");
     command("$GALERA_LEASE_STATEDIR/c");
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
     pid_t pid = pid_in("pid");
@@ -280,6 +281,7 @@ static void test_cgroup(void **state)
     assert_true(cgroup_populated(slot));
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_OK);
     kill(pid, SIGKILL); /* what is left now has no mark and another session */
+    role = "demoting";
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_OK);
     assert_int_equal(run(HOOK_FENCE, 5 * S), HOOK_OK);
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
@@ -342,6 +344,7 @@ static int check_by_hand(void)
     snprintf(
         text, sizeof text,
         "env -i PATH=/usr/bin:/bin GALERA_LEASE_HOOK=check GALERA_LEASE_ROLE=follower GALERA_LEASE_NAME=%s "
+        "GALERA_LEASE_LIBEXECDIR=$LIBEXEC "
         "GALERA_LEASE_MEMBER=node1 GALERA_LEASE_STATEDIR=%s GALERA_LEASE_RUNDIR=%s %s",
         lease, home, home, getenv("HOOK"));
     int status = system(text);

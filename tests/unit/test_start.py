@@ -18,6 +18,7 @@ def sidecar(tmp_path):
     libexec.mkdir()
     for name in (GUARDIAN, LAUNCHER):
         shutil.copy(BUILD / "sidecar/guardian" / name, libexec)
+    shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", libexec)
     config = tmp_path / "x.conf"
     config.write_text(GOOD + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; libexec_dir = "{libexec}";\n')
     return config, libexec

@@ -83,7 +83,8 @@ class Guest:
         for name in ("bin", "modules", "etc"):
             (self.root / name).mkdir(parents=True)
         self.put("/bin/busybox", "/bin/busybox")
-        for program in (BINARY, LIBEXEC / "galera-lease-guardian", LIBEXEC / "galera-lease-launch", TICKER):
+        helpers = [LIBEXEC / f"galera-lease-{name}" for name in ("guardian", "launch", "process")]
+        for program in (BINARY, *helpers, TICKER):
             self.put_program(program, f"/opt/{program.name}")
         for program in ("/bin/sh", "/bin/grep", "/bin/sed"):  # hooks/process needs GNU's, and busybox's shell prefers its own
             self.put_program(program, program)

@@ -1,0 +1,15 @@
+#pragma once
+/* The parts of galera-lease-process. They print their messages to stdout, which the sidecar logs. */
+#include "controller/command.h"
+
+/* Starts the shell command @line, with its output appended to @log. Returns the hook's exit code. */
+int process_promote(const struct command *command, const char *line, const char *log);
+
+/* Is anything of the command left? Searches the host only if no supervisor can tell. */
+enum controller_state process_remains(const struct command *command);
+
+/* Sends SIGTERM once to each process, and waits for at most @timeout_ms. True: nothing is left. */
+bool process_terminate(const struct command *command, uint64_t timeout_ms);
+
+/* Kills for at most @timeout_ms. True: nothing is left. */
+bool process_fence(const struct command *command, uint64_t timeout_ms);

@@ -1,0 +1,98 @@
+/* Starts the command. The launcher has put us below the supervisors and into the controller's cgroup. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "controller/process.h"
+#include "libexec/process_hook.h"
+#include "proc/child.h"
+#include "proc/kill.h"
+#include "util/cleanup.h"
+
+/* The number of the tree that this process is in. -1: none, as in a run by hand. */
+static int find_own_tree(const char *run_dir)
+{
+    struct process_stat stat = {.parent = getppid()};
+    struct tree tree;
+
+    for (pid_t pid; (pid = stat.parent) > 1 && process_stat_read(pid, &stat) == 0;)
+        for (unsigned i = 0; i < TREE_MAX; i++)
+            if (tree_look(run_dir, i, &tree) == TREE_RUNNING &&
+                tree.supervisor == kill_identity_of(pid, stat.start))
+                return (int)i;
+    return -1;
+}
+
+static bool finds_nothing(const struct scan *scan)
+{
+    char pids[4096];
+    int r = scan_list(scan, pids, sizeof pids);
+
+    if (pids[0])
+        printf("a process of the controller runs already, so it is not started: pid %s\n", pids);
+    else if (r < 0)
+        printf("cannot search /proc for a running controller: %s. Nothing is started\n", strerror(-r));
+    return r == 0 && !pids[0];
+}
+
+static bool may_start(const struct command *c, bool supervised)
+{
+    struct command_start last = command_read_start(c->run_dir);
+    struct command_marks marks;
+    struct scan marked = command_scan(c, &marks);
+
+    if (supervised && last.supervised)
+        return true; /* our supervisor has made sure that the last tree has ended */
+    return finds_nothing(&marked) && finds_nothing(&(struct scan){.session = command_session(&last)});
+}
+
+static _Noreturn void exec_command(const char *line, int log_fd)
+{
+    char *script;
+
+    setsid();
+    if (dup2(log_fd, STDOUT_FILENO) >= 0 && dup2(log_fd, STDERR_FILENO) >= 0 &&
+        freopen("/dev/null", "r", stdin) && setenv("GALERA_LEASE_CONTROLLER", "1", 1) == 0 &&
+        asprintf(&script, "exec %s", line) >= 0)
+        execl("/bin/sh", "sh", "-c", script, (char *)NULL);
+    perror("galera-lease-process: cannot run /bin/sh");
+    _exit(CHILD_EXIT_EXEC);
+}
+
+int process_promote(const struct command *c, const char *line, const char *log)
+{
+    int part = find_own_tree(c->run_dir);
+    _cleanup_(closep) int log_fd = open(log, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC, 0666);
+
+    if (log_fd < 0) {
+        printf("LOG: %s cannot be written\n", log);
+        return EXIT_FAILURE;
+    }
+    if (!may_start(c, part >= 0))
+        return EXIT_FAILURE;
+    pid_t pid = fork();
+
+    if (pid == 0)
+        exec_command(line, log_fd);
+    if (pid < 0) {
+        printf("cannot fork: %s. Nothing is started. Check the limit on processes\n", strerror(errno));
+        return EXIT_FAILURE;
+    }
+    /* We never reap the child. So the supervisor sees its end only after these records are written. */
+    uint64_t first = kill_identity(pid);
+    int r = command_record_start(c->run_dir, first, part, log);
+
+    if (r < 0) {
+        printf("%s/" COMMAND_STARTED " cannot be written: %s\n", c->run_dir, strerror(-r));
+        return EXIT_FAILURE;
+    }
+    r = process_record(c->run_dir, c->cgroup, first);
+    if (r < 0)
+        printf("%s/" PROCESS_RECORD
+               " cannot be written: %s. The controller counts as running while any of its processes lives\n",
+               c->run_dir, strerror(-r));
+    return EXIT_SUCCESS;
+}

@@ -1,0 +1,61 @@
+"""The death of a command's main process is seen at once, whatever it leaves. A command may daemonize."""
+import os
+import signal
+import time
+
+import pytest
+from observer import spans, watched
+from sidecars import TICKER, boottime_ns, wait_for
+
+# The ticker is the child that stays. The main process ends with status 7 on SIGUSR2.
+MAIN = "trap 'exit 7' USR2; echo $$ >{dir}/main.pid; echo its last words; {ticker} & wait"
+STARTS = {"foreground": "exec sh {dir}/main", "daemon": "(setsid sh {dir}/main &) &"}
+
+
+def lead(group, start):
+    member = group.add(1, restarts=1, check_interval="60s", ttl="20s")
+    for name, text in (("main", MAIN), ("start", start)):
+        (member.dir / name).write_text(text.format(dir=member.dir, ticker=f"{TICKER} {member.ticks}"))
+    member.command = f"sh {member.dir}/start"
+    group.init().start()
+    return member
+
+
+def wait_running(group):
+    group.wait_leader(10)
+    wait_for("its controller", lambda: spans(group), 5)
+    watched(group)
+
+
+@pytest.mark.parametrize("start, number, text", [("foreground", signal.SIGKILL, "killed by signal 9"),
+                                                 ("daemon", signal.SIGUSR2, "exit status 7")], ids=list(STARTS))
+def test_death_is_seen_despite_children(group, start, number, text):
+    member = lead(group, STARTS[start])
+    wait_running(group)
+    killed = boottime_ns()
+    os.kill(int((member.dir / "main.pid").read_text()), number)
+    wait_for("the next start", lambda: len(spans(group)) == 2, 10)
+    assert 0 < spans(group)[0][4] - killed < 1e9
+    assert "its last words" in member.log_text()
+    watched(group)
+    assert member.terminate() == 0  # a stop that we ask for leaves no note
+    assert (member.run / "controller.exit").read_text() == f"1 {text}\n"
+
+
+@pytest.mark.deep
+def test_several_daemons_have_no_main_process(group):
+    member = lead(group, "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids")
+    wait_running(group)
+    wait_for("the end of the script", lambda: " promote 0 0 " in (member.run / "process.record").read_text(), 5)
+    for pid in (member.dir / "pids").read_text().split():
+        os.kill(int(pid), signal.SIGKILL)
+    time.sleep(1)
+    assert "hook=demote" not in member.log_text().partition("hook=promote")[2]
+    assert not (member.run / "controller.exit").exists()
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("status", [0, 5])
+def test_immediate_exit_is_noted(group, status):
+    note = lead(group, f"exit {status}").run / "controller.exit"
+    wait_for("the second exit", lambda: note.exists() and note.read_text() == f"2 exit status {status}\n", 15)
