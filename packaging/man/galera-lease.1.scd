@@ -52,7 +52,7 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 	Existing objects are not created again, so no write in the cluster has to wait. Before any change, *init* writes and removes a row to test
 	replication. If the server's _binlog-do-db_ or _binlog-ignore-db_ prevents replication, *init* exits and names the option.
 
-*enable* [*--timeout* _30s_] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_] [*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*] [*--dry-run*]
+*enable* [*--timeout* _30s_] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_] [*--exclude-unit* _UNIT_] [*--accept-risk*] [*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*] [*--dry-run*]
 	Runs this host's sidecar as a service, now and after each boot. Prints each step. You can repeat it. It changes nothing while the lease cannot
 	be read.
 
@@ -173,7 +173,17 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 
 *--unit* _UNIT_, *--command* _TEXT_
 	The controller, on the first host: its systemd unit, or the command that runs it in the foreground. The lease is named after it, unless you
-	give *--lease*.
+	give *--lease*. *--unit* can be repeated. *enable* adds the timers, sockets, jobs and workers that belong
+	to the named units, prints the set, and stores it as _controller_unit_. It refuses units whose stop it
+	cannot prove, before it changes anything.
+
+*--exclude-unit* _UNIT_
+	A unit that is tied to the controller, but may run on every host. It can be repeated, and is stored as
+	_controller_exclude_.
+
+*--accept-risk*
+	Accept units whose stop cannot be proved. Their work may run on two hosts at once. It is stored as
+	_controller_accept_risk_.
 
 *--tls-ca* _FILE_, *--no-tls*
 	Database nodes on other hosts are used if a CA in this file has signed their certificate. The default is the local server's ssl_ca. *--no-tls*
@@ -297,7 +307,7 @@ Without it, systemd also sends SIGTERM to the controller and the guardian, so no
 sidecar. In *RequiresMountsFor*, list the file systems of _state_dir_, the hooks and the password file. With _User=_, provide _run_dir_
 through _RuntimeDirectory=galera-lease/cmon_ and _RuntimeDirectoryPreserve=yes_.
 
-The lease controls *the controller's own unit* once you have set _controller_unit_ (*galera-lease.conf*(5)) and run *enable*. The unit then
+The lease controls *the controller's own units* once you have set _controller_unit_ (*galera-lease.conf*(5)) and run *enable*. Each unit then
 starts only on the leader. A start by a boot, an administrator, a package or a tool like Ansible does nothing. systemd logs the reason:
 
 ```
@@ -308,6 +318,7 @@ The unit may stay enabled. *systemctl restart* on the leader stops the controlle
 *systemctl stop*. To move it, type *galera-lease step-down*. The unit gets GALERA_LEASE_NAME, GALERA_LEASE_MEMBER, GALERA_LEASE_EPOCH and
 GALERA_LEASE_NONCE in its environment. A stop by force does not need systemd: it works while that hangs, too. The exception is a oneshot unit that leaves
 no process: only systemd can run its ExecStop. Needs cgroup v2 and systemd 247 or later.
+docs/controllers.md lists the kinds of units that work, and their limits.
 
 # MAINTENANCE
 
@@ -316,7 +327,8 @@ Upgrade of galera-lease
 	the followers one at a time (*systemctl restart galera-lease@cmon*). Wait until *list* shows each as a follower. Run *switchover* to an upgraded
 	member, and restart the old leader. Finally, run *init* once, on any host. It upgrades the schema while a member leads. Until then, the new
 	sidecars work on the old schema, and the log and *check* name what is outdated. Old sidecars also work on the new schema. So the order does not
-	matter, and one host may stay on the old version.
+	matter, and one host may stay on the old version. With _controller_unit_, run *enable* on each host after
+	its restart. That renews the drop-in, and restarts nothing.
 
 From a build in /usr/local to the package
 	Install the package on all hosts. The sidecars keep running the old build, and the shell still finds the old program first. Switch one host at a
@@ -405,8 +417,8 @@ galera-lease switchover --config cmon.conf --to node2 --reason "new kernel on no
 /run/galera-lease/NAME/
 	The verb *status* reads status.json. controller.log has the output of a controller of the _process_ hook. If an assertion fails in the core,
 	assert.trace has the last decisions, for *replay* and for a bug report. Do not touch the internal files: incarnation, promoting, fenced,
-	controller.0 (and further numbers), controller.exit, process.record, process.started,
-	process.output, process.log, floating-ip.added and event-scheduler.started. A full file
+	controller.0 (and further numbers), controller.exit, controller.env, process.\*, unit.\*,
+	only-galera-lease-starts-it, started-by-galera-lease, floating-ip.added and event-scheduler.started. A full file
 	system does not affect the lease, but status.json becomes stale. The log (event=status), *status* (exit code 1) and *check* report that.
 
 # EXAMPLES

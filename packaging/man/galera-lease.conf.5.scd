@@ -54,9 +54,20 @@ The files named by *password_file* and the *tls_* options are read at each conne
 	The controller's port, shown in the list.
 
 *controller_unit* (default "")
-	The controller's systemd unit, like "cmon.service". You then need no hooks: the shipped _hooks/systemd_ serves as all four. After *galera-lease
-	enable*, the unit starts only on the leader (*galera-lease*(1), *UNDER SYSTEMD*). If you use your own hooks, *galera-lease check* reports
-	whether the unit would start at boot, or runs on a member that does not lead.
+	The controller's systemd unit, like "cmon.service", or a list of all its units, like ("report.timer",
+	"report.service"); 64 at most. You then need no hooks: the shipped _hooks/systemd_ serves as all four.
+	After *galera-lease enable*, the units start only on the leader (*galera-lease*(1), *UNDER SYSTEMD*).
+	After a change, run *enable* and restart the sidecar. If you use your own hooks, *galera-lease check*
+	reports whether a unit would start at boot, or runs on a member that does not lead.
+
+*controller_exclude* (default ""; reload)
+	A unit, or a list of units, that may run on every host although it is tied to the controller: its target
+	wants it, or it has PartOf= or BindsTo=. *enable* and *check* demand that each such unit is listed here or
+	in *controller_unit*.
+
+*controller_accept_risk* (default false; reload)
+	true: *enable* accepts units whose stop it cannot prove, such as a container's client, and *check* only
+	warns. Their work may run on two hosts at once. Run *enable* after a change.
 
 *controller_command* (default "")
 	For a controller that is not a unit: a command that runs it in the foreground, like "/usr/sbin/cmon --nodaemon". You then need no hooks: the
@@ -367,7 +378,8 @@ run --print-config* shows the values and the calculation for your configuration.
 	Time for the demote hook in a planned stop (a shutdown of the sidecar, *step-down*, *switchover*), 1s to 1h. The leader keeps renewing the
 	lease. So this time does not depend on *ttl*, and no other controller starts before this one has stopped. The hook is aborted if the database
 	stops answering, the guardian is gone, or a higher epoch appears. It then runs again with *demote_budget*. Set this above the vendor's stop
-	timeout: the shipped _hooks/process_ and _hooks/systemd_ kill after 70 % of it. Your own unit for the sidecar needs a longer *TimeoutStopSec*,
+	timeout: the shipped _hooks/process_ kills after 70 % of it, and _hooks/systemd_ in its last 2 s.
+	Your own unit for the sidecar needs a longer *TimeoutStopSec*,
 	or *Type=notify* (*galera-lease*(1), *UNDER SYSTEMD*).
 
 *galera-lease check* reads the timeouts of your cluster, and says which ttl they allow. With these on every node a ttl of 4s works
@@ -505,8 +517,8 @@ Hooks and their controller do not inherit the sidecar's environment, not even HO
 |  GALERA_LEASE_MARKED
 :  check only, on a member that does not lead: the pids of all processes on this host that have GALERA_LEASE_CONTROLLER=1, this lease and this
    member in their environment, with a blank between two. Empty: there is no such process. Not set: the sidecar has not searched, and the hook has to
-|  GALERA_LEASE_UNIT
-:  *controller_unit*, if it is given
+|  GALERA_LEASE_UNIT, GALERA_LEASE_UNITS
+:  if *controller_unit* is given: its first unit, and all of them with blanks between
 |  GALERA_LEASE_COMMAND
 :  promote only: *controller_command*, if it is given
 |  GALERA_LEASE_EVENT, _FROM, _ALARM

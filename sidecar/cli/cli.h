@@ -18,13 +18,14 @@ struct cli_options {
     const char *file;                  /* the argument of a verb that takes one */
     const char *trace;
     const char *reason, *to, *member, *socket, *user, *password_file, *account_host;
-    const char *unit, *command, *endpoint, *tls_ca; /* of enable */
-    uint64_t timeout_ns;                            /* the verb's default, unless timeout_given */
+    char units[CONFIG_UNITS_SIZE], excluded[CONFIG_UNITS_SIZE]; /* of enable: util/words.h */
+    const char *command, *endpoint, *tls_ca;                    /* of enable */
+    uint64_t timeout_ns;                                        /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */
     uint64_t since_ns, interval_ns; /* 0: not given */
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, hooks, watch;
-    bool change_password, accept_cluster, dry_run, no_tls;
+    bool change_password, accept_cluster, accept_risk, dry_run, no_tls;
     enum action action; /* of the verb */
 };
 

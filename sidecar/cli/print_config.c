@@ -7,6 +7,7 @@
 #include "config/options.h"
 #include "cli/times.h"
 #include "util/parse.h"
+#include "util/words.h"
 
 #define VALUE_MAX   ((sizeof(struct config_webhook) + 512) * 2 * CONFIG_WEBHOOKS_MAX)
 #define FORMULA_MAX 192
@@ -74,7 +75,7 @@ static void put_events(FILE *out, const struct config_events *e)
 
 static void put_value(FILE *out, const void *c, const struct option_row *o)
 {
-    char text[32];
+    char text[CONFIG_UNITS_SIZE * 3];
 
     switch (o->type) {
     case OPTION_NAME:
@@ -87,6 +88,7 @@ static void put_value(FILE *out, const void *c, const struct option_row *o)
         break;
     case OPTION_SWITCH: fputs(*(const bool *)field(c, o) ? "true" : "false", out); break;
     case OPTION_COUNT: fprintf(out, "%" PRIu64, number(c, o)); break;
+    case OPTION_UNITS: fputs(words_quote(field(c, o), text, sizeof text), out); break;
     case OPTION_ENDPOINTS: put_endpoints(out, c); break;
     case OPTION_PATHS:
     case OPTION_PATTERNS: put_list(out, field(c, o)); break;
@@ -206,6 +208,18 @@ static json_t *json_list(const struct config_list *all)
     return list;
 }
 
+/* One unit is a string, as in the configuration. */
+static json_t *json_units(const char *units)
+{
+    if (words_count(units) <= 1)
+        return json_string(units);
+    json_t *list = json_array();
+
+    WORDS_FOREACH (unit, units)
+        json_array_append_new(list, json_string(unit.word));
+    return list;
+}
+
 static json_t *json_events(const struct config_events *e)
 {
     json_t *list = json_array();
@@ -234,6 +248,7 @@ static void set_value(json_t *j, const char *key, const void *c, const struct op
         break;
     case OPTION_SWITCH: value = json_boolean(*(const bool *)field(c, o)); break;
     case OPTION_COUNT: value = json_integer((json_int_t)number(c, o)); break;
+    case OPTION_UNITS: value = json_units(field(c, o)); break;
     case OPTION_ENDPOINTS: value = json_endpoints(c); break;
     case OPTION_PATHS:
     case OPTION_PATTERNS: value = json_list(field(c, o)); break;

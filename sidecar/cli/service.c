@@ -9,10 +9,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "controller/unit.h"
 #include "util/fsio.h"
+#include "util/words.h"
 
-#define DROP_IN_MAX 2048
 #define NEEDRESTART "/etc/needrestart/conf.d"
 #define LOCAL_UNITS "/usr/local/lib/systemd/system"
 #define TEMPLATE    "/galera-lease@.service"
@@ -37,42 +36,6 @@ int service_config(const struct cli_options *o, bool verify, struct config *ret,
     }
     snprintf(service, size, "galera-lease@%s.service", ret->name);
     return CLI_OK;
-}
-
-/* The name sorts last, so this drop-in overrides the others in the folder. */
-static void drop_in_path(const char *unit, char *buf, size_t size)
-{
-    snprintf(buf, size, "/etc/systemd/system/%s.d/zz-galera-lease.conf", unit);
-}
-
-static void drop_in_text(const struct config *c, char *buf, size_t size)
-{
-    char gate[CONFIG_PATH_MAX + 64];
-
-    snprintf(gate, sizeof gate, "%s/" UNIT_GATE, c->run_dir);
-    snprintf(
-        buf, size,
-        "# Written by galera-lease enable: this unit runs where the lease %s is held, and only galera-lease "
-        "starts it.\n"
-        "# Stop or move it with galera-lease step-down; galera-lease disable takes this file away.\n"
-        "[Unit]\n"
-        "Documentation=man:galera-lease(1)\n"
-        "# At shutdown it ends first, while the lease is renewed.\n"
-        "After=galera-lease@%s.service\n"
-        "ConditionPathExists=%s\n"
-        "[Service]\n"
-        "# Each start has an epoch of its own.\n"
-        "Restart=no\n"
-        "EnvironmentFile=-%s/" UNIT_ENVIRONMENT "\n"
-        "# Asked for once more by the new process: so no start that is under way can slip through.\n"
-        "LoadCredential=galera-lease:%s\n",
-        c->name, c->name, gate, c->run_dir, gate);
-}
-
-bool service_unit(const char *given, char *buf, size_t size)
-{
-    snprintf(buf, size, "%s%s", given, strchr(given, '.') ? "" : ".service");
-    return !strchr(given, '/');
 }
 
 /* CLI_OK or CLI_FAILED. */
@@ -109,8 +72,7 @@ bool service_is_active(const char *unit)
     return run(argv) == CLI_OK;
 }
 
-/* False after a line on stderr. */
-static bool write_file(const char *path, const char *text)
+bool service_write_file(const char *path, const char *text)
 {
     char folder[PATH_MAX];
 
@@ -142,9 +104,9 @@ static void quote_perl(const char *text, char *buf, size_t size)
     buf[length] = '\0';
 }
 
-void service_spare(const struct config *c, const char *unit)
+void service_spare(const struct config *c, const char *units)
 {
-    char path[PATH_MAX], text[DROP_IN_MAX], name[2 * CONFIG_PATH_MAX];
+    char path[PATH_MAX], text[4 * CONFIG_UNITS_SIZE], name[2 * CONFIG_PATH_MAX];
 
     if (access(NEEDRESTART, F_OK) < 0)
         return;
@@ -155,11 +117,11 @@ void service_spare(const struct config *c, const char *unit)
         "# Written by galera-lease enable: a restart of these would move the controller to another host.\n"
         "$nrconf{override_rc}{qr(^galera-lease\\@%s\\.service$)} = 0;\n",
         name);
-    if (unit) {
-        quote_perl(unit, name, sizeof name);
-        snprintf(text + n, sizeof text - (size_t)n, "$nrconf{override_rc}{qr(^%s$)} = 0;\n", name);
+    WORDS_FOREACH (unit, units) {
+        quote_perl(unit.word, name, sizeof name);
+        n += snprintf(text + n, sizeof text - (size_t)n, "$nrconf{override_rc}{qr(^%s$)} = 0;\n", name);
     }
-    write_file(path, text);
+    service_write_file(path, text);
 }
 
 void service_spare_no_more(const struct config *c)
@@ -170,7 +132,8 @@ void service_spare_no_more(const struct config *c)
     unlink(path);
 }
 
-bool service_is_installed(const char *unit)
+/* Does the unit file exist? */
+static bool is_installed(const char *unit)
 {
     static const char *const folders[] = {
         "/etc/systemd/system",         "/run/systemd/system",           "/run/systemd/generator",
@@ -196,7 +159,7 @@ int service_link(const struct cli_options *o, const char *service)
 {
     static const char file[] = GALERA_LEASE_UNITDIR TEMPLATE, path[] = LOCAL_UNITS TEMPLATE;
 
-    if (service_is_installed(service))
+    if (is_installed(service))
         return CLI_OK;
     if (access(file, F_OK) < 0) {
         fprintf(stderr, "galera-lease: %s is missing: install the package, or run ninja install\n", file);
@@ -213,38 +176,4 @@ int service_link(const struct cli_options *o, const char *service)
     if (r < 0)
         fprintf(stderr, "galera-lease: %s cannot be written: %s\n", path, strerror(-r));
     return r == 0 ? CLI_OK : CLI_FAILED;
-}
-
-int service_take(const struct cli_options *o, const struct config *c, const char *unit)
-{
-    char path[PATH_MAX], text[DROP_IN_MAX], found[DROP_IN_MAX];
-
-    if (!service_is_installed(unit))
-        printf("%s is not installed here. This host cannot run the controller until you install it\n", unit);
-    drop_in_path(unit, path, sizeof path);
-    drop_in_text(c, text, sizeof text);
-    if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, text) == 0) {
-        printf("%s is up to date\n", path);
-        return CLI_OK;
-    }
-    printf("write %s\n", path);
-    if (!o->dry_run && !write_file(path, text))
-        return CLI_FAILED;
-    return service_manage(o, "daemon-reload", NULL, NULL);
-}
-
-int service_give_back(const struct cli_options *o, const char *unit)
-{
-    char path[PATH_MAX];
-
-    drop_in_path(unit, path, sizeof path);
-    printf("remove %s\n", path);
-    if (!o->dry_run && unlink(path) < 0 && errno != ENOENT) {
-        fprintf(stderr, "galera-lease: %s cannot be removed: %s\n", path, strerror(errno));
-        return CLI_FAILED;
-    }
-    *strrchr(path, '/') = '\0';
-    if (!o->dry_run)
-        (void)rmdir(path); /* unless others' drop-ins are in it */
-    return service_manage(o, "daemon-reload", NULL, NULL);
 }

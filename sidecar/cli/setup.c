@@ -23,7 +23,7 @@
 #define PASSWORD         "/etc/galera-lease/password"
 #define CA               "/etc/galera-lease/ca.pem"
 #define CA_MAX           ((size_t)1024 * 1024)
-#define TEXT_MAX         8192
+#define TEXT_MAX         32768
 #define TTL_LEAST        4 /* s: what was measured on tuned clusters */
 #define TRY_NS           (5 * LEASE_NS_PER_S)
 #define APPLIED_TRIES    25
@@ -46,14 +46,14 @@ void setup_lease_name(const struct cli_options *o, char *buf, size_t size)
 {
     char program[CONFIG_TEXT_MAX];
 
-    if (o->unit)
-        snprintf(program, sizeof program, "%s", o->unit);
+    if (o->units[0])
+        snprintf(program, sizeof program, "%.*s", (int)strcspn(o->units, " "), o->units);
     else
         setup_program(o->command, program, sizeof program);
     const char *folder = strrchr(program, '/');
 
     snprintf(buf, size, "%s", folder ? folder + 1 : program);
-    char *type = o->unit ? strrchr(buf, '.') : NULL;
+    char *type = o->units[0] ? strrchr(buf, '.') : NULL;
 
     if (type)
         *type = '\0';
@@ -446,38 +446,38 @@ static int dry_run(const struct cli_options *o, const struct setup *s)
     return CLI_OK;
 }
 
-int setup_rest(const struct cli_options *o)
+int setup_rest(const struct cli_options *o, const struct units *units)
 {
     static struct config c;
-    char unit[CONFIG_PATH_MAX], service[CONFIG_PATH_MAX];
+    char service[CONFIG_PATH_MAX];
 
     name_of(o, c.name, sizeof c.name);
     snprintf(c.run_dir, sizeof c.run_dir, "/run/galera-lease/%s", c.name);
     snprintf(service, sizeof service, "galera-lease@%s.service", c.name);
     int r = service_link(o, service);
 
-    if (r == CLI_OK && o->unit && service_unit(o->unit, unit, sizeof unit))
-        r = service_take(o, &c, unit);
+    if (r == CLI_OK && o->units[0])
+        r = units_gate(o, &c, units);
     return r == CLI_OK ? service_manage(o, "enable", "--now", service) : r;
 }
 
-int setup_first_host(const struct cli_options *o)
+int setup_first_host(const struct cli_options *o, const struct units *units)
 {
     static struct setup s;
     static struct config login;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    char name[LEASE_NAME_MAX + 1], unit[CONFIG_PATH_MAX], ca[CONFIG_PATH_MAX] = "",
-                                                          cluster[WORKER_CLUSTER_SIZE];
+    char name[LEASE_NAME_MAX + 1], ca[CONFIG_PATH_MAX] = "", cluster[WORKER_CLUSTER_SIZE];
 
     if (!name_of(o, name, sizeof name)) {
         fprintf(stderr, "galera-lease: \"%s\" is not a valid lease name: give one with --lease NAME\n", name);
         return CLI_USAGE;
     }
-    if (o->unit && !service_unit(o->unit, unit, sizeof unit)) {
-        fprintf(stderr, "galera-lease: --unit: \"%s\" is not a valid unit name\n", o->unit);
-        return CLI_USAGE;
-    }
-    s = (struct setup){.name = name, .unit = o->unit ? unit : NULL, .command = o->command, .ttl_s = 20};
+    s = (struct setup){.name = name,
+                       .unit = o->units[0] ? units->names : NULL,
+                       .excluded = o->excluded,
+                       .accept_risk = o->accept_risk,
+                       .command = o->command,
+                       .ttl_s = 20};
     if (!find_server(o, s.endpoints[0], sizeof s.endpoints[0]))
         return CLI_USAGE;
     s.endpoint_count = 1;

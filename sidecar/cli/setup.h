@@ -7,6 +7,7 @@
  */
 #include "config/config.h"
 #include "cli/cli.h"
+#include "cli/units.h"
 
 /* The program of a command: its first word, or a path after it, such as a script after its interpreter. */
 void setup_program(const char *command, char *buf, size_t size);
@@ -17,6 +18,8 @@ void setup_lease_name(const struct cli_options *options, char *buf, size_t size)
 /* What a configuration is made of. */
 struct setup {
     const char *name, *unit, *command; /* one of the last two is NULL */
+    const char *excluded;              /* a list, like unit */
+    bool accept_risk;
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
     bool clear;                    /* connect to other hosts without TLS */
@@ -29,7 +32,7 @@ struct setup {
 bool setup_text(const struct setup *setup, char *buf, size_t size);
 
 /* Makes @options->config_path and prepares the database. CLI_OK, or an exit code after a line on stderr. */
-int setup_first_host(const struct cli_options *options);
+int setup_first_host(const struct cli_options *options, const struct units *units);
 
 /* --dry-run: prints the steps of enable that follow the setup. */
-int setup_rest(const struct cli_options *options);
+int setup_rest(const struct cli_options *options, const struct units *units);

@@ -4,6 +4,7 @@
 
 #include "cli/setup.h"
 #include "util/cleanup.h"
+#include "util/words.h"
 
 /* In quotes, as libconfig reads them. */
 static void add_quoted(FILE *f, const char *name, const char *value)
@@ -17,6 +18,17 @@ static void add_quoted(FILE *f, const char *name, const char *value)
     fprintf(f, "\";\n");
 }
 
+static void add_units(FILE *f, const struct setup *s)
+{
+    char text[3 * CONFIG_UNITS_SIZE];
+
+    fprintf(f, "controller_unit = %s;\n", words_quote(s->unit, text, sizeof text));
+    if (s->excluded[0])
+        fprintf(f, "controller_exclude = %s;\n", words_quote(s->excluded, text, sizeof text));
+    if (s->accept_risk)
+        fprintf(f, "controller_accept_risk = true;\n");
+}
+
 bool setup_text(const struct setup *s, char *buf, size_t size)
 {
     _cleanup_(fclosep) FILE *f = fmemopen(buf, size, "w");
@@ -27,7 +39,7 @@ bool setup_text(const struct setup *s, char *buf, size_t size)
                "galera-lease.conf(5)\n");
     add_quoted(f, "name", s->name);
     if (s->unit)
-        add_quoted(f, "controller_unit", s->unit);
+        add_units(f, s);
     else
         add_quoted(f, "controller_command", s->command);
     fprintf(f, "endpoints = (");

@@ -7,6 +7,7 @@
 
 #include "cli/admin.h"
 #include "cli/service.h"
+#include "cli/units.h"
 #include "util/cleanup.h"
 
 /* False also where the database does not answer: then any host may run the controller next. */
@@ -71,24 +72,15 @@ static int check_administrator(const struct cli_options *o, const struct config 
     return r;
 }
 
-/* A unit without a unit file cannot start, so it needs no stop. */
-static int stop_unit(const struct cli_options *o, const char *unit)
+static int let_go(const struct cli_options *o, const struct config *c, const struct units *units, bool keeps)
 {
-    return service_is_installed(unit) ? service_manage(o, "disable", "--now", unit) : CLI_OK;
-}
+    const char *unit = units->set.units[0].id;
 
-/*
- * Stops the unit before removing the drop-in. Only the drop-in keeps a second controller from starting here.
- */
-static int let_go(const struct cli_options *o, const struct config *c, const char *unit, bool keeps)
-{
-    keeps = keeps && service_is_installed(unit) && remove_lease(o, c) == CLI_OK;
-    int r = stop_unit(o, unit);
+    keeps = keeps && unit_info_loaded(&units->set.units[0]) && remove_lease(o, c) == CLI_OK;
+    int r = units_ungate(o, c, units);
 
-    if (r == CLI_OK)
-        r = service_give_back(o, unit);
     if (r == CLI_OK && keeps)
-        r = service_manage(o, "enable", "--now", unit);
+        r = units_start(o, units);
     if (r != CLI_OK || o->dry_run)
         return r;
     if (keeps)
@@ -103,15 +95,18 @@ static int let_go(const struct cli_options *o, const struct config *c, const cha
 int verb_disable(const struct cli_options *o)
 {
     static struct config config;
-    char service[CONFIG_PATH_MAX], unit[CONFIG_PATH_MAX];
+    _cleanup_(units_free) struct units units = {0};
+    char service[CONFIG_PATH_MAX];
     int r = service_config(o, false, &config, service, sizeof service);
 
+    if (r == CLI_OK && config.controller_unit[0])
+        r = units_read(o, config.controller_unit, &units);
     if (r != CLI_OK)
         return r;
-    bool has_unit = config.controller_unit[0] && service_unit(config.controller_unit, unit, sizeof unit);
+    bool has_unit = units.set.count > 0;
     bool may_keep = has_unit && config.priority > 0;
 
-    if (may_keep && service_is_active(unit) && is_last(o, &config))
+    if (may_keep && units_active(&units) && is_last(o, &config))
         r = check_administrator(o, &config);
     if (r == CLI_OK)
         r = service_manage(o, "disable", "--now", service);
@@ -121,7 +116,7 @@ int verb_disable(const struct cli_options *o)
         service_spare_no_more(&config);
     /* Check again: hosts that are disabled at the same time have all seen each other alive. */
     if (has_unit)
-        return let_go(o, &config, unit, may_keep && is_last(o, &config));
+        return let_go(o, &config, &units, may_keep && is_last(o, &config));
     if (!o->dry_run)
         printf("The controller of %s is stopped here, and this host no longer competes for the lease\n",
                config.name);

@@ -2,7 +2,6 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
-#include <glob.h>
 #include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
@@ -16,89 +15,111 @@
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/words.h"
 
 #define LOOK_MS       100
 #define TAKES_PART_MS 5000
 #define ARGUMENTS_MAX 4096
 #define CGROUP_MAX    4096
 
-/*
- * Finds a configuration that already names this unit, under any lease name. Two leases would start the unit
- * twice.
- */
-static bool find_by_unit(const struct cli_options *o, char *buf, size_t size)
+static int check_options(const struct cli_options *o)
 {
-    static struct config c;
-    static struct config_errors errors;
-    char wanted[CONFIG_PATH_MAX], unit[CONFIG_PATH_MAX];
-    glob_t found = {0};
-    bool is_there = false;
+    const char *wrong = NULL;
 
-    if (o->unit && service_unit(o->unit, wanted, sizeof wanted) &&
-        glob(SERVICE_FOLDER "*.conf", 0, NULL, &found) == 0)
-        for (size_t i = 0; i < found.gl_pathc && !is_there; i++) {
-            config_load(found.gl_pathv[i], NULL, &c, &errors);
-            is_there = c.controller_unit[0] && service_unit(c.controller_unit, unit, sizeof unit) &&
-                       strcmp(unit, wanted) == 0;
-            if (is_there)
-                snprintf(buf, size, "%s", found.gl_pathv[i]);
-        }
-    globfree(&found);
-    return is_there;
+    if (o->units[0] && o->command)
+        wrong = "--unit or --command: give one of them";
+    else if (o->command && (o->excluded[0] || o->accept_risk))
+        wrong = "--exclude-unit and --accept-risk are for units, not for --command";
+    else if (o->config_path[0] == '\0' && !o->units[0] && !o->command)
+        wrong = "/etc/galera-lease has no configuration, or several (then give --lease NAME).\n"
+                "On the first host name the controller: galera-lease enable --unit NAME.service\n"
+                "If another host has been enabled, copy its configuration first: scp -rp "
+                "HOST:/etc/galera-lease /etc/";
+    WORDS_FOREACH (unit, o->excluded)
+        if (words_contain(o->units, unit.word))
+            wrong = "--unit and --exclude-unit name the same unit";
+    if (wrong)
+        fprintf(stderr, "galera-lease enable: %s\n", wrong);
+    return wrong ? CLI_USAGE : CLI_OK;
 }
 
-/* Sets the path, and makes the file on the first host. */
-static int choose_config(struct cli_options *o, bool *ret_first)
+static int check_other_leases(const struct cli_options *o, const struct units *units)
 {
-    char name[CONFIG_TEXT_MAX], other[CONFIG_PATH_MAX] = "";
+    char other[CONFIG_PATH_MAX];
+    const struct unit_info *unit = units_find_config(units, o->config_path, other);
 
-    if (o->unit && o->command) {
-        fprintf(stderr, "galera-lease enable: --unit or --command: give one of them\n");
-        return CLI_USAGE;
-    }
-    if (o->config_path[0] == '\0' && !o->unit && !o->command) {
-        fprintf(stderr, "galera-lease enable: /etc/galera-lease has no configuration, or several (then give "
-                        "--lease NAME).\n"
-                        "On the first host name the controller: galera-lease enable --unit NAME.service\n"
-                        "If another host has been enabled, copy its configuration first: scp -rp "
-                        "HOST:/etc/galera-lease /etc/\n");
-        return CLI_USAGE;
-    }
-    if (find_by_unit(o, other, sizeof other) && o->config_path[0] && strcmp(o->config_path, other) != 0) {
+    if (unit)
         fprintf(stderr,
                 "galera-lease enable: %s has the controller_unit %s already: a second lease would start it "
                 "twice\n",
-                other, o->unit);
-        return CLI_USAGE;
-    }
-    if (o->config_path[0] == '\0')
-        strcpy(o->config_path, other);
-    if (o->config_path[0] == '\0') {
+                other, unit->id);
+    return unit ? CLI_USAGE : CLI_OK;
+}
+
+/* Sets the path, and makes the file on the first host. @given: the units of --unit. */
+static int choose_config(struct cli_options *o, struct units *given, bool *ret_first)
+{
+    char name[CONFIG_TEXT_MAX];
+    int r = check_options(o);
+
+    if (r == CLI_OK && o->units[0])
+        r = units_read(o, o->units, given);
+    if (r != CLI_OK)
+        return r;
+    if (o->config_path[0] == '\0' && !units_find_config(given, "", o->config_path)) {
         setup_lease_name(o, name, sizeof name);
         snprintf(o->config_path, sizeof o->config_path, SERVICE_FOLDER "%s.conf", name);
     }
-    *ret_first = access(o->config_path, F_OK) < 0 && (o->unit || o->command) &&
+    *ret_first = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
                  strncmp(o->config_path, SERVICE_FOLDER, strlen(SERVICE_FOLDER)) == 0;
-    return *ret_first ? setup_first_host(o) : CLI_OK;
+    if (*ret_first && o->units[0])
+        r = units_choose(o, given);
+    if (r == CLI_OK)
+        r = check_other_leases(o, given);
+    return r == CLI_OK && *ret_first ? setup_first_host(o, given) : r;
 }
 
-/* Refuses a --unit or --command that differs from the configuration. */
-static int check_given(const struct cli_options *o, const struct config *c)
+static int refuse_given(const struct config *c, const char *key, const char *has, const char *option,
+                        const char *given)
 {
-    const char *given = o->unit ? o->unit : o->command,
-               *has = o->unit ? c->controller_unit : c->controller_command;
-    char unit[CONFIG_PATH_MAX], other[CONFIG_PATH_MAX];
-
-    if (!given || strcmp(given, has) == 0)
-        return CLI_OK;
-    if (o->unit && service_unit(given, unit, sizeof unit) && service_unit(has, other, sizeof other) &&
-        strcmp(unit, other) == 0)
-        return CLI_OK;
     fprintf(stderr,
             "%s: controller_%s = \"%s\", not \"%s\": change it there on every host, or leave out --%s. "
             "Nothing was changed\n",
-            c->file, o->unit ? "unit" : "command", has, given, o->unit ? "unit" : "command");
+            c->file, key, has, given, option);
     return CLI_USAGE;
+}
+
+/* Refuses options for the controller that differ from the configuration. */
+static int check_given(const struct cli_options *o, const struct config *c, const struct units *units)
+{
+    if (o->command && strcmp(o->command, c->controller_command) != 0)
+        return refuse_given(c, "command", c->controller_command, "command", o->command);
+    WORDS_FOREACH (unit, o->units)
+        if (!unit_set_find(&units->set, unit.word))
+            return refuse_given(c, "unit", c->controller_unit, "unit", unit.word);
+    WORDS_FOREACH (unit, o->excluded)
+        if (!unit_names_contain(c->controller_exclude, unit.word))
+            return refuse_given(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
+    if (!o->accept_risk || c->controller_accept_risk)
+        return CLI_OK;
+    fprintf(stderr,
+            "%s: --accept-risk does not change this file: set controller_accept_risk = true in it, on every "
+            "host. Nothing was changed\n",
+            c->file);
+    return CLI_USAGE;
+}
+
+static int check_controller(const struct cli_options *o, const struct config *c, struct units *units,
+                            bool first)
+{
+    units_free(units);
+    int r = c->controller_unit[0] ? units_read(o, c->controller_unit, units) : CLI_OK;
+
+    if (r == CLI_OK)
+        r = check_given(o, c, units);
+    if (r == CLI_OK)
+        r = check_other_leases(o, units);
+    return r == CLI_OK && c->controller_unit[0] ? units_verify(c, units, first) : r;
 }
 
 /*
@@ -140,24 +161,6 @@ static int wait_until_it_takes_part(const struct config *c, const char *service)
             "-u %s says why\n",
             service);
     return CLI_FAILED;
-}
-
-static int enable_unit(const struct cli_options *o, const struct config *c, const char *service)
-{
-    char unit[CONFIG_PATH_MAX];
-
-    if (!service_unit(c->controller_unit, unit, sizeof unit)) {
-        fprintf(stderr, "%s: controller_unit: \"%s\" is not a valid unit name\n", c->file,
-                c->controller_unit);
-        return CLI_USAGE;
-    }
-    int r = service_take(o, c, unit);
-
-    if (!o->dry_run)
-        service_spare(c, unit);
-    if (r == CLI_OK && !o->dry_run && service_is_active(unit))
-        return adopt_and_start(o, c, service, unit);
-    return r == CLI_OK ? service_manage(o, "enable", "--now", service) : r;
 }
 
 /* Is @program what process @pid runs, by itself or by an interpreter? */
@@ -224,17 +227,22 @@ static int check_sidecar(const struct config *c, const char *service)
     return CLI_FAILED;
 }
 
-static int start(const struct cli_options *o, const struct config *c, const char *service)
+static int start(const struct cli_options *o, const struct config *c, const char *service,
+                 const struct units *units)
 {
     if (check_sidecar(c, service) != CLI_OK || service_link(o, service) != CLI_OK)
         return CLI_FAILED;
-    if (c->controller_unit[0])
-        return enable_unit(o, c, service);
     int r = c->controller_command[0] ? check_command(c, service) : CLI_OK;
 
-    if (r == CLI_OK && !o->dry_run)
-        service_spare(c, NULL);
-    return r == CLI_OK ? service_manage(o, "enable", "--now", service) : r;
+    if (c->controller_unit[0])
+        r = units_gate(o, c, units);
+    if (r != CLI_OK)
+        return r;
+    if (!o->dry_run)
+        service_spare(c, units->names);
+    if (!o->dry_run && units_active(units))
+        return adopt_and_start(o, c, service, units->set.units[0].id);
+    return service_manage(o, "enable", "--now", service);
 }
 
 static void say_next(const struct config *c, bool first)
@@ -254,6 +262,7 @@ static void say_next(const struct config *c, bool first)
 int verb_enable(const struct cli_options *given)
 {
     static struct config config;
+    _cleanup_(units_free) struct units units = {0};
     struct cli_options o = *given;
     char service[CONFIG_PATH_MAX];
     bool first = false;
@@ -262,18 +271,18 @@ int verb_enable(const struct cli_options *given)
         fprintf(stderr, "galera-lease: only root may do that; --dry-run says what would be done\n");
         return CLI_FAILED;
     }
-    int r = choose_config(&o, &first);
+    int r = choose_config(&o, &units, &first);
 
     if (r == CLI_OK && first && o.dry_run)
-        return setup_rest(&o);
+        return setup_rest(&o, &units);
     if (r == CLI_OK)
         r = service_config(&o, true, &config, service, sizeof service);
     if (r == CLI_OK)
-        r = check_given(&o, &config);
+        r = check_controller(&o, &config, &units, first);
     if (r == CLI_OK)
         r = ask_lease(&o, &config);
     if (r == CLI_OK)
-        r = start(&o, &config, service);
+        r = start(&o, &config, service, &units);
     if (r == CLI_OK && !o.dry_run)
         r = wait_until_it_takes_part(&config, service);
     if (r == CLI_OK && !o.dry_run)

@@ -91,7 +91,7 @@ static int failed(const struct cli_options *o, int r, bool late, bool password, 
                 step);
         return CLI_FAILED;
     case SCHEMA_LOGIN:
-        if (o->unit || o->command) { /* enable prints the advice */
+        if (o->units[0] || o->command) { /* enable prints the advice */
             fprintf(stderr, "galera-lease: account %s has a password that differs from this host's\n", step);
             return CLI_FAILED;
         }

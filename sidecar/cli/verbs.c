@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "systemd/unit_info.h"
 #include "util/parse.h"
+#include "util/words.h"
 
 static const struct cli_verb verbs[] = {
     {"list", "cltjLWi", 10, verb_list, "the members of the lease, and who leads", .group = "To inspect:"},
@@ -28,7 +30,7 @@ static const struct cli_verb verbs[] = {
     {"forget", "cltjmr", 40, verb_forget, "remove a member that will not come back from the list"},
     {"init", "cltjSupPANK", 60, verb_init, "create schema, lease row and account; safe to repeat",
      .group = "To set up:"},
-    {"enable", "clUMtSupANKeaxD", 30, verb_enable,
+    {"enable", "clUXkMtSupANKeaxD", 30, verb_enable,
      "run the sidecar of this host as a service, also after a boot"},
     {"disable", "clSupD", 10, verb_disable, "undo enable: the controller moves to another member"},
     {"run", "clRCVj", 0, verb_run, "run the sidecar until SIGTERM; --check-config: check its files"},
@@ -65,8 +67,10 @@ static const struct cli_option {
     {'p', "password-file", "FILE", "its password; the file must be private (chmod 600)"},
     {'A', "account-host", "HOST",
      "hosts that the sidecars log in from over TCP, like 10.0.0.%; everywhere if not given"},
-    {'U', "unit", "UNIT", "the controller's systemd unit: on the first host"},
+    {'U', "unit", "UNIT", "the controller's systemd unit, on the first host; can be repeated"},
     {'M', "command", "TEXT", "or the command that runs it in the foreground"},
+    {'X', "exclude-unit", "UNIT", "a unit that is tied to the controller, but may run on every host"},
+    {'k', "accept-risk", NULL, "accept units whose stop cannot be proved: their work may run twice"},
     {'e', "endpoint", "NODE", "a node of the cluster, like db1:3306, if this host has no database server"},
     {'a', "tls-ca", "FILE", "CA certificates for the database servers; the server's own if not given"},
     {'x', "no-tls", NULL, "connect to the database servers of other hosts without encryption"},
@@ -202,9 +206,8 @@ static const struct {
     char letter;
     size_t field;
 } texts[] = {
-    {'S', FIELD(socket)},       {'u', FIELD(user)},   {'p', FIELD(password_file)},
-    {'A', FIELD(account_host)}, {'U', FIELD(unit)},   {'M', FIELD(command)},
-    {'e', FIELD(endpoint)},     {'a', FIELD(tls_ca)}, {'R', FIELD(trace)},
+    {'S', FIELD(socket)},  {'u', FIELD(user)},     {'p', FIELD(password_file)}, {'A', FIELD(account_host)},
+    {'M', FIELD(command)}, {'e', FIELD(endpoint)}, {'a', FIELD(tls_ca)},        {'R', FIELD(trace)},
 };
 
 static const struct {
@@ -217,6 +220,7 @@ static const struct {
     {FIELD(dry_run), 'D', true},         {FIELD(check_config), 'C', true}, {FIELD(print_config), 'V', true},
     {FIELD(scenario), 'E', true},        {FIELD(wait), 'w', true},         {FIELD(wait), 'n', false},
     {FIELD(change_password), 'N', true}, {FIELD(no_tls), 'x', true},       {FIELD(accept_cluster), 'K', true},
+    {FIELD(accept_risk), 'k', true},
 };
 
 /* Stores the options that need no parsing. */
@@ -237,6 +241,17 @@ static int take_plain(struct cli_options *o, int letter, const char *text)
     return CLI_USAGE; /* getopt has printed the error */
 }
 
+static int take_unit(const struct cli_verb *v, char list[CONFIG_UNITS_SIZE], const char *text)
+{
+    char name[UNIT_NAME_SIZE];
+
+    if (!unit_name_complete(text, name))
+        return refuse(v, "", text, "is not a valid unit name");
+    if (words_count(list) == CONFIG_UNITS_MAX || !words_add(list, CONFIG_UNITS_SIZE, name))
+        return refuse(v, "", text, "is one unit too many");
+    return CLI_OK;
+}
+
 static int take(const struct cli_verb *v, struct cli_options *o, int letter, const char *text)
 {
     switch (letter) {
@@ -244,6 +259,8 @@ static int take(const struct cli_verb *v, struct cli_options *o, int letter, con
     case 'F':
     case 's':
     case 'i': return take_time(v, o, letter, text);
+    case 'U': return take_unit(v, o->units, text);
+    case 'X': return take_unit(v, o->excluded, text);
     case 'c': return take_config(v, o, "%s", text);
     case 'l':
         if (!parse_name_valid(text))
@@ -407,7 +424,7 @@ int cli_main(int argc, char *argv[])
     struct cli_options o = {.timeout_ns = v->timeout_s * LEASE_NS_PER_S, .wait = true, .action = v->action};
     int r = parse(v, argc - 1, argv + 1, &o);
 
-    if (r == CLI_OK && o.config_path[0] == '\0' && strchr(v->options, 'c') && !o.unit && !o.command)
+    if (r == CLI_OK && o.config_path[0] == '\0' && strchr(v->options, 'c') && !o.units[0] && !o.command)
         session_find_config(&o);
     if (r < 0)
         help_verb(v);

@@ -187,6 +187,7 @@ static void take_text(struct config_reader *r, const struct option_row *o, const
     switch (o->type) {
     case OPTION_NAME: take_name(r, o, text, where); break;
     case OPTION_PATH:
+    case OPTION_UNITS:
     case OPTION_TEXT: take_line(r, o, text, where); break;
     case OPTION_DURATION: take_duration(r, o, text, where); break;
     case OPTION_COUNT: take_count(r, o, text, where); break;
@@ -249,6 +250,8 @@ void config_take_value(struct config_reader *r, const struct option_row *o, cons
         take_endpoints(r, o, s);
     } else if (o->type == OPTION_PATHS || o->type == OPTION_PATTERNS) {
         config_take_list(r, o, s);
+    } else if (o->type == OPTION_UNITS && type != CONFIG_TYPE_STRING) {
+        config_take_units(r, o, s);
     } else if (o->type == OPTION_EVENTS) {
         config_take_events(r, o, s);
     } else if (o->type == OPTION_COUNT) {

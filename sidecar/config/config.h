@@ -21,6 +21,8 @@
 #define CONFIG_URL_MAX       1024
 #define CONFIG_WEBHOOKS_MAX  8
 #define CONFIG_LIST_MAX      16
+#define CONFIG_UNITS_MAX     64
+#define CONFIG_UNITS_SIZE    4096
 #define CONFIG_ERRORS_MAX    64
 #define CONFIG_WARNINGS_MAX  16
 #define CONFIG_OPTIONS_MAX   96
@@ -69,7 +71,9 @@ struct config {
     struct lease_timing timing;
     uint64_t restart_window_ns, start_timeout_ns, stop_timeout_ns;
     uint64_t priority, check_failures, restarts, controller_port, history_days;
-    char controller_version[CONFIG_TEXT_MAX], controller_unit[CONFIG_TEXT_MAX];
+    char controller_version[CONFIG_TEXT_MAX];
+    char controller_unit[CONFIG_UNITS_SIZE], controller_exclude[CONFIG_UNITS_SIZE]; /* util/words.h */
+    bool controller_accept_risk;
     char controller_command[CONFIG_URL_MAX];
     char http_listen[CONFIG_TEXT_MAX], http_redirect[CONFIG_TEXT_MAX];
     char http_tls_cert[CONFIG_PATH_MAX], http_tls_key[CONFIG_PATH_MAX];

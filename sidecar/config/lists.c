@@ -1,9 +1,11 @@
-/* Lists of texts: the files that are compared, and the lines in them that do not count. */
+/* Lists of texts: the controller's units, the compared files, and the lines in them that do not count. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "config/reader.h"
+#include "systemd/unit_info.h"
+#include "util/words.h"
 
 static bool printable(const char *text)
 {
@@ -114,5 +116,32 @@ void config_take_list(struct config_reader *r, const struct option_row *o, const
                             wrong == reason ? "is not a regular expression: " : "", wrong);
         else
             strcpy(list->text[list->count++], text);
+    }
+}
+
+void config_take_units(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
+{
+    char *units = config_field(r->base, o), buf[CONFIG_TEXT_MAX + 1], name[UNIT_NAME_SIZE];
+
+    if (!config_setting_is_aggregate(s) || config_setting_is_group(s) ||
+        config_setting_length(s) > CONFIG_UNITS_MAX) {
+        config_complain(
+            r, s,
+            "%s: must be a string in quotes, or a list of at most %d, like (\"a.timer\", \"a.service\")",
+            o->name, CONFIG_UNITS_MAX);
+        return;
+    }
+    for (int i = 0; i < config_setting_length(s); i++) {
+        const config_setting_t *entry = config_setting_get_elem(s, (unsigned)i);
+        const char *text = config_entry(r, o, s, i, buf, sizeof buf);
+
+        if (!text)
+            continue;
+        if (!unit_name_complete(text, name))
+            config_complain(r, entry, "%s: \"%.200s\" is not a valid unit name", o->name, text);
+        else if (words_contain(units, name))
+            config_complain(r, entry, "%s: \"%.200s\" is given twice", o->name, text);
+        else if (!words_add(units, o->size, name))
+            config_complain(r, entry, "%s: the names have more than %zu characters", o->name, o->size - 1);
     }
 }

@@ -55,6 +55,9 @@ const char *config_entry(struct config_reader *r, const struct option_row *o, co
 /* OPTION_PATHS, OPTION_PATTERNS */
 void config_take_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s);
 
+/* OPTION_UNITS, as a list */
+void config_take_units(struct config_reader *r, const struct option_row *o, const config_setting_t *s);
+
 /* doubts.c: warns about a suspicious accepted value, or about the host at the start of @text. */
 void config_doubt_text(struct config_reader *r, const struct option_row *o, const char *text,
                        const config_setting_t *where);

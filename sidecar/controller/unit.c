@@ -1,55 +1,217 @@
 #include "controller/unit.h"
 
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include "proc/cgroup.h"
+#include "controller/escaped.h"
+#include "controller/record.h"
+#include "proc/kill.h"
+#include "proc/pids.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
 
-bool unit_cgroup(const char *run_dir, char *ret_path, unsigned size)
+#define SUSPENDED_GATE "unit.suspended-gate"
+#define FOLLOW_NS      UINT64_C(100000000) /* the search for escaped processes delays a kill by this at most */
+
+static const char *path_of(const char *run_dir, const char *name, char ret[PATH_MAX])
+{
+    snprintf(ret, PATH_MAX, "%s/%s", run_dir, name);
+    return ret;
+}
+
+/* The entries of the record, and then the cgroup of the old record if it is another one. */
+struct cursor {
+    FILE *record;
+    bool incomplete; /* a record cannot be read */
+    char old_cgroup[CGROUP_PATH_MAX];
+    struct record_entry entry;
+};
+
+static bool is_missing(int r)
+{
+    return r == -ENOENT || r == -ENOTDIR;
+}
+
+static struct cursor cursor_open(const char *run_dir)
+{
+    struct cursor c = {0};
+    char path[PATH_MAX];
+
+    /* access() needs no free descriptor to tell that the controller is not a unit. */
+    path_of(run_dir, UNIT_RECORD, path);
+    int r = access(path, F_OK) < 0 ? -errno : record_open(run_dir, UNIT_RECORD, &c.record);
+
+    c.incomplete = r < 0 && !is_missing(r);
+    r = fsio_read(path_of(run_dir, UNIT_OLD_RECORD, path), c.old_cgroup, sizeof c.old_cgroup, NULL);
+    c.old_cgroup[r < 0 ? 0 : strcspn(c.old_cgroup, "\n")] = '\0';
+    return c;
+}
+
+static void cursor_close(struct cursor *c)
+{
+    fclosep(&c->record);
+}
+
+static bool cursor_next(struct cursor *c)
+{
+    int r = c->record ? record_next(c->record, &c->entry) : 0;
+
+    c->incomplete = c->incomplete || r < 0;
+    if (r <= 0) {
+        if (c->old_cgroup[0] != '/')
+            return false;
+        c->entry = (struct record_entry){.kind = RECORD_PASSIVE};
+        strcpy(c->entry.cgroup, c->old_cgroup);
+    }
+    if (strcmp(c->entry.cgroup, c->old_cgroup) == 0)
+        c->old_cgroup[0] = '\0';
+    return true;
+}
+
+static bool has_process(const struct record_entry *e)
+{
+    return (e->cgroup[0] && cgroup_populated(e->cgroup)) || kill_alive(e->main);
+}
+
+enum controller_state unit_probe_processes(const char *run_dir)
+{
+    _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);
+    bool external = false;
+
+    while (cursor_next(&c)) {
+        if (has_process(&c.entry))
+            return CONTROLLER_RUNNING;
+        external = external || c.entry.kind == RECORD_EXTERNAL;
+    }
+    if (escaped_alive(run_dir))
+        return CONTROLLER_RUNNING;
+    return external || c.incomplete ? CONTROLLER_UNKNOWN : CONTROLLER_STOPPED;
+}
+
+/* The gate comes first: behind a closed gate, an empty cgroup stays without work. */
+enum controller_state unit_probe(const char *run_dir)
 {
     char path[PATH_MAX];
 
-    snprintf(path, sizeof path, "%s/" UNIT_RECORD, run_dir);
-    if (fsio_read(path, ret_path, size, NULL) < 0)
-        return false;
-    ret_path[strcspn(ret_path, "\n")] = '\0';
-    return ret_path[0] == '/';
-}
-
-void unit_kill(const char *run_dir)
-{
-    char path[PATH_MAX], cgroup[CGROUP_PATH_MAX];
-
-    snprintf(path, sizeof path, "%s/" UNIT_GATE, run_dir);
-    unlink(path);
-    if (unit_cgroup(run_dir, cgroup, sizeof cgroup))
-        cgroup_kill(cgroup);
-}
-
-bool unit_lives(const char *run_dir)
-{
-    char cgroup[CGROUP_PATH_MAX];
-
-    return unit_cgroup(run_dir, cgroup, sizeof cgroup) && cgroup_populated(cgroup);
-}
-
-enum controller_state unit_probe(const char *run_dir)
-{
-    return unit_lives(run_dir) ? CONTROLLER_RUNNING : CONTROLLER_STOPPED;
+    if (access(path_of(run_dir, UNIT_GATE, path), F_OK) == 0)
+        return CONTROLLER_RUNNING;
+    return unit_probe_processes(run_dir);
 }
 
 bool unit_known_running(const char *run_dir)
 {
-    return unit_lives(run_dir);
+    _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);
+
+    while (cursor_next(&c))
+        if (c.entry.kind == RECORD_DAEMON &&
+            !(c.entry.main ? kill_alive(c.entry.main) : has_process(&c.entry)))
+            return false;
+    return c.record && !c.incomplete && unit_probe(run_dir) == CONTROLLER_RUNNING;
 }
 
 bool unit_known_stopped(const char *run_dir)
 {
-    char path[PATH_MAX], cgroup[CGROUP_PATH_MAX];
+    _cleanup_(fclosep) FILE *record = NULL;
 
-    snprintf(path, sizeof path, "%s/unit.remains", run_dir);
-    return unit_cgroup(run_dir, cgroup, sizeof cgroup) && !cgroup_populated(cgroup) && access(path, F_OK) < 0;
+    return record_open(run_dir, UNIT_RECORD, &record) == 0 && unit_probe(run_dir) == CONTROLLER_STOPPED;
+}
+
+static void signal_cgroup(const char *cgroup, int signal)
+{
+    _cleanup_(pids_free) struct pids pids = {0};
+
+    if (signal == SIGKILL) {
+        cgroup_kill(cgroup);
+    } else if (signal != 0) {
+        pids_add_cgroup(&pids, cgroup);
+        pids_signal(&pids, signal);
+    }
+}
+
+/* @signal 0 only follows. Children are noted first: the end of their parent would hide them. */
+static void signal_all(const char *run_dir, int signal)
+{
+    _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);
+    _cleanup_(pids_free) struct pids escaped = {0};
+    uint64_t deadline_ns = clocks_boot_ns() + FOLLOW_NS;
+
+    while (cursor_next(&c)) {
+        if (c.entry.kind == RECORD_EXTERNAL || !c.entry.cgroup[0])
+            continue;
+        escaped_find(&c.entry, deadline_ns, &escaped);
+        signal_cgroup(c.entry.cgroup, signal);
+    }
+    escaped_update(run_dir, deadline_ns, &escaped);
+    pids_signal(&escaped, signal);
+}
+
+void unit_kill(const char *run_dir)
+{
+    unit_gate_close(run_dir);
+    signal_all(run_dir, SIGKILL);
+}
+
+void unit_terminate(const char *run_dir)
+{
+    signal_all(run_dir, SIGTERM);
+}
+
+void unit_follow(const char *run_dir)
+{
+    signal_all(run_dir, 0);
+}
+
+int unit_gate_open(const char *run_dir, uint64_t epoch)
+{
+    char path[PATH_MAX], text[32];
+    _cleanup_(closedirp) DIR *started = opendir(path_of(run_dir, UNIT_STARTED, path));
+    int length = snprintf(text, sizeof text, "epoch %" PRIu64 "\n", epoch);
+
+    for (const struct dirent *e; started && (e = readdir(started));)
+        unlinkat(dirfd(started), e->d_name, 0);
+    return fsio_replace(path_of(run_dir, UNIT_GATE, path), text, (size_t)length, 0600, false);
+}
+
+/* In this order, unit_gate_resume() cannot undo it. */
+void unit_gate_close(const char *run_dir)
+{
+    char path[PATH_MAX];
+
+    unlink(path_of(run_dir, SUSPENDED_GATE, path));
+    unlink(path_of(run_dir, UNIT_GATE, path));
+}
+
+int unit_gate_mark_started(const char *run_dir, const char *unit)
+{
+    char path[PATH_MAX];
+
+    mkdir(path_of(run_dir, UNIT_STARTED, path), 0755);
+    snprintf(path, sizeof path, "%s/" UNIT_STARTED "/%s", run_dir, unit);
+    _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+
+    return fd < 0 ? -errno : 0;
+}
+
+void unit_gate_suspend(const char *run_dir)
+{
+    char gate[PATH_MAX], suspended[PATH_MAX];
+
+    if (rename(path_of(run_dir, UNIT_GATE, gate), path_of(run_dir, SUSPENDED_GATE, suspended)) < 0)
+        unlink(gate);
+}
+
+void unit_gate_resume(const char *run_dir)
+{
+    char gate[PATH_MAX], suspended[PATH_MAX];
+
+    rename(path_of(run_dir, SUSPENDED_GATE, suspended), path_of(run_dir, UNIT_GATE, gate));
 }

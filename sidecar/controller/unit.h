@@ -1,34 +1,57 @@
 #pragma once
 /*
- * A controller that runs as its own systemd unit. It has no supervisors (proc/tree.h): the processes in the
- * unit's cgroup are the controller. hooks/systemd writes the path of that cgroup into run_dir before it
- * starts the unit.
+ * The driver for a controller that is a set of systemd units: what works without systemd's help.
  *
- * The gate is a file in run_dir. The unit can start only while the gate exists. systemd reads the gate in the
- * new process, after that process joins the cgroup and before it runs the unit's command. So once we remove
- * the gate and kill the cgroup, even a pending start fails.
+ * The units' processes are in their cgroups. galera-lease-unit writes these into a record before it starts
+ * anything. Processes that leave the cgroups are followed (escaped.h).
  *
- * Any process, any thread. Uses only non-blocking system calls.
+ * The gate is a file in run_dir, and exists for one epoch. A unit can start only while it exists. systemd
+ * reads the gate in each new process, after that process joins the cgroup and before it runs the unit's
+ * command. So once we remove the gate and kill the cgroups, even a pending start fails.
+ *
+ * Any process, any thread. No function waits for another process.
  */
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "controller/state.h"
 
-#define UNIT_RECORD      "unit.cgroup"
-#define UNIT_ENVIRONMENT "controller.env"              /* in run_dir: the lease variables for the unit */
+/* In run_dir. */
+#define UNIT_RECORD      "unit.record"                 /* record.h */
+#define UNIT_ENVIRONMENT "controller.env"              /* the lease variables for the units */
 #define UNIT_GATE        "only-galera-lease-starts-it" /* systemd shows this name if it refuses a start */
+#define UNIT_STARTED     "started-by-galera-lease"     /* a file for each daemon that may not start again */
+#define UNIT_OLD_RECORD  "unit.cgroup" /* "CGROUP\nUNIT\n", for guardians and copied hooks of 0.1.0 */
 
-/* False: the controller is not a unit. */
-bool unit_cgroup(const char *run_dir, char *ret_path, unsigned size);
-
-/* Removes the gate and kills what is in the cgroup. */
-void unit_kill(const char *run_dir);
-
-bool unit_lives(const char *run_dir);
-
-/* Is anything of the units left? CONTROLLER_STOPPED also if the controller is not a unit. */
+/* Is anything left, or can anything start? CONTROLLER_STOPPED also if the controller is not a unit. */
 enum controller_state unit_probe(const char *run_dir);
+
+/* The same, whatever the state of the gate. */
+enum controller_state unit_probe_processes(const char *run_dir);
 
 /* For routine checks. False: only the check hook can tell. */
 bool unit_known_running(const char *run_dir);
 bool unit_known_stopped(const char *run_dir);
+
+/* Closes the gate and kills all processes. A RECORD_EXTERNAL unit is spared: its stop command must run. */
+void unit_kill(const char *run_dir);
+
+/* Sends SIGTERM to the processes that unit_kill() would kill. */
+void unit_terminate(const char *run_dir);
+
+/* Notes the processes that have left the cgroups, while their parents still show them. */
+void unit_follow(const char *run_dir);
+
+/* Opens the gate for all units. 0 or a negative errno. */
+int unit_gate_open(const char *run_dir, uint64_t epoch);
+void unit_gate_close(const char *run_dir);
+
+/* Refuses further starts of @unit in this epoch. 0 or a negative errno. */
+int unit_gate_mark_started(const char *run_dir, const char *unit);
+
+/*
+ * The drop-in of 0.1.0 does not know UNIT_STARTED, so its gate is moved aside after the start. It can be
+ * moved back once that drop-in is replaced, but not after unit_gate_close().
+ */
+void unit_gate_suspend(const char *run_dir);
+void unit_gate_resume(const char *run_dir);

@@ -37,6 +37,7 @@ libdaemon = static_library('daemon',
   'dashboard.c',
   'dashboard_json.c',
   'tracing.c',
+  'unit_watch.c',
   'reload.c',
   include_directories: inc_sidecar, dependencies: daemon_deps,
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])

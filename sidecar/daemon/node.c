@@ -86,6 +86,7 @@ void node_feed(struct node *n, struct lease_event *event)
     n->stepping = false;
     monitors_stepped(n);
     members_stepped(n);
+    unit_watch_stepped(n);
     set_wake(n);
 }
 

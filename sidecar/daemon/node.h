@@ -24,6 +24,7 @@
 #include "daemon/requests.h"
 #include "daemon/status.h"
 #include "daemon/tracing.h"
+#include "daemon/unit_watch.h"
 #include "daemon/warnings.h"
 #include "core/lease.h"
 #include "db/client.h"
@@ -72,6 +73,7 @@ struct node {
     struct cgroups cgroups;
     struct controller controller;
     struct hooks hooks;
+    struct unit_watch unit_watch;
     struct members members;
     struct requests requests;
     struct history history;

@@ -57,6 +57,7 @@ static bool same(const struct option_row *o, const struct config *a, const struc
     case OPTION_NAME:
     case OPTION_TEXT:
     case OPTION_URL:
+    case OPTION_UNITS:
     case OPTION_PATH: return strcmp(field(a, o), field(b, o)) == 0;
     case OPTION_ENDPOINTS:
         for (size_t i = 0; i < a->endpoint_count && i < b->endpoint_count; i++)

@@ -189,6 +189,7 @@ void status_write(struct node *n)
     json_object_set_new(status, "rank", json_integer(lease_rank(l)));
     json_object_set_new(status, "last_error_at", json_integer(n->errors.last_at));
     json_object_set_new(status, "drift", json_string(n->monitors.drifted));
+    json_object_set_new(status, "units", json_string(n->config->controller_unit));
     if (health)
         json_object_set_new(status, "health_url", health);
     if (config_wants_watchdog(n->config))

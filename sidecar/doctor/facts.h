@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "config/config.h"
+#include "systemd/shape.h"
 #include "db/rows.h"
 #include "db/schema_survey.h"
 #include "db/worker.h"
@@ -86,6 +87,14 @@ struct doctor_database {
     char grants[DOCTOR_GRANTS_MAX][DOCTOR_GRANT_MAX];
 };
 
+struct doctor_unit {
+    char name[UNIT_NAME_SIZE];
+    char state[64], active[64]; /* as systemctl is-enabled and is-active say; empty: not known */
+    bool gated;                 /* its drop-in lets only the lease start it */
+    bool reload;                /* systemd has not read its newest files */
+    bool outdated;              /* enable would write another drop-in */
+};
+
 enum doctor_check { DOCTOR_CHECK_NOT_ASKED, DOCTOR_CHECK_RUNS, DOCTOR_CHECK_STOPPED, DOCTOR_CHECK_UNHEALTHY };
 
 /* This host. */
@@ -105,10 +114,13 @@ struct doctor_host {
     char watchdog[DOCTOR_TEXT_MAX];    /* why the watchdog is unusable; empty: usable, or not configured */
     bool guardian_file, launcher_file; /* both can be run */
     char libexec_dir[CONFIG_PATH_MAX];
-    bool old_build;                       /* the sidecar's program has been replaced since it started */
-    bool unit_gated;                      /* its drop-in lets only the lease start it ... */
-    bool unit_reload;                     /* ... or will, once systemd has read its files again */
-    char unit_state[64], unit_active[64]; /* what systemctl is-enabled and is-active say; empty: not asked */
+    bool old_build; /* the sidecar's program has been replaced since it started */
+    size_t unit_count;
+    struct doctor_unit units[UNIT_SET_MAX];
+    struct shape_problems shape;
+    bool old_drop_in;                         /* 0.1.0 has enabled the unit */
+    bool other_units;                         /* the sidecar runs with another controller_unit */
+    char stopped_requirement[UNIT_NAME_SIZE]; /* systemd/dependencies.h; empty: none */
     enum doctor_check check;
     char check_text[DOCTOR_TEXT_MAX]; /* details, if unhealthy */
     uint64_t check_took_ns;

@@ -107,75 +107,6 @@ static bool changes(const struct doctor_host *h)
     return h->sidecar && h->answers && strcmp(h->role, "leader") != 0 && strcmp(h->role, "follower") != 0;
 }
 
-/* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
-static void judge_unit_active(const struct doctor_facts *facts, struct findings *f)
-{
-    const char *unit = facts->config->controller_unit, *state = facts->host.unit_active;
-    char fix[CONFIG_TEXT_MAX + 32];
-
-    if (strcmp(state, "active") != 0 && strcmp(state, "activating") != 0 && strcmp(state, "reloading") != 0)
-        return;
-    if (leads(&facts->host) || changes(&facts->host))
-        return;
-    snprintf(fix, sizeof fix, "systemctl stop %s", unit);
-    findings_add(f, FINDING_FAIL, "unit", unit, fix,
-                 "the controller's unit is %s, and this member does not lead", state);
-}
-
-/* With the drop-in of `galera-lease enable`, systemd starts the unit only for the lease. */
-static void judge_gate(const struct doctor_facts *facts, struct findings *f)
-{
-    const char *unit = facts->config->controller_unit;
-
-    if (facts->host.unit_reload)
-        findings_add(f, FINDING_FAIL, "unit", unit, "systemctl daemon-reload",
-                     "systemd has not read the newest files of the controller's unit: the unit might start "
-                     "without the lease");
-    else
-        findings_add(f, FINDING_OK, "unit", unit, NULL, "only galera-lease starts the controller's unit");
-}
-
-/* The systemd hook relies on the gate. */
-static bool needs_gate(const struct doctor_facts *facts)
-{
-    const char *hook = strstr(facts->config->promote, "/hooks/systemd");
-
-    return hook && strcmp(hook, "/hooks/systemd") == 0;
-}
-
-/* systemd starts an enabled unit at boot, even without the lease. */
-static void judge_unit(const struct doctor_facts *facts, struct findings *f)
-{
-    const char *unit = facts->config->controller_unit, *state = facts->host.unit_state;
-    char fix[CONFIG_TEXT_MAX + 32];
-
-    judge_unit_active(facts, f);
-    snprintf(fix, sizeof fix, "systemctl disable %s", unit);
-    if (unit[0] == '\0')
-        findings_add(
-            f, FINDING_SKIP, "unit", NULL, NULL,
-            "no controller_unit in the configuration: cannot check whether the controller starts at boot");
-    else if (state[0] == '\0')
-        findings_add(f, FINDING_SKIP, "unit", unit, NULL, "cannot query systemctl: not checked");
-    else if (facts->host.unit_gated)
-        judge_gate(facts, f);
-    else if (strcmp(state, "not-found") == 0 || strstr(state, "Failed") || strstr(state, "No such"))
-        findings_add(f, FINDING_WARN, "unit", unit, "set controller_unit to the controller's unit",
-                     "there is no such unit on this host (%s)", state);
-    else if (needs_gate(facts))
-        findings_add(f, FINDING_FAIL, "unit", unit, "galera-lease enable --lease NAME",
-                     "its drop-in is missing: systemd may start the controller's unit on a member that does "
-                     "not lead, and this "
-                     "member cannot start it");
-    else if (strncmp(state, "enabled", 7) == 0 || strcmp(state, "alias") == 0 ||
-             strcmp(state, "generated") == 0)
-        findings_add(f, FINDING_FAIL, "unit", unit, fix,
-                     "the controller's unit is %s: it starts at boot, even if another member leads", state);
-    else
-        findings_add(f, FINDING_OK, "unit", unit, NULL,
-                     "the controller's unit is %s: it does not start by itself", state);
-}
-
 /* Does the result of the check hook match the sidecar's role? */
 static void judge_check(const struct doctor_facts *facts, struct findings *f)
 {
@@ -252,7 +183,7 @@ void judge_host(const struct doctor_facts *facts, struct findings *f)
     judge_files(facts, f);
     judge_state_dir(facts, f);
     judge_sidecar(facts, f);
-    judge_unit(facts, f);
+    judge_units(facts, f);
     judge_check(facts, f);
     judge_health(facts, f);
 }

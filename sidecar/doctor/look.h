@@ -33,3 +33,6 @@ void look_host(struct doctor_facts *facts);
 void look_check_hook(struct doctor_facts *facts);
 
 void look_deinit(struct doctor_facts *facts);
+
+/* A part of look_host(). */
+void look_units(struct doctor_facts *facts);

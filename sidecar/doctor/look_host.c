@@ -1,13 +1,9 @@
-/* This host: what the sidecar wrote, the files it needs, the controller's unit, the check hook. */
+/* This host: what the sidecar wrote, the files it needs, the check hook. */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "doctor/look.h"
@@ -16,8 +12,6 @@
 #include "util/fsio.h"
 #include "util/parse.h"
 #include "util/program.h"
-
-#define UNIT_LIMIT_MS 3000
 
 static void copy_text(const json_t *s, const char *key, char *buf, size_t size)
 {
@@ -35,6 +29,8 @@ static void look_status(struct doctor_facts *facts)
     h->pid = json_integer_value(json_object_get(s, "pid"));
     h->guardian_up = json_is_true(json_object_get(s, "guardian"));
     h->regression = json_is_true(json_object_get(s, "regression"));
+    h->other_units = json_object_get(s, "units") &&
+                     strcmp(status_file_text(s, "units"), facts->config->controller_unit) != 0;
     copy_text(s, "role", h->role, sizeof h->role);
     copy_text(s, "why_not_leader", h->why, sizeof h->why);
     copy_text(s, "action", h->action, sizeof h->action);
@@ -109,98 +105,6 @@ static void look_state_dir(struct doctor_facts *facts)
     facts->host.state_read_only = statvfs(facts->config->state_dir, &v) == 0 && (v.f_flag & ST_RDONLY) != 0;
 }
 
-/* ---- systemctl ---- */
-
-/* Reads the output; false: it did not end within the time limit. */
-static bool read_within(int fd, char *buf, size_t size)
-{
-    struct pollfd p = {.fd = fd, .events = POLLIN};
-    size_t length = 0;
-    ssize_t n = 1;
-
-    while (length + 1 < size && n > 0) {
-        if (poll(&p, 1, UNIT_LIMIT_MS) <= 0)
-            return false;
-        n = read(fd, buf + length, size - 1 - length);
-        length += n > 0 ? (size_t)n : 0;
-        buf[length] = '\0';
-    }
-    return true;
-}
-
-/* Runs systemctl in the C locale, because its error messages are parsed. */
-static bool run_systemctl(const char *verb, const char *option, const char *unit, char *buf, size_t size)
-{
-    char *const argv[] = {(char *)"systemctl", (char *)verb, (char *)option,
-                          (char *)"--",        (char *)unit, NULL};
-    char *const environment[] = {(char *)"PATH=/usr/sbin:/usr/bin:/sbin:/bin", (char *)"LC_ALL=C", NULL};
-    posix_spawn_file_actions_t actions;
-    int fds[2];
-    pid_t pid;
-
-    buf[0] = '\0';
-    if (pipe2(fds, O_CLOEXEC) < 0)
-        return false;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, fds[1], STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, fds[1], STDERR_FILENO);
-    bool ok = posix_spawnp(&pid, "systemctl", &actions, NULL, argv, environment) == 0;
-
-    posix_spawn_file_actions_destroy(&actions);
-    close(fds[1]);
-    if (ok) {
-        ok = read_within(fds[0], buf, size);
-        if (!ok)
-            kill(pid, SIGKILL);
-        while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-            ;
-    }
-    close(fds[0]);
-    return ok;
-}
-
-/*
- * A single word is a state. The only other useful answer is "there is no such unit". The state is on the last
- * line: for a unit made from an init script, systemctl first prints that it asks another program.
- */
-static void ask_unit(const char *verb, const char *unit, char *state, size_t size)
-{
-    char said[512];
-
-    if (!run_systemctl(verb, "--no-pager", unit, said, sizeof said))
-        return;
-    for (size_t end = strlen(said); end > 0 && said[end - 1] == '\n'; end--)
-        said[end - 1] = '\0';
-    const char *line = strrchr(said, '\n'), *word = line ? line + 1 : said;
-
-    if (strstr(word, "No such file"))
-        word = "not-found";
-    if (word[0] && word[strspn(word, "abcdefghijklmnopqrstuvwxyz-")] == '\0')
-        snprintf(state, size, "%s", word);
-}
-
-static void look_drop_in(const char *unit, struct doctor_host *h)
-{
-    char said[4096];
-
-    if (!run_systemctl("show", "--property=DropInPaths,NeedDaemonReload", unit, said, sizeof said))
-        return;
-    h->unit_gated = strstr(said, "/zz-galera-lease.conf") != NULL;
-    h->unit_reload = strstr(said, "NeedDaemonReload=yes") != NULL;
-}
-
-static void look_unit(struct doctor_facts *facts)
-{
-    const char *unit = facts->config->controller_unit;
-    struct doctor_host *h = &facts->host;
-
-    if (unit[0] == '\0')
-        return;
-    ask_unit("is-enabled", unit, h->unit_state, sizeof h->unit_state);
-    ask_unit("is-active", unit, h->unit_active, sizeof h->unit_active);
-    look_drop_in(unit, h);
-}
-
 void look_host(struct doctor_facts *facts)
 {
     look_status(facts);
@@ -208,7 +112,7 @@ void look_host(struct doctor_facts *facts)
     look_log(facts);
     look_files(facts);
     look_state_dir(facts);
-    look_unit(facts);
+    look_units(facts);
 }
 
 /* ---- the check hook ---- */

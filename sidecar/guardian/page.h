@@ -59,7 +59,7 @@ struct page_config {
     char promote_cgroup[PAGE_PATH_MAX * 2];
     char guardian_cgroup[PAGE_PATH_MAX * 2];
     char run_dir[PAGE_PATH_MAX], state_dir[PAGE_PATH_MAX];
-    char unit[PAGE_PATH_MAX]; /* empty: the controller is no systemd unit */
+    char unit[PAGE_PATH_MAX * 8]; /* a list; empty: the controller is no systemd unit */
     enum page_watchdog watchdog;
     char watchdog_device[PAGE_PATH_MAX];
     uint32_t watchdog_least_s; /* upper limit for the device's shortest time-out */

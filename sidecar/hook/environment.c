@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "util/parse.h"
+#include "util/words.h"
 
 #define BUDGET "GALERA_LEASE_BUDGET_MS"
 
@@ -29,6 +30,7 @@ static void put_u64(struct hook_run *run, const char *key, uint64_t value)
 
 void hook_environment(struct hook_run *run, const struct hook_spec *s, const struct hook_facts *f)
 {
+    struct words_cursor first_unit = {.rest = f->unit};
     char nonce[33] = "";
 
     if (f->nonce)
@@ -49,8 +51,10 @@ void hook_environment(struct hook_run *run, const struct hook_spec *s, const str
     put(run, "GALERA_LEASE_STATEDIR", f->state_dir);
     if (f->libexec_dir && f->libexec_dir[0])
         put(run, "GALERA_LEASE_LIBEXECDIR", f->libexec_dir);
-    if (f->unit && f->unit[0])
-        put(run, "GALERA_LEASE_UNIT", f->unit);
+    if (f->unit && words_next(&first_unit)) {
+        put(run, "GALERA_LEASE_UNIT", first_unit.word);
+        put(run, "GALERA_LEASE_UNITS", f->unit);
+    }
     if (f->command && f->command[0])
         put(run, "GALERA_LEASE_COMMAND", f->command);
     if (f->event) {

@@ -15,7 +15,7 @@
 #include "util/fsio.h"
 
 /* The mount point of the cgroup2 file system: field 5 of the line whose type, after " - ", is cgroup2. */
-static int find_mount(char *ret, size_t size)
+int cgroup_mount(char ret[CGROUP_PATH_MAX])
 {
     _cleanup_(fclosep) FILE *f = fopen("/proc/self/mountinfo", "re");
     char line[4096], point[CGROUP_PATH_MAX];
@@ -25,7 +25,7 @@ static int find_mount(char *ret, size_t size)
     while (fgets(line, sizeof line, f)) {
         if (!strstr(line, " - cgroup2 "))
             continue;
-        if (sscanf(line, "%*s %*s %*s %*s %1023s", point) == 1 && strlen(point) < size) {
+        if (sscanf(line, "%*s %*s %*s %*s %1023s", point) == 1) {
             strcpy(ret, point);
             return 0;
         }
@@ -33,21 +33,25 @@ static int find_mount(char *ret, size_t size)
     return -ENOENT;
 }
 
-static int find_own(char *ret, size_t size)
+int cgroup_of(pid_t pid, char ret[CGROUP_PATH_MAX])
 {
-    _cleanup_(fclosep) FILE *f = fopen("/proc/self/cgroup", "re");
-    char line[CGROUP_PATH_MAX];
+    char line[CGROUP_PATH_MAX], mount[CGROUP_PATH_MAX] = "";
+
+    snprintf(line, sizeof line, pid == 0 ? "/proc/self/cgroup" : "/proc/%d/cgroup", (int)pid);
+    _cleanup_(fclosep) FILE *f = fopen(line, "re");
 
     if (!f)
         return -errno;
-    while (fgets(line, sizeof line, f)) {
+    int r = cgroup_mount(mount);
+
+    while (r == 0 && fgets(line, sizeof line, f)) {
         if (strncmp(line, "0::", 3) != 0)
             continue;
         line[strcspn(line, "\n")] = '\0';
-        snprintf(ret, size, "%s", strcmp(line + 3, "/") == 0 ? "" : line + 3);
-        return 0;
+        r = snprintf(ret, CGROUP_PATH_MAX, "%s%s", mount, strcmp(line + 3, "/") == 0 ? "" : line + 3);
+        return r < CGROUP_PATH_MAX ? 0 : -ENAMETOOLONG;
     }
-    return -ENOENT;
+    return r < 0 ? r : -ENOENT;
 }
 
 static int writable_folder(const char *path)
@@ -63,14 +67,12 @@ static int writable_folder(const char *path)
 
 int cgroup_base(const char *name, char ret_path[CGROUP_PATH_MAX])
 {
-    char mount[CGROUP_PATH_MAX], own[CGROUP_PATH_MAX];
-    int r = find_mount(mount, sizeof mount);
+    char own[CGROUP_PATH_MAX];
+    int r = cgroup_of(0, own);
 
-    if (r == 0)
-        r = find_own(own, sizeof own);
     if (r < 0)
         return r;
-    if (snprintf(ret_path, CGROUP_PATH_MAX, "%s%s/galera-lease/%s", mount, own, name) >= CGROUP_PATH_MAX)
+    if (snprintf(ret_path, CGROUP_PATH_MAX, "%s/galera-lease/%s", own, name) >= CGROUP_PATH_MAX)
         return -ENAMETOOLONG;
     return writable_folder(ret_path);
 }

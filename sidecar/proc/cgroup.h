@@ -4,8 +4,13 @@
  * Paths are bounded by CGROUP_PATH_MAX. 0 or negative errno. Never blocks for longer than a file write.
  */
 #include <stdbool.h>
+#include <sys/types.h>
 
 #define CGROUP_PATH_MAX 1024
+
+/* Where cgroup v2 is mounted, and the directory of process @pid (0: the caller) there. */
+int cgroup_mount(char ret[CGROUP_PATH_MAX]);
+int cgroup_of(pid_t pid, char ret[CGROUP_PATH_MAX]);
 
 /*
  * Makes <v2 mount>/<our own cgroup>/galera-lease/<name> and writes its path. -ENOENT: no v2 here; -EROFS,

@@ -1,5 +1,6 @@
 #pragma once
 /* Cleanup attributes and "steal": no goto ladders. */
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -21,6 +22,12 @@ static inline void fclosep(FILE **f)
 {
     if (*f)
         fclose(*f);
+}
+
+static inline void closedirp(DIR **d)
+{
+    if (*d)
+        closedir(*d);
 }
 
 /* Moves ownership: returns the value and clears the variable. */

@@ -123,8 +123,9 @@ static void test_name_of_the_lease(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct cli_options o = {.unit = cases[i].unit, .command = cases[i].command};
+        struct cli_options o = {.command = cases[i].command};
 
+        assert_true(!cases[i].unit || unit_name_complete(cases[i].unit, o.units));
         setup_lease_name(&o, name, sizeof name);
         assert_string_equal(name, cases[i].name);
     }

@@ -242,12 +242,14 @@ SPOIL(went_back, x.host.regression = true)
 static void unit(const char *state)
 {
     strcpy(config.controller_unit, "cmon.service");
-    strcpy(x.host.unit_state, state);
+    strcpy(x.host.units[0].name, "cmon.service");
+    x.host.unit_count = 1;
+    strcpy(x.host.units[0].state, state);
 }
 SPOIL(unit_enabled, unit("enabled"))
 SPOIL(unit_runtime, unit("enabled-runtime"))
-SPOIL(unit_gated, unit("enabled"); x.host.unit_gated = true)
-SPOIL(unit_gate_not_read, unit("enabled"); x.host.unit_gated = x.host.unit_reload = true)
+SPOIL(unit_gated, unit("enabled"); x.host.units[0].gated = true)
+SPOIL(unit_gate_not_read, unit("enabled"); x.host.units[0].gated = x.host.units[0].reload = true)
 SPOIL(unit_without_gate, unit("disabled"); strcpy(config.promote, "/usr/libexec/galera-lease/hooks/systemd"))
 SPOIL(unit_disabled, unit("disabled"))
 SPOIL(unit_missing, unit("not-found"))
@@ -256,7 +258,7 @@ static void runs_as(const char *role, const char *state)
 {
     unit("disabled");
     strcpy(x.host.role, role);
-    strcpy(x.host.unit_active, state);
+    strcpy(x.host.units[0].active, state);
 }
 SPOIL(unit_runs_on_follower, runs_as("follower", "active"))
 SPOIL(unit_begins_on_follower, runs_as("follower", "activating"))

@@ -358,7 +358,7 @@ static pid_t start_unit(void)
     assert_int_equal(fsio_replace(in_folder("unit/cgroup.procs"), text, (size_t)length, 0644, false), 0);
     unit_says("populated 1\n");
     length = snprintf(text, sizeof text, "%s\n", in_folder("unit"));
-    assert_int_equal(fsio_replace(in_folder(UNIT_RECORD), text, (size_t)length, 0644, false), 0);
+    assert_int_equal(fsio_replace(in_folder(UNIT_OLD_RECORD), text, (size_t)length, 0644, false), 0);
     touch(UNIT_GATE);
     return controller;
 }

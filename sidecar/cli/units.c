@@ -1,0 +1,157 @@
+/* Which units are the controller, and may we control them? Changes nothing. */
+#include "cli/units.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <glob.h>
+#include <string.h>
+
+#include "cli/service.h"
+#include "systemd/drop_in.h"
+#include "systemd/inspect.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/words.h"
+
+#define ANSWER_NS (30 * LEASE_NS_PER_S)
+
+static_assert(CONFIG_UNITS_SIZE == UNIT_SET_NAMES_SIZE && CONFIG_UNITS_MAX == UNIT_SET_MAX,
+              "a configuration holds every set");
+
+void units_free(struct units *units)
+{
+    unit_set_free(&units->set);
+}
+
+static struct manager new_manager(void)
+{
+    return (struct manager){.deadline_ns = clocks_boot_ns() + ANSWER_NS};
+}
+
+/* After the set has changed. @r: the result of that. */
+static int name_members(struct units *units, const struct manager *m, int r)
+{
+    if (r == 0 && unit_set_names(&units->set, units->names))
+        return CLI_OK;
+    fprintf(stderr, "galera-lease: cannot read the controller's units: %s. Nothing was changed\n",
+            r == 0 ? "their names are too long" : m->error);
+    return r == -EINVAL ? CLI_USAGE : CLI_FAILED;
+}
+
+int units_read(const struct cli_options *o, const char *names, struct units *ret)
+{
+    _cleanup_(manager_close) struct manager m = new_manager();
+    int r = unit_set_read(&ret->set, &m, names);
+
+    if (r < 0 && r != -EINVAL && o->dry_run) {
+        printf("%s cannot be examined: %s\n", names, m.error);
+        unit_set_assume(&ret->set, names);
+        r = 0;
+    }
+    return name_members(ret, &m, r);
+}
+
+static void find_problems(struct shape *shape, const char *run_dir, struct shape_problems *ret)
+{
+    _cleanup_(manager_close) struct manager m = new_manager();
+
+    ret->count = 0;
+    if (!shape->set->units[0].load_state[0]) /* a dry run without systemd */
+        return;
+    inspect_shape(shape, &m, run_dir);
+    shape_check(shape, ret);
+}
+
+static void warn(const struct shape_problems *problems)
+{
+    for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++)
+        fprintf(stderr, "galera-lease: warning: %s %s.\n  To fix it: %s.\n", p->unit, p->reason, p->recipe);
+}
+
+/* @override says how to accept the risk. */
+static int refuse(const struct shape_problems *problems, bool accept_risk, const char *override)
+{
+    bool refused = false, acceptable = true;
+
+    for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++) {
+        if (p->acceptable && accept_risk)
+            continue;
+        fprintf(stderr, "galera-lease: %s %s.\n  To fix it: %s.\n", p->unit, p->reason, p->recipe);
+        refused = true;
+        acceptable = acceptable && p->acceptable;
+    }
+    if (!refused)
+        return CLI_OK;
+    if (acceptable)
+        fprintf(stderr, "To accept the risk that the work runs twice, %s.\n", override);
+    fprintf(stderr, "Nothing was changed. docs/controllers.md lists the units that work.\n");
+    return CLI_FAILED;
+}
+
+int units_choose(const struct cli_options *o, struct units *units)
+{
+    _cleanup_(manager_close) struct manager m = new_manager();
+    char named[UNIT_SET_NAMES_SIZE];
+    struct shape shape = {.set = &units->set, .excluded = o->excluded, .named = named};
+    struct shape_problems problems;
+
+    strcpy(named, units->names);
+    int r = name_members(units, &m, unit_set_expand(&units->set, &m, o->excluded));
+
+    if (r != CLI_OK)
+        return r;
+    printf("the controller is: %s\n", units->names);
+    fflush(stdout);
+    find_problems(&shape, "/run/galera-lease", &problems);
+    r = refuse(&problems, o->accept_risk, "add --accept-risk");
+    if (r == CLI_OK)
+        warn(&problems);
+    return r;
+}
+
+int units_verify(const struct config *c, struct units *units, bool quiet)
+{
+    struct shape shape = {.set = &units->set, .excluded = c->controller_exclude};
+    struct shape_problems problems;
+    int r = CLI_OK;
+
+    find_problems(&shape, c->run_dir, &problems);
+    if (!drop_in_any_old(&units->set))
+        r = refuse(&problems, c->controller_accept_risk, "set controller_accept_risk = true on every host");
+    else
+        for (size_t i = 0; i < problems.count; i++)
+            units->keep_drop_in |= !problems.list[i].acceptable || !c->controller_accept_risk;
+    if (r == CLI_OK && !quiet)
+        warn(&problems);
+    return r;
+}
+
+const struct unit_info *units_find_config(const struct units *units, const char *except,
+                                          char ret_path[CONFIG_PATH_MAX])
+{
+    static struct config c;
+    static struct config_errors errors;
+    _cleanup_(globfree) glob_t found = {0};
+
+    glob(SERVICE_FOLDER "*.conf", 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        if (strcmp(found.gl_pathv[i], except) == 0)
+            continue;
+        config_load(found.gl_pathv[i], NULL, &c, &errors);
+        UNIT_SET_FOREACH (u, &units->set)
+            WORDS_FOREACH (name, u->names)
+                if (unit_names_contain(c.controller_unit, name.word)) {
+                    snprintf(ret_path, CONFIG_PATH_MAX, "%s", found.gl_pathv[i]);
+                    return u;
+                }
+    }
+    return NULL;
+}
+
+bool units_active(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (unit_info_active(u) && unit_set_role(&units->set, u) != UNIT_SLICE)
+            return true;
+    return false;
+}

@@ -1,0 +1,134 @@
+#include "controller/escaped.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "proc/kill.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/parse.h"
+
+/* Identities and inodes mean nothing in another boot. */
+static const char *notes_path(const char *run_dir, char ret[PATH_MAX])
+{
+    char boot[CLOCKS_BOOT_ID_SIZE] = "";
+
+    clocks_boot_id(boot);
+    snprintf(ret, PATH_MAX, "%s/unit.escaped.%s", run_dir, boot);
+    return ret;
+}
+
+static void add_descendants(struct pids *pids, uint64_t deadline_ns)
+{
+    for (size_t i = 0; i < pids->count && clocks_boot_ns() < deadline_ns; i++)
+        pids_add_children(pids, pids->list[i]);
+}
+
+void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct pids *escaped)
+{
+    _cleanup_(pids_free) struct pids pids = {0};
+
+    pids_add_cgroup(&pids, unit->cgroup);
+    size_t inside = pids.count;
+
+    if (kill_alive(unit->main))
+        pids_add(&pids, kill_pid(unit->main));
+    add_descendants(&pids, deadline_ns);
+    /* A child that was forked inside just now is among them. It belongs to the controller, too. */
+    for (size_t i = inside; i < pids.count; i++)
+        pids_add(escaped, pids.list[i]);
+}
+
+/* Adds the processes of a note to @pids. False: none is left. */
+static bool read_note(DIR *notes, const char *name, struct pids *pids)
+{
+    char scope[CGROUP_PATH_MAX] = "";
+    struct stat st;
+    uint64_t number;
+
+    if (parse_u64(name, &number) < 0 || readlinkat(dirfd(notes), name, scope, sizeof scope - 1) < 0)
+        return false;
+    if (scope[0] == '/' && stat(scope, &st) == 0 && st.st_ino == number && cgroup_populated(scope))
+        pids_add_cgroup(pids, scope);
+    else if (scope[0] != '/' && kill_alive(number))
+        pids_add(pids, kill_pid(number));
+    else
+        return false;
+    return true;
+}
+
+/* Also removes the notes of processes that have ended. False: none is left. */
+static bool read_notes(const char *run_dir, struct pids *pids)
+{
+    char path[PATH_MAX];
+    _cleanup_(closedirp) DIR *notes = opendir(notes_path(run_dir, path));
+    bool alive = false;
+
+    for (const struct dirent *e; notes && (e = readdir(notes));)
+        if (read_note(notes, e->d_name, pids))
+            alive = true;
+        else
+            unlinkat(dirfd(notes), e->d_name, 0);
+    return alive;
+}
+
+static void write_note(const char *notes, uint64_t number, const char *target)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%" PRIu64, notes, number);
+    if (symlink(target, path) < 0)
+        errno = 0; /* it exists. Or run_dir is full: a kill still finds the process through its parent */
+}
+
+/* A scope with an older process is not the controller's: it may be an administrator's session. */
+static bool founded_scope(uint64_t process, char ret_scope[CGROUP_PATH_MAX])
+{
+    _cleanup_(pids_free) struct pids pids = {0};
+    const char *type = cgroup_of(kill_pid(process), ret_scope) == 0 ? strrchr(ret_scope, '.') : NULL;
+
+    if (!type || strcmp(type, ".scope") != 0 || strstr(ret_scope, "/init.scope"))
+        return false;
+    pids_add_cgroup(&pids, ret_scope);
+    for (size_t i = 0; i < pids.count; i++) {
+        uint64_t other = kill_identity(pids.list[i]); /* identities sort by start time */
+
+        if (other != 0 && other < process)
+            return false;
+    }
+    return true;
+}
+
+void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *escaped)
+{
+    char notes[PATH_MAX], scope[CGROUP_PATH_MAX];
+    struct stat st;
+
+    read_notes(run_dir, escaped);
+    if (escaped->count == 0)
+        return;
+    add_descendants(escaped, deadline_ns);
+    mkdir(notes_path(run_dir, notes), 0755);
+    for (size_t i = 0; i < escaped->count; i++) {
+        uint64_t process = kill_identity(escaped->list[i]);
+
+        if (!kill_alive(process))
+            continue;
+        write_note(notes, process, "-");
+        if (clocks_boot_ns() < deadline_ns && founded_scope(process, scope) && stat(scope, &st) == 0) {
+            write_note(notes, st.st_ino, scope);
+            pids_add_cgroup(escaped, scope);
+        }
+    }
+}
+
+bool escaped_alive(const char *run_dir)
+{
+    _cleanup_(pids_free) struct pids pids = {0};
+
+    return read_notes(run_dir, &pids);
+}

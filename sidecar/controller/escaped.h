@@ -1,0 +1,25 @@
+#pragma once
+/*
+ * Follows the processes that leave a unit's cgroup. su does that: pam_systemd moves it into a session scope.
+ *
+ * Such a process is found as the unit's main process, or as a descendant of one of its processes. If it was
+ * the first in its scope, the whole scope is followed, and so is a daemon that forks twice there.
+ *
+ * Each is noted as a symbolic link in a directory of run_dir, so that several processes can add notes without
+ * a lock. A link to "-" is named after the process's identity, and a link to a scope after that scope's
+ * inode.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "controller/record.h"
+#include "proc/pids.h"
+
+/* Adds what has left @unit to @escaped. The search for descendants ends at @deadline_ns (CLOCK_BOOTTIME). */
+void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct pids *escaped);
+
+/* Adds the noted processes and their descendants to @escaped, and notes all of them. */
+void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *escaped);
+
+/* Is a noted process left? */
+bool escaped_alive(const char *run_dir);

@@ -1,0 +1,113 @@
+#include "daemon/unit_watch.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "controller/controller.h"
+#include "daemon/node.h"
+#include "systemd/watch.h"
+#include "util/cleanup.h"
+#include "util/log.h"
+#include "util/thread.h"
+
+#define STACK_SIZE ((size_t)512 * 1024)
+#define REPEAT_MS  1000
+
+/* Owned by the thread. */
+struct task {
+    int fd;
+    uint64_t epoch;
+    char names[CONFIG_UNITS_SIZE], run_dir[CONFIG_PATH_MAX];
+    struct health health;
+};
+
+struct message {
+    bool dead, stopped_cleanly;
+    char text[HEALTH_TEXT_SIZE];
+};
+
+static void *run_task(void *userdata)
+{
+    _cleanup_(freep) struct task *t = userdata;
+    _cleanup_(closep) int fd = t->fd;
+    struct pollfd closed = {.fd = fd, .events = POLLIN};
+    enum watch_result result;
+
+    /* A stop of our own closes the socket. */
+    while ((result = watch_units(t->names, t->run_dir, fd, &t->health)) != WATCH_CANCELLED &&
+           poll(&closed, 1, 0) == 0) {
+        struct message m = {.dead = result == WATCH_DEAD, .stopped_cleanly = t->health.stopped_cleanly};
+
+        strcpy(m.text, t->health.text);
+        if (m.dead)
+            controller_note_exit(t->run_dir, t->epoch, m.text);
+        send(fd, &m, sizeof m, MSG_NOSIGNAL);
+        poll(&closed, 1, REPEAT_MS);
+    }
+    return NULL;
+}
+
+static void on_message(void *userdata)
+{
+    struct node *n = userdata;
+    struct unit_watch *w = &n->unit_watch;
+    char quoted[2 * HEALTH_TEXT_SIZE];
+    struct message m;
+    ssize_t size = read(w->fd, &m, sizeof m);
+
+    if (size == 0) /* there is nothing to watch */
+        loop_unwatch(n->loop, w->fd);
+    if (size != (ssize_t)sizeof m)
+        return;
+    if (m.dead && !w->logged)
+        log_warning("controller", "The controller has ended. What is left of it is stopped",
+                    m.stopped_cleanly ? HEALTH_RESTART_HINT : "journalctl -u with the unit's name says why",
+                    "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, w->epoch,
+                    log_quote(m.text, quoted, sizeof quoted));
+    w->logged = true;
+    node_feed(n, &(struct lease_event){.type = LEASE_EVENT_ENDED, .ended = {.left = m.dead, .dead = m.dead}});
+}
+
+static void stop(struct node *n)
+{
+    loop_unwatch(n->loop, n->unit_watch.fd);
+    close(n->unit_watch.fd);
+    n->unit_watch = (struct unit_watch){0};
+}
+
+/* If this fails, the next step tries again. Meanwhile the routine check sees a dead daemon. */
+static void start(struct node *n, uint64_t epoch)
+{
+    struct task *t = calloc(1, sizeof *t);
+    int fds[2];
+
+    if (!t || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) < 0) {
+        free(t);
+        return;
+    }
+    n->unit_watch = (struct unit_watch){.epoch = epoch, .fd = fds[0]};
+    t->fd = fds[1];
+    t->epoch = epoch;
+    strcpy(t->names, n->config->controller_unit);
+    strcpy(t->run_dir, n->config->run_dir);
+    if (loop_watch(n->loop, fds[0], on_message, n) < 0 ||
+        thread_start_detached(run_task, t, STACK_SIZE) < 0) {
+        stop(n);
+        close(fds[1]);
+        free(t);
+    }
+}
+
+void unit_watch_stepped(struct node *n)
+{
+    uint64_t epoch = n->lease.role == LEASE_LEADER && n->config->controller_unit[0] ? n->lease.own.epoch : 0;
+
+    if (epoch == n->unit_watch.epoch)
+        return;
+    if (n->unit_watch.epoch != 0)
+        stop(n);
+    if (epoch != 0)
+        start(n, epoch);
+}

@@ -1,0 +1,20 @@
+#pragma once
+/*
+ * Tells the core when the leader's units have died. Each epoch gets its own thread (systemd/watch.h), because
+ * systemd may hang.
+ *
+ * Thread: the loop's. No function blocks.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+struct node;
+
+struct unit_watch {
+    uint64_t epoch; /* 0: no thread runs */
+    int fd;         /* a socket to the thread, which ends when we close it */
+    bool logged;
+};
+
+/* Call after each step: starts or ends the thread as the role demands. */
+void unit_watch_stepped(struct node *node);

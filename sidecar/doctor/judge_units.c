@@ -1,0 +1,117 @@
+/* The controller's units: can anything but the lease start them, and can we prove their stop? */
+#include <stdio.h>
+#include <string.h>
+
+#include "doctor/judge.h"
+#include "util/words.h"
+
+#define FIX_SIZE (UNIT_NAME_SIZE + 128)
+
+/* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
+static void check_active(const struct doctor_host *h, const struct doctor_unit *u, struct findings *f)
+{
+    char fix[FIX_SIZE];
+
+    if (!words_contain("active activating reloading", u->active) ||
+        (h->sidecar && h->answers && strcmp(h->role, "follower") != 0))
+        return;
+    snprintf(fix, sizeof fix, "systemctl stop %s", u->name);
+    findings_add(f, FINDING_FAIL, "unit", u->name, fix,
+                 "the controller's unit is %s, and this member does not lead", u->active);
+}
+
+/* With the drop-in of `galera-lease enable`, systemd starts the unit only for the lease. */
+static void check_gate(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+{
+    char fix[FIX_SIZE];
+
+    snprintf(fix, sizeof fix, "%sgalera-lease enable --lease %s",
+             facts->host.old_build ? "restart the sidecar, and then: " : "", facts->config->name);
+    if (u->reload)
+        findings_add(f, FINDING_FAIL, "unit", u->name, "systemctl daemon-reload",
+                     "systemd has not read the newest files of the controller's unit: the unit might start "
+                     "without the lease");
+    else if (u->outdated && facts->host.old_drop_in)
+        findings_add(f, FINDING_LATER, "unit", u->name, fix,
+                     "its drop-in is from an earlier version: a second ExecReload= command fails under it");
+    else if (u->outdated)
+        findings_add(f, FINDING_WARN, "unit", u->name, fix,
+                     "its drop-in no longer fits the unit or the configuration");
+    else
+        findings_add(f, FINDING_OK, "unit", u->name, NULL, "only galera-lease starts the controller's unit");
+}
+
+/* The systemd hook relies on the gate. */
+static bool needs_gate(const struct doctor_facts *facts)
+{
+    const char *hook = strstr(facts->config->promote, "/hooks/systemd");
+
+    return hook && strcmp(hook, "/hooks/systemd") == 0;
+}
+
+/* systemd starts an enabled unit at boot, even without the lease. */
+static void check_start(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+{
+    char fix[FIX_SIZE];
+
+    snprintf(fix, sizeof fix, "systemctl disable %s", u->name);
+    if (u->state[0] == '\0')
+        findings_add(f, FINDING_SKIP, "unit", u->name, NULL, "cannot query systemctl: not checked");
+    else if (u->gated)
+        check_gate(facts, u, f);
+    else if (strcmp(u->state, "not-found") == 0)
+        findings_add(f, FINDING_WARN, "unit", u->name, "set controller_unit to the controller's unit",
+                     "there is no such unit on this host (%s)", u->state);
+    else if (needs_gate(facts))
+        findings_add(f, FINDING_FAIL, "unit", u->name, "galera-lease enable --lease NAME",
+                     "its drop-in is missing: systemd may start the controller's unit on a member that does "
+                     "not lead, and this member cannot start it");
+    else if (words_contain("enabled enabled-runtime alias generated", u->state))
+        findings_add(f, FINDING_FAIL, "unit", u->name, fix,
+                     "the controller's unit is %s: it starts at boot, even if another member leads",
+                     u->state);
+    else
+        findings_add(f, FINDING_OK, "unit", u->name, NULL,
+                     "the controller's unit is %s: it does not start by itself", u->state);
+}
+
+static void check_shape(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_host *h = &facts->host;
+    char fix[FIX_SIZE];
+
+    for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
+        if (p->acceptable && facts->config->controller_accept_risk)
+            findings_add(f, FINDING_LATER, "unit", p->unit, p->recipe, "accepted risk: it %s", p->reason);
+        else
+            findings_add(f, h->old_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->recipe, "it %s",
+                         p->reason);
+    }
+    snprintf(fix, sizeof fix, "systemctl start %s", h->stopped_requirement);
+    if (h->stopped_requirement[0])
+        findings_add(
+            f, FINDING_WARN, "unit", h->stopped_requirement, fix,
+            "the controller requires this service, which was stopped here: this member cannot start the "
+            "controller");
+    snprintf(fix, sizeof fix, "systemctl restart galera-lease@%s", facts->config->name);
+    if (h->other_units)
+        findings_add(
+            f, FINDING_FAIL, "unit", NULL, fix,
+            "controller_unit has changed since the sidecar started: it would not stop the new units");
+}
+
+void judge_units(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_host *h = &facts->host;
+
+    if (facts->config->controller_unit[0] == '\0')
+        findings_add(
+            f, FINDING_SKIP, "unit", NULL, NULL,
+            "no controller_unit in the configuration: cannot check whether the controller starts at boot");
+    for (size_t i = 0; i < h->unit_count; i++) {
+        check_active(h, &h->units[i], f);
+        check_start(facts, &h->units[i], f);
+    }
+    if (needs_gate(facts) || h->units[0].gated)
+        check_shape(facts, f);
+}

@@ -1,0 +1,139 @@
+/* The state of the units: from systemd if it answers, else from the records. */
+#include <limits.h>
+#include <string.h>
+
+#include "controller/controller.h"
+#include "controller/unit.h"
+#include "hook/hook.h"
+#include "libexec/unit_hook.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/words.h"
+
+#define OLD_RECORD_SIZE (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
+#define OLD_REMAINS     "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
+
+/* `galera-lease check --hooks` runs beside the sidecar, maybe with another configuration. */
+static bool only_reads(const struct unit_hook *h)
+{
+    return strcmp(h->reason, "doctor") == 0;
+}
+
+/* The second line names the configured units. For one unit it is what 0.1.0 wrote. */
+static void format_old_record(const struct unit_hook *h, const char *cgroup, char ret[OLD_RECORD_SIZE])
+{
+    snprintf(ret, OLD_RECORD_SIZE, "%s\n%s%s\n", cgroup, h->names, strchr(h->names, '.') ? "" : ".service");
+}
+
+static int save_old_record(const struct unit_hook *h)
+{
+    char path[PATH_MAX], wanted[OLD_RECORD_SIZE], found[OLD_RECORD_SIZE];
+
+    snprintf(path, sizeof path, "%s/" UNIT_OLD_RECORD, h->run_dir);
+    format_old_record(h, h->health.entries[0].cgroup, wanted);
+    if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, wanted) == 0)
+        return 0;
+    return fsio_replace(path, wanted, strlen(wanted), 0644, false);
+}
+
+bool unit_hook_has_record(const struct unit_hook *h)
+{
+    _cleanup_(fclosep) FILE *record = NULL;
+    char path[PATH_MAX], wanted[OLD_RECORD_SIZE], found[OLD_RECORD_SIZE];
+
+    snprintf(path, sizeof path, "%s/" UNIT_OLD_RECORD, h->run_dir);
+    format_old_record(h, "", wanted);
+    if (fsio_read(path, found, sizeof found, NULL) < 0 || strcmp(strchrnul(found, '\n'), wanted) != 0)
+        return false;
+    snprintf(path, sizeof path, "%s/" OLD_REMAINS, h->run_dir);
+    return record_open(h->run_dir, UNIT_RECORD, &record) == 0 ||
+           (words_count(h->names) == 1 && access(path, F_OK) < 0);
+}
+
+int unit_hook_refresh(struct unit_hook *h)
+{
+    int r = health_read(&h->manager, h->names, h->run_dir, &h->set, &h->health);
+
+    if (r < 0 || only_reads(h))
+        return r;
+    r = health_save(&h->health, h->run_dir);
+    if (r == 0)
+        r = save_old_record(h);
+    if (r < 0)
+        snprintf(h->manager.error, sizeof h->manager.error, "%s cannot be written: %s", h->run_dir,
+                 strerror(-r));
+    return r;
+}
+
+int unit_hook_report_unknown(const struct unit_hook *h)
+{
+    for (size_t i = 0; i < h->health.count; i++) {
+        const struct record_entry *e = &h->health.entries[i];
+
+        if (e->kind == RECORD_EXTERNAL) {
+            printf("%s has no process, and its ExecStop= has not succeeded. If it has failed, stop the "
+                   "unit's work by "
+                   "hand, and then type: systemctl reset-failed %s\n",
+                   e->name, e->name);
+            return 1;
+        }
+    }
+    printf("cannot tell whether %s runs: no answer from systemd, or no record: %s\n", h->names,
+           h->manager.error);
+    return 1;
+}
+
+static int report_probe(const struct unit_hook *h, enum controller_state state)
+{
+    if (state == CONTROLLER_UNKNOWN)
+        return unit_hook_report_unknown(h);
+    return state == CONTROLLER_STOPPED ? HOOK_CHECK_STOPPED : 0;
+}
+
+/* Also a timer or socket that waits. */
+static bool any_member_runs(const struct unit_hook *h)
+{
+    for (size_t i = 0; i < h->set.count; i++) {
+        const struct unit_info *u = &h->set.units[i];
+        const struct record_entry *e = &h->health.entries[i];
+        bool waits = unit_set_role(&h->set, u) == UNIT_TRIGGER || e->kind == RECORD_EXTERNAL;
+
+        if ((waits && unit_info_active(u)) || (e->cgroup[0] && cgroup_populated(e->cgroup)))
+            return true;
+    }
+    return false;
+}
+
+/* Promotes, checks and stops of one sidecar never run at once, so this closes no gate during a start. */
+static enum controller_state probe_members(const struct unit_hook *h)
+{
+    if (any_member_runs(h))
+        return CONTROLLER_RUNNING;
+    if (only_reads(h))
+        return unit_probe_processes(h->run_dir);
+    unit_gate_close(h->run_dir);
+    return unit_probe(h->run_dir);
+}
+
+int unit_hook_check(struct unit_hook *h)
+{
+    bool leads = words_contain("leader promoting", h->role);
+
+    /* The confirmation of a stop must not wait for systemd. */
+    if (words_contain("demoting fenced", h->role) && unit_hook_has_record(h) &&
+        unit_probe(h->run_dir) != CONTROLLER_UNKNOWN)
+        return report_probe(h, unit_probe(h->run_dir));
+    h->manager.deadline_ns = h->begun_ns + h->budget_ns / 2;
+    if (unit_hook_refresh(h) < 0)
+        return report_probe(h, unit_hook_has_record(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
+    if (h->health.state == HEALTH_RUNNING && (leads || unit_info_active(&h->set.units[0])))
+        return 0;
+    enum controller_state state = probe_members(h);
+
+    if (!leads)
+        return report_probe(h, state);
+    printf("%s%s\n", h->health.text, h->health.stopped_cleanly ? ". " HEALTH_RESTART_HINT : "");
+    if (!only_reads(h))
+        controller_note_exit(h->run_dir, h->epoch, h->health.text);
+    return state == CONTROLLER_STOPPED ? HOOK_CHECK_STOPPED : 1;
+}

@@ -1,0 +1,33 @@
+#pragma once
+/* galera-lease-unit: the hooks for a set of systemd units. hooks/systemd runs it. Each returns its exit code.
+ */
+#include "systemd/health.h"
+
+struct unit_hook {
+    const char *names, *run_dir, *role, *reason;
+    uint64_t epoch;
+    uint64_t begun_ns, budget_ns; /* CLOCK_BOOTTIME */
+    struct manager manager;
+    struct unit_set set;
+    struct health health;
+};
+
+int unit_hook_promote(struct unit_hook *hook);
+int unit_hook_demote(struct unit_hook *hook);
+int unit_hook_fence(struct unit_hook *hook);
+int unit_hook_check(struct unit_hook *hook);
+
+/* Reads set and health from systemd, and updates the records. 0, or a negative errno and manager.error. */
+int unit_hook_refresh(struct unit_hook *hook);
+
+/* Do the records describe the configured units, so that a probe can do without systemd? */
+bool unit_hook_has_record(const struct unit_hook *hook);
+
+/* Prints why the stop of the units cannot be confirmed. Returns 1. */
+int unit_hook_report_unknown(const struct unit_hook *hook);
+
+/* Stops all members, and waits for systemd until the manager's deadline. */
+void unit_hook_stop_members(struct unit_hook *hook);
+
+/* A variable of the hook contract, without GALERA_LEASE_; "" if it is not set. */
+const char *unit_hook_variable(const char *name);

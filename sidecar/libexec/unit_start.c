@@ -1,0 +1,199 @@
+/* promote: opens the gate and starts the units. */
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+
+#include "controller/controller.h"
+#include "controller/unit.h"
+#include "libexec/unit_hook.h"
+#include "systemd/dependencies.h"
+#include "systemd/drop_in.h"
+#include "util/clocks.h"
+#include "util/fsio.h"
+#include "util/words.h"
+
+/* Why the member must not be started; NULL: it may. */
+static const char *obstacle(const struct unit_set *set, const struct unit_info *u)
+{
+    if (!unit_info_loaded(u))
+        return u->load_state;
+    if (unit_set_role(set, u) == UNIT_JOB && set->count == 1)
+        return "it exits right after its start (Type=oneshot, RemainAfterExit=no). Name its timer";
+    if (unit_set_role(set, u) == UNIT_SLICE)
+        return NULL;
+    if (drop_in_state(u) == DROP_IN_NONE)
+        return "its drop-in is missing or not loaded, so it could also start on a follower. Type: "
+               "galera-lease enable";
+    if (unit_name_is(u->id, "service") && !drop_in_has_credential(u) &&
+        (drop_in_state(u) == DROP_IN_OLD || !drop_in_accepts_risk(u)))
+        return "another drop-in removes its gate. Type: galera-lease check";
+    return NULL;
+}
+
+static bool may_start(struct unit_hook *h)
+{
+    char stopped[UNIT_NAME_SIZE];
+
+    UNIT_SET_FOREACH (u, &h->set)
+        if (obstacle(&h->set, u)) {
+            printf("%s cannot be started: %s\n", u->id, obstacle(&h->set, u));
+            return false;
+        }
+    if (unit_probe_processes(h->run_dir) != CONTROLLER_STOPPED) {
+        printf("%s runs already: it is not started again\n", h->names);
+        return false;
+    }
+    int r = dependencies_find_required(&h->manager, &h->set, h->run_dir, stopped);
+
+    if (r > 0)
+        printf("the controller requires %s, which was stopped on this host. galera-lease leaves it stopped, "
+               "and hands "
+               "the lease over. To let this member lead, type: systemctl start %s\n",
+               stopped, stopped);
+    else if (r < 0)
+        printf("%s is not started: %s\n", h->names, h->manager.error);
+    return r == 0;
+}
+
+/* A fence can leave units active without a process. systemd would not start them again. */
+static int reset_members(struct unit_hook *h)
+{
+    bool active = false;
+
+    UNIT_SET_FOREACH (u, &h->set)
+        active = active || (!unit_info_inactive(u) && unit_set_role(&h->set, u) != UNIT_SLICE);
+    if (active)
+        unit_hook_stop_members(h);
+    UNIT_SET_FOREACH (u, &h->set)
+        manager_reset_failed(&h->manager, u->id); /* also its limits on starts; fails if it is not loaded */
+    return active ? unit_hook_refresh(h) : 0;
+}
+
+static int write_files(struct unit_hook *h)
+{
+    char path[PATH_MAX], text[512];
+
+    UNIT_SET_FOREACH (u, &h->set) {
+        int r = u->persistent ? drop_in_stamp_timer(u) : 0;
+
+        if (r < 0) {
+            snprintf(h->manager.error, sizeof h->manager.error, TIMER_STAMPS " cannot be written: %s",
+                     strerror(-r));
+            return r;
+        }
+    }
+    snprintf(path, sizeof path, "%s/" UNIT_ENVIRONMENT, h->run_dir);
+    snprintf(text, sizeof text,
+             "GALERA_LEASE_NAME=%s\nGALERA_LEASE_MEMBER=%s\nGALERA_LEASE_EPOCH=%" PRIu64
+             "\nGALERA_LEASE_NONCE=%s\n",
+             unit_hook_variable("NAME"), unit_hook_variable("MEMBER"), h->epoch, unit_hook_variable("NONCE"));
+    int r = fsio_replace(path, text, strlen(text), 0600, false);
+
+    if (r == 0)
+        r = unit_gate_open(h->run_dir, h->epoch);
+    if (r < 0)
+        snprintf(h->manager.error, sizeof h->manager.error, "%s cannot be written: %s", h->run_dir,
+                 strerror(-r));
+    return r;
+}
+
+/* Queues @u and its dependencies one by one, without the stopped ones. */
+static int queue_selectively(struct unit_hook *h, const struct unit_info *u)
+{
+    const char *const lists[] = {u->requires_, u->binds_to, u->wants};
+    char stopped[UNIT_NAME_SIZE];
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        WORDS_FOREACH (name, lists[i]) {
+            const struct unit_info *member = unit_set_find(&h->set, name.word);
+
+            if (member && unit_set_role(&h->set, member) != UNIT_JOB)
+                continue;
+            if (dependencies_find_stopped(&h->manager, &h->set, h->run_dir, name.word, stopped) == 0)
+                manager_start(&h->manager, name.word, member ? "ignore-requirements" : "fail");
+        }
+    return manager_start(&h->manager, u->id, "ignore-requirements");
+}
+
+static bool wants_stopped_service(struct unit_hook *h)
+{
+    char stopped[UNIT_NAME_SIZE];
+
+    UNIT_SET_FOREACH (u, &h->set)
+        if (dependencies_find_stopped(&h->manager, &h->set, h->run_dir, u->wants, stopped) > 0) {
+            printf("%s wants %s, which was stopped on this host and stays stopped\n", u->id, stopped);
+            return true;
+        }
+    return false;
+}
+
+/* The mode "fail" never replaces a queued job, such as an administrator's stop. */
+static int start_members(struct unit_hook *h)
+{
+    bool selective = wants_stopped_service(h);
+    int r = 0;
+
+    unit_set_sort(&h->set);
+    UNIT_SET_FOREACH (u, &h->set)
+        if (r == 0 && unit_set_role(&h->set, u) != UNIT_JOB)
+            r = selective ? queue_selectively(h, u) : manager_start(&h->manager, u->id, "fail");
+    UNIT_SET_FOREACH (u, &h->set)
+        if (r == 0 && unit_set_role(&h->set, u) != UNIT_JOB)
+            r = manager_await_job(&h->manager, u->id);
+    return r;
+}
+
+/* With Type=simple the job ends before the new process has read the gate. Until then it is systemd's copy. */
+static void await_exec(const struct unit_hook *h, const struct unit_info *u)
+{
+    char path[64], name[32];
+
+    snprintf(path, sizeof path, "/proc/%" PRIu64 "/comm", u->main_pid);
+    while (
+        fsio_read(path, name, sizeof name, NULL) == 0 && clocks_boot_ns() < h->manager.deadline_ns &&
+        (name[0] == '(' || strcmp(name, "systemd\n") == 0 || strcmp(name, "systemd-executo\n") == 0 ||
+         name[strspn(name, "0123456789")] == '\n')) /* systemd runs its executor by a descriptor's number */
+        poll(NULL, 0, 2);
+}
+
+/* A daemon's next start needs a new epoch (R9). */
+static void forbid_restarts(const struct unit_hook *h)
+{
+    UNIT_SET_FOREACH (u, &h->set)
+        if (unit_set_role(&h->set, u) == UNIT_DAEMON && unit_gate_mark_started(h->run_dir, u->id) < 0)
+            printf("%s cannot be written: a restart of %s by hand keeps its epoch\n", h->run_dir, u->id);
+    if (h->set.count == 1 && drop_in_any_old(&h->set)) {
+        await_exec(h, &h->set.units[0]);
+        unit_gate_suspend(h->run_dir);
+    }
+}
+
+int unit_hook_promote(struct unit_hook *h)
+{
+    h->manager.deadline_ns = h->begun_ns + h->budget_ns / 4;
+    int r = unit_hook_refresh(h);
+
+    if (r == 0 && !may_start(h))
+        return 1;
+    h->manager.deadline_ns = h->begun_ns + h->budget_ns;
+    if (r == 0)
+        r = reset_members(h);
+    if (r == 0)
+        r = write_files(h);
+    if (r == 0)
+        r = start_members(h);
+    if (r == 0)
+        r = unit_hook_refresh(h);
+    if (r == 0 && h->health.state == HEALTH_RUNNING) {
+        forbid_restarts(h);
+        return 0;
+    }
+    unit_kill(h->run_dir);
+    if (r < 0) {
+        printf("%s is not started: %s\n", h->names, h->manager.error);
+        return 1;
+    }
+    controller_note_exit(h->run_dir, h->epoch, h->health.text);
+    printf("the controller did not start: %s. systemctl status and journalctl -u say why\n", h->health.text);
+    return 1;
+}

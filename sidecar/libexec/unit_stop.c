@@ -1,0 +1,133 @@
+/* demote and fence. Both work while systemd hangs, except for a unit without a process. */
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+
+#include "controller/unit.h"
+#include "libexec/unit_hook.h"
+#include "proc/kill.h"
+#include "util/clocks.h"
+#include "util/words.h"
+
+#define KILL_NS     UINT64_C(2000000000) /* the end of a long budget is for SIGKILL ... */
+#define TERM_NS     UINT64_C(5000000000) /* ... and the time before it for SIGTERM to unfinished jobs */
+#define POLL_MAX_MS 16
+
+static uint64_t min_u64(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Calls @action, if given, at each poll. True: no process is left. */
+static bool await_empty(const struct unit_hook *h, uint64_t deadline_ns, void (*action)(const char *run_dir))
+{
+    for (int ms = 1; unit_probe(h->run_dir) == CONTROLLER_RUNNING; ms += ms < POLL_MAX_MS) {
+        if (action)
+            action(h->run_dir);
+        if (clocks_boot_ns() >= deadline_ns)
+            return false;
+        poll(NULL, 0, ms);
+    }
+    return true;
+}
+
+/* A slice stops after the others, which may stop their containers in order. */
+void unit_hook_stop_members(struct unit_hook *h)
+{
+    unit_set_sort(&h->set);
+    for (int slices = 0; slices <= 1; slices++) {
+        for (size_t i = h->set.count; i-- > 0;)
+            if (unit_name_is(h->set.units[i].id, "slice") == slices)
+                manager_stop(&h->manager, h->set.units[i].id);
+        UNIT_SET_FOREACH (u, &h->set)
+            if (unit_name_is(u->id, "slice") == slices)
+                manager_await_job(&h->manager, u->id);
+    }
+}
+
+static bool job_runs(struct unit_hook *h, const struct unit_info *job)
+{
+    char state[MANAGER_STATE_SIZE];
+
+    return manager_active_state(&h->manager, job->id, state) == 0 &&
+           !words_contain("inactive failed", state) &&
+           !(job->remain_after_exit && strcmp(state, "active") == 0);
+}
+
+/* The gate stays open meanwhile: each further command of a job reads it. */
+static void finish_jobs(struct unit_hook *h)
+{
+    UNIT_SET_FOREACH (u, &h->set)
+        if (unit_set_role(&h->set, u) == UNIT_JOB)
+            unit_gate_mark_started(h->run_dir, u->id);
+    UNIT_SET_FOREACH (u, &h->set) {
+        if (unit_set_role(&h->set, u) != UNIT_JOB || !unit_name_is(u->id, "service") || !job_runs(h, u))
+            continue;
+        printf("waiting for the job %s\n", u->id);
+        while (job_runs(h, u) && manager_await_change(&h->manager))
+            unit_follow(h->run_dir);
+    }
+}
+
+/* cron and atd use KillMode=process so that their jobs can finish. A daemon that is left is no job. */
+static void finish_children(const struct unit_hook *h, uint64_t deadline_ns)
+{
+    bool spared = false;
+
+    UNIT_SET_FOREACH (u, &h->set)
+        spared = spared || words_contain("process none", u->kill_mode);
+    if (!spared || unit_probe(h->run_dir) != CONTROLLER_RUNNING)
+        return;
+    for (size_t i = 0; i < h->health.count; i++)
+        kill_exactly(h->health.entries[i].main, SIGTERM);
+    printf("waiting for the jobs that %s has left running\n", h->names);
+    await_empty(h, deadline_ns, unit_follow);
+}
+
+static int kill_rest(struct unit_hook *h)
+{
+    h->manager.deadline_ns = h->begun_ns + h->budget_ns / 10 * 9;
+    if (h->budget_ns > 5 * KILL_NS)
+        h->manager.deadline_ns = h->begun_ns + h->budget_ns - KILL_NS / 2;
+    if (!await_empty(h, h->manager.deadline_ns, unit_kill))
+        return 1;
+    if (unit_probe(h->run_dir) == CONTROLLER_UNKNOWN)
+        unit_hook_refresh(h);
+    return unit_hook_has_record(h) && unit_probe(h->run_dir) != CONTROLLER_UNKNOWN
+               ? 0
+               : unit_hook_report_unknown(h);
+}
+
+int unit_hook_demote(struct unit_hook *h)
+{
+    uint64_t kill_ns = h->begun_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_NS);
+    uint64_t term_ns = kill_ns - min_u64(h->budget_ns / 10, TERM_NS);
+    bool planned = words_contain("shutdown step-down switchover", h->reason);
+
+    if (!planned)
+        unit_gate_close(h->run_dir);
+    h->manager.deadline_ns = term_ns;
+    unit_hook_refresh(h);
+    if (planned)
+        finish_jobs(h);
+    unit_gate_close(h->run_dir);
+    unit_follow(h->run_dir);
+    h->manager.deadline_ns = kill_ns;
+    unit_hook_stop_members(h);
+    if (planned && clocks_boot_ns() < term_ns)
+        finish_children(h, term_ns);
+    unit_terminate(h->run_dir);
+    if (!await_empty(h, kill_ns, NULL))
+        printf("%s did not end by itself: killing what is left\n", h->names);
+    return kill_rest(h);
+}
+
+/* After the kill, systemd gets a moment to close sockets and to run the units' own stop commands. */
+int unit_hook_fence(struct unit_hook *h)
+{
+    unit_kill(h->run_dir);
+    h->manager.deadline_ns = h->begun_ns + h->budget_ns / 2;
+    unit_hook_refresh(h);
+    unit_hook_stop_members(h);
+    return kill_rest(h);
+}

@@ -1,0 +1,27 @@
+#pragma once
+/* A set of processes, read from cgroups and /proc. It is a snapshot: use it at once. Begins as zero. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#define PIDS_MAX 8192 /* more are left out */
+
+struct pids {
+    pid_t *list; /* in the order in which they were added */
+    size_t count;
+};
+
+void pids_free(struct pids *pids);
+bool pids_contain(const struct pids *pids, pid_t pid);
+void pids_add(struct pids *pids, pid_t pid);
+
+/* Adds the numbers in the file @path. */
+void pids_add_file(struct pids *pids, const char *path);
+
+/* Adds the processes in the directory @cgroup and below it. */
+void pids_add_cgroup(struct pids *pids, const char *cgroup);
+
+/* Adds the children of all threads of @parent. */
+void pids_add_children(struct pids *pids, pid_t parent);
+
+void pids_signal(const struct pids *pids, int signal);

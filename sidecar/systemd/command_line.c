@@ -1,0 +1,110 @@
+#include "systemd/command_line.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/words.h"
+
+#define SCRIPT_SIZE 65536
+#define LINE_SIZE   4096
+#define STARTS      "run start restart up exec attach launch play shell"
+
+struct pattern {
+    const char *program;
+    const char *with;    /* one of these arguments must follow; NULL: any */
+    const char *without; /* this one must not */
+};
+
+static const struct pattern clients[] = {
+    {"docker", STARTS},
+    {"docker-compose", STARTS},
+    {"podman", STARTS, "--cgroups=split"},
+    {"podman-compose", STARTS},
+    {"nerdctl", STARTS},
+    {"ctr", STARTS},
+    {"lxc", STARTS},
+    {"incus", STARTS},
+    {"machinectl", STARTS},
+    {"kubectl", STARTS},
+    {"systemd-run"},
+    {0},
+};
+
+static const struct pattern logins[] = {{"su"}, {"runuser", "- -l --login"}, {"sudo", "-i --login"}, {0}};
+
+/* Copies a line without the shell's punctuation, so that "$DOCKER" is docker. Returns the next line. */
+static const char *split_line(const char *text, char ret[LINE_SIZE], bool lower)
+{
+    size_t length = 0;
+
+    for (; *text && *text != '\n'; text++) {
+        if (text[0] == '\\' && text[1] == '\n')
+            text++;
+        int c = strchr("\t\r\n\"'`;&|(){}$", *text) ? ' ' : (unsigned char)*text;
+
+        if (length < LINE_SIZE - 1)
+            ret[length++] = (char)(lower ? tolower(c) : c);
+    }
+    ret[length] = '\0';
+    return *text ? text + 1 : text;
+}
+
+static bool matches(const struct pattern *p, const char *program, const char *arguments)
+{
+    if (strcmp(basename(program), p->program) != 0 || (p->without && words_contain(arguments, p->without)))
+        return false;
+    WORDS_FOREACH (argument, arguments)
+        if (!p->with || words_contain(p->with, argument.word))
+            return true;
+    return false;
+}
+
+static const char *search(const char *text, const struct pattern *patterns)
+{
+    char line[LINE_SIZE];
+
+    while (*text) {
+        text = split_line(text, line, true);
+        for (struct words_cursor c = {.rest = line}; words_next(&c) && c.word[0] != '#';)
+            for (const struct pattern *p = patterns; p->program; p++)
+                if (matches(p, c.word, c.rest))
+                    return p->program;
+    }
+    return NULL;
+}
+
+static const char *search_script(const char *path)
+{
+    _cleanup_(freep) char *text = calloc(1, SCRIPT_SIZE);
+    const char *suffix = strrchr(path, '.');
+    struct stat st;
+
+    if (!text || path[0] != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
+        return NULL;
+    fsio_read(path, text, SCRIPT_SIZE, NULL); /* the beginning of a longer file will do */
+    text[SCRIPT_SIZE - 1] = '\0';
+    bool shell = strncmp(text, "#!", 2) == 0 && memmem(text, strcspn(text, "\n"), "sh", 2);
+
+    return shell || (suffix && strcmp(suffix, ".sh") == 0) ? search(text, clients) : NULL;
+}
+
+const char *command_line_client(const char *commands)
+{
+    const char *client = search(commands, clients);
+    char line[LINE_SIZE];
+
+    while (*commands && !client) {
+        commands = split_line(commands, line, false);
+        for (struct words_cursor c = {.rest = line}; !client && words_next(&c);)
+            client = search_script(c.word);
+    }
+    return client;
+}
+
+bool command_line_opens_session(const char *commands)
+{
+    return search(commands, logins) != NULL;
+}

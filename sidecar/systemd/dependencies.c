@@ -1,0 +1,90 @@
+#include "systemd/dependencies.h"
+
+#include <limits.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "util/cleanup.h"
+#include "util/words.h"
+
+/* The first sidecar writes this file, and later ones leave it as it is (daemon/folders.c). */
+static uint64_t first_use_us(const char *run_dir)
+{
+    char path[PATH_MAX];
+    struct stat st;
+
+    snprintf(path, sizeof path, "%s/owner", run_dir);
+    return stat(path, &st) < 0 ? 0
+                               : (uint64_t)st.st_mtim.tv_sec * 1000000 + (uint64_t)st.st_mtim.tv_nsec / 1000;
+}
+
+static void add_requirements(char list[UNIT_SET_NAMES_SIZE], const struct unit_info *u)
+{
+    WORDS_FOREACH (name, u->requires_)
+        words_add(list, UNIT_SET_NAMES_SIZE, name.word);
+    WORDS_FOREACH (name, u->binds_to)
+        words_add(list, UNIT_SET_NAMES_SIZE, name.word);
+}
+
+/* Has systemd stopped @u only because another unit stopped? */
+static bool stopped_with_another(struct manager *m, const struct unit_set *set, const struct unit_info *u)
+{
+    _cleanup_(unit_info_free) struct unit_info other = {0};
+    char required[UNIT_SET_NAMES_SIZE] = "";
+
+    add_requirements(required, u);
+    if (u->stop_when_unneeded || unit_set_find(set, required) || unit_set_find(set, u->part_of))
+        return true;
+    WORDS_FOREACH (name, required)
+        if (unit_name_is(name.word, "service") && unit_info_read(m, name.word, &other) == 0 &&
+            other.active_exit_timestamp != 0 && other.active_exit_timestamp >= u->active_exit_timestamp)
+            return true;
+    return false;
+}
+
+/* systemd does not record why a unit ended. A daemon does not end cleanly by itself; a script may. */
+static bool was_stopped(const struct unit_info *u, uint64_t since_us)
+{
+    bool daemon = words_contain("notify notify-reload forking", u->type) || u->remain_after_exit ||
+                  u->exec_main_code == CLD_KILLED || strcmp(u->restart, "always") == 0;
+
+    if (u->job != 0)
+        return words_contain("active deactivating", u->active_state);
+    return strcmp(u->active_state, "inactive") == 0 && daemon && u->active_exit_timestamp > since_us;
+}
+
+int dependencies_find_stopped(struct manager *m, const struct unit_set *set, const char *run_dir,
+                              const char *names, char ret[UNIT_NAME_SIZE])
+{
+    _cleanup_(unit_info_free) struct unit_info u = {0};
+    char queue[UNIT_SET_NAMES_SIZE];
+
+    snprintf(queue, sizeof queue, "%s", names);
+    WORDS_FOREACH (name, queue) {
+        if (!unit_name_is(name.word, "service target") || strcmp(name.word, "sysinit.target") == 0 ||
+            unit_set_find(set, name.word))
+            continue;
+        int r = unit_info_read(m, name.word, &u);
+
+        if (r < 0)
+            return r;
+        if (was_stopped(&u, first_use_us(run_dir)) && !stopped_with_another(m, set, &u)) {
+            snprintf(ret, UNIT_NAME_SIZE, "%s", u.id);
+            return 1;
+        }
+        if (!unit_info_active(&u))
+            add_requirements(queue, &u);
+    }
+    return 0;
+}
+
+int dependencies_find_required(struct manager *m, const struct unit_set *set, const char *run_dir,
+                               char ret[UNIT_NAME_SIZE])
+{
+    char required[UNIT_SET_NAMES_SIZE] = "";
+
+    UNIT_SET_FOREACH (u, set)
+        add_requirements(required, u);
+    return dependencies_find_stopped(m, set, run_dir, required, ret);
+}

@@ -1,0 +1,17 @@
+#pragma once
+/*
+ * A start pulls in what the unit wants or requires. That would undo an administrator's stop of such a
+ * service, for example of the database. This finds the services that we must leave stopped.
+ */
+#include "systemd/unit_set.h"
+
+/*
+ * Follows the list @names, and what its inactive units require. Writes the first service that is being
+ * stopped, or was stopped since the first sidecar used @run_dir. Returns 1 then, else 0 or a negative errno.
+ */
+int dependencies_find_stopped(struct manager *manager, const struct unit_set *set, const char *run_dir,
+                              const char *names, char ret[UNIT_NAME_SIZE]);
+
+/* The same, for all that the members require. */
+int dependencies_find_required(struct manager *manager, const struct unit_set *set, const char *run_dir,
+                               char ret[UNIT_NAME_SIZE]);

@@ -1,0 +1,174 @@
+#include "systemd/drop_in.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "controller/unit.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/words.h"
+
+#define DIRECTORY   "/etc/systemd/system/"
+#define ACCEPT_RISK "X-GaleraLeaseAcceptRisk=yes\n"
+
+void drop_in_path(const char *unit, char ret[PATH_MAX])
+{
+    snprintf(ret, PATH_MAX, DIRECTORY "%s.d/" DROP_IN_NAME, unit);
+}
+
+/* Only a service is ordered after the sidecar. Sockets and timers start early, and would form a cycle. */
+static void print_service(FILE *f, const struct drop_in_settings *s, enum unit_role role)
+{
+    fprintf(f,
+            "# At shutdown it ends first, while the lease is renewed.\n"
+            "After=galera-lease@%s.service\n"
+            "[Service]\n"
+            "EnvironmentFile=-%s/" UNIT_ENVIRONMENT "\n"
+            "# Each new process reads the gate again, so a pending start fails once the gate is closed.\n"
+            "LoadCredential=galera-lease:%s/" UNIT_GATE "\n",
+            s->lease, s->run_dir, s->run_dir);
+    if (role == UNIT_DAEMON)
+        fputs("# Each start has an epoch of its own.\n"
+              "Restart=no\n",
+              f);
+}
+
+void drop_in_text(const struct drop_in_settings *s, const struct unit_set *set, const struct unit_info *u,
+                  char ret[DROP_IN_SIZE])
+{
+    ret[0] = '\0';
+    _cleanup_(fclosep) FILE *f = fmemopen(ret, DROP_IN_SIZE, "w");
+
+    if (!f)
+        return;
+    fprintf(f,
+            "# Written by galera-lease enable: this unit runs only where the lease %s is held.\n"
+            "# Move it with galera-lease step-down. galera-lease disable removes this file.\n"
+            "[Unit]\n"
+            "Documentation=man:galera-lease(1)\n"
+            "ConditionPathExists=!%s/" UNIT_STARTED "/%%n\n"
+            "ConditionPathExists=%s/" UNIT_GATE "\n"
+            "%s",
+            s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK : "");
+    if (unit_name_is(u->id, "service"))
+        print_service(f, s, unit_set_role(set, u));
+    if (u->timers_calendar[0])
+        fputs("[Timer]\n"
+              "# galera-lease sets the timer's stamp before each start, so past times do not run again.\n"
+              "Persistent=yes\n",
+              f);
+}
+
+static bool read_drop_in(const char *unit, char ret[DROP_IN_SIZE])
+{
+    char path[PATH_MAX];
+
+    drop_in_path(unit, path);
+    return fsio_read(path, ret, DROP_IN_SIZE, NULL) == 0;
+}
+
+bool drop_in_up_to_date(const struct drop_in_settings *s, const struct unit_set *set,
+                        const struct unit_info *u)
+{
+    char wanted[DROP_IN_SIZE], found[DROP_IN_SIZE];
+
+    drop_in_text(s, set, u, wanted);
+    return read_drop_in(u->id, found) && strcmp(found, wanted) == 0;
+}
+
+enum drop_in_state drop_in_state(const struct unit_info *u)
+{
+    if (!strstr(u->conditions, "/" UNIT_GATE))
+        return DROP_IN_NONE;
+    return strstr(u->conditions, "/" UNIT_STARTED "/") ? DROP_IN_CURRENT : DROP_IN_OLD;
+}
+
+bool drop_in_any_old(const struct unit_set *set)
+{
+    UNIT_SET_FOREACH (u, set)
+        if (drop_in_state(u) == DROP_IN_OLD)
+            return true;
+    return false;
+}
+
+bool drop_in_has_credential(const struct unit_info *service)
+{
+    return strstr(service->load_credential, "/" UNIT_GATE) != NULL;
+}
+
+bool drop_in_accepts_risk(const struct unit_info *u)
+{
+    char text[DROP_IN_SIZE];
+
+    return drop_in_state(u) == DROP_IN_OLD || (read_drop_in(u->id, text) && strstr(text, ACCEPT_RISK));
+}
+
+/* An empty value resets a list. */
+static const char *undone_setting(const char *path, bool daemon)
+{
+    _cleanup_(fclosep) FILE *f = fopen(path, "re");
+    char line[1024], key[64], value[16];
+
+    while (f && fgets(line, sizeof line, f)) {
+        int fields = sscanf(line, " %63[A-Za-z] = %15s", key, value);
+
+        if (fields == 1 && strncmp(key, "Condition", strlen("Condition")) == 0)
+            return "ConditionPathExists";
+        if (fields == 1 && words_contain("LoadCredential LoadCredentialEncrypted", key))
+            return "LoadCredential";
+        if (fields == 2 && daemon && strcmp(key, "Restart") == 0 && strcmp(value, "no") != 0)
+            return "Restart";
+    }
+    return NULL;
+}
+
+const char *drop_in_overridden(const struct unit_set *set, const struct unit_info *u, char *ret_path,
+                               size_t size)
+{
+    WORDS_FOREACH (path, u->drop_in_paths) {
+        if (strcmp(basename(path.word), DROP_IN_NAME) <= 0)
+            continue;
+        const char *setting = undone_setting(path.word, unit_set_role(set, u) == UNIT_DAEMON);
+
+        snprintf(ret_path, size, "%s", path.word);
+        if (setting)
+            return setting;
+    }
+    return NULL;
+}
+
+void drop_in_list(const char *run_dir, char names[UNIT_SET_NAMES_SIZE])
+{
+    char gate[PATH_MAX], text[DROP_IN_SIZE], unit[UNIT_NAME_SIZE];
+    _cleanup_(globfree) glob_t found = {0};
+
+    snprintf(gate, sizeof gate, "=%s/" UNIT_GATE "\n", run_dir);
+    glob(DIRECTORY "*.d/" DROP_IN_NAME, 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        const char *name = found.gl_pathv[i] + strlen(DIRECTORY);
+
+        snprintf(unit, sizeof unit, "%.*s", (int)(strlen(name) - strlen(".d/" DROP_IN_NAME)), name);
+        if (read_drop_in(unit, text) && strstr(text, gate))
+            words_add(names, UNIT_SET_NAMES_SIZE, unit);
+    }
+}
+
+int drop_in_stamp_timer(const struct unit_info *timer)
+{
+    char path[PATH_MAX];
+    struct timespec now[2];
+
+    snprintf(path, sizeof path, TIMER_STAMPS "/stamp-%s", timer->id);
+    if (!timer->timers_calendar[0])
+        return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
+    mkdir(TIMER_STAMPS, 0755);
+    _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+
+    clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own clock lags */
+    now[1] = now[0];
+    return fd < 0 || futimens(fd, now) < 0 ? -errno : 0;
+}

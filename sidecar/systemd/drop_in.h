@@ -1,0 +1,51 @@
+#pragma once
+/* The drop-in that puts a unit behind the gate (controller/unit.h). A slice gets none: it runs nothing. */
+#include <limits.h>
+
+#include "systemd/unit_set.h"
+
+#define DROP_IN_NAME "zz-galera-lease.conf" /* sorts late, to override other drop-ins */
+#define DROP_IN_SIZE 4096
+#define TIMER_STAMPS "/var/lib/systemd/timers"
+
+/* What systemd has loaded. */
+enum drop_in_state {
+    DROP_IN_NONE,
+    DROP_IN_OLD, /* of 0.1.0: its gate must close after each start */
+    DROP_IN_CURRENT,
+};
+
+struct drop_in_settings {
+    const char *lease, *run_dir;
+    bool accept_risk;
+};
+
+void drop_in_path(const char *unit, char ret[PATH_MAX]);
+void drop_in_text(const struct drop_in_settings *settings, const struct unit_set *set,
+                  const struct unit_info *member, char ret[DROP_IN_SIZE]);
+
+/* Does the file have that text? */
+bool drop_in_up_to_date(const struct drop_in_settings *settings, const struct unit_set *set,
+                        const struct unit_info *member);
+
+enum drop_in_state drop_in_state(const struct unit_info *unit);
+bool drop_in_any_old(const struct unit_set *set);
+
+/* Does each new process of this service read the gate? */
+bool drop_in_has_credential(const struct unit_info *service);
+
+/* Has `enable` accepted this unit whatever its shape? 0.1.0 accepted every unit. */
+bool drop_in_accepts_risk(const struct unit_info *unit);
+
+/* Finds a later drop-in that undoes ours, or would. Returns the setting's name, or NULL. */
+const char *drop_in_overridden(const struct unit_set *set, const struct unit_info *member, char *ret_path,
+                               size_t size);
+
+/* Adds to the list @names the units whose drop-in names the gate in @run_dir. */
+void drop_in_list(const char *run_dir, char names[UNIT_SET_NAMES_SIZE]);
+
+/*
+ * A timer catches up on the times since its stamp, but the previous leader may have run them. A timer without
+ * a calendar must have no stamp, or it skips OnBootSec=. Call this before the start. 0 or a negative errno.
+ */
+int drop_in_stamp_timer(const struct unit_info *timer);

@@ -1,0 +1,211 @@
+#include "systemd/health.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+
+#include "controller/unit.h"
+#include "proc/kill.h"
+#include "systemd/drop_in.h"
+#include "systemd/main_process.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+
+#define PENDING_NS UINT64_C(200000000)
+
+static bool failed(const struct unit_info *u)
+{
+    return strcmp(u->active_state, "failed") == 0 || (u->result[0] && strcmp(u->result, "success") != 0);
+}
+
+/* An active service whose main process systemd does not know. */
+static enum health_state assess_without_main(const struct unit_set *set, const struct unit_info *u,
+                                             struct record_entry *e)
+{
+    bool launcher_done = e->main != 0 && u->exec_main_pid == (uint64_t)kill_pid(e->main) &&
+                         u->exec_main_code == CLD_EXITED && u->exec_main_status == 0;
+
+    if (kill_alive(e->main))
+        return HEALTH_RUNNING;
+    if (launcher_done)
+        e->kind = RECORD_PASSIVE;
+    else if (e->main != 0 && strcmp(u->active_state, "active") == 0 && !main_process_replaced(e->cgroup))
+        return HEALTH_DEAD;
+    e->main = 0;
+    if (strcmp(u->active_state, "active") != 0)
+        return HEALTH_RUNNING; /* a reload may replace the daemon */
+    if (e->kind != RECORD_EXTERNAL && cgroup_populated(e->cgroup)) {
+        e->kind = RECORD_DAEMON;
+        e->main = main_process_guess(e->cgroup);
+        return HEALTH_RUNNING;
+    }
+    if (e->kind == RECORD_DAEMON || !u->remain_after_exit)
+        return HEALTH_DEAD;
+    if (unit_set_has_role(set, UNIT_SLICE))
+        return HEALTH_RUNNING; /* its work is there */
+    e->kind = RECORD_EXTERNAL;
+    return drop_in_accepts_risk(u) ? HEALTH_RUNNING : HEALTH_DEAD;
+}
+
+/* Is it in order that this worker has no process now? */
+static bool worker_may_rest(const struct unit_set *set, const struct unit_info *u)
+{
+    bool skipped = u->condition_timestamp != 0 && !u->condition_result;
+
+    return !failed(u) &&
+           (!unit_info_inactive(u) || u->job != 0 || skipped || unit_set_trigger(set, u, "socket"));
+}
+
+static enum health_state assess_service(const struct unit_set *set, const struct unit_info *u,
+                                        struct record_entry *e)
+{
+    if (u->main_pid != 0) {
+        uint64_t main = kill_identity((pid_t)u->main_pid);
+
+        if (!kill_alive(main))
+            return HEALTH_PENDING;
+        e->kind = RECORD_DAEMON;
+        e->main = main;
+        return HEALTH_RUNNING;
+    }
+    if (unit_info_active(u))
+        return assess_without_main(set, u, e);
+    if (unit_set_role(set, u) == UNIT_WORKER && worker_may_rest(set, u)) {
+        e->kind = e->kind == RECORD_DAEMON ? RECORD_PASSIVE : e->kind;
+        e->main = kill_alive(e->main) ? e->main : 0;
+        return HEALTH_RUNNING;
+    }
+    bool starts = strcmp(u->active_state, "activating") == 0 && !failed(u);
+
+    return starts || (!unit_info_inactive(u) && kill_alive(e->main)) ? HEALTH_RUNNING : HEALTH_DEAD;
+}
+
+/* An engine may need a while to start its container. From then on the slice must not be empty. */
+static enum health_state assess_slice(const struct unit_set *set, struct record_entry *e)
+{
+    bool serves_daemon = false;
+
+    UNIT_SET_FOREACH (u, set)
+        serves_daemon = serves_daemon || (u->remain_after_exit && unit_info_active(u));
+    if (!serves_daemon) /* a client in the foreground shows the end itself */
+        e->kind = RECORD_PASSIVE;
+    else if (cgroup_populated(e->cgroup))
+        e->kind = RECORD_DAEMON;
+    else if (e->kind == RECORD_DAEMON)
+        return HEALTH_DEAD;
+    return HEALTH_RUNNING;
+}
+
+/* @e comes as it was recorded, and is updated. */
+static enum health_state assess_member(const struct unit_set *set, const struct unit_info *u,
+                                       struct record_entry *e)
+{
+    enum unit_role role = unit_set_role(set, u);
+    /* A failed stop proves nothing. But the guardian of 0.1.0 makes it fail, and counts it as a stop. */
+    bool unproven = e->kind == RECORD_EXTERNAL && failed(u) && drop_in_state(u) != DROP_IN_OLD;
+
+    if (role == UNIT_SLICE)
+        return assess_slice(set, e);
+    if (unit_info_inactive(u) && !unproven) {
+        e->kind = RECORD_PASSIVE;
+        e->main = kill_alive(e->main) ? e->main : 0;
+    }
+    if (role == UNIT_JOB) {
+        e->main = kill_identity((pid_t)u->main_pid);
+        return HEALTH_RUNNING;
+    }
+    if (role == UNIT_DAEMON || role == UNIT_WORKER)
+        return assess_service(set, u, e);
+    return unit_info_inactive(u) && u->job == 0 ? HEALTH_DEAD : HEALTH_RUNNING;
+}
+
+static void describe(const struct unit_info *u, const struct record_entry *e, struct health *h)
+{
+    char how[128] = "ended, or was stopped by hand";
+
+    h->stopped_cleanly = false;
+    if (failed(u) && u->exec_main_status != 0)
+        snprintf(how, sizeof how, "%s %" PRIu64,
+                 u->exec_main_code == CLD_EXITED ? "exit status" : "killed by signal", u->exec_main_status);
+    else if (failed(u))
+        snprintf(how, sizeof how, "failed with result %s", u->result);
+    else if (unit_info_active(u))
+        strcpy(how, e->kind == RECORD_EXTERNAL ? "active without a process" : "its main process has ended");
+    else
+        h->stopped_cleanly = true;
+    if (h->stopped_cleanly && u->exec_main_code == CLD_EXITED)
+        snprintf(how, sizeof how, "exit status %" PRIu64, u->exec_main_status);
+    snprintf(h->text, sizeof h->text, "%s: %s", u->id, how);
+}
+
+/* One entry for each member, as the record has it. */
+static void load_entries(const struct unit_set *set, const char *run_dir, struct health *h)
+{
+    _cleanup_(fclosep) FILE *record = NULL;
+    struct record_entry e;
+
+    h->count = set->count;
+    for (size_t i = 0; i < set->count; i++)
+        h->entries[i] = (struct record_entry){.kind = RECORD_PASSIVE};
+    int r = record_open(run_dir, UNIT_RECORD, &record);
+
+    h->changed = false;
+    while (r >= 0 && (r = record_next(record, &e)) > 0) {
+        const struct unit_info *u = unit_set_find(set, e.name);
+
+        if (u)
+            h->entries[u - set->units] = e;
+        else
+            h->changed = true;
+    }
+    h->changed = h->changed || r < 0;
+}
+
+int health_assess(const struct unit_set *set, const char *run_dir, struct health *h)
+{
+    load_entries(set, run_dir, h);
+    h->state = HEALTH_RUNNING;
+    for (size_t i = 0; i < set->count; i++) {
+        const struct unit_info *u = &set->units[i];
+        struct record_entry *e = &h->entries[i], before = *e;
+        /* After an edit of Slice=, the processes are still in the old place. */
+        int r = e->cgroup[0] && cgroup_populated(e->cgroup) ? 0 : unit_info_cgroup(u, e->cgroup);
+
+        if (r < 0)
+            return r;
+        snprintf(e->name, sizeof e->name, "%s", u->id);
+        enum health_state state = assess_member(set, u, e);
+
+        /* A failure is the cause; other members may have been stopped for it. */
+        if (state > h->state || (state == HEALTH_DEAD && h->stopped_cleanly && failed(u))) {
+            h->state = state;
+            describe(u, e, h);
+        }
+        h->changed = h->changed || e->kind != before.kind || e->main != before.main ||
+                     strcmp(e->name, before.name) != 0 || strcmp(e->cgroup, before.cgroup) != 0;
+    }
+    return 0;
+}
+
+int health_read(struct manager *m, const char *names, const char *run_dir, struct unit_set *set,
+                struct health *h)
+{
+    uint64_t end = clocks_boot_ns() + PENDING_NS;
+    unsigned reads = 0;
+
+    do {
+        int r = unit_set_read(set, m, names);
+
+        if (r == 0 && (r = health_assess(set, run_dir, h)) < 0)
+            snprintf(m->error, sizeof m->error, "systemd does not use cgroup v2 here");
+        if (r < 0)
+            return r;
+    } while (h->state == HEALTH_PENDING && (++reads < 3 || clocks_boot_ns() < end) &&
+             manager_await_change(m));
+    return 0;
+}
+
+int health_save(const struct health *h, const char *run_dir)
+{
+    return h->changed ? record_write(run_dir, UNIT_RECORD, h->entries, h->count) : 0;
+}

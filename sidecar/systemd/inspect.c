@@ -1,0 +1,68 @@
+#include "systemd/inspect.h"
+
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/vfs.h>
+
+#include "systemd/command_line.h"
+#include "systemd/drop_in.h"
+#include "util/cleanup.h"
+#include "util/words.h"
+
+static bool is_inside(const char *path, const char *directory)
+{
+    size_t length = strlen(directory);
+
+    return length > 0 && strncmp(path, directory, length) == 0 &&
+           (path[length] == '\0' || path[length] == '/');
+}
+
+/* The directory need not exist yet. */
+static bool is_on_disk(const char *directory)
+{
+    char path[PATH_MAX];
+    struct statfs fs;
+
+    snprintf(path, sizeof path, "%s", directory);
+    while (statfs(path, &fs) < 0) {
+        char *slash = strrchr(path, '/');
+
+        if (!slash)
+            return true;
+        *slash = '\0';
+    }
+    return fs.f_type != TMPFS_MAGIC;
+}
+
+static bool runs_database(const struct unit_info *u)
+{
+    struct words_cursor program = {.rest = u->exec_start};
+
+    return words_next(&program) &&
+           words_contain("mariadbd mysqld mariadbd-safe mysqld_safe garbd", basename(program.word));
+}
+
+void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
+{
+    _cleanup_(unit_info_free) struct unit_info database = {0};
+    char database_cgroup[CGROUP_PATH_MAX] = "", cgroup[CGROUP_PATH_MAX], main_cgroup[CGROUP_PATH_MAX];
+
+    if (unit_set_has_role(s->set, UNIT_SLICE) && unit_info_read(m, "mariadb.service", &database) == 0)
+        unit_info_cgroup(&database, database_cgroup);
+    s->run_dir_on_disk = is_on_disk(run_dir);
+    for (size_t i = 0; i < s->set->count; i++) {
+        const struct unit_info *u = &s->set->units[i];
+        struct shape_facts *f = &s->facts[i];
+
+        s->no_cgroups = unit_info_cgroup(u, cgroup) < 0 || s->no_cgroups;
+        f->populated = cgroup[0] && cgroup_populated(cgroup);
+        f->main_elsewhere = u->main_pid != 0 && cgroup_of((pid_t)u->main_pid, main_cgroup) == 0 &&
+                            !is_inside(main_cgroup, cgroup);
+        f->holds_database = runs_database(u) || is_inside(database_cgroup, cgroup);
+        f->opens_session = command_line_opens_session(u->exec_start);
+        f->client = command_line_client(u->exec_start);
+        if (!f->client)
+            f->client = command_line_client(u->exec_start_post);
+        f->overridden = drop_in_overridden(s->set, u, f->overriding_path, sizeof f->overriding_path);
+    }
+}

@@ -1,0 +1,71 @@
+#include "systemd/main_process.h"
+
+#include <glob.h>
+#include <sys/stat.h>
+
+#include "proc/kill.h"
+#include "proc/pids.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+
+#define NS_PER_S UINT64_C(1000000000)
+
+static bool is_new(uint64_t process)
+{
+    return kill_start(process) * (NS_PER_S / (uint64_t)sysconf(_SC_CLK_TCK)) + NS_PER_S > clocks_boot_ns();
+}
+
+static void add_roots(struct pids *roots, const char *cgroup)
+{
+    _cleanup_(pids_free) struct pids all = {0};
+    _cleanup_(pids_free) struct pids children = {0};
+
+    pids_add_cgroup(&all, cgroup);
+    for (size_t i = 0; i < all.count; i++)
+        pids_add_children(&children, all.list[i]);
+    for (size_t i = 0; i < all.count; i++)
+        if (!pids_contain(&children, all.list[i]))
+            pids_add(roots, all.list[i]);
+}
+
+static void add_pid_files(struct pids *named)
+{
+    _cleanup_(globfree) glob_t files = {0};
+    struct stat st;
+
+    glob("/run/{,*/}*.pid", GLOB_BRACE | GLOB_NOSORT, NULL, &files);
+    for (size_t i = 0; i < files.gl_pathc; i++)
+        if (lstat(files.gl_pathv[i], &st) == 0 && S_ISREG(st.st_mode))
+            pids_add_file(named, files.gl_pathv[i]);
+}
+
+uint64_t main_process_guess(const char *cgroup)
+{
+    _cleanup_(pids_free) struct pids roots = {0};
+    _cleanup_(pids_free) struct pids named = {0};
+    uint64_t oldest = 0;
+
+    add_roots(&roots, cgroup);
+    add_pid_files(&named);
+    for (size_t i = 0; i < roots.count; i++) {
+        uint64_t process = kill_identity(roots.list[i]);
+        bool fits = pids_contain(&named, roots.list[i]) || (roots.count == 1 && !is_new(process));
+
+        if (fits && process != 0 && (oldest == 0 || process < oldest))
+            oldest = process;
+    }
+    return oldest;
+}
+
+bool main_process_replaced(const char *cgroup)
+{
+    _cleanup_(pids_free) struct pids roots = {0};
+    _cleanup_(pids_free) struct pids named = {0};
+
+    add_roots(&roots, cgroup);
+    add_pid_files(&named);
+    for (size_t i = 0; i < roots.count; i++)
+        if (is_new(kill_identity(roots.list[i])) && pids_contain(&named, roots.list[i]))
+            return true;
+    return false;
+}

@@ -1,0 +1,166 @@
+#include "systemd/manager.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <systemd/sd-bus.h>
+
+#include "util/cleanup.h"
+#include "util/clocks.h"
+
+#define SERVICE    "org.freedesktop.systemd1"
+#define OBJECT     "/org/freedesktop/systemd1"
+#define PROPERTIES "org.freedesktop.DBus.Properties"
+#define POLL_US    50000
+#define RETRY_MS   10
+
+/* A method with one or two strings as its arguments. */
+struct call {
+    const char *object, *interface, *method, *first, *second;
+};
+
+static uint64_t left_us(const struct manager *m)
+{
+    uint64_t now = clocks_boot_ns();
+
+    return m->deadline_ns > now ? (m->deadline_ns - now) / 1000 : 0;
+}
+
+void manager_close(struct manager *m)
+{
+    m->bus = sd_bus_close_unref(m->bus); /* without a flush, which has no time limit */
+}
+
+static int open_private(sd_bus **ret)
+{
+    int r = sd_bus_new(ret);
+
+    if (r >= 0)
+        r = sd_bus_set_address(*ret, "unix:path=/run/systemd/private");
+    return r < 0 ? r : sd_bus_start(*ret);
+}
+
+/* sd_bus_call() would wait 90 s for the handshake, whatever its own time limit. */
+static int connect_bus(struct manager *m)
+{
+    int r = geteuid() == 0 ? open_private(&m->bus) : sd_bus_open_system(&m->bus);
+
+    while (r >= 0 && sd_bus_is_ready(m->bus) <= 0) {
+        r = left_us(m) > 0 ? sd_bus_process(m->bus, NULL) : -ETIMEDOUT;
+        if (r == 0)
+            r = sd_bus_wait(m->bus, left_us(m));
+    }
+    if (r < 0)
+        manager_close(m);
+    return r;
+}
+
+static int call_once(struct manager *m, const struct call *c, sd_bus_message **ret)
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *request = NULL;
+    _cleanup_(sd_bus_error_free) sd_bus_error error = SD_BUS_ERROR_NULL;
+    int r = m->bus ? 0 : connect_bus(m);
+
+    if (r >= 0)
+        r = sd_bus_message_new_method_call(m->bus, &request, SERVICE, c->object, c->interface, c->method);
+    if (r >= 0)
+        r = sd_bus_message_append(request, c->second ? "ss" : "s", c->first, c->second);
+    if (r >= 0)
+        r = sd_bus_call(m->bus, request, left_us(m) + 1, &error, ret); /* 0 would mean 25 s */
+    if (r < 0)
+        snprintf(m->error, sizeof m->error, "%s", error.message ? error.message : strerror(-r));
+    return r < 0 ? r : 0;
+}
+
+/* systemd drops its connections when it executes itself anew. All our calls can be repeated. */
+static int call(struct manager *m, const struct call *c, sd_bus_message **ret)
+{
+    if (access("/run/systemd/system", F_OK) < 0) {
+        snprintf(m->error, sizeof m->error, "this host was not booted with systemd");
+        return -EHOSTDOWN;
+    }
+    for (;;) {
+        int r = call_once(m, c, ret);
+
+        if ((r != -ECONNRESET && r != -ECONNREFUSED && r != -ENOTCONN && r != -EPIPE) || left_us(m) == 0)
+            return r;
+        manager_close(m);
+        poll(NULL, 0, RETRY_MS);
+    }
+}
+
+/* @property NULL: all. */
+static int get(struct manager *m, const char *unit, const char *property, sd_bus_message **ret)
+{
+    _cleanup_(freep) char *object = NULL;
+    int r = sd_bus_path_encode(OBJECT "/unit", unit, &object);
+    const struct call one = {object, PROPERTIES, "Get", SERVICE ".Unit", property};
+    const struct call all = {object, PROPERTIES, "GetAll", ""};
+
+    return r < 0 ? r : call(m, property ? &one : &all, ret);
+}
+
+int manager_properties(struct manager *m, const char *unit, sd_bus_message **ret)
+{
+    return get(m, unit, NULL, ret);
+}
+
+int manager_active_state(struct manager *m, const char *unit, char ret[MANAGER_STATE_SIZE])
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+    const char *state = "";
+    int r = get(m, unit, "ActiveState", &reply);
+
+    if (r >= 0)
+        r = sd_bus_message_read(reply, "v", "s", &state);
+    snprintf(ret, MANAGER_STATE_SIZE, "%s", state);
+    return r < 0 ? r : 0;
+}
+
+int manager_has_job(struct manager *m, const char *unit)
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+    uint32_t job = 0;
+    int r = get(m, unit, "Job", &reply);
+
+    if (r >= 0)
+        r = sd_bus_message_read(reply, "v", "(uo)", &job, NULL);
+    return r < 0 ? r : job != 0;
+}
+
+int manager_start(struct manager *m, const char *unit, const char *mode)
+{
+    return call(m, &(struct call){OBJECT, SERVICE ".Manager", "StartUnit", unit, mode}, NULL);
+}
+
+int manager_stop(struct manager *m, const char *unit)
+{
+    return call(m, &(struct call){OBJECT, SERVICE ".Manager", "StopUnit", unit, "replace"}, NULL);
+}
+
+int manager_reset_failed(struct manager *m, const char *unit)
+{
+    return call(m, &(struct call){OBJECT, SERVICE ".Manager", "ResetFailedUnit", unit}, NULL);
+}
+
+/* The private socket gets all of systemd's signals. They only wake us: the caller reads the state again. */
+bool manager_await_change(struct manager *m)
+{
+    uint64_t left = left_us(m);
+
+    if (m->bus && sd_bus_wait(m->bus, left < POLL_US ? left : POLL_US) > 0)
+        sd_bus_process(m->bus, NULL);
+    while (m->bus && left_us(m) > 0 && sd_bus_process(m->bus, NULL) > 0)
+        ;
+    return left > 0;
+}
+
+int manager_await_job(struct manager *m, const char *unit)
+{
+    int r;
+
+    while ((r = manager_has_job(m, unit)) > 0)
+        if (!manager_await_change(m))
+            return -ETIMEDOUT;
+    return r;
+}

@@ -1,0 +1,40 @@
+#pragma once
+/*
+ * A connection to systemd. Root uses systemd's private socket, so a hanging D-Bus daemon does not matter.
+ * Every call blocks until the deadline at most, and returns a negative errno on failure.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct sd_bus sd_bus;
+typedef struct sd_bus_message sd_bus_message;
+
+#define MANAGER_STATE_SIZE 32
+
+/* Begins with only the deadline set. The first call connects. */
+struct manager {
+    uint64_t deadline_ns; /* CLOCK_BOOTTIME */
+    sd_bus *bus;
+    char error[512]; /* why the last call failed */
+};
+
+void manager_close(struct manager *manager);
+
+/* All properties of @unit, as a{sv}. */
+int manager_properties(struct manager *manager, const char *unit, sd_bus_message **ret);
+
+int manager_active_state(struct manager *manager, const char *unit, char ret[MANAGER_STATE_SIZE]);
+
+/* 1: a job of @unit is queued or runs. */
+int manager_has_job(struct manager *manager, const char *unit);
+
+/* These only queue the job. @mode is one of systemctl's --job-mode. */
+int manager_start(struct manager *manager, const char *unit, const char *mode);
+int manager_stop(struct manager *manager, const char *unit);
+int manager_reset_failed(struct manager *manager, const char *unit);
+
+/* Waits until @unit has no job. */
+int manager_await_job(struct manager *manager, const char *unit);
+
+/* Waits until systemd reports any change, or for a moment. False: the deadline has passed. */
+bool manager_await_change(struct manager *manager);

@@ -1,0 +1,242 @@
+#include "systemd/shape.h"
+
+#include <fnmatch.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "systemd/drop_in.h"
+#include "util/words.h"
+
+#define DATABASES                                                                                            \
+    "mariadb.s* mariadb@* mariadb-extra* mysql.service mysql@* mysqld.service mysqld@* garb.service "        \
+    "garbd.service"
+#define SIDECARS "galera-lease@* -.slice system.slice user.slice system-galera?x2dlease.slice"
+#define SYSTEM_TARGETS                                                                                       \
+    "network*.target nss-*.target time-*.target *-fs.target sysinit.target basic.target multi-user.target"
+
+enum severity { REFUSED, RISK };
+
+struct member {
+    const struct shape *shape;
+    const struct unit_info *unit;
+    const struct shape_facts *facts;
+    enum unit_role role;
+    struct shape_problems *problems;
+};
+
+/* @format has two lines: the reason and the recipe. */
+__attribute__((format(printf, 3, 4))) static void report(const struct member *m, enum severity severity,
+                                                         const char *format, ...)
+{
+    char text[2 * SHAPE_TEXT_SIZE];
+    va_list args;
+
+    if (m->problems->count < SHAPE_PROBLEMS_MAX)
+        m->problems->count++;
+    else if (severity == RISK)
+        return;
+    struct shape_problem *p = &m->problems->list[m->problems->count - 1];
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    size_t length = strcspn(text, "\n");
+
+    p->acceptable = severity == RISK;
+    snprintf(p->unit, sizeof p->unit, "%s", m->unit->id);
+    snprintf(p->reason, sizeof p->reason, "%.*s", (int)length, text);
+    snprintf(p->recipe, sizeof p->recipe, "%s", text[length] ? text + length + 1 : "");
+}
+
+static bool any_matches(const char *patterns, const char *names)
+{
+    WORDS_FOREACH (name, names)
+        WORDS_FOREACH (pattern, patterns)
+            if (fnmatch(pattern.word, name.word, 0) == 0)
+                return true;
+    return false;
+}
+
+static const char *how_to_add(const struct member *m)
+{
+    return m->shape->named ? "with --unit" : "to controller_unit on every host";
+}
+
+static const char *how_to_exclude(const struct member *m)
+{
+    return m->shape->named ? "with --exclude-unit" : "in controller_exclude";
+}
+
+/* False: the other rules would add nothing. */
+static bool check_identity(const struct member *m)
+{
+    const struct unit_info *u = m->unit;
+
+    if (any_matches(DATABASES " " SIDECARS, u->names) ||
+        any_matches(DATABASES " " SIDECARS, u->required_by) || m->facts->holds_database)
+        report(m, REFUSED,
+               "cannot stop without the database or the sidecar, and these must run on every host\n"
+               "name only the controller's own units, and remove each PartOf=, BindsTo= or Requires= that "
+               "ties the "
+               "database or the sidecar to them");
+    else if (!unit_name_is(u->id, "service socket timer target path slice") || u->transient)
+        report(m, REFUSED,
+               "is not a service, socket, timer, target or slice with a unit file\n"
+               "name the service that does the work, and leave this unit out %s; or write hooks",
+               how_to_exclude(m));
+    else if (unit_info_loaded(u))
+        return true;
+    else if (m->shape->named)
+        report(m, RISK,
+               "cannot be examined: systemd says %s\n"
+               "check the name, and install or unmask the unit first",
+               u->load_state);
+    return false;
+}
+
+static void check_relatives(const struct member *m)
+{
+    const struct unit_info *u = m->unit;
+    const char *const wanted[] = {u->wants, u->requires_, u->binds_to, u->upholds};
+    char missing[UNIT_SET_NAMES_SIZE];
+
+    unit_set_missing(m->shape->set, u, m->shape->excluded, missing);
+    for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++)
+        WORDS_FOREACH (name, wanted[i]) {
+            const struct unit_info *other = unit_set_find(m->shape->set, name.word);
+
+            if (other && m->role != UNIT_JOB && unit_set_trigger(m->shape->set, other, "timer"))
+                report(m, RISK,
+                       "starts the timer's job %s at once, so the job runs again on each new leader\n"
+                       "remove %s from Wants= and Requires= of %s",
+                       name.word, name.word, u->id);
+            if (!other && (m->role == UNIT_GROUP || unit_name_is(u->id, "target")) &&
+                unit_name_is(name.word, "service socket timer path target") &&
+                !any_matches(SYSTEM_TARGETS, name.word) && !unit_names_contain(m->shape->excluded, name.word))
+                words_add(missing, sizeof missing, name.word);
+        }
+    if (missing[0])
+        report(m, REFUSED,
+               "works with units that the lease would not control: %.500s\n"
+               "add each one that does the controller's work %s, and name the others %s",
+               missing, how_to_add(m), how_to_exclude(m));
+}
+
+static void check_job(const struct member *m)
+{
+    const struct unit_set *set = m->shape->set;
+    const struct unit_info *u = m->unit, *timer = unit_set_trigger(set, u, "timer");
+    const char *named = m->shape->named;
+    bool started = unit_set_trigger(set, u, "timer socket path") || unit_set_find(set, u->part_of) ||
+                   unit_set_find(set, u->binds_to);
+
+    UNIT_SET_FOREACH (other, set)
+        started = started || words_contain(other->wants, u->id) || words_contain(other->requires_, u->id);
+    if (timer && named && unit_names_contain(named, u->id) && !unit_names_contain(named, timer->id))
+        report(m, REFUSED, "is the job of a timer\nname the timer: --unit %s", timer->id);
+    else if (!started)
+        report(m, REFUSED,
+               "exits after each run (Type=oneshot), and no unit of the controller starts it\n"
+               "add its timer, such as %.*s.timer, %s",
+               (int)(strrchr(u->id, '.') - u->id), u->id, how_to_add(m));
+}
+
+/* A unit that does not run here shows nothing. Its first host, and each start, see the processes. */
+static void check_processes(const struct member *m)
+{
+    const struct unit_info *u = m->unit;
+
+    if (m->facts->client)
+        report(
+            m, RISK,
+            "runs its work through %s, outside the unit's cgroup: killing the unit leaves the work running\n"
+            "run the work in a slice of its own (docker run --cgroup-parent=NAME.slice, cgroup_parent: in a "
+            "compose "
+            "file, systemd-run --slice), without a restart policy. Add NAME.slice %s, and accept the "
+            "remaining risk",
+            m->facts->client, how_to_add(m));
+    else if (m->facts->opens_session || u->pam_name[0] || m->facts->main_elsewhere)
+        report(m, RISK,
+               "leaves its cgroup through a login session (su, runuser -l or PAMName=)\n"
+               "run the program directly, and set User= in the unit");
+    else if (!u->remain_after_exit || m->role == UNIT_GROUP || m->facts->populated)
+        return;
+    else if (unit_info_active(u))
+        report(m, RISK,
+               "is active without a process (RemainAfterExit=yes), so its stop cannot be enforced\n"
+               "run the daemon inside the unit, with User= in place of su; if the daemon has died, restart "
+               "the unit");
+    else if (m->shape->named && strcmp(u->type, "oneshot") == 0)
+        report(m, RISK,
+               "may be active without a process (RemainAfterExit=yes); its stop cannot be enforced then\n"
+               "start the unit first, so that its processes can be seen");
+}
+
+static void check_gate(const struct member *m)
+{
+    const struct unit_info *u = m->unit;
+    const struct shape_facts *f = m->facts;
+
+    if (f->overridden)
+        report(m, strcmp(f->overridden, "ConditionPathExists") == 0 ? REFUSED : RISK,
+               "has the drop-in %s, which overrides our %s=: the unit could start without the lease\n"
+               "save that file without this setting as /etc/systemd/system/%s.d/%s, and run systemctl "
+               "daemon-reload",
+               f->overriding_path, f->overridden, u->id, basename(f->overriding_path));
+    else if (unit_name_is(u->id, "service") && drop_in_state(u) != DROP_IN_NONE && !drop_in_has_credential(u))
+        report(m, RISK,
+               "has lost our LoadCredential=: a pending start could survive a fence\n"
+               "use systemd 247 or later, and find the setting with systemctl cat %s",
+               u->id);
+}
+
+static void check_member(const struct member *m)
+{
+    if (!check_identity(m))
+        return;
+    check_relatives(m);
+    if (m->role == UNIT_JOB)
+        check_job(m);
+    if (unit_name_is(m->unit->id, "service"))
+        check_processes(m);
+    if (m->role == UNIT_SLICE)
+        report(m, RISK,
+               "has no gate: a container that its engine is just starting can appear after a fence\n"
+               "run the work directly in a service");
+    else
+        check_gate(m);
+    if (m->unit->accept)
+        report(m, RISK,
+               "starts a service for each connection (Accept=yes), and these are not stopped\n"
+               "use Accept=no with one service");
+    if (unit_name_is(m->unit->id, "path"))
+        report(m, RISK,
+               "watches this host's files, so each new leader may run the same job again\n"
+               "use a timer or a daemon");
+}
+
+void shape_check(const struct shape *s, struct shape_problems *ret)
+{
+    const struct member first = {.unit = &s->set->units[0], .problems = ret};
+    bool works = false;
+
+    ret->count = 0;
+    for (size_t i = 0; i < s->set->count; i++) {
+        const struct unit_info *u = &s->set->units[i];
+
+        check_member(&(struct member){s, u, &s->facts[i], unit_set_role(s->set, u), ret});
+        works = works || !unit_name_is(u->id, "target slice") || !unit_info_loaded(u);
+    }
+    if (!works && (ret->count == 0 || ret->list[0].acceptable))
+        report(&first, REFUSED, "runs nothing by itself\nname the services that do the work, too");
+    if (s->no_cgroups)
+        report(&first, REFUSED,
+               "cannot be fenced: systemd does not use cgroup v2 here\n"
+               "boot with systemd.unified_cgroup_hierarchy=1, or use controller_command");
+    if (s->run_dir_on_disk)
+        report(
+            &first, RISK,
+            "could start without the lease after a power cut: run_dir, which holds its gate, is on a disk\n"
+            "set run_dir to a directory in /run");
+}

@@ -1,0 +1,40 @@
+#pragma once
+/* Can we prove the stop of this set of units? `enable` and `check` apply the same rules. Pure. */
+#include "systemd/unit_set.h"
+
+#define SHAPE_PROBLEMS_MAX 16
+#define SHAPE_TEXT_SIZE    700
+
+/* What systemd's properties do not say about a member (inspect.h). */
+struct shape_facts {
+    bool populated;         /* its cgroup has a process */
+    bool main_elsewhere;    /* its main process is in another cgroup */
+    bool holds_database;    /* the database server runs in its cgroup */
+    bool opens_session;     /* command_line.h */
+    const char *client;     /* command_line.h */
+    const char *overridden; /* drop_in_overridden() */
+    char overriding_path[256];
+};
+
+struct shape {
+    const struct unit_set *set;
+    const char *excluded; /* a list */
+    const char *named;    /* the list of --unit on the first host; NULL: the configuration has the set */
+    bool no_cgroups, run_dir_on_disk;
+    struct shape_facts facts[UNIT_SET_MAX];
+};
+
+struct shape_problem {
+    bool acceptable; /* with controller_accept_risk */
+    char unit[UNIT_NAME_SIZE];
+    char reason[SHAPE_TEXT_SIZE]; /* follows the unit's name */
+    char recipe[SHAPE_TEXT_SIZE];
+};
+
+/* If there are too many, acceptable ones are left out first. */
+struct shape_problems {
+    size_t count;
+    struct shape_problem list[SHAPE_PROBLEMS_MAX];
+};
+
+void shape_check(const struct shape *shape, struct shape_problems *ret);

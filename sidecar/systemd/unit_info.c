@@ -1,0 +1,267 @@
+#include "systemd/unit_info.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+#include <systemd/sd-bus.h>
+
+#include "util/cleanup.h"
+#include "util/words.h"
+
+#define FIELD(name) offsetof(struct unit_info, name)
+#define COUNT(a)    (sizeof(a) / sizeof((a)[0]))
+
+struct property {
+    const char *name;
+    size_t field;
+};
+
+static const struct property texts[] = {
+    {"Id", FIELD(id)},
+    {"Names", FIELD(names)},
+    {"LoadState", FIELD(load_state)},
+    {"ActiveState", FIELD(active_state)},
+    {"SubState", FIELD(sub_state)},
+    {"Result", FIELD(result)},
+    {"UnitFileState", FIELD(unit_file_state)},
+    {"Type", FIELD(type)},
+    {"KillMode", FIELD(kill_mode)},
+    {"Restart", FIELD(restart)},
+    {"PAMName", FIELD(pam_name)},
+    {"Slice", FIELD(slice)},
+    {"ControlGroup", FIELD(control_group)},
+    {"Triggers", FIELD(triggers)},
+    {"TriggeredBy", FIELD(triggered_by)},
+    {"ConsistsOf", FIELD(consists_of)},
+    {"BoundBy", FIELD(bound_by)},
+    {"PartOf", FIELD(part_of)},
+    {"BindsTo", FIELD(binds_to)},
+    {"Wants", FIELD(wants)},
+    {"Upholds", FIELD(upholds)},
+    {"Requires", FIELD(requires_)},
+    {"RequiredBy", FIELD(required_by)},
+    {"After", FIELD(after)},
+    {"Before", FIELD(before)},
+    {"ExecStart", FIELD(exec_start)},
+    {"ExecStartPost", FIELD(exec_start_post)},
+    {"ExecStop", FIELD(exec_stop)},
+    {"Conditions", FIELD(conditions)},
+    {"LoadCredential", FIELD(load_credential)},
+    {"DropInPaths", FIELD(drop_in_paths)},
+    {"TimersCalendar", FIELD(timers_calendar)},
+};
+
+static const struct property numbers[] = {
+    {"RemainAfterExit", FIELD(remain_after_exit)},
+    {"Accept", FIELD(accept)},
+    {"Persistent", FIELD(persistent)},
+    {"Transient", FIELD(transient)},
+    {"StopWhenUnneeded", FIELD(stop_when_unneeded)},
+    {"NeedDaemonReload", FIELD(need_daemon_reload)},
+    {"Job", FIELD(job)},
+    {"MainPID", FIELD(main_pid)},
+    {"ExecMainPID", FIELD(exec_main_pid)},
+    {"ExecMainCode", FIELD(exec_main_code)},
+    {"ExecMainStatus", FIELD(exec_main_status)},
+    {"ConditionResult", FIELD(condition_result)},
+    {"ConditionTimestamp", FIELD(condition_timestamp)},
+    {"ActiveExitTimestamp", FIELD(active_exit_timestamp)},
+};
+
+bool unit_name_is(const char *name, const char *types)
+{
+    const char *dot = strrchr(name, '.');
+
+    return dot && words_contain(types, dot + 1);
+}
+
+bool unit_name_complete(const char *given, char ret[UNIT_NAME_SIZE])
+{
+    bool typed =
+        unit_name_is(given, "service socket target device mount automount swap timer path slice scope");
+
+    if (snprintf(ret, UNIT_NAME_SIZE, "%s%s", given, typed ? "" : ".service") >= UNIT_NAME_SIZE)
+        return false;
+    for (const char *c = ret; *c; c++)
+        if (!isalnum((unsigned char)*c) && !strchr(":-_.\\@", *c))
+            return false;
+    return strrchr(ret, '.') != ret && ret[0] != '@' && !strstr(ret, "@.");
+}
+
+static void set_text(struct unit_info *u, const struct property *p, const char *text)
+{
+    memcpy((char *)u + p->field, &text, sizeof text);
+}
+
+void unit_info_init(struct unit_info *u, const char *id)
+{
+    *u = (struct unit_info){0};
+    for (size_t i = 0; i < COUNT(texts); i++)
+        set_text(u, &texts[i], "");
+    u->id = u->names = id;
+}
+
+void unit_info_free(struct unit_info *u)
+{
+    free(u->texts);
+    u->texts = NULL;
+}
+
+/* Reads a value of any type: its strings go to @out as words, and its last number to @ret_number. */
+static int flatten(sd_bus_message *m, FILE *out, uint64_t *ret_number)
+{
+    const char *separator = "", *contents;
+    int depth = 0, r;
+    char type;
+
+    do {
+        union {
+            const char *text;
+            uint32_t u32;
+            uint64_t u64;
+        } value = {.u64 = 0};
+
+        r = sd_bus_message_peek_type(m, &type, &contents);
+        if (r == 0) {
+            r = sd_bus_message_exit_container(m);
+            separator = "\n";
+            depth--;
+        } else if (r > 0 && strchr("avre", type)) {
+            r = sd_bus_message_enter_container(m, type, contents);
+            depth++;
+        } else if (r > 0 && (r = sd_bus_message_read_basic(m, type, &value)) > 0 && type == 's') {
+            fprintf(out, "%s%s", separator, value.text);
+            separator = " ";
+        } else if (r > 0 && strchr("biut", type)) {
+            *ret_number = type == 't' ? value.u64 : value.u32;
+        }
+    } while (r >= 0 && depth > 0);
+    putc('\0', out);
+    return r;
+}
+
+/* @offsets: where each of texts[] begins in @out. */
+static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct unit_info *u)
+{
+    const char *name;
+    uint64_t number = 0;
+    int r = sd_bus_message_read(m, "s", &name);
+
+    if (r < 0)
+        return r;
+    for (size_t i = 0; i < COUNT(texts); i++)
+        if (strcmp(name, texts[i].name) == 0) {
+            offsets[i] = ftell(out);
+            return flatten(m, out, &number);
+        }
+    for (size_t i = 0; i < COUNT(numbers); i++)
+        if (strcmp(name, numbers[i].name) == 0) {
+            r = flatten(m, out, &number);
+            memcpy((char *)u + numbers[i].field, &number, sizeof number);
+            return r;
+        }
+    return sd_bus_message_skip(m, "v");
+}
+
+static int read_properties(sd_bus_message *m, struct unit_info *u)
+{
+    long offsets[COUNT(texts)] = {0};
+    size_t size;
+    FILE *out = open_memstream(&u->texts, &size);
+
+    if (!out)
+        return -ENOMEM;
+    putc('\0', out); /* for the missing ones */
+    int r = sd_bus_message_enter_container(m, 'a', "{sv}");
+
+    while (r >= 0 && (r = sd_bus_message_enter_container(m, 'e', "sv")) > 0) {
+        r = read_property(m, out, offsets, u);
+        if (r >= 0)
+            r = sd_bus_message_exit_container(m);
+    }
+    if (fclose(out) != 0)
+        return -ENOMEM;
+    for (size_t i = 0; i < COUNT(texts); i++)
+        set_text(u, &texts[i], u->texts + offsets[i]);
+    return r;
+}
+
+int unit_info_read(struct manager *m, const char *name, struct unit_info *u)
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+    struct unit_info fresh = {0};
+    int r = manager_properties(m, name, &reply);
+
+    if (r < 0)
+        return r;
+    r = read_properties(reply, &fresh);
+    if (r < 0) {
+        snprintf(m->error, sizeof m->error, "its answer cannot be read: %s", strerror(-r));
+        unit_info_free(&fresh);
+        return r;
+    }
+    unit_info_free(u);
+    *u = fresh;
+    return 0;
+}
+
+bool unit_info_loaded(const struct unit_info *u)
+{
+    return strcmp(u->load_state, "loaded") == 0;
+}
+
+bool unit_info_active(const struct unit_info *u)
+{
+    return words_contain("active reloading refreshing", u->active_state);
+}
+
+bool unit_info_inactive(const struct unit_info *u)
+{
+    return words_contain("inactive failed", u->active_state);
+}
+
+/* systemd puts "_" before a name that the kernel might use for a file. @length: of the name's stem. */
+static void append_cgroup(char path[CGROUP_PATH_MAX], const char *name, size_t length, const char *suffix)
+{
+    static const char controllers[] =
+        "cgroup cpu cpuacct cpuset io blkio memory devices pids bpf-firewall "
+        "bpf-devices bpf-foreign bpf-socket-bind bpf-restrict-network-interfaces";
+    char stem[UNIT_NAME_SIZE];
+    size_t used = strlen(path);
+
+    snprintf(stem, sizeof stem, "%.*s", (int)length, name);
+    bool reserved =
+        strchr("_.", stem[0]) || strncmp(stem, "cgroup.", 7) == 0 || words_contain(controllers, stem);
+
+    snprintf(path + used, CGROUP_PATH_MAX - used, "/%s%s%s", reserved ? "_" : "", stem, suffix);
+}
+
+int unit_info_cgroup(const struct unit_info *u, char ret[CGROUP_PATH_MAX])
+{
+    char mount[CGROUP_PATH_MAX];
+
+    ret[0] = '\0';
+    if (!unit_name_is(u->id, "service socket slice scope"))
+        return 0;
+    int r = u->control_group[0] ? cgroup_mount(mount) : cgroup_of(1, ret);
+
+    if (r < 0)
+        return r;
+    if (u->control_group[0]) {
+        snprintf(ret, CGROUP_PATH_MAX, "%s%s", mount, u->control_group);
+        return 0;
+    }
+    const char *slice = u->slice[0] ? u->slice : "system.slice", *type = strrchr(u->id, '.');
+    char *init = strrchr(ret, '/');
+
+    if (!init || strcmp(init, "/init.scope") != 0)
+        return -ENOMEDIUM; /* systemd does not use this hierarchy */
+    *init = '\0';
+    /* a-b.slice is in a.slice, and -.slice is the root. */
+    for (const char *c = slice; *c && slice[0] != '-'; c++)
+        if (*c == '-' || strcmp(c, ".slice") == 0)
+            append_cgroup(ret, slice, (size_t)(c - slice), ".slice");
+    append_cgroup(ret, u->id, (size_t)(type - u->id), type);
+    return 0;
+}

@@ -1,0 +1,47 @@
+#pragma once
+/* What systemd says about one unit: its effective settings and its state. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proc/cgroup.h"
+#include "systemd/manager.h"
+
+#define UNIT_NAME_SIZE 256
+
+/*
+ * The fields are named after systemd's properties. Texts are never NULL, and are empty if the unit's type has
+ * no such property. A list has its words (util/words.h), with one line for each command or condition.
+ */
+struct unit_info {
+    const char *id, *names, *load_state, *active_state, *sub_state, *result, *unit_file_state;
+    const char *type, *kill_mode, *restart, *pam_name, *slice, *control_group;
+    const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to;
+    const char *wants, *upholds, *requires_, *required_by, *after, *before;
+    const char *exec_start, *exec_start_post, *exec_stop;
+    const char *conditions, *load_credential, *drop_in_paths, *timers_calendar;
+    uint64_t remain_after_exit, accept, persistent, transient, stop_when_unneeded, need_daemon_reload;
+    uint64_t job, main_pid, exec_main_pid, exec_main_code, exec_main_status;
+    uint64_t condition_result, condition_timestamp, active_exit_timestamp;
+
+    char *texts; /* the memory of the texts */
+};
+
+/* Completes a name as systemctl does: "php8.2-fpm" is php8.2-fpm.service. False: it is no unit's name. */
+bool unit_name_complete(const char *given, char ret[UNIT_NAME_SIZE]);
+
+/* Is the unit's type one of the words in @types, like "timer socket"? */
+bool unit_name_is(const char *name, const char *types);
+
+/* A unit about which nothing is known. @id must outlive it. */
+void unit_info_init(struct unit_info *unit, const char *id);
+
+/* Replaces @unit, which must be zero or filled in. 0, or a negative errno and @unit is unchanged. */
+int unit_info_read(struct manager *manager, const char *name, struct unit_info *unit);
+void unit_info_free(struct unit_info *unit);
+
+bool unit_info_loaded(const struct unit_info *unit);
+bool unit_info_active(const struct unit_info *unit);   /* also while it reloads */
+bool unit_info_inactive(const struct unit_info *unit); /* also if it has failed */
+
+/* The directory in which it runs or will run; empty if its type has none. 0 or a negative errno. */
+int unit_info_cgroup(const struct unit_info *unit, char ret[CGROUP_PATH_MAX]);

@@ -1,0 +1,185 @@
+#include "systemd/unit_set.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "util/words.h"
+
+void unit_set_free(struct unit_set *set)
+{
+    while (set->count > 0)
+        unit_info_free(&set->units[--set->count]);
+}
+
+static int add_units(struct unit_set *set, struct manager *m, const char *names)
+{
+    char name[UNIT_NAME_SIZE];
+
+    WORDS_FOREACH (given, names) {
+        if (!unit_name_complete(given.word, name)) {
+            snprintf(m->error, sizeof m->error, "\"%s\" is not a valid unit name", given.word);
+            return -EINVAL;
+        }
+        if (set->count == UNIT_SET_MAX) {
+            snprintf(m->error, sizeof m->error, "a controller can have %d units at most", UNIT_SET_MAX);
+            return -E2BIG;
+        }
+        struct unit_info *u = &set->units[set->count];
+        int r = unit_info_read(m, name, u);
+
+        if (r < 0)
+            return r;
+        if (unit_set_find(set, u->id))
+            unit_info_free(u);
+        else
+            set->count++;
+    }
+    return 0;
+}
+
+int unit_set_read(struct unit_set *set, struct manager *m, const char *names)
+{
+    unit_set_free(set);
+    if (words_count(names) > 0)
+        return add_units(set, m, names);
+    snprintf(m->error, sizeof m->error, "no unit is named");
+    return -EINVAL;
+}
+
+void unit_set_assume(struct unit_set *set, const char *names)
+{
+    char name[UNIT_NAME_SIZE], *id;
+
+    unit_set_free(set);
+    WORDS_FOREACH (given, names)
+        if (set->count < UNIT_SET_MAX && unit_name_complete(given.word, name) && (id = strdup(name))) {
+            unit_info_init(&set->units[set->count], id);
+            set->units[set->count++].texts = id;
+        }
+}
+
+int unit_set_expand(struct unit_set *set, struct manager *m, const char *excluded)
+{
+    char missing[UNIT_SET_NAMES_SIZE];
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < set->count; i++) {
+        unit_set_missing(set, &set->units[i], excluded, missing);
+        r = add_units(set, m, missing);
+    }
+    return r;
+}
+
+const struct unit_info *unit_set_find(const struct unit_set *set, const char *names)
+{
+    WORDS_FOREACH (name, names)
+        UNIT_SET_FOREACH (u, set)
+            if (words_contain(u->names, name.word))
+                return u;
+    return NULL;
+}
+
+bool unit_names_contain(const char *names, const char *unit)
+{
+    char name[UNIT_NAME_SIZE];
+
+    WORDS_FOREACH (given, names)
+        if (unit_name_complete(given.word, name) && strcmp(name, unit) == 0)
+            return true;
+    return false;
+}
+
+void unit_set_missing(const struct unit_set *set, const struct unit_info *u, const char *excluded,
+                      char ret[UNIT_SET_NAMES_SIZE])
+{
+    const char *const relatives[] = {u->triggered_by, u->consists_of, u->bound_by};
+
+    ret[0] = '\0';
+    /* What a member triggers does its work, and cannot be excluded. Connections have no lasting name. */
+    WORDS_FOREACH (name, u->accept ? "" : u->triggers)
+        if (!unit_set_find(set, name.word))
+            words_add(ret, UNIT_SET_NAMES_SIZE, name.word);
+    for (size_t i = 0; i < sizeof relatives / sizeof relatives[0]; i++)
+        WORDS_FOREACH (name, relatives[i])
+            if (!unit_set_find(set, name.word) && !unit_names_contain(excluded, name.word))
+                words_add(ret, UNIT_SET_NAMES_SIZE, name.word);
+}
+
+bool unit_set_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE])
+{
+    ret[0] = '\0';
+    UNIT_SET_FOREACH (u, set)
+        if (!words_add(ret, UNIT_SET_NAMES_SIZE, u->id))
+            return false;
+    return true;
+}
+
+/* Asks the trigger: TriggeredBy= lacks the units that systemd has not loaded. */
+const struct unit_info *unit_set_trigger(const struct unit_set *set, const struct unit_info *member,
+                                         const char *types)
+{
+    UNIT_SET_FOREACH (u, set)
+        if (unit_name_is(u->id, types) && words_contain(u->triggers, member->id))
+            return u;
+    return NULL;
+}
+
+/* Like Debian's postgresql.service: it runs true(1), and its parts do the work. */
+static bool only_groups(const struct unit_set *set, const struct unit_info *service)
+{
+    WORDS_FOREACH (argument, service->exec_start)
+        if (strcmp(basename(argument.word), "true") != 0)
+            return false;
+    UNIT_SET_FOREACH (u, set)
+        if (words_contain(u->part_of, service->id) || words_contain(u->binds_to, service->id))
+            return service->remain_after_exit;
+    return false;
+}
+
+enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *u)
+{
+    if (unit_name_is(u->id, "timer socket path"))
+        return UNIT_TRIGGER;
+    if (unit_name_is(u->id, "slice"))
+        return UNIT_SLICE;
+    if (unit_set_trigger(set, u, "timer path") || (strcmp(u->type, "oneshot") == 0 && !u->remain_after_exit))
+        return UNIT_JOB;
+    if (!unit_name_is(u->id, "service") || only_groups(set, u))
+        return UNIT_GROUP;
+    if (unit_set_trigger(set, u, "socket") || unit_set_find(set, u->part_of) ||
+        unit_set_find(set, u->binds_to))
+        return UNIT_WORKER;
+    return UNIT_DAEMON;
+}
+
+bool unit_set_has_role(const struct unit_set *set, enum unit_role role)
+{
+    UNIT_SET_FOREACH (u, set)
+        if (unit_set_role(set, u) == role)
+            return true;
+    return false;
+}
+
+/* Must @u wait for one of the members from index @first on? */
+static bool waits(const struct unit_set *set, const struct unit_info *u, size_t first)
+{
+    for (size_t i = first; i < set->count; i++)
+        if (words_contain(u->after, set->units[i].id) || words_contain(set->units[i].before, u->id))
+            return true;
+    return false;
+}
+
+void unit_set_sort(struct unit_set *set)
+{
+    for (size_t first = 0; first < set->count; first++) {
+        size_t next = first;
+
+        while (next + 1 < set->count && waits(set, &set->units[next], first))
+            next++;
+        struct unit_info u = set->units[next];
+
+        memmove(&set->units[first + 1], &set->units[first], (next - first) * sizeof u);
+        set->units[first] = u;
+    }
+}

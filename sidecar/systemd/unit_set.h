@@ -1,0 +1,65 @@
+#pragma once
+/* The units that make up a controller, and the role of each. */
+#include <stddef.h>
+
+#include "systemd/unit_info.h"
+
+#define UNIT_SET_MAX        64
+#define UNIT_SET_NAMES_SIZE 4096
+
+enum unit_role {
+    UNIT_DAEMON,  /* starts once in an epoch; its end is the controller's end */
+    UNIT_WORKER,  /* a part of another member, or a socket's service: may exit and start again */
+    UNIT_JOB,     /* runs now and then, and ends by itself */
+    UNIT_TRIGGER, /* a timer, socket or path */
+    UNIT_GROUP,   /* a target, or a service that only stands for its parts */
+    UNIT_SLICE,
+};
+
+/* Begins as zero. */
+struct unit_set {
+    size_t count;
+    struct unit_info units[UNIT_SET_MAX];
+};
+
+// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @u
+#define UNIT_SET_FOREACH(u, set)                                                                             \
+    for (const struct unit_info *u = (set)->units; u < (set)->units + (set)->count; u++)
+
+/* These return 0, or a negative errno with the reason in @manager. */
+
+/* Replaces the set by the units in the list @names. */
+int unit_set_read(struct unit_set *set, struct manager *manager, const char *names);
+
+/* Adds the units that belong to the members, except those in the list @excluded. */
+int unit_set_expand(struct unit_set *set, struct manager *manager, const char *excluded);
+
+/* Replaces the set by units of which only the names are known. */
+void unit_set_assume(struct unit_set *set, const char *names);
+
+void unit_set_free(struct unit_set *set);
+
+/* The rest is pure. */
+
+/* The first member that the list @names has, also by an alias; NULL: none. */
+const struct unit_info *unit_set_find(const struct unit_set *set, const char *names);
+
+/* Writes the list of the units that belong to @member, but are neither members nor excluded. */
+void unit_set_missing(const struct unit_set *set, const struct unit_info *member, const char *excluded,
+                      char ret[UNIT_SET_NAMES_SIZE]);
+
+/* Does the list @names, which may lack suffixes, have @unit? */
+bool unit_names_contain(const char *names, const char *unit);
+
+/* Writes the list of the members. False: it does not fit. */
+bool unit_set_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE]);
+
+enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *member);
+bool unit_set_has_role(const struct unit_set *set, enum unit_role role);
+
+/* The member of one of @types that triggers @member; NULL: none. */
+const struct unit_info *unit_set_trigger(const struct unit_set *set, const struct unit_info *member,
+                                         const char *types);
+
+/* Sorts by After=. systemd orders only the jobs that are queued together, and we queue one by one. */
+void unit_set_sort(struct unit_set *set);

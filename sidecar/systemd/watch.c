@@ -1,0 +1,169 @@
+#include "systemd/watch.h"
+
+#include <poll.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/syscall.h>
+
+#include "controller/unit.h"
+#include "proc/kill.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/words.h"
+
+#define TICK_MS       500
+#define ANSWER_NS     UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
+#define REFRESH_TICKS 120
+#define FOLLOW_TICKS  20
+#define GUESS_TICKS   6 /* main_process_guess() needs a daemon of some age */
+#define SESSIONS      "/run/systemd/sessions"
+
+struct watch {
+    const char *names, *run_dir;
+    int cancel_fd, sessions_fd;
+    struct manager manager;
+    struct unit_set set;
+    struct health *health;
+    bool current;              /* set and health are from the last attempt to read them */
+    bool daemon[UNIT_SET_MAX]; /* by the last answer of systemd */
+    unsigned follow_in;        /* ticks */
+    unsigned quiet;            /* ticks since the record changed */
+};
+
+static void watch_free(struct watch *w)
+{
+    closep(&w->sessions_fd);
+    manager_close(&w->manager);
+    unit_set_free(&w->set);
+}
+
+static bool cancelled(int cancel_fd, int wait_ms)
+{
+    return poll(&(struct pollfd){.fd = cancel_fd, .events = POLLIN}, 1, wait_ms) > 0;
+}
+
+static bool has_ended(const struct record_entry *e)
+{
+    return e->main != 0 ? !kill_alive(e->main) : e->kind == RECORD_DAEMON && !cgroup_populated(e->cgroup);
+}
+
+/* Far cheaper than health_read(). */
+static bool may_have_changed(struct watch *w, const struct unit_info *u, const struct record_entry *e)
+{
+    char state[MANAGER_STATE_SIZE];
+
+    if (has_ended(e))
+        return true;
+    if (e->main != 0)
+        return false;
+    if (e->kind == RECORD_DAEMON && strcmp(u->active_state, "active") == 0)
+        return w->quiet < GUESS_TICKS;
+    if (e->cgroup[0] && cgroup_populated(e->cgroup) && w->quiet < GUESS_TICKS)
+        return true;
+    if (unit_set_role(&w->set, u) == UNIT_JOB)
+        return false;
+    return u->job != 0 || manager_active_state(&w->manager, u->id, state) < 0 ||
+           strcmp(state, u->active_state) != 0;
+}
+
+/* For the time in which systemd does not answer. */
+static bool daemon_has_ended(struct watch *w)
+{
+    struct health *h = w->health;
+
+    for (size_t i = 0; i < h->count; i++)
+        if (w->daemon[i] && has_ended(&h->entries[i])) {
+            h->stopped_cleanly = false;
+            snprintf(h->text, sizeof h->text, "%s: its main process has ended", h->entries[i].name);
+            return true;
+        }
+    return false;
+}
+
+static bool is_dead(struct watch *w)
+{
+    bool stale = !w->current || ++w->quiet % REFRESH_TICKS == 0;
+
+    w->manager.deadline_ns = clocks_boot_ns() + ANSWER_NS + words_count(w->names) * ANSWER_NS / 10;
+    for (size_t i = 0; !stale && i < w->set.count; i++)
+        stale = may_have_changed(w, &w->set.units[i], &w->health->entries[i]);
+    if (!stale)
+        return false;
+    w->current = health_read(&w->manager, w->names, w->run_dir, &w->set, w->health) == 0;
+    if (!w->current)
+        return daemon_has_ended(w);
+    if (w->health->state != HEALTH_RUNNING)
+        return true;
+    for (size_t i = 0; i < w->set.count; i++)
+        w->daemon[i] = unit_set_role(&w->set, &w->set.units[i]) == UNIT_DAEMON;
+    if (w->health->changed && !cancelled(w->cancel_fd, 0) && health_save(w->health, w->run_dir) == 0)
+        w->quiet = 0;
+    return false;
+}
+
+static void await_event(const struct watch *w)
+{
+    struct pollfd fds[UNIT_SET_MAX + 2] = {{.fd = w->cancel_fd, .events = POLLIN},
+                                           {.fd = w->sessions_fd, .events = POLLIN}};
+    nfds_t count = 2;
+
+    for (size_t i = 0; i < w->health->count; i++)
+        if (kill_alive(w->health->entries[i].main))
+            fds[count++] =
+                (struct pollfd){.fd = (int)syscall(SYS_pidfd_open, kill_pid(w->health->entries[i].main), 0),
+                                .events = POLLIN};
+    poll(fds, count, TICK_MS);
+    while (count > 2)
+        closep(&fds[--count].fd);
+}
+
+/* logind writes there when su opens a session. That su may be gone a moment later, and its daemon with it. */
+static void follow(struct watch *w)
+{
+    char events[4096];
+    bool session = read(w->sessions_fd, events, sizeof events) > 0;
+
+    if (!session && w->follow_in-- > 0)
+        return;
+    inotify_add_watch(w->sessions_fd, SESSIONS, IN_MOVED_TO);
+    unit_follow(w->run_dir);
+    w->follow_in = session ? 0 : FOLLOW_TICKS;
+}
+
+static enum watch_result watch_old_record(const char *run_dir, int cancel_fd)
+{
+    if (unit_probe_processes(run_dir) != CONTROLLER_RUNNING) /* other hooks, or a unit without a process */
+        return WATCH_CANCELLED;
+    while (!cancelled(cancel_fd, TICK_MS))
+        if (unit_probe_processes(run_dir) == CONTROLLER_STOPPED)
+            return WATCH_EMPTY;
+    return WATCH_CANCELLED;
+}
+
+static bool has_record(const char *run_dir)
+{
+    _cleanup_(fclosep) FILE *record = NULL;
+
+    return record_open(run_dir, UNIT_RECORD, &record) == 0;
+}
+
+enum watch_result watch_units(const char *names, const char *run_dir, int cancel_fd, struct health *ret)
+{
+    if (!has_record(run_dir))
+        return watch_old_record(run_dir, cancel_fd);
+    _cleanup_(watch_free) struct watch w = {.names = names,
+                                            .run_dir = run_dir,
+                                            .cancel_fd = cancel_fd,
+                                            .sessions_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC),
+                                            .health = ret};
+
+    ret->count = 0;
+    while (!cancelled(cancel_fd, 0)) {
+        follow(&w);
+        if (is_dead(&w))
+            return WATCH_DEAD;
+        manager_close(&w.manager);
+        await_event(&w);
+    }
+    return WATCH_CANCELLED;
+}

@@ -1,0 +1,60 @@
+#include "util/words.h"
+
+#include <stdio.h>
+#include <string.h>
+
+bool words_next(struct words_cursor *c)
+{
+    const char *begin = c->rest + strspn(c->rest, " \n");
+    size_t length = strcspn(begin, " \n");
+
+    snprintf(c->word, sizeof c->word, "%.*s", (int)length, begin);
+    c->rest = begin + length;
+    return length > 0;
+}
+
+bool words_contain(const char *list, const char *word)
+{
+    WORDS_FOREACH (c, list)
+        if (strcmp(c.word, word) == 0)
+            return true;
+    return false;
+}
+
+size_t words_count(const char *list)
+{
+    size_t count = 0;
+
+    WORDS_FOREACH (c, list)
+        count++;
+    return count;
+}
+
+bool words_add(char *list, size_t size, const char *word)
+{
+    size_t used = strlen(list);
+
+    if (words_contain(list, word))
+        return true;
+    if (used + (used > 0) + strlen(word) >= size)
+        return false;
+    snprintf(list + used, size - used, "%s%s", used > 0 ? " " : "", word);
+    return true;
+}
+
+const char *words_quote(const char *list, char *buf, size_t size)
+{
+    bool several = words_count(list) > 1;
+    size_t used = (size_t)snprintf(buf, size, several ? "(\"" : "\"");
+
+    for (; *list && used + sizeof "\", \"\")" < size; list++) {
+        if (*list == '"' || *list == '\\')
+            buf[used++] = '\\';
+        if (*list == ' ' && several)
+            used += (size_t)snprintf(buf + used, size - used, "\", \"");
+        else
+            buf[used++] = *list;
+    }
+    snprintf(buf + used, size - used, several ? "\")" : "\"");
+    return buf;
+}
