@@ -22,6 +22,10 @@ test('hook_process', executable('test_hook_process', 'test_hook_process.c', depe
 test('shipped', executable('test_shipped', 'test_shipped.c', dependencies: [hook_dep, dep_cmocka]),
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'LIBEXEC': build_libexecdir,
   'HOOKS': meson.project_source_root() / 'hooks'}, depends: [exe_launch, exe_process])
+test('units', executable('test_units',
+  files('units/fixture.c', 'units/driver.c', 'units/health.c', 'units/shape.c'),
+  dependencies: [units_dep, dep_cmocka]), suite: 'unit', depends: exe_unit, timeout: 90,
+  env: {'HOOK': meson.project_source_root() / 'hooks/systemd', 'GALERA_LEASE_LIBEXECDIR': build_libexecdir})
 test('state', executable('test_state', files('state/main.c', 'state/kit.c', 'state/text.c', 'state/disk.c', 'state/saver.c', 'state/machine.c'),
   dependencies: [state_dep, dep_cmocka], link_args: ['-Wl,--wrap=fsync', '-Wl,--wrap=rename']), suite: 'unit')
 test('trace_file', executable('test_trace_file', files('trace_file/main.c', 'trace_file/kit.c', 'trace_file/ring.c', 'trace_file/writer.c', 'trace_file/replay.c'),

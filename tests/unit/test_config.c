@@ -331,6 +331,31 @@ static void test_unit_needs_no_hooks(void **state)
     assert_non_null(strstr(errors.list[0], "promote: is missing"));
 }
 
+static void test_unit_list(void **state)
+{
+    static const struct {
+        const char *value, *error;
+    } rows[] = {{"(\"a.timer\", \"app2.1\")"},
+                {"(\"a\", \"a.service\")", "is given twice"},
+                {"(\"a b\")", "is not a valid unit name"},
+                {"(1)", "is not a string"},
+                {"1", "or a list"}};
+    char text[512];
+    (void)state;
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        snprintf(
+            text, sizeof text,
+            "name = \"a\"; endpoints = (\"unix:/s\"); user = \"u\"; member = \"m\"; controller_unit = %s;\n",
+            rows[i].value);
+        assert_int_equal(load(text, NULL), rows[i].error != NULL);
+        if (rows[i].error)
+            assert_non_null(strstr(errors.list[0], rows[i].error));
+        else
+            assert_string_equal(config.controller_unit, "a.timer app2.1.service");
+    }
+}
+
 /* Commented-out lines show the defaults: enabling all of them gives the same configuration. */
 static void test_sample_shows_the_defaults(void **state)
 {
@@ -433,6 +458,7 @@ int main(void)
         cmocka_unit_test(test_too_long),
         cmocka_unit_test(test_hooks_and_password),
         cmocka_unit_test(test_unit_needs_no_hooks),
+        cmocka_unit_test(test_unit_list),
         cmocka_unit_test(test_sample_has_every_option),
         cmocka_unit_test(test_sample_shows_the_defaults),
     };

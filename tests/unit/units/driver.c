@@ -1,0 +1,185 @@
+/* Gate, probe and kill, without systemd. $HOOK is hooks/systemd. */
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+
+#include "controller/unit.h"
+#include "fixture.h"
+#include "proc/kill.h"
+#include "systemd/health.h"
+
+#define LEAVE "echo 0 >$CGROUPS/session-1.scope/cgroup.procs; "
+
+static void record(enum record_kind kind_of_b, uint64_t main_of_b)
+{
+    struct record_entry entries[] = {
+        {RECORD_PASSIVE, "a.timer"}, {RECORD_PASSIVE, "a.service"}, {kind_of_b, "b.service", main_of_b}};
+
+    cgroup_path("session-1.scope");
+    strcpy(entries[1].cgroup, cgroup_path("a.service"));
+    strcpy(entries[2].cgroup, cgroup_path("b.service"));
+    assert_int_equal(record_write(run_dir, UNIT_RECORD, entries, 3), 0);
+}
+
+static void kill_until_stopped(void)
+{
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_RUNNING);
+    for (int ms = 0; ms < 2000 && unit_probe(run_dir) != CONTROLLER_STOPPED; ms++) {
+        unit_kill(run_dir);
+        poll(NULL, 0, 1);
+    }
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
+}
+
+static void test_every_member_is_killed(void **state)
+{
+    (void)state;
+    uint64_t a = spawn("a.service", SLEEPER), b = spawn("b.service/nested", SLEEPER),
+             other = spawn("c.service", SLEEPER);
+
+    record(RECORD_DAEMON, 0);
+    assert_true(unit_known_running(run_dir));
+    kill_until_stopped();
+    await_end(a);
+    await_end(b);
+    assert_true(kill_alive(other));
+    await_end(spawn("c.service", "rmdir $CGROUPS/b.service/nested; echo $$"));
+}
+
+static void test_open_gate_is_not_stopped(void **state)
+{
+    (void)state;
+    assert_false(unit_known_stopped(run_dir)); /* no record */
+    record(RECORD_PASSIVE, 0);
+    assert_int_equal(unit_gate_open(run_dir, 7), 0);
+    assert_false(unit_known_stopped(run_dir));
+    kill_until_stopped();
+    assert_true(unit_known_stopped(run_dir));
+}
+
+static void test_fenced_gate_cannot_be_resumed(void **state)
+{
+    (void)state;
+    assert_int_equal(unit_gate_open(run_dir, 7), 0);
+    unit_gate_suspend(run_dir);
+    assert_false(file_exists(UNIT_GATE));
+    unit_gate_resume(run_dir);
+    assert_true(file_exists(UNIT_GATE));
+    unit_gate_suspend(run_dir);
+    unit_kill(run_dir);
+    unit_gate_resume(run_dir);
+    assert_false(file_exists(UNIT_GATE));
+}
+
+static void test_child_in_another_cgroup_is_killed(void **state)
+{
+    (void)state;
+    record(RECORD_PASSIVE, 0);
+    uint64_t child = spawn("a.service", "sh -c '" LEAVE SLEEPER "' & wait");
+
+    kill_until_stopped();
+    await_end(child);
+}
+
+static void test_scope_is_followed_after_its_founder_ends(void **state)
+{
+    (void)state;
+    uint64_t founder = spawn("session-1.scope", SLEEPER);
+
+    record(RECORD_DAEMON, founder);
+    unit_follow(run_dir);
+    uint64_t daemon = spawn("session-1.scope", SLEEPER);
+
+    kill_exactly(founder, SIGKILL);
+    await_end(founder);
+    kill_until_stopped();
+    await_end(daemon);
+}
+
+static void test_administrators_session_is_spared(void **state)
+{
+    (void)state;
+    uint64_t shell = spawn("session-1.scope", "sleep 0.02; " SLEEPER),
+             main = spawn("session-1.scope", SLEEPER);
+
+    record(RECORD_DAEMON, main);
+    kill_until_stopped();
+    assert_false(kill_alive(main));
+    assert_true(kill_alive(shell));
+}
+
+static void test_unit_without_process_needs_its_stop_command(void **state)
+{
+    (void)state;
+    record(RECORD_EXTERNAL, 0);
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
+    uint64_t stop = spawn("b.service", "echo $$; until [ -e go ]; do sleep 0.01; done; : >done");
+
+    unit_kill(run_dir);
+    write_file("go", "");
+    await_end(stop);
+    assert_true(file_exists("done"));
+}
+
+static void test_damaged_record_is_unknown(void **state)
+{
+    (void)state;
+    record(RECORD_PASSIVE, 0);
+    await_end(spawn("c.service", "echo nonsense >>" UNIT_RECORD "; echo $$"));
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
+}
+
+/* The name is invalid, so no systemd is asked. */
+static bool hook_exits_with(const char *hook, int code)
+{
+    char script[512];
+
+    snprintf(script, sizeof script,
+             "rm -f code.*; GALERA_LEASE_HOOK=%s GALERA_LEASE_ROLE=fenced GALERA_LEASE_UNIT=a+ "
+             "GALERA_LEASE_RUNDIR=$PWD "
+             "GALERA_LEASE_BUDGET_MS=5000 \"$HOOK\" >output; : >code.$?; echo $$",
+             hook);
+    await_end(spawn("hook", script));
+    snprintf(script, sizeof script, "code.%d", code);
+    return file_exists(script);
+}
+
+static void test_hook_fences_by_the_old_record(void **state)
+{
+    (void)state;
+    uint64_t a =
+        spawn("a.service", "printf '%s\\n' $CGROUPS/a.service a+.service >" UNIT_OLD_RECORD "; " SLEEPER);
+
+    assert_true(hook_exits_with("check", 0));
+    assert_true(hook_exits_with("fence", 0));
+    await_end(a);
+    assert_true(hook_exits_with("check", 3));
+    write_file("unit.remains", "");
+    assert_true(hook_exits_with("check", 1));
+}
+
+static void test_record_of_another_unit_proves_nothing(void **state)
+{
+    (void)state;
+    assert_true(hook_exits_with("check", 1));
+    write_file(UNIT_OLD_RECORD, "/nowhere\nother.service\n");
+    assert_true(hook_exits_with("check", 1));
+}
+
+int driver_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_every_member_is_killed),
+        TEST(test_open_gate_is_not_stopped),
+        TEST(test_fenced_gate_cannot_be_resumed),
+        TEST(test_child_in_another_cgroup_is_killed),
+        TEST(test_scope_is_followed_after_its_founder_ends),
+        TEST(test_administrators_session_is_spared),
+        TEST(test_unit_without_process_needs_its_stop_command),
+        TEST(test_damaged_record_is_unknown),
+        TEST(test_hook_fences_by_the_old_record),
+        TEST(test_record_of_another_unit_proves_nothing),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,114 @@
+/* When a set counts as running, and what its record says. */
+#include <signal.h>
+#include <string.h>
+
+#include "controller/unit.h"
+#include "fixture.h"
+#include "proc/kill.h"
+#include "systemd/health.h"
+
+static struct health health;
+
+static enum health_state assess(void)
+{
+    assert_int_equal(health_assess(&set, run_dir, &health), 0);
+    assert_int_equal(health_save(&health, run_dir), 0);
+    return health.state;
+}
+
+static void crash(uint64_t process)
+{
+    kill_exactly(process, SIGKILL);
+    await_end(process);
+}
+
+static void test_children_do_not_hide_a_dead_daemon(void **state)
+{
+    (void)state;
+    struct unit_info *u = add_unit("cron.service");
+    uint64_t main = spawn(u->id, "sleep 600 & " SLEEPER);
+
+    u->main_pid = (uint64_t)kill_pid(main);
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    u->active_state = "deactivating"; /* an administrator's stop takes its time */
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    crash(main);
+    assert_false(unit_known_running(run_dir));
+    assert_int_equal(assess(), HEALTH_PENDING);
+    u->main_pid = 0;
+    u->active_state = "failed";
+    u->exec_main_code = CLD_KILLED;
+    u->exec_main_status = SIGKILL;
+    assert_int_equal(assess(), HEALTH_DEAD);
+    assert_string_equal(health.text, "cron.service: killed by signal 9");
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_RUNNING);
+}
+
+static void test_sysv_daemon_is_found_by_its_pid_file(void **state)
+{
+    (void)state;
+    add_unit("monit.service")->remain_after_exit = true;
+    uint64_t helper = spawn("monit.service", SLEEPER);
+    uint64_t main = spawn("monit.service", "echo $$ >monit.pid; sleep 600 & " SLEEPER);
+
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    crash(helper);
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    crash(main);
+    assert_int_equal(assess(), HEALTH_DEAD);
+}
+
+static void test_worker_may_exit_but_not_fail(void **state)
+{
+    (void)state;
+    struct unit_info *target = add_unit("a.target"), *worker = add_unit("w.service");
+
+    worker->part_of = target->id;
+    worker->active_state = "activating"; /* it waits for its Restart= */
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    worker->result = "exit-code";
+    assert_int_equal(assess(), HEALTH_DEAD);
+    worker->result = "success";
+    worker->active_state = "inactive";
+    assert_int_equal(assess(), HEALTH_DEAD);
+    add_unit("w.socket")->triggers = worker->id;
+    assert_int_equal(assess(), HEALTH_RUNNING);
+}
+
+static void test_timer_runs_while_it_waits(void **state)
+{
+    (void)state;
+    struct unit_info *timer = add_unit("a.timer");
+
+    timer->triggers = "a.service";
+    add_unit("a.service")->active_state = "failed";
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    timer->active_state = "inactive";
+    assert_int_equal(assess(), HEALTH_DEAD);
+}
+
+static void test_failed_stop_command_proves_nothing(void **state)
+{
+    (void)state;
+    struct unit_info *u = add_unit("stack.service");
+
+    u->remain_after_exit = true;
+    assert_int_equal(assess(), HEALTH_DEAD); /* the risk was not accepted */
+    u->active_state = "failed";
+    assess();
+    assert_int_equal(health.entries[0].kind, RECORD_EXTERNAL);
+    u->active_state = "inactive";
+    assess();
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
+}
+
+int health_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_children_do_not_hide_a_dead_daemon), TEST(test_sysv_daemon_is_found_by_its_pid_file),
+        TEST(test_worker_may_exit_but_not_fail),       TEST(test_timer_runs_while_it_waits),
+        TEST(test_failed_stop_command_proves_nothing),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,199 @@
+/* Which sets of units are accepted. */
+#include <stdio.h>
+#include <string.h>
+
+#include "fixture.h"
+#include "systemd/inspect.h"
+
+enum verdict { ACCEPTED, RISK, REFUSED };
+
+static struct shape_problems problems;
+
+static enum verdict verdict_with(const char *named, const char *excluded, const char *directory)
+{
+    struct shape shape = {.set = &set, .named = named, .excluded = excluded};
+    struct manager expired = {0};
+
+    inspect_shape(&shape, &expired, directory);
+    manager_close(&expired);
+    shape_check(&shape, &problems);
+    for (size_t i = 0; i < problems.count; i++) {
+        assert_true(problems.list[i].recipe[0]);
+        if (!problems.list[i].acceptable)
+            return REFUSED;
+    }
+    return problems.count > 0 ? RISK : ACCEPTED;
+}
+
+#define IN_MEMORY "/dev/shm/missing/directory"
+
+static enum verdict verdict(void)
+{
+    return verdict_with(NULL, "", IN_MEMORY);
+}
+
+static void test_names_are_completed_as_by_systemctl(void **state)
+{
+    static const char *const invalid[] = {"", "a/b", "a b", ".service", "a@", "a@.service", "a*"};
+    char name[UNIT_NAME_SIZE];
+
+    (void)state;
+    assert_true(unit_name_complete("php8.2-fpm", name));
+    assert_string_equal(name, "php8.2-fpm.service");
+    assert_true(unit_name_complete("a@b\\x2dc.timer", name));
+    assert_string_equal(name, "a@b\\x2dc.timer");
+    for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++)
+        assert_false(unit_name_complete(invalid[i], name));
+}
+
+static void test_commands_that_leave_the_cgroup_are_a_risk(void **state)
+{
+    static const struct {
+        const char *command;
+        enum verdict verdict;
+    } rows[] = {
+        {"/usr/bin/docker run --rm app", RISK},
+        {"/usr/bin/docker compose -f x up -d", RISK},
+        {"/bin/true\n/bin/sh -c cd /x;exec podman start -a app", RISK},
+        {"/usr/bin/systemd-run --wait app", RISK},
+        {"/bin/su - app -c app", RISK},
+        {"/sbin/runuser -l app -c app", RISK},
+        {"/sbin/runuser -u app app", ACCEPTED},
+        {"/usr/bin/podman run --cgroups=split app", ACCEPTED},
+        {"/usr/bin/runner run --executor docker", ACCEPTED},
+        {"/usr/bin/supervisord -n", ACCEPTED},
+    };
+    struct unit_info *u = add_unit("a.service");
+    char script[128];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        u->exec_start = rows[i].command;
+        if (verdict() != rows[i].verdict)
+            fail_msg("%s", rows[i].command);
+    }
+    snprintf(script, sizeof script, "%s/wrapper", run_dir);
+    u->exec_start = script;
+    write_file("wrapper", "#!/bin/sh\n# was: docker run app\nexec app\n");
+    assert_int_equal(verdict(), ACCEPTED);
+    write_file("wrapper", "#!/bin/sh\nexec \"$DOCKER\" \\\n  run app\n");
+    assert_int_equal(verdict(), RISK);
+    u->exec_start = "";
+}
+
+static void test_incomplete_set_is_refused(void **state)
+{
+    (void)state;
+    struct unit_info *target = add_unit("a.target");
+
+    assert_int_equal(verdict(), REFUSED);
+    struct unit_info *service = add_unit("a.service");
+
+    service->wants = "mariadb.service";
+    target->wants = "a.service network-online.target";
+    assert_int_equal(verdict(), ACCEPTED);
+    const char **const ties[] = {&target->requires_, &service->consists_of, &service->bound_by};
+
+    for (size_t i = 0; i < sizeof ties / sizeof ties[0]; i++) {
+        *ties[i] = "b.service";
+        assert_int_equal(verdict(), REFUSED);
+        assert_non_null(strstr(problems.list[0].reason, "b.service"));
+        assert_int_equal(verdict_with(NULL, "b", IN_MEMORY), ACCEPTED);
+        *ties[i] = "";
+    }
+    add_unit("b.timer")->triggers = "b.service";
+    assert_int_equal(verdict_with(NULL, "b", IN_MEMORY), REFUSED);
+}
+
+static void test_database_and_sidecar_are_refused(void **state)
+{
+    (void)state;
+    struct unit_info *u = add_unit("a.service");
+
+    u->names = "a.service mysql.service";
+    assert_int_equal(verdict(), REFUSED);
+    u->names = "mariadb-backup.service";
+    assert_int_equal(verdict(), ACCEPTED);
+    u->required_by = "galera-lease@a.service";
+    assert_int_equal(verdict(), REFUSED);
+    u->required_by = "";
+    u->exec_start = "/opt/bin/mariadbd mariadbd";
+    assert_int_equal(verdict(), REFUSED);
+}
+
+static void test_job_needs_its_timer(void **state)
+{
+    (void)state;
+    add_unit("a.service")->type = "oneshot";
+    assert_int_equal(verdict(), REFUSED);
+    struct unit_info *timer = add_unit("b.timer");
+
+    timer->triggers = "a.service";
+    assert_int_equal(verdict_with("b.timer", "", IN_MEMORY), ACCEPTED);
+    assert_int_equal(verdict_with("a.service", "", IN_MEMORY), REFUSED);
+    assert_non_null(strstr(problems.list[0].recipe, "--unit b.timer"));
+    timer->requires_ = "a.service";
+    assert_int_equal(verdict(), RISK);
+}
+
+static void test_service_without_process_is_a_risk(void **state)
+{
+    (void)state;
+    struct unit_info *u = add_unit("a.service");
+
+    u->remain_after_exit = true;
+    assert_int_equal(verdict(), RISK);
+    add_unit("w.service")->part_of = u->id;
+    assert_int_equal(verdict(), RISK);
+    u->exec_start = "/bin/true /bin/true";
+    assert_int_equal(verdict(), ACCEPTED);
+    u->exec_start = "/usr/sbin/vendor";
+    spawn(u->id, SLEEPER);
+    assert_int_equal(verdict(), ACCEPTED);
+}
+
+static void test_weakened_gate_is_a_risk(void **state)
+{
+    static char paths[256];
+
+    (void)state;
+    snprintf(paths, sizeof paths, "%s/override.conf %s/zzz.conf", run_dir, run_dir);
+    add_unit("a.service")->drop_in_paths = paths;
+    write_file("override.conf", "[Service]\nLoadCredential=\n");
+    write_file("zzz.conf", "[Service]\n#LoadCredential=\nLoadCredential=a:/b\n");
+    assert_int_equal(verdict(), ACCEPTED);
+    assert_int_equal(verdict_with(NULL, "", "/proc/not-tmpfs"), RISK);
+    write_file("zzz.conf", "[Service]\r\n LoadCredential = \r\n");
+    assert_int_equal(verdict(), RISK);
+    write_file("zzz.conf", "[Unit]\nConditionHost=\n");
+    assert_int_equal(verdict(), REFUSED);
+}
+
+static void test_members_start_in_their_order(void **state)
+{
+    char names[UNIT_SET_NAMES_SIZE];
+
+    (void)state;
+    add_unit("c.service")->after = "basic.target b.service";
+    add_unit("b.service");
+    add_unit("a.socket")->before = "b.service";
+    unit_set_sort(&set);
+    assert_true(unit_set_names(&set, names));
+    assert_string_equal(names, "a.socket b.service c.service");
+}
+
+int shape_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_names_are_completed_as_by_systemctl),
+        TEST(test_commands_that_leave_the_cgroup_are_a_risk),
+        TEST(test_incomplete_set_is_refused),
+        TEST(test_database_and_sidecar_are_refused),
+        TEST(test_job_needs_its_timer),
+        TEST(test_service_without_process_is_a_risk),
+        TEST(test_weakened_gate_is_a_risk),
+        TEST(test_members_start_in_their_order),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
