@@ -100,11 +100,7 @@ enum controller_state unit_probe_processes(const char *run_dir)
 /* The gate comes first: behind a closed gate, an empty cgroup stays without work. */
 enum controller_state unit_probe(const char *run_dir)
 {
-    char path[PATH_MAX];
-
-    if (access(path_of(run_dir, UNIT_GATE, path), F_OK) == 0)
-        return CONTROLLER_RUNNING;
-    return unit_probe_processes(run_dir);
+    return unit_gate_is_open(run_dir) ? CONTROLLER_RUNNING : unit_probe_processes(run_dir);
 }
 
 bool unit_known_running(const char *run_dir)
@@ -179,6 +175,13 @@ int unit_gate_open(const char *run_dir, uint64_t epoch)
     for (const struct dirent *e; started && (e = readdir(started));)
         unlinkat(dirfd(started), e->d_name, 0);
     return fsio_replace(path_of(run_dir, UNIT_GATE, path), text, (size_t)length, 0600, false);
+}
+
+bool unit_gate_is_open(const char *run_dir)
+{
+    char path[PATH_MAX];
+
+    return access(path_of(run_dir, UNIT_GATE, path), F_OK) == 0;
 }
 
 /* In this order, unit_gate_resume() cannot undo it. */

@@ -44,6 +44,7 @@ void unit_follow(const char *run_dir);
 
 /* Opens the gate for all units. 0 or a negative errno. */
 int unit_gate_open(const char *run_dir, uint64_t epoch);
+bool unit_gate_is_open(const char *run_dir);
 void unit_gate_close(const char *run_dir);
 
 /* Refuses further starts of @unit in this epoch. 0 or a negative errno. */

@@ -63,7 +63,7 @@ static enum health_state assess_service(const struct unit_set *set, const struct
         uint64_t main = kill_identity((pid_t)u->main_pid);
 
         if (!kill_alive(main))
-            return HEALTH_PENDING;
+            return strcmp(u->active_state, "reloading") == 0 ? HEALTH_RUNNING : HEALTH_PENDING;
         e->kind = RECORD_DAEMON;
         e->main = main;
         return HEALTH_RUNNING;

@@ -84,6 +84,11 @@ static bool is_dead(struct watch *w)
 {
     bool stale = !w->current || ++w->quiet % REFRESH_TICKS == 0;
 
+    if (w->set.count > 1 && !unit_gate_is_open(w->run_dir)) { /* jobs and workers could not start */
+        w->health->stopped_cleanly = false;
+        snprintf(w->health->text, sizeof w->health->text, "%s: its gate was removed", w->set.units[0].id);
+        return true;
+    }
     w->manager.deadline_ns = clocks_boot_ns() + ANSWER_NS + words_count(w->names) * ANSWER_NS / 10;
     for (size_t i = 0; !stale && i < w->set.count; i++)
         stale = may_have_changed(w, &w->set.units[i], &w->health->entries[i]);
