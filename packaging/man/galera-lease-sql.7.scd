@@ -117,6 +117,10 @@ request.
 	The controller did not become healthy in time. It was stopped, and another member may lead. See that host's log for what the controller waited
 	for. If it only needs more time, raise *start_timeout*.
 
+*not-adopted*
+	*enable* found the controller running, and the sidecar could not take it over. It is stopped, and the
+	leader starts it. The log of that host says why.
+
 *demoting*
 	It stops its controller; the reason says why.
 
@@ -174,6 +178,9 @@ request.
 
 *resume*
 	The sidecar came back while its own lease still lasted, and goes on with it.
+
+*adopt*
+	The sidecar took the lease for a controller that already ran when its host was enabled.
 
 *free*
 	Nobody held the lease.

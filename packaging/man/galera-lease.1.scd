@@ -60,7 +60,8 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 	server. It writes the configuration, with a password and a ttl that fits the cluster. Then it runs *init*, and accepts the options of *init* for
 	that. An interrupted setup starts again from the beginning. On each other host, copy /etc/galera-lease first, and give no options.
 
-	A running unit keeps running if the lease is free and no other member is alive. This member then leads with the same process. The controller has
+	A running unit keeps running if the lease is free, this member may lead, and it sees no other live member.
+	This member then leads with the same process. The controller has
 	no epoch in its environment until its next start. On the other hosts the unit is stopped.
 
 	After an installation into a prefix that systemd does not search, *enable* links galera-lease@.service into /usr/local/lib/systemd/system. That prefix

@@ -560,7 +560,7 @@ ignore_lines = ("^[[:space:]]*#", "^hostname=");
 |  secret_file
 :  the signing key, in a file as private as *password_file*; read at each delivery. Default: notices are not signed
 |  events
-:  ("role", "alarm") if not given; or by name: acquired, released, lost, stopped, unstopped, hold, unhold, rogue, regression, no-row, double, starting, started, start-timeout
+:  ("role", "alarm") if not given; or by name: acquired, released, lost, stopped, unstopped, hold, unhold, rogue, regression, no-row, double, starting, started, start-timeout, not-adopted
 |  ca_file
 :  the only CA certificates to trust, as PEM. Default: the system's CAs
 |  timeout

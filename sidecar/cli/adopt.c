@@ -1,188 +1,106 @@
 #include "cli/adopt.h"
 
-#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "cli/service.h"
 #include "doctor/status_file.h"
-#include "db/statement.h"
-#include "db/blocking.h"
+#include "state/adoption.h"
 #include "state/state.h"
 #include "util/cleanup.h"
 
-#define REPLICATES_NS (2 * LEASE_NS_PER_S)
-#define AGAIN_NS      (10 * LEASE_NS_PER_S)
+#define POLL_MS 100
 
-#define LOOK_MS 100
-
-struct adoption {
-    struct lease_version version; /* what the claim wrote */
-    uint64_t epoch;
-};
-
-static bool not_adopted(const char *why)
+static bool sidecar_runs(const struct config *c)
 {
-    printf("the controller is not taken over while it runs: %s. It is stopped now, and the leader will start "
-           "it\n",
-           why);
-    return false;
-}
-
-/* Raises @ret_epoch to the highest epoch that any member has seen (R8). */
-static bool ask_members(struct blocking *db, const struct config *c, const struct lease_row *row,
-                        uint64_t *ret_epoch, bool *ret_alive)
-{
-    _cleanup_(freep) struct rows_member *members = NULL;
-    struct blocking_error error;
-    size_t count = 0;
-
-    if (blocking_members(db, true, c->name, &members, &count, &error) != BLOCKING_OK)
-        return false;
-    for (size_t i = 0; i < count; i++) {
-        const struct rows_member *m = &members[i];
-
-        if (m->member.epoch_seen > *ret_epoch)
-            *ret_epoch = m->member.epoch_seen;
-        *ret_alive = *ret_alive || !rows_member_silent(m, c->timing.ttl_ns / LEASE_NS_PER_MS, row);
-    }
-    return true;
-}
-
-/*
- * A node that has just started may have lost commits, so a lease that looks free may be taken (R4). Reads the
- * lease again after the node has been up for a ttl.
- */
-static bool wait_for_trust(struct blocking *db, const struct config *c, struct lease_row *row)
-{
-    uint64_t up_ns = blocking_facts(db)->up_ns, watch_ns = lease_timing_watch_ns(c->timing.ttl_ns);
-    const struct lease_version seen = row->version;
-
-    if (row->version.counter == 0 || up_ns > watch_ns)
-        return true;
-    uint64_t wait_ns = watch_ns - up_ns;
-
-    printf("the database has just been started: waiting for %" PRIu64 " s before the lease counts as free\n",
-           wait_ns / LEASE_NS_PER_S + 1);
-    fflush(stdout);
-    nanosleep(&(struct timespec){.tv_sec = (time_t)(wait_ns / LEASE_NS_PER_S) + 1}, NULL);
-    blocking_prolong(db, AGAIN_NS);
-    return session_lease(db, true, c->name, row) == CLI_OK && row->version.epoch == seen.epoch &&
-           row->version.counter == seen.counter;
-}
-
-static int claim(struct blocking *db, const struct config *c, const struct lease_row *row, uint64_t epoch,
-                 struct state_record *ret_record)
-{
-    char sql[WORKER_SQL_MAX];
-    struct lease_row wanted = {.version = {.epoch = epoch, .counter = row->version.counter + 1},
-                               .ttl_ms = (uint32_t)(c->timing.ttl_ns / LEASE_NS_PER_MS),
-                               .state = LEASE_ROW_HELD};
-    struct blocking_error error;
-    uint64_t changed = 0;
-
-    if (getrandom(wanted.version.nonce.bytes, LEASE_NONCE_SIZE, 0) != LEASE_NONCE_SIZE ||
-        blocking_replicates(db, REPLICATES_NS, &error) != BLOCKING_OK)
-        return -1;
-    strcpy(wanted.holder, c->member);
-    if (statement_write(sql, sizeof sql, c->name, LEASE_WRITE_ACQUIRE, &row->version, &wanted, NULL,
-                        !c->standalone) < 0)
-        return -1;
-    *ret_record = (struct state_record){.epoch_seen = epoch,
-                                        .nonce = wanted.version.nonce,
-                                        .epoch = epoch,
-                                        .remaining_ns = lease_timing_valid_ns(c->timing.ttl_ns)};
-    clocks_instant_now(&ret_record->at); /* before it is sent (R1) */
-    return blocking_exec(db, sql, &changed, &error) == BLOCKING_OK && changed == 1 ? 0 : -1;
-}
-
-static bool adopt(const struct cli_options *o, const struct config *c, struct adoption *ret)
-{
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(closep) int lock = -1;
-    struct state_record record;
-    struct lease_memory memory;
-    struct lease_row row;
-    bool alive = false;
 
-    if (state_lock(c->state_dir, &lock) != STATE_OK)
-        return false; /* a sidecar already runs: no message */
-    state_load(c->state_dir, &memory);
-    if (session_open(o, c, true, &db) != CLI_OK || session_lease(db, true, c->name, &row) != CLI_OK)
-        return not_adopted("the lease cannot be read");
-    uint64_t epoch = memory.epoch_seen > row.version.epoch ? memory.epoch_seen : row.version.epoch;
+    return state_lock(c->state_dir, &lock) == STATE_LOCKED;
+}
 
-    if (row.epoch_table > epoch)
-        epoch = row.epoch_table;
-    if (!ask_members(db, c, &row, &epoch, &alive))
-        return not_adopted("the members cannot be read");
-    if (row.state != LEASE_ROW_FREE || alive)
-        return not_adopted("another member has the lease, or may take it");
-    if (!wait_for_trust(db, c, &row))
-        return not_adopted("another member has taken the lease meanwhile");
-    if (claim(db, c, &row, epoch + 1, &record) < 0 || state_save(c->state_dir, &record) < 0)
-        return not_adopted("the lease could not be claimed");
-    ret->epoch = epoch + 1;
-    ret->version =
-        (struct lease_version){.epoch = epoch + 1, .counter = row.version.counter + 1, .nonce = record.nonce};
+/* False: the sidecar has not decided yet. */
+static bool print_outcome(const json_t *status, const char *name)
+{
+    const json_t *adoption = json_object_get(status, "adoption");
+    const char *refusal = json_string_value(json_object_get(adoption, "refusal"));
+
+    if (!adoption)
+        printf("%s is not taken over: an earlier sidecar has crashed. It is stopped, unless this host still "
+               "has the lease: galera-lease status shows that\n",
+               name);
+    else if (refusal)
+        printf("the controller is not taken over while it runs: %s. It is stopped now, and the leader will "
+               "start it\n",
+               refusal);
+    else if (json_is_true(json_object_get(adoption, "done")))
+        printf("%s keeps running, and the lease controls it now, with epoch %lld\n", name,
+               json_integer_value(json_object_get(status, "epoch")));
+    else
+        return false;
     return true;
 }
 
-static void adopt_give_back(const struct cli_options *o, const struct config *c, const struct adoption *a)
+/* False: the sidecar does not wait for R4. */
+static bool print_watch(const json_t *status)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    char sql[WORKER_SQL_MAX];
-    struct lease_row wanted = {.version = {.epoch = a->epoch, .counter = a->version.counter + 1},
-                               .ttl_ms = (uint32_t)(c->timing.ttl_ns / LEASE_NS_PER_MS),
-                               .state = LEASE_ROW_FREE};
-    struct blocking_error error;
+    long long ms = json_integer_value(json_object_get(json_object_get(status, "adoption"), "watch_left_ms"));
 
-    strcpy(wanted.holder, c->member);
-    if (session_open(o, c, true, &db) == CLI_OK &&
-        statement_write(sql, sizeof sql, c->name, LEASE_WRITE_RELEASE, &a->version, &wanted, NULL,
-                        !c->standalone) > 0)
-        blocking_exec(db, sql, NULL, &error);
+    if (ms <= 0)
+        return false;
+    printf("the database has just been started, or may have lost commits: waiting for %lld s before the "
+           "lease counts as free\n",
+           ms / 1000 + 1);
+    fflush(stdout);
+    return true;
 }
 
-static bool leads(const struct config *c)
+static void await_outcome(const struct config *c, const char *service, const char *name)
 {
-    long long age;
-    bool answers;
-    json_auto_t *status = status_file_read(c, &age, &answers);
-    const char *role = json_string_value(json_object_get(status, "role"));
+    /* The claim may take a ttl. The second ttl is for the sidecar's start. */
+    uint64_t until = clocks_boot_ns() + lease_adoption_wait_ns(&c->timing) + 2 * c->timing.ttl_ns;
+    bool watch_printed = false;
 
-    return answers && role && strcmp(role, "leader") == 0;
-}
+    while (clocks_boot_ns() < until) {
+        long long age;
+        bool answers;
 
-/* Starts the sidecar, which resumes the claimed lease. That takes a second. */
-static int start_with(const struct cli_options *o, const struct config *c, const char *service,
-                      const char *unit, const struct adoption *a)
-{
-    int r = service_manage(o, "enable", "--now", service);
+        poll(NULL, 0, POLL_MS);
+        json_auto_t *status = status_file_read(c, &age, &answers);
 
-    if (r != CLI_OK) {
-        adopt_give_back(o, c, a);
-        return r;
+        if (status && answers) {
+            if (print_outcome(status, name))
+                return;
+            watch_printed = watch_printed || print_watch(status);
+        } else if (!service_is_active(service)) {
+            break;
+        }
     }
-    for (uint64_t ms = 0; ms < c->timing.ttl_ns / LEASE_NS_PER_MS && !leads(c); ms += LOOK_MS)
-        poll(NULL, 0, LOOK_MS);
-    if (leads(c))
-        printf("%s keeps running, and the lease controls it now, with epoch %" PRIu64 "\n", unit, a->epoch);
-    else
-        printf("%s is not controlled by the lease yet: galera-lease status says why\n", unit);
-    return CLI_OK;
+    printf("%s is not controlled by the lease yet: galera-lease status says why\n", name);
 }
 
 int adopt_and_start(const struct cli_options *o, const struct config *c, const char *service,
                     const char *controller_name)
 {
-    struct adoption adoption;
+    if (sidecar_runs(c))
+        return service_manage(o, "enable", "--now", service);
+    int r = adoption_request(c->run_dir);
 
-    if (adopt(o, c, &adoption))
-        return start_with(o, c, service, controller_name, &adoption);
-    return service_manage(o, "enable", "--now", service);
+    if (r < 0) {
+        fprintf(stderr,
+                "galera-lease: cannot write to %s: %s. The sidecar is not started, and %s runs without a "
+                "lease. Fix run_dir, then enable again\n",
+                c->run_dir, strerror(-r), controller_name);
+        return CLI_FAILED;
+    }
+    r = service_manage(o, "enable", "--now", service);
+    if (r == CLI_OK)
+        await_outcome(c, service, controller_name);
+    else
+        fprintf(stderr,
+                "galera-lease: the sidecar did not start, so %s is stopped or runs without a lease. "
+                "Enable this host again before any other: journalctl -u %s says what failed\n",
+                controller_name, service);
+    adoption_take(c->run_dir); /* withdraws a request that no sidecar took */
+    return r;
 }

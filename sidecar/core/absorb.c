@@ -27,6 +27,7 @@ static void absorb_start(struct lease *l, const struct lease_memory *m, struct l
     l->poll_fast_ns = l->now.fast_ns;
     l->guardian_failed_fast_ns = l->now.fast_ns; /* no guardian runs yet */
     l->owes_stop = !m->rebooted && !nonce_is_zero(&m->nonce);
+    adoption_begin(l, m);
     if (m->rebooted) /* nothing to resume, but there may be a lease that only we can release early */
         l->dead_nonce = l->left_nonce = m->nonce;
     if (m->rebooted || nonce_is_zero(&m->nonce) || m->remaining_ns == 0 || m->epoch == 0 ||
@@ -42,14 +43,7 @@ static void absorb_start(struct lease *l, const struct lease_memory *m, struct l
     l->boot_next = m->next;
     l->deadline_ns = add_ns(l->now.fast_ns, min_u64(m->remaining_ns, LEASE_HOLD_MAX_NS));
     l->saved_deadline_ns = l->deadline_ns;
-    l->armed = true;
-    l->armed_epoch = m->epoch;
-
-    struct lease_command *c = emit(out, LEASE_COMMAND_ARM);
-
-    c->guard.epoch = m->epoch;
-    c->guard.deadline_ns = l->deadline_ns;
-    c->guard.nonce = m->nonce;
+    arm(l, out, m->epoch, &m->nonce);
 }
 
 /* R8: remember the epochs of every answer, even if we no longer wait for that answer. */

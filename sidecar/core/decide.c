@@ -233,16 +233,25 @@ static void decide_promoting(struct lease *l, struct lease_commands *out)
     drive_renewal(l, out);
 }
 
-/* R5, R9: the guardian is armed before the hook starts. */
-static void promote(struct lease *l, struct lease_commands *out)
+void arm(struct lease *l, struct lease_commands *out, uint64_t epoch, const struct lease_nonce *nonce)
 {
     struct lease_command *c = emit(out, LEASE_COMMAND_ARM);
 
-    c->guard.epoch = l->own.epoch;
+    c->guard.epoch = epoch;
     c->guard.deadline_ns = l->deadline_ns;
-    c->guard.nonce = l->own.nonce;
+    c->guard.nonce = *nonce;
     l->armed = true;
-    l->armed_epoch = l->own.epoch;
+    l->armed_epoch = epoch;
+}
+
+/* R5, R9: the guardian is armed before the hook starts. */
+static void promote(struct lease *l, struct lease_commands *out)
+{
+    if (l->adoption == LEASE_ADOPTION_CLAIMING) {
+        adoption_lead(l, out);
+        return;
+    }
+    arm(l, out, l->own.epoch, &l->own.nonce);
     l->controller_stopped = false;
     l->owes_stop = true;
     l->stop = LEASE_STOP_NONE;
@@ -323,13 +332,20 @@ static void decide_acquiring(struct lease *l, struct lease_commands *out)
         fence(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
+    bool adopts = l->adoption == LEASE_ADOPTION_CLAIMING;
+
+    if (adopts && unguarded(l)) {
+        l->guardian_failures = 0;
+        leave(l, out, LEASE_REASON_GUARDIAN);
+        return;
+    }
     if (!l->holding) {
         drive_claim(l, out);
         return;
     }
     bool unconfirmed = l->deadline_ns == 0 || (l->start == LEASE_START_RENEW && l->retry);
-    bool late =
-        l->controller_stopped && l->now.fast_ns >= add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
+    bool late = (l->controller_stopped || adopts) &&
+                l->now.fast_ns >= add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
 
     bool dies = l->guardian_failures >= GUARDIAN_DEATHS_MAX;
 
@@ -378,4 +394,5 @@ void decide(struct lease *l, struct lease_commands *out)
         }
         lease_assert(++rounds <= LEASE_ROLES);
     } while (l->role != before && !l->exited);
+    adoption_settle(l, out);
 }

@@ -224,7 +224,7 @@ static bool claim_dead(const struct lease *l)
 }
 
 /* For elections only. An unfit leader keeps leading, and a restart on this host is not an election. */
-static bool electable(const struct lease *l)
+bool electable(const struct lease *l)
 {
     return l->config.priority != 0 && l->fit && !(l->drifted && l->config.require_match);
 }
@@ -253,9 +253,9 @@ static void cut_check(struct lease *l, struct lease_commands *out)
     kill_hook(l, out);
 }
 
-static void claim(struct lease *l, struct lease_commands *out)
+/* Chooses the nonce and the epoch of a claim on the row as last read. */
+void open_claim(struct lease *l, struct lease_commands *out)
 {
-    bool free = l->row.state == LEASE_ROW_FREE;
     uint64_t new_epoch = max_u64(l->epoch_seen, max_u64(l->row.version.epoch, l->row.epoch_table)) + 1;
 
     if (l->row.version.epoch < l->epoch_seen && !l->regression) {
@@ -275,6 +275,13 @@ static void claim(struct lease *l, struct lease_commands *out)
     l->start = LEASE_START_CLAIM;
     l->settle = false;
     memcpy(l->previous, l->row.holder, sizeof l->previous);
+}
+
+static void claim(struct lease *l, struct lease_commands *out)
+{
+    bool free = l->row.state == LEASE_ROW_FREE;
+
+    open_claim(l, out);
     cut_check(l, out);
     become(l, out, LEASE_ACQUIRING, free ? LEASE_REASON_FREE : LEASE_REASON_EXPIRED);
     send_write(l, out, LEASE_WRITE_ACQUIRE);

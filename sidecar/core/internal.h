@@ -91,6 +91,7 @@ bool drive_renewal(struct lease *l, struct lease_commands *out);
 bool out_of_time(const struct lease *l);
 uint64_t unguarded_from(const struct lease *l);
 bool unguarded(const struct lease *l);
+void arm(struct lease *l, struct lease_commands *out, uint64_t epoch, const struct lease_nonce *nonce);
 void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reason reason);
 
 /* resume.c: booting, and resuming the lease of the previous sidecar (R7). */
@@ -98,6 +99,12 @@ void decide_boot(struct lease *l, struct lease_commands *out);
 void resume_check(struct lease *l, struct lease_commands *out);
 void resume_handover(struct lease *l);
 bool left_to_us(struct lease *l, const struct lease_nonce *seen);
+
+/* adopt.c: taking the lease for a controller that already runs (R14). */
+void adoption_begin(struct lease *l, const struct lease_memory *memory);
+bool decide_adoption(struct lease *l, struct lease_commands *out);
+void adoption_lead(struct lease *l, struct lease_commands *out);
+void adoption_settle(struct lease *l, struct lease_commands *out);
 
 /* leave.c: stopping the controller, and giving the lease back. */
 void start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns);
@@ -125,6 +132,8 @@ uint64_t distrust_ns(const struct lease *l);
 uint64_t takeable_slow_ns(const struct lease *l);
 uint64_t attempt_slow_ns(const struct lease *l);
 bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs);
+bool electable(const struct lease *l);
+void open_claim(struct lease *l, struct lease_commands *out);
 bool may_compete(const struct lease *l);
 
 /* invariant.c */

@@ -121,7 +121,8 @@ static uint64_t wake_fast(const struct lease *l)
     }
     if (l->stop_wanted && l->stop == LEASE_STOP_FENCE)
         wake = earlier(l, wake, fence_over(l));
-    if (!l->guardian_up && (leads || l->role == LEASE_PROMOTING || l->stop == LEASE_STOP_PATIENT))
+    if (!l->guardian_up && (leads || l->role == LEASE_PROMOTING || l->stop == LEASE_STOP_PATIENT ||
+                            l->adoption == LEASE_ADOPTION_CLAIMING))
         wake = earlier(l, wake, unguarded_from(l));
     if (l->handover && leads)
         wake = earlier(l, wake, l->leave_fast_ns);
@@ -133,7 +134,7 @@ static uint64_t wake_fast(const struct lease *l)
         wake = earlier(l, wake, l->backoff_fast_ns);
     if (l->role == LEASE_ACQUIRING || (l->stop_wanted && outlasts_ttl(l))) /* gives up after one ttl */
         wake = earlier(l, wake, add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns));
-    return wake;
+    return earlier(l, wake, l->adopt_until_fast_ns);
 }
 
 struct lease_now lease_wake(const struct lease *l)

@@ -95,6 +95,22 @@ enum lease_start_phase {
     LEASE_START_READY,  /* the epoch was seen there: promote */
 };
 
+/* Progress and outcome of an adoption (R14). */
+enum lease_adoption {
+    LEASE_ADOPTION_NONE,
+    LEASE_ADOPTION_CHECKING, /* BOOT: does the controller run? */
+    LEASE_ADOPTION_WAITING,  /* BOOT: it runs, and the row may not be claimed yet */
+    LEASE_ADOPTION_CLAIMING, /* ACQUIRING */
+    LEASE_ADOPTION_DONE,
+    /* refusals: see lease_adoption_refusal() */
+    LEASE_ADOPTION_CONTESTED,
+    LEASE_ADOPTION_UNREAD,
+    LEASE_ADOPTION_UNCLAIMED,
+    LEASE_ADOPTION_UNELECTABLE,
+    LEASE_ADOPTION_NOT_RUNNING,
+    LEASE_ADOPTION_INTERRUPTED,
+};
+
 struct lease {
     struct lease_config config;
     struct lease_now now;
@@ -162,6 +178,9 @@ struct lease {
     uint64_t save_deadline_ns;  /* ... and its deadline */
     uint64_t saved_deadline_ns; /* fast; upper bound of the deadline on disk; 0: none */
     bool saved_erased;          /* the disk has no deadline: a release may be sent (R7) */
+
+    enum lease_adoption adoption;
+    uint64_t adopt_until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
 
     enum lease_start_phase start;
     bool boot_resume;             /* BOOT: the state file gave us a nonce */
@@ -257,6 +276,15 @@ bool lease_starting(const struct lease *lease);
 
 /* What is left of a hold (R12), on the fast clock; 0: none. */
 uint64_t lease_hold_left_ns(const struct lease *lease);
+
+/* How long an adoption waits at most before its claim (R14). */
+uint64_t lease_adoption_wait_ns(const struct lease_timing *timing);
+
+/* How long an adoption must still watch the free row (R4), on the slow clock. */
+uint64_t lease_adoption_watch_ns(const struct lease *lease);
+
+/* Why the adoption has failed, as a clause for operators; NULL: it has not. */
+const char *lease_adoption_refusal(const struct lease *lease);
 
 const char *lease_role_name(enum lease_role role);
 const char *lease_reason_name(enum lease_reason reason);

@@ -261,6 +261,7 @@ static void back_off(struct lease *l)
     case LEASE_REASON_ROGUE:
     case LEASE_REASON_HOLD:
     case LEASE_REASON_DOUBLE:
+    case LEASE_REASON_ADOPT:
     case LEASE_REASONS: break;
     }
     if (wait != 0)

@@ -118,6 +118,7 @@ enum lease_reason {
     LEASE_REASON_ROGUE,          /* a controller ran although this member does not lead */
     LEASE_REASON_HOLD,           /* an operator asked for a longer lease, or for its end */
     LEASE_REASON_DOUBLE,         /* another live sidecar uses this member's name */
+    LEASE_REASON_ADOPT,          /* the lease is taken for a controller that already runs */
     LEASE_REASONS
 };
 
@@ -138,8 +139,9 @@ enum lease_note {
     LEASE_NOTE_STARTING,      /* the controller does not answer well yet; it is given time */
     LEASE_NOTE_STARTED,       /* ... and now it does */
     LEASE_NOTE_START_TIMEOUT, /* ... or its time ran out: it is stopped */
+    LEASE_NOTE_NOT_ADOPTED,   /* an adoption has failed: the controller is stopped (R14) */
 };
-#define LEASE_NOTE_LAST LEASE_NOTE_START_TIMEOUT
+#define LEASE_NOTE_LAST LEASE_NOTE_NOT_ADOPTED
 
 /* ------------------------------------------------------------------ events */
 
@@ -170,6 +172,7 @@ struct lease_memory {
     struct lease_nonce incarnation; /* of the sidecar before us on this host, in this boot; zero: not known */
     bool unfinished;                /* that sidecar ended during a promote: a part may be missing (R9) */
     bool rebooted; /* the nonce is from an earlier boot of this host: its controller is dead */
+    bool adopt;    /* an operator asks to keep the running controller (R14) */
 };
 
 /* What an operator asks of a leader. */

@@ -11,9 +11,10 @@ const char *lease_role_name(enum lease_role role)
 const char *lease_reason_name(enum lease_reason reason)
 {
     static const char *const names[LEASE_REASONS] = {
-        "none",           "start",      "resume",    "free",     "expired",     "step-down",  "switchover",
-        "shutdown",       "deadline",   "lost",      "twin",     "row-missing", "regression", "higher-epoch",
-        "promote-failed", "unverified", "unhealthy", "guardian", "rogue",       "hold",       "double",
+        "none",       "start",        "resume",         "free",       "expired",   "step-down",
+        "switchover", "shutdown",     "deadline",       "lost",       "twin",      "row-missing",
+        "regression", "higher-epoch", "promote-failed", "unverified", "unhealthy", "guardian",
+        "rogue",      "hold",         "double",         "adopt",
     };
 
     return (unsigned)reason < LEASE_REASONS ? names[reason] : "?";
@@ -37,6 +38,7 @@ const char *lease_note_name(enum lease_note note)
     case LEASE_NOTE_STARTING: return "starting";
     case LEASE_NOTE_STARTED: return "started";
     case LEASE_NOTE_START_TIMEOUT: return "start-timeout";
+    case LEASE_NOTE_NOT_ADOPTED: return "not-adopted";
     }
     return "?";
 }
@@ -69,7 +71,9 @@ const char *lease_why_not(const struct lease *l)
 {
     switch (l->role) {
     case LEASE_LEADER: return "";
-    case LEASE_BOOT: return "It is making sure that its controller is stopped.";
+    case LEASE_BOOT:
+        return l->adopt_until_fast_ns != 0 ? "It waits to take the lease for its running controller."
+                                           : "It is making sure that its controller is stopped.";
     case LEASE_ACQUIRING: return "It is taking the lease.";
     case LEASE_PROMOTING: return "Its promote hook is running.";
     case LEASE_DEMOTING: return "It is stopping its controller.";

@@ -26,6 +26,8 @@ bool left_to_us(struct lease *l, const struct lease_nonce *seen)
 /* R7: boot is a demote, or a resume. */
 void decide_boot(struct lease *l, struct lease_commands *out)
 {
+    if (decide_adoption(l, out))
+        return;
     if (may_send(l) && l->now.fast_ns >= l->poll_fast_ns && (!l->boot_resume || !l->row_known)) {
         l->poll_fast_ns = add_ns(l->now.fast_ns, l->config.timing.poll_ns);
         send_read(l, out, l->boot_resume, false);

@@ -19,6 +19,7 @@ static enum log_level level_of(enum lease_note note)
     case LEASE_NOTE_DOUBLE:
     case LEASE_NOTE_UNSTOPPED: return LOG_LEVEL_ERROR;
     case LEASE_NOTE_START_TIMEOUT:
+    case LEASE_NOTE_NOT_ADOPTED:
     case LEASE_NOTE_LOST: return LOG_LEVEL_WARNING;
     case LEASE_NOTE_STARTING:
     case LEASE_NOTE_STARTED:
@@ -74,6 +75,7 @@ static struct meaning meaning_of(enum lease_note note)
     case LEASE_NOTE_UNHOLD: return (struct meaning){"The hold has ended", NULL};
     case LEASE_NOTE_STOPPED: return (struct meaning){"The controller has stopped", NULL};
     case LEASE_NOTE_DOUBLE:
+    case LEASE_NOTE_NOT_ADOPTED:
     case LEASE_NOTE_ROLE: break; /* they have their own lines */
     }
     return (struct meaning){"", NULL};
@@ -98,6 +100,7 @@ static bool is_alarm(const struct lease_command *c)
     case LEASE_NOTE_STARTING:
     case LEASE_NOTE_STARTED:
     case LEASE_NOTE_START_TIMEOUT:
+    case LEASE_NOTE_NOT_ADOPTED:
     case LEASE_NOTE_STOPPED: return false;
     }
     return false;
@@ -196,6 +199,13 @@ static void log_note(const struct node *n, const struct lease_command *c)
         log_role(n, c);
     else if (c->note.note == LEASE_NOTE_DOUBLE)
         log_double(n);
+    else if (c->note.note == LEASE_NOTE_NOT_ADOPTED)
+        log_warning("not-adopted",
+                    "The running controller is not taken over. It is stopped, and the leader starts it",
+                    "galera-lease list shows who leads",
+                    "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=\"%s\"", n->config->name,
+                    n->config->member, lease_reason_name(c->note.reason), c->note.epoch,
+                    lease_adoption_refusal(&n->lease));
     else
         log_emit(level_of(c->note.note), lease_note_name(c->note.note), m.msg, m.hint,
                  "lease=%s member=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,

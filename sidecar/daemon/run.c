@@ -15,6 +15,7 @@
 #include "daemon/folders.h"
 #include "daemon/node.h"
 #include "proc/priority.h"
+#include "state/adoption.h"
 #include "util/fsio.h"
 #include "util/journal.h"
 #include "util/log.h"
@@ -158,6 +159,7 @@ static int prepare(struct node *n, struct lease_memory *memory)
     n->machine = machine_mark(MACHINE_SYS, c->state_dir);
     load_memory(c, memory, &n->loaded);
     hand_over_incarnation(n, memory);
+    memory->adopt = adoption_take(c->run_dir);
     cgroups_init(&n->cgroups, c);
     memory->unfinished = crash_cleanup_kill(n);
     r = guardian_init(n);

@@ -155,6 +155,14 @@ static json_t *watchdog_status(const struct node *n)
                      guardian_watchdog_armed(n), "fault", fault ? fault : "");
 }
 
+/* `enable` waits for this (cli/adopt.c). */
+static json_t *adoption_status(const struct lease *l)
+{
+    return json_pack("{s:b, s:s?, s:I}", "done", l->adoption == LEASE_ADOPTION_DONE, "refusal",
+                     lease_adoption_refusal(l), "watch_left_ms",
+                     (json_int_t)(lease_adoption_watch_ns(l) / LEASE_NS_PER_MS));
+}
+
 /* For `galera-lease status` on this host. In run_dir, which is memory: writing it is no disk access. */
 void status_write(struct node *n)
 {
@@ -192,6 +200,8 @@ void status_write(struct node *n)
     json_object_set_new(status, "units", json_string(n->config->controller_unit));
     if (health)
         json_object_set_new(status, "health_url", health);
+    if (l->adoption != LEASE_ADOPTION_NONE)
+        json_object_set_new(status, "adoption", adoption_status(l));
     if (config_wants_watchdog(n->config))
         json_object_set_new(status, "watchdog", watchdog_status(n));
     char *text = json_dumps(status, JSON_INDENT(2));

@@ -7,8 +7,9 @@
 #define AT(member) offsetof(struct lease_command, member)
 
 static const char *const words_note[] = {
-    "role",      "acquired", "released", "lost",   "stopped",  "rogue",   "regression",    "no-row",
-    "unstopped", "hold",     "unhold",   "double", "starting", "started", "start-timeout", NULL};
+    "role",       "acquired", "released",      "lost",        "stopped", "rogue",
+    "regression", "no-row",   "unstopped",     "hold",        "unhold",  "double",
+    "starting",   "started",  "start-timeout", "not-adopted", NULL};
 
 static const struct field none[] = {{NULL}};
 static const struct field read_fields[] = {{"op", FIELD_U32, AT(read.op)},

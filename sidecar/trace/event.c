@@ -20,6 +20,7 @@ static const struct field start[] = {{"epoch_seen", FIELD_U64, EVENT(start.epoch
                                      {"incarnation", FIELD_NONCE, EVENT(start.incarnation)},
                                      {"unfinished", FIELD_BOOL, EVENT(start.unfinished)},
                                      {"rebooted", FIELD_BOOL, EVENT(start.rebooted)},
+                                     {"adopt", FIELD_BOOL, EVENT(start.adopt)},
                                      {NULL}};
 #define ROW(member) EVENT(read.row.member)
 static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},

@@ -363,7 +363,7 @@ const char *const words_reason[] = {
     "none",       "start",        "resume",         "free",       "expired",   "step-down",
     "switchover", "shutdown",     "deadline",       "lost",       "twin",      "row-missing",
     "regression", "higher-epoch", "promote-failed", "unverified", "unhealthy", "guardian",
-    "rogue",      "hold",         "double",         NULL};
+    "rogue",      "hold",         "double",         "adopt",      NULL};
 
 #define ROW(member)     offsetof(struct lease_row, member)
 #define VERSION(member) offsetof(struct lease_version, member)

@@ -323,6 +323,7 @@ static void begin(struct world *w, struct input *in)
     }
     start.start.unfinished = b & 4;
     start.start.rebooted = b & 8;
+    start.start.adopt = b & 16;
     lease_init(&w->lease, &w->config);
     step(w, &start);
 }

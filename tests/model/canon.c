@@ -173,6 +173,7 @@ static void lease_times(struct lease *l, const struct host *h)
     due(&l->instance_ok_slow_ns, slow);
     due(&l->quorum_ok_slow_ns, slow);
     ends(&l->deadline_ns, fast);
+    ends(&l->adopt_until_fast_ns, fast);
     ends(&l->hold_until_fast_ns, fast);
     ends(&l->save_deadline_ns, fast);
     ends(&l->saved_deadline_ns, fast);
@@ -222,6 +223,8 @@ static void forget(struct lease *l)
     }
     if (!l->armed && !l->fencing)
         l->armed_epoch = 0;
+    if (l->adoption >= LEASE_ADOPTION_DONE)
+        l->adoption = LEASE_ADOPTION_NONE; /* only for reports */
     if (!l->restart)
         l->restart_fast_ns = 0;
     if (memcmp(&l->left_nonce, &(struct lease_nonce){{0}}, sizeof l->left_nonce) == 0)

@@ -17,6 +17,9 @@ static void commit(struct world *w, const struct lease_row *wanted)
 
     w->before = w->head;
     w->head = *wanted;
+    /* R14: a running controller counts for S1 and S4 from the commit of its claim. */
+    if (design->adopts && w->hosts[0].controller.alive && strcmp(wanted->holder, host_name(0)) == 0)
+        w->hosts[0].controller.ours = true;
     /* the trigger on the lease row */
     w->head.epoch_table = wanted->version.epoch > epoch ? wanted->version.epoch : epoch;
     /* Drop late writes that can never match. Counters fall only in a loss, which also drops them. */

@@ -136,14 +136,14 @@ static void start_guardian(struct world *w, unsigned i)
     member_feed(w, i, &e);
 }
 
-void member_start(struct world *w, unsigned i)
+void member_start(struct world *w, unsigned i, bool adopt)
 {
     static const uint64_t budget = TICK_NS, every = TICK_NS / 10 * 9;
     /* A renewal is still due in every tick. This value allows enough silence for an answer that is one
      * tick late. */
     static const uint64_t renew = TICK_NS / 10 * 4;
     struct host *h = &w->hosts[i];
-    struct lease_event e = {.type = LEASE_EVENT_START};
+    struct lease_event e = {.type = LEASE_EVENT_START, .start = {.adopt = adopt}};
     struct lease_config config = {.timing = {.ttl_ns = TTL_TICKS * TICK_NS,
                                              .renew_ns = renew,
                                              .demote_budget_ns = budget,
@@ -306,7 +306,7 @@ bool member_act(struct world *w, struct action a)
     case MOVE_START:
         if (h->alive || h->guardian.alive || h->unattended)
             return false;
-        member_start(w, i);
+        member_start(w, i, false);
         return true;
     case MOVE_RESET:
         if (!h->unattended)

@@ -13,8 +13,9 @@ void world_init(struct world *w)
     w->left_in_all = design->in_all;
     for (unsigned i = 0; i < design->hosts; i++)
         w->hosts[i].fast_ns = w->hosts[i].slow_ns = 1000 * TICK_NS;
+    w->hosts[0].controller.alive = design->adopts;
     for (unsigned i = 0; i < design->hosts; i++)
-        member_start(w, i);
+        member_start(w, i, design->adopts && i == 0);
 }
 
 /* Skips the peers: the model has none, and they are the largest part of struct lease. */

@@ -199,6 +199,7 @@ struct design {
     uint32_t restarts, check_failures;
     bool slow_demotes;                         /* they may take their whole budget */
     unsigned stop_ticks;                       /* ... which for planned stops is this, if more than D */
+    bool adopts;                               /* m1 begins with a running controller (R14) */
     bool checks;                               /* interval checks, every tick */
     uint16_t fast[HOSTS_MAX], slow[HOSTS_MAX]; /* what a tick is on each host's clocks, in thousandths */
 };
@@ -233,7 +234,7 @@ bool world_act(struct world *w, struct action a);
 bool spend(struct world *w, enum fault fault);
 
 /* member.c: the sidecar around the core */
-void member_start(struct world *w, unsigned host);
+void member_start(struct world *w, unsigned host, bool adopt);
 void member_feed(struct world *w, unsigned host, struct lease_event *e);
 bool member_due(const struct world *w, unsigned host);
 void member_gone(struct world *w, unsigned host);

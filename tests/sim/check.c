@@ -151,6 +151,10 @@ static void check_promote(struct world *w, struct host *h, const struct lease_co
 {
     struct check *k = w->check;
 
+    k->demoted_by[h->index] = 0; /* a failed adoption may have been stopped under the same epoch */
+    if (h->controller.alive && h->controller.offered)
+        check_fail(k, RULE_S5, (int)h->index,
+                   "%s runs the promote hook for a controller that it was to adopt", host_name(h->index));
     for (unsigned i = 0; i < PROMOTED_MAX && i < k->promoted_count; i++)
         if (k->promoted[i].epoch == c->hook.epoch &&
             memcmp(&k->promoted[i].nonce, &c->hook.nonce, sizeof c->hook.nonce) == 0)
@@ -200,6 +204,10 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
     if (reason == LEASE_REASON_TWIN && !c->cloned)
         check_fail(c, RULE_L2, (int)h->index, "%s takes a write of its own for a twin's",
                    host_name(h->index));
+    if (to == LEASE_LEADER && reason == LEASE_REASON_ADOPT) { /* its epoch must rise like that of a start */
+        h->controller.epoch = h->sidecar.lease.own.epoch;
+        check_start(w, h);
+    }
     if (to == LEASE_LEADER && w->healed && c->led_at == 0)
         c->led_at = w->now;
     if (from == LEASE_LEADER && w->options.profile && w->options.profile->reigns_last && !asked_for(reason))

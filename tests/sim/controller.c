@@ -20,7 +20,7 @@ void controller_begin(struct world *w, struct host *h, uint64_t epoch, bool ours
     c->stopping = false;
     c->supervised = ours && w->options.supervised;
     c->hidden = ours && w->options.hidden;
-    c->forgotten = c->dead = false;
+    c->forgotten = c->dead = c->offered = false;
     c->epoch = epoch;
     c->start = ++w->next_id;
     c->answers_at = w->now + (w->options.answer_ns ? random_below(w, w->options.answer_ns) : 0);

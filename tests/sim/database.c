@@ -99,6 +99,8 @@ void db_append(struct world *w, const struct lease_row *row, bool exists, bool t
     e->highest = e->row.epoch_table > before.highest ? e->row.epoch_table : before.highest;
     if (takes)
         tally.takeovers++;
+    if (takes)
+        enable_claim_committed(w, row);
 }
 
 /*

@@ -56,6 +56,7 @@ static const char *const names[FAULTS] = {
     [FAULT_UNHOLD] = "unhold asked",
     [FAULT_HOLD_RESET] = "leader reset during a hold",
     [FAULT_STOP] = "sidecar told to end",
+    [FAULT_ENABLE] = "enabled with a running controller",
 };
 
 const char *fault_name(enum fault fault)
@@ -247,7 +248,7 @@ static bool restart_both(struct world *w, struct host *h)
     uint64_t needed = lease_timing_demote_lead_ns(&w->options.timing) + 2 * S;
 
     if (!both_there(w, h) || h->disturbed_until > w->now || l->deadline_ns < l->now.fast_ns + needed ||
-        h->sidecar.clocks.fast_ns > l->now.fast_ns + S)
+        h->sidecar.clocks.fast_ns > l->now.fast_ns + S || h->no_restart)
         return false;
     h->disturbed_until = w->now + w->options.timing.ttl_ns;
     sidecar_kill(w, h);
@@ -328,6 +329,7 @@ bool fault_hurt(struct world *w, enum fault fault)
     case FAULT_HOST_CRASH:
     case FAULT_DISK_LOST: return crash(w, h, fault == FAULT_DISK_LOST);
     case FAULT_HOLD_RESET: return reset_in_hold(w);
+    case FAULT_ENABLE: return enable_prepare(w, h);
     case FAULT_CLONE: return host_clone(w, h);
     case FAULT_DISK_COPY: return host_copy_disk(w, h);
     case FAULT_CONTROLLER_DIES:
@@ -371,11 +373,13 @@ void fault_undo(struct world *w, const struct event *e)
         return;
     if (e->a == FAULT_HOOKS)
         h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_WELL;
+    else if (e->a == FAULT_ENABLE)
+        enable_host(w, h, e->arg);
     else
         fault_undo_in_database(w, e);
 }
 
-void fault_event(struct world *w)
+void fault_event(struct world *w, bool extra)
 {
     const uint8_t *weight = w->options.profile->weight;
     unsigned total = 0;
@@ -400,6 +404,8 @@ void fault_event(struct world *w)
         w->faults_done++;
         break;
     }
+    if (extra)
+        return;
     schedule(w, chance(w, 25) ? random_below(w, gap / 20) : random_between(w, gap / 3, gap * 5 / 3), EV_FAULT,
              0, 0, 0, 0);
 }

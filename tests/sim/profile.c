@@ -163,6 +163,11 @@ const struct profile profiles[] = {
     {.name = "deaths",
      .aims = "R6, R9: a controller dies, and leaves processes that pass its check",
      .weight = {PROCESS_FAULTS, PEOPLE_FAULTS, [FAULT_CUT_OFF] = 2, [FAULT_MAIN_DIES] = 15}},
+    {.name = "adoption",
+     .aims = "R14: hosts are enabled while their controller runs, and faults hit the claim",
+     .weight = {PROCESS_FAULTS, NETWORK_FAULTS, NODE_FAULTS, LOSS_FAULTS, EDIT_FAULTS,
+                CLOCK_FAULTS, [FAULT_ENABLE] = 40},
+     .members_max = 3},
     /* controls: what is not promised must be seen to break */
     {.name = "control-drift",
      .aims = "clocks far beyond epsilon",
@@ -216,7 +221,7 @@ const struct profile profiles[] = {
 };
 const unsigned profile_count = sizeof profiles / sizeof profiles[0];
 const unsigned profile_swarm = 12;
-const unsigned profile_controls = 16; /* the first of them */
+const unsigned profile_controls = 17; /* the first of them */
 
 const struct profile *profile_find(const char *name)
 {

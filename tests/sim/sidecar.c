@@ -135,6 +135,8 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
               lease_write_name(c->write.kind), c->write.wanted.version.epoch, c->write.wanted.version.counter,
               c->write.wanted.ttl_ms);
         check_write(w, h, c);
+        if (c->write.kind == LEASE_WRITE_ACQUIRE)
+            enable_claim_sent(w, h, &c->write.wanted);
         stmt_client(w, h, c);
         break;
     case LEASE_COMMAND_CANCEL: stmt_cancel(w, h, c->cancel.op); break;
@@ -371,6 +373,8 @@ void sidecar_start(struct world *w, struct host *h)
     e.start.incarnation = h->run_incarnation;
     h->run_incarnation = s->incarnation;
     e.start.unfinished = h->promote.alive; /* run_dir says so */
+    e.start.adopt = h->adoption_requested;
+    h->adoption_requested = false;
     trace(w, host_name(h->index), "the sidecar starts, %s",
           e.start.remaining_ns ? "maybe to resume" : "no resume");
     sidecar_feed(w, h, &e);

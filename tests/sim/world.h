@@ -73,6 +73,7 @@ enum fault {
     FAULT_UNHOLD,
     FAULT_HOLD_RESET,
     FAULT_STOP,
+    FAULT_ENABLE,
     FAULTS
 };
 
@@ -104,8 +105,8 @@ enum event_kind {
     EV_VIEW, /* the cluster has agreed on its members */
     EV_NODE_UP,
     EV_NODE_THAW,
-    EV_FAULT,
-    EV_UNDO, /* a fault of some length is over */
+    EV_FAULT, /* arg: an extra one, which schedules no successor */
+    EV_UNDO,  /* a fault of some length is over */
     EV_REQUEST,
     EV_HEAL,
     EV_SETTLED, /* the row has been put back */
@@ -208,7 +209,9 @@ struct sim_controller {
     bool forgotten;  /* ... and a demote hook has removed the record that the check hook reads */
     uint32_t gen;
     uint64_t epoch, start;
-    uint64_t answers_at; /* it acts at once, and answers well from then on */
+    uint64_t answers_at;      /* it acts at once, and answers well from then on */
+    bool offered;             /* for adoption (enable.c) ... */
+    struct lease_nonce claim; /* ... and the nonce that was sent for it */
 };
 
 /* A promote hook's process: it outlives a sidecar that dies. */
@@ -239,6 +242,7 @@ struct host {
     uint64_t disk_bad_until;
     bool disk_fails;
     bool no_restart;
+    bool adoption_requested;
     uint64_t twin_random;       /* the kernel of a clone draws the same numbers as its original's ... */
     uint64_t twin_random_until; /* ... until it mixes in something new */
     uint64_t disturbed_until;   /* guardian and host are not delayed again before this time */
@@ -462,7 +466,7 @@ bool controller_acts(const struct host *h, uint64_t now);
 void controller_writes(struct world *w, const struct event *e);
 
 /* faults.c, trouble.c, heal.c */
-void fault_event(struct world *w);
+void fault_event(struct world *w, bool extra);
 bool fault_hurt(struct world *w, enum fault fault);
 void fault_undo(struct world *w, const struct event *e);
 bool fault_in_database(struct world *w, enum fault fault);
@@ -475,6 +479,12 @@ void request_event(struct world *w, const struct event *e);
 bool fault_request(struct world *w, enum fault fault);
 void heal(struct world *w);
 const char *fault_name(enum fault fault);
+
+/* enable.c */
+bool enable_prepare(struct world *w, const struct host *h);
+void enable_host(struct world *w, struct host *h, bool with_controller);
+void enable_claim_sent(struct world *w, struct host *h, const struct lease_row *wanted);
+void enable_claim_committed(struct world *w, const struct lease_row *row);
 
 /* clone.c */
 bool host_clone(struct world *w, struct host *from);

@@ -104,6 +104,7 @@ static void random_event(struct trace_event *t)
         nonce(e->start.nonce.bytes);
         nonce(e->start.next.bytes);
         nonce(e->start.incarnation.bytes);
+        e->start.adopt = below(2);
         break;
     case LEASE_EVENT_READ:
         e->read.op = (uint32_t)number();

@@ -1,0 +1,62 @@
+/*
+ * An operator enables a host whose controller already runs (R14). That controller counts as ours, for S1 and
+ * S4, from the commit of its sidecar's claim.
+ */
+#include "check.h"
+#include "world.h"
+
+/* Ends the sidecar of @h. Mostly ends the others too, so that the lease becomes free. */
+bool enable_prepare(struct world *w, const struct host *h)
+{
+    uint64_t ttl = w->options.timing.ttl_ns, delay = random_between(w, S, ttl);
+
+    for (unsigned i = 0; i < w->options.members; i++)
+        if (w->hosts[i].no_restart || !w->hosts[i].sidecar.alive || sidecar_held_up(&w->hosts[i], w->now))
+            return false;
+    for (unsigned i = 0; i < w->options.members; i++) {
+        bool first = i == h->index;
+
+        if (!first && chance(w, 10))
+            continue;
+        w->hosts[i].no_restart = true;
+        sidecar_feed(w, &w->hosts[i], &(struct lease_event){.type = LEASE_EVENT_STOP});
+        uint64_t later = first ? 0 : random_below(w, chance(w, 20) ? 20 * MS : 2 * ttl);
+
+        schedule(w, delay + later, EV_UNDO, FAULT_ENABLE, i, 0, first);
+    }
+    return true;
+}
+
+void enable_host(struct world *w, struct host *h, bool with_controller)
+{
+    h->no_restart = false;
+    if (with_controller && h->up && !h->sidecar.alive && !h->guardian.alive && !h->controller.alive) {
+        controller_begin(w, h, 0, false);
+        h->controller.answers_at = w->now;
+        h->controller.offered = h->adoption_requested = true;
+    }
+    schedule(w, 0, EV_SIDECAR_UP, h->index, 0, 0, 0);
+}
+
+/* A claim takes milliseconds, so random faults would miss it. */
+void enable_claim_sent(struct world *w, struct host *h, const struct lease_row *wanted)
+{
+    if (!h->controller.alive || !h->controller.offered)
+        return;
+    h->controller.claim = wanted->version.nonce;
+    if (chance(w, 70))
+        schedule(w, random_below(w, 4 * w->options.network_ns), EV_FAULT, 0, 0, 0, true);
+}
+
+void enable_claim_committed(struct world *w, const struct lease_row *row)
+{
+    for (unsigned i = 0; i < w->options.members; i++) {
+        struct sim_controller *c = &w->hosts[i].controller;
+
+        if (!c->alive || !c->offered || memcmp(&c->claim, &row->version.nonce, sizeof c->claim) != 0)
+            continue;
+        trace(w, host_name(i), "its running controller is under the lease now");
+        c->ours = true;
+        check_acting(w);
+    }
+}

@@ -1,0 +1,91 @@
+"""A sidecar takes over a controller that runs without a lease (R14). tests/fleet does it with `enable`."""
+import os
+import pathlib
+import subprocess
+
+import pytest
+
+from sidecars import ROOT, TICKER, boottime_ns, wait_for
+
+BOOT = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+HOOK = """#!/bin/sh
+# The controller that runs without a lease holds the lock.
+if ! flock -n -s {lock} true; then
+    case $GALERA_LEASE_HOOK in
+    check) exit 0 ;;
+    demote | fence) kill {pid} && flock -s {lock} true ;;
+    esac
+fi
+exec {process}
+"""
+
+
+@pytest.fixture
+def offer(group):
+    """Starts a controller on a member's host, and requests its adoption."""
+    started = []
+
+    def start(member, boot=BOOT, age_s=0, observed=True):
+        lock, hook = member.dir / "running", member.dir / "hook"
+        ticks = member.ticks if observed else member.dir / "unobserved"
+        environment = os.environ | {"GALERA_LEASE_EPOCH": "0"}
+        started.append(subprocess.Popen(["flock", "-F", lock, TICKER, ticks], env=environment))
+        wait_for("the controller", ticks.exists, 5)
+        hook.write_text(HOOK.format(lock=lock, pid=started[-1].pid, process=ROOT / "hooks/process"))
+        hook.chmod(0o755)
+        member.hook = dict.fromkeys(member.hook, str(hook))
+        member.run.mkdir()
+        (member.run / "adopt").write_text(f"{boot} {boottime_ns() - age_s * 10**9}")
+        return started[-1]
+
+    yield start
+    for process in started:
+        process.kill()
+        process.wait()
+
+
+def test_an_adopted_controller_runs_on_until_its_sidecar_dies(group, offer):
+    member = group.add(1)
+    controller = offer(member)
+    group.init().start().wait_leader(10)
+    status = member.status()
+    assert (status["reason"], status["epoch"], status["adoption"]["done"]) == ("adopt", 1, True)
+    assert controller.poll() is None and "event=hook-start" not in member.log_text()
+    wait_for("the history", lambda: "leading" in member.cli("history").stdout, 5)
+    member.kill()
+    controller.wait(5)
+
+
+@pytest.mark.deep
+def test_a_controller_beside_a_leader_is_stopped(group, offer):
+    leader = group.add(1)
+    group.init().start().wait_leader(10)
+    member = group.add(2)
+    controller = offer(member, observed=False)
+    member.start()
+    wait_for("a follower", lambda: member.role() == "follower", 5)
+    controller.wait(5)
+    assert "another member has the lease" in member.status()["adoption"]["refusal"]
+    assert "event=not-adopted" in member.log_text() and group.leader() is leader
+
+
+@pytest.mark.deep
+def test_a_request_counts_once(group, offer):
+    member = group.add(1, precheck="/bin/false")  # keeps the first sidecar from claiming
+    controller = offer(member)
+    group.init().start()
+    wait_for("the wait", lambda: "adoption" in member.status(), 5)
+    member.kill()
+    assert controller.poll() is None
+    del member.options["precheck"]
+    group.start().wait_leader(10)
+    assert "adoption" not in member.status() and controller.poll() is not None
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("flaw", [{"age_s": 181}, {"boot": BOOT[::-1]}], ids=["old", "other-boot"])
+def test_a_stale_request_is_ignored(group, offer, flaw):
+    member = group.add(1)
+    controller = offer(member, **flaw)
+    group.init().start().wait_leader(10)
+    assert "adoption" not in member.status() and controller.poll() is not None
