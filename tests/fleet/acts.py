@@ -10,7 +10,7 @@ def spans(machines, log="acts"):
     for machine in machines:
         path = machine.root / "var/log" / log
         by_run = {}
-        for line in path.read_text().splitlines() if path.exists() else ():
+        for line in path.read_text().split("\n")[:-1] if path.exists() else ():  # whole lines only
             at, run, epoch = line.split()
             begin, end = by_run.get((epoch, run), (int(at), int(at)))
             by_run[epoch, run] = min(begin, int(at)), max(end, int(at))

@@ -15,8 +15,11 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "lib")]
 
 import acts
 import product
+import released
 from certificates import Authority
+from leases import Lease
 from machines import Fleet
+from steps import wait_for, write
 
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", HERE.parent.parent / "build")).resolve()
 UNIT = """[Unit]
@@ -33,6 +36,7 @@ GALERA = """[mysqld]
 binlog_format=ROW
 innodb_autoinc_lock_mode=2
 bind-address=0.0.0.0
+max_connections=500
 innodb_buffer_pool_size=64M
 innodb_log_file_size=16M
 wsrep_on=ON
@@ -50,24 +54,11 @@ ssl_key=/etc/mysql/tls/server.key
 # MariaDB 11.8 would need stunnel to copy the database to a new node.
 ssl-mode=DISABLED
 """
+DISABLED = ("mariadb.service", "mariadb.socket", "haproxy", "cron", "atd", "monit", "supervisor",
+            "beanstalkd.service", "beanstalkd.socket")
 SCHEMA_OF_NOBODY = "DROP DATABASE IF EXISTS galera_lease; " + "; ".join(
     f"DROP ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")) + \
     "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost"
-
-
-def wait_for(what, condition, seconds):
-    end = time.monotonic() + seconds
-    while not (found := condition()):
-        assert time.monotonic() < end, f"{what}: not within {seconds} s"
-        time.sleep(0.05)
-    return found
-
-
-def write(machine, path, text, mode=0o644):
-    file = machine.root / path
-    file.parent.mkdir(parents=True, exist_ok=True)
-    file.write_text(text)
-    file.chmod(mode)
 
 
 def give_certificate(machine, authority):
@@ -91,10 +82,13 @@ def give_keys(machines):
 
 
 def furnish(machine, addresses):
-    subprocess.run(["gcc", "-O1", "-static", "-o", str(machine.root / "usr/local/sbin/vendor"), str(HERE / "vendor.c")], check=True)
+    for program in ("vendor", "work"):
+        subprocess.run(["gcc", "-O1", "-static", "-o", machine.root / "usr/local/sbin" / program,
+                        HERE / f"{program}.c"], check=True)
     write(machine, "etc/systemd/system/cmon.service", UNIT)
     write(machine, "etc/mysql/mariadb.conf.d/60-galera.cnf", GALERA.format(all=",".join(addresses), own=machine.address, name=machine.name))
-    subprocess.run(["chroot", str(machine.root), "systemctl", "disable", "mariadb.service", "mariadb.socket", "haproxy.service"], check=True, capture_output=True)
+    for words in (["systemctl", "disable", *DISABLED], ["useradd", "--create-home", "worker"]):
+        subprocess.run(["chroot", machine.root, *words], check=True, capture_output=True)
 
 
 def give_package(machine, package):
@@ -105,13 +99,6 @@ def give_package(machine, package):
 def controller(machine):
     """The controller's pid, or "0" if it does not run."""
     return machine.run("systemctl show -p MainPID --value cmon").stdout.strip()
-
-
-def switch_over(leader, successor, lease="cmon"):
-    """Waits until the successor's heartbeat has reached the leader's database node."""
-    follows = re.compile(rf"(?m)^f .* {successor.name} .*Accepting heartbeats")
-    wait_for(f"{successor.name} as follower", lambda: follows.search(leader.run(f"galera-lease list --lease {lease}", check=False).stdout), 60)
-    leader.run(f"galera-lease switchover --lease {lease} --to {successor.name}")
 
 
 class Hosts:
@@ -183,6 +170,11 @@ class Hosts:
             if (log := machine.root / "var/log/acts").exists():
                 os.truncate(log, 0)  # a running controller keeps writing to this file
 
+    def wait_database(self):
+        query = """mariadb -Ne 'SHOW STATUS LIKE "wsrep_local_state_comment"'"""
+        wait_for("three synced nodes",
+                 lambda: all("Synced" in m.run(query, check=False).stdout for m in self.machines), 120)
+
     def wait_whole(self):
         wait_for("two followers", lambda: self.leader() and len(self.followers()) == 2, 60)
 
@@ -195,12 +187,19 @@ def builds(request, tmp_path_factory):
         started = {"package": pool.submit(pathlib.Path, given) if given else pool.submit(product.build, tmp_path_factory.mktemp("package"))}
         if any("built_for_opt" in test.fixturenames for test in request.session.items):
             started["opt"] = pool.submit(product.install_from_clone, tmp_path_factory.mktemp("clone"), "/opt/lease")
+        if any("released_package" in test.fixturenames for test in request.session.items):
+            started["released"] = pool.submit(released.LATEST.package)
         yield started
 
 
 @pytest.fixture(scope="session")
 def package(builds):
     return builds["package"].result()
+
+
+@pytest.fixture(scope="session")
+def released_package(builds):
+    return builds["released"].result()
 
 
 @pytest.fixture(scope="session")
@@ -247,3 +246,23 @@ def hosts(fleet):
         machine.run("systemctl enable --quiet cmon")  # disable has disabled it
     yield hosts
     hosts.judge()
+
+
+@pytest.fixture
+def install(fleet):
+    """Installs a shape, and returns its Lease. After the test, its work must show no overlap."""
+    leases = []
+
+    def add(shape):
+        leases.append(Lease(fleet, shape))
+        return leases[-1].install()
+
+    yield add
+    try:
+        for lease in leases:
+            lease.print_journals()
+            lease.assert_exclusive()
+    finally:
+        for lease in leases:
+            lease.remove()
+    Hosts(fleet).judge()

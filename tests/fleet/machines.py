@@ -11,7 +11,8 @@ RELEASE = os.environ.get("GALERA_LEASE_FLEET_RELEASE", "bookworm")
 # The machines reach no mirror, so they need the package's libraries beforehand.
 LIBRARIES = {"bookworm": ("libconfig9", "libcurl4", "libmicrohttpd12"), "trixie": ("libconfig11", "libcurl4t64", "libmicrohttpd12t64")}
 PACKAGES = ("systemd", "systemd-sysv", "dbus", "iproute2", "procps", "mariadb-server", "galera-4", "rsync", "libpam-systemd", "libmariadb3", "libsystemd0",
-            "libjansson4", "libsmartcols1", "openssl", "openssh-client", "openssh-server", "haproxy", "curl", *LIBRARIES[RELEASE])
+            "libjansson4", "libsmartcols1", "openssl", "openssh-client", "openssh-server", "haproxy", "curl",
+            "cron", "at", "monit", "supervisor", "beanstalkd", *LIBRARIES[RELEASE])
 BOOT_S = 180  # a busy host; an idle one needs 5
 DEBIAN = pathlib.Path(__file__).resolve().parent.parent / "lib/debian"
 

@@ -3,7 +3,8 @@ import itertools
 import shutil
 
 import pytest
-from conftest import HERE, controller, wait_for
+from conftest import HERE, controller
+from steps import wait_for
 from test_package import is_stopped_and_free
 
 KILLED = 137
@@ -41,6 +42,7 @@ def test_enable(hosts, interrupted):
     hosts.wait_whole()
 
 
+@pytest.mark.full
 def test_disable_on_the_leader(hosts, interrupted):
     """After an interrupted disable, a second disable completes the changes, and enable undoes them."""
     for number, step in enumerate(interrupted(hosts.leader(), "galera-lease disable")):

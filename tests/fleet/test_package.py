@@ -4,7 +4,9 @@ import subprocess
 
 import acts
 import product
-from conftest import UNIT, controller, switch_over, wait_for, write
+import pytest
+from conftest import UNIT, controller
+from steps import switch_over, wait_for, write
 
 LEFT = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
 
@@ -89,6 +91,7 @@ def test_removed_host_by_host(hosts):
     hosts.wait_whole()
 
 
+@pytest.mark.full
 def test_removed_while_the_database_is_away(hosts):
     """Only this host has lost the database, so another host leads."""
     leader = hosts.leader()
@@ -107,6 +110,7 @@ def test_removed_while_the_database_is_away(hosts):
     hosts.wait_whole()
 
 
+@pytest.mark.full
 def test_removed_with_a_mistake_in_the_configuration(hosts):
     """disable refuses: the package stops and frees the unit without it."""
     leader = hosts.leader()
@@ -140,6 +144,7 @@ def test_reinstalled_host(hosts):
     assert "cmon.service is not installed here" in said
 
 
+@pytest.mark.full
 def test_built_from_a_clone_into_another_prefix(hosts, built_for_opt):
     """systemd does not search that prefix for units."""
     program = "/opt/lease/bin/galera-lease"

@@ -6,7 +6,8 @@ import subprocess
 import acts
 import pytest
 import released
-from conftest import Hosts, wait_for, write
+from conftest import Hosts
+from steps import wait_for, write
 from test_package import apt
 
 SERVICE = "sidecar-of-cmon"  # people chose the name themselves
@@ -14,12 +15,12 @@ SERVICE = "sidecar-of-cmon"  # people chose the name themselves
 
 def unit():
     """The unit file from the released manual."""
-    return released.source("packaging/man/galera-lease.1.scd").split("\n# UNDER SYSTEMD\n")[1].split("```\n")[1]
+    return released.FIRST.source("packaging/man/galera-lease.1.scd").split("\n# UNDER SYSTEMD\n")[1].split("```\n")[1]
 
 
 def sample(machine, machines):
     """Its configuration, with what every user has to change."""
-    text = released.source("packaging/galera-lease.conf.sample")
+    text = released.FIRST.source("packaging/galera-lease.conf.sample")
     others = [m.address for m in machines if m is not machine]
     for name, value in {"address": f'"{machine.address}"', "endpoints": f'("unix:/run/mysqld/mysqld.sock", "{others[0]}:3306", "{others[1]}:3306")',
                         "tls_ca": '"/etc/mysql/tls/ca.pem"', "ttl": '"10s"'}.items():
@@ -31,7 +32,7 @@ def sample(machine, machines):
 @pytest.fixture(scope="module")
 def furnished(fleet):
     """The released version as it comes from "ninja install", and no package."""
-    hosts, tree = Hosts(fleet), released.tree()
+    hosts, tree = Hosts(fleet), released.FIRST.tree()
     hosts.purge()
     for machine in hosts.machines:
         subprocess.run(["cp", "-a", f"{tree}/.", str(machine.root)], check=True)
@@ -53,7 +54,7 @@ def old(furnished):
     for machine in furnished.machines:
         machine.run("systemctl disable --now galera-lease@cmon", check=False)
         if not (program := machine.root / "usr/local/bin/galera-lease").exists():
-            shutil.copy2(released.tree() / "usr/local/bin/galera-lease", program)
+            shutil.copy2(released.FIRST.tree() / "usr/local/bin/galera-lease", program)
         machine.run(f"systemctl daemon-reload; systemctl enable --now {SERVICE}")
     furnished.wait_whole()
     furnished.judge()  # the way back, too
@@ -86,6 +87,7 @@ def test_one_host_after_the_other(old):
     assert " 0 failed" in leader.run("galera-lease check", check=False).stdout
 
 
+@pytest.mark.full
 def test_all_at_once(old):
     old.together(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
     old.together(change_over)

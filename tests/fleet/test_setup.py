@@ -3,8 +3,9 @@ import concurrent.futures
 import json
 
 import pytest
-from conftest import SCHEMA_OF_NOBODY, controller, switch_over, wait_for, write
+from conftest import SCHEMA_OF_NOBODY, controller
 from machines import ADDRESS
+from steps import switch_over, wait_for, write
 
 KILLED_AFTER_S = (0.01, 0.05, 0.1, 0.2, 0.4, 0.8)
 
@@ -62,6 +63,7 @@ def bare(hosts):
     return hosts
 
 
+@pytest.mark.full
 def test_first_host_is_interrupted(bare):
     """enable is killed with -9 at any point. A second run continues the work."""
     first, *others = bare.machines
@@ -85,6 +87,7 @@ def test_first_host_is_interrupted(bare):
     assert bare.wait_leader(10, other_than=first)
 
 
+@pytest.mark.full
 def test_two_hosts_at_the_same_moment(bare):
     """One host creates the account. The other keeps no useless password and says what to do, even if a password was left behind."""
     enable = "galera-lease enable --unit cmon.service"

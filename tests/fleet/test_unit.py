@@ -4,7 +4,8 @@ import signal
 import time
 
 import acts
-from conftest import switch_over, wait_for
+import pytest
+from steps import switch_over, wait_for
 
 REASON = "only-galera-lease-starts-it"
 
@@ -114,6 +115,7 @@ def test_reboot(hosts):
     assert after.begin - before.end < 5_000_000  # given back, and not waited for: the ttl is 10 s
 
 
+@pytest.mark.full
 def test_power_cut(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)

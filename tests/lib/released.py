@@ -1,4 +1,5 @@
-"""What people run: the released commit, built from git once, and kept in the build folder."""
+"""What people run: the released commits, built from git once, and kept in the build folder."""
+import fcntl
 import os
 import pathlib
 import shutil
@@ -6,10 +7,9 @@ import subprocess
 
 import pytest
 
-COMMIT = "d2c9214"
+COMMIT = "d2c9214"  # the first release: a clone that has it has the later ones, too
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build")).resolve()
-FOLDER = BUILD / f"released-{COMMIT}"
 
 
 def installed(build, folder):
@@ -19,22 +19,45 @@ def installed(build, folder):
     return folder
 
 
-def source(path):
-    """The text of one of its files."""
-    return (FOLDER / "src" / path).read_text()
+class Release:
+    def __init__(self, commit):
+        self.commit = commit
+
+    def git(self, *words):
+        done = subprocess.run(["git", "-C", ROOT, *words], capture_output=True)
+        if done.returncode != 0:
+            pytest.fail(f"NOT RUN: cannot read the released commit {self.commit}. In a shallow clone: "
+                        f"git fetch --unshallow\n{done.stderr.decode()}", pytrace=False)
+        return done.stdout
+
+    def source(self, path):
+        """The text of one of its files."""
+        return self.git("show", f"{self.commit}:{path}").decode()
+
+    def build(self, kind, command):
+        """Runs COMMAND once, in a directory with the sources in src. Parallel tests wait for each other."""
+        directory = BUILD / f"released-{self.commit}" / kind
+        directory.parent.mkdir(parents=True, exist_ok=True)
+        with open(directory.with_suffix(".lock"), "w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            if not (directory / "done").exists():
+                shutil.rmtree(directory, ignore_errors=True)
+                (directory / "src").mkdir(parents=True)
+                sources = self.git("archive", self.commit)
+                subprocess.run(["tar", "-x", "-C", directory / "src"], input=sources, check=True)
+                subprocess.run(["nice", "sh", "-ec", command], cwd=directory, stdout=subprocess.DEVNULL,
+                               check=True)
+                (directory / "done").touch()
+        return directory
+
+    def tree(self):
+        """A directory that holds usr/local as its users have it."""
+        command = 'meson setup -Dtests=false build src; meson install -C build --destdir "$PWD/root"'
+        return self.build("tree", command) / "root"
+
+    def package(self):
+        """Its Debian package. The first release has none."""
+        return next(self.build("package", 'src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
 
 
-def tree():
-    """A folder that holds usr/local as its users have it."""
-    if not (FOLDER / "done").exists():
-        if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", f"{COMMIT}^{{commit}}"], capture_output=True).returncode != 0:
-            pytest.fail(f"NOT RUN: this copy of the sources is without the released commit {COMMIT}. In a shallow clone: git fetch --unshallow",
-                        pytrace=False)
-        shutil.rmtree(FOLDER, ignore_errors=True)
-        (FOLDER / "src").mkdir(parents=True)
-        sources = subprocess.run(["git", "-C", ROOT, "archive", COMMIT], stdout=subprocess.PIPE, check=True).stdout
-        subprocess.run(["tar", "-x", "-C", FOLDER / "src"], input=sources, check=True)
-        for words in (["meson", "setup", "-Dtests=false", FOLDER / "build", FOLDER / "src"], ["ninja", "-C", FOLDER / "build"]):
-            subprocess.run(words, stdout=subprocess.DEVNULL, check=True)
-        (FOLDER / "done").touch()
-    return installed(FOLDER / "build", FOLDER / "root")
+FIRST, LATEST = ALL = Release(COMMIT), Release("d48e6b8")

@@ -4,23 +4,28 @@ import shutil
 import subprocess
 
 import pytest
-import released as release
+import released as releases
 from sidecars import BUILD, wait_for
 
 PREFIX = "usr/local/libexec/galera-lease"
 
 
-@pytest.fixture(scope="session")
-def released():
+@pytest.fixture(params=releases.ALL, ids=lambda release: release.commit)
+def release(request):
+    return request.param
+
+
+@pytest.fixture
+def released(release):
     return release.tree()
 
 
 @pytest.fixture
 def current(tmp_path):
-    return release.installed(BUILD, tmp_path / "root")
+    return releases.installed(BUILD, tmp_path / "root")
 
 
-def sample(member):
+def sample(member, release):
     """The configuration that came with the release, with what every user has to change."""
     text = release.source("packaging/galera-lease.conf.sample")
     nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
@@ -43,12 +48,12 @@ def install(member, root):
     member.binary = root / "usr/local/bin/galera-lease"
 
 
-def add(group, index, root):
+def add(group, index, release, root):
     member = group.add(index)
     member.trace = None  # only the build that wrote a trace can replay it
     member.disturbed = True  # its stall times come from two builds
     member.write_config()  # and what its controller is
-    member.config.write_text(sample(member))
+    member.config.write_text(sample(member, release))
     member.write_config = lambda: None
     install(member, root)
     return member
@@ -84,25 +89,27 @@ def forget_schema(node):
 
 
 @pytest.mark.deep
-def test_an_upgrade_member_by_member(group, lab, released, current):
+def test_an_upgrade_member_by_member(group, lab, release, released, current):
     """Starts on the released schema. Then the schema is upgraded under a released leader. Then the last member is upgraded."""
     forget_schema(lab.nodes[0])
-    old, new = add(group, 1, released), add(group, 2, released)
+    old, new = add(group, 1, release, released), add(group, 2, release, released)
     init(old)
     group.start()
     lead_in_turn(group)
     install(new, current)
     new.start()
     lead_in_turn(group)
-    assert "event=schema " in new.log_text() and "run galera-lease init once" in new.log_text()
+    outdated = release is releases.FIRST  # the latest release has today's schema
+    assert ("event=schema " in new.log_text()) == ("run galera-lease init once" in new.log_text()) == outdated
 
     def check():
         return subprocess.run([new.binary, "check", "--config", new.config], stdout=subprocess.PIPE, text=True, timeout=60)
     wait_for("a check without an alarm", lambda: check().returncode == 0, 30)  # the other one stands back for a while
-    assert "WARN  schema: the schema is from an earlier version" in check().stdout
+    assert ("WARN  schema: the schema is from an earlier version" in check().stdout) == outdated
     leader = group.wait_leader(10)
     said = init(new)
-    assert "schema: replaced TRIGGER lease_moves_epoch\n" in said and "schema: added FUNCTION schema_objects\n" in said, said
+    for change in ("replaced TRIGGER lease_moves_epoch", "added FUNCTION schema_objects"):
+        assert (f"schema: {change}\n" in said) == outdated, said
     assert group.leader() is leader
     assert init(new).startswith("lease ")  # nothing is left to mend
     lead_in_turn(group)
@@ -113,10 +120,10 @@ def test_an_upgrade_member_by_member(group, lab, released, current):
 
 
 @pytest.mark.deep
-def test_a_released_member_on_a_new_schema(group, lab, released, current):
+def test_a_released_member_on_a_new_schema(group, lab, release, released, current):
     """One host was forgotten at the upgrade, and its init is run once more: it changes nothing."""
     forget_schema(lab.nodes[0])
-    old, new = add(group, 1, released), add(group, 2, current)
+    old, new = add(group, 1, release, released), add(group, 2, release, current)
     init(new)
     code = "SELECT * FROM galera_lease.schema_code ORDER BY object"
     before = lab.nodes[0].causal(code)

@@ -1,0 +1,26 @@
+"""Small steps that fixtures and tests share."""
+import re
+import time
+
+
+def wait_for(what, condition, seconds):
+    end = time.monotonic() + seconds
+    while not (found := condition()):
+        assert time.monotonic() < end, f"{what}: not within {seconds} s"
+        time.sleep(0.05)
+    return found
+
+
+def write(machine, path, text, mode=0o644):
+    file = machine.root / path
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(text)
+    file.chmod(mode)
+
+
+def switch_over(leader, successor, lease="cmon"):
+    """Waits until the successor's heartbeat has reached the leader's database node."""
+    follows = re.compile(rf"(?m)^f .* {successor.name} .*Accepting heartbeats")
+    wait_for(f"{successor.name} as follower",
+             lambda: follows.search(leader.run(f"galera-lease list --lease {lease}", check=False).stdout), 60)
+    leader.run(f"galera-lease switchover --lease {lease} --to {successor.name}")

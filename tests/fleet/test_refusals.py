@@ -1,0 +1,173 @@
+"""enable refuses a shape whose stop it cannot prove. check reports the same after a later edit."""
+import dataclasses
+
+import pytest
+import shapes
+from shapes import WORK, Shape
+
+LXC = {"/run/systemd/system/service.d/zzz-lxc-service.conf": "[Service]\nLoadCredential=\n"}
+IDLE = "[Service]\nExecStart=/bin/sleep infinity\n"
+
+
+def service(name, settings, files=None):
+    return Shape(name, [f"{name}.service"], {f"{name}.service": f"[Service]\n{settings}\n", **(files or {})})
+
+
+def units(name, options="", **by_type):
+    files = {f"{name}.{kind}": text for kind, text in by_type.items()}
+    return Shape(name, list(files), files, options=options)
+
+
+def through_su(name):
+    return service(name, f"ExecStart=/bin/su - worker -c 'exec {WORK} {name}.main'")
+
+
+def job_without_timer(name):
+    return dataclasses.replace(shapes.timer(name), options=f"--unit {name}.service")
+
+
+def loose_target(name):
+    """The target wants worker b, which is no part of it."""
+    shape = shapes.target(name, grace=0)
+    return dataclasses.replace(shape, files={**shape.files, f"{name}-b.service": IDLE}, parts=("a",))
+
+
+# A shape, then the words of its refusal: the unit, the reason and the recipe.
+RISKY = [
+    *((service(f"by-{engine}", f"ExecStart=/usr/bin/{engine} run app"), f"by-{engine}.service", "slice")
+      for engine in ("docker", "podman", "nerdctl", "docker-compose", "systemd-run")),
+    (service("stack", "Type=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/docker compose up -d"),
+     "stack.service", "docker", "slice"),
+    (service("wrapped", "ExecStart=/opt/wrapped", {"/opt/wrapped": "#!/bin/sh\nexec docker run app\n"}),
+     "wrapped.service", "docker", "slice"),
+    (through_su("login"), "login.service", "User="),
+    (service("switch", "ExecStart=/sbin/runuser -l worker -c 'sleep 60'"), "switch.service", "User="),
+    (service("pam", "User=worker\nPAMName=login\nExecStart=/bin/sleep 60"), "pam.service", "PAMName="),
+    (service("empty", "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true"),
+     "empty.service", "RemainAfterExit="),
+    (units("group", "--unit group.service --unit group.slice", service=IDLE, slice="[Slice]\n"),
+     "group.slice"),
+    (Shape("inetd", ["inetd.socket"], {"inetd.socket": "[Socket]\nListenStream=/run/inetd\nAccept=yes\n",
+                                       "inetd@.service": IDLE}), "inetd.socket", "Accept="),
+    (units("spool", path="[Path]\nPathExists=/run/spool\n", service=IDLE), "spool.path"),
+    (service("lxc", IDLE, LXC), "lxc.service", "LoadCredential="),
+    (shapes.timer("eager", "OnCalendar=daily\n[Unit]\nRequires=eager.service"), "eager.timer", "Requires="),
+]
+IMPOSSIBLE = [
+    (job_without_timer("report"), "report.service", "report.timer"),
+    (loose_target("loose"), "loose-b.service", "--unit", "--exclude-unit"),
+    (units("db", "--unit db.service --unit mariadb.service", service=IDLE), "mariadb.service", "database"),
+    (units("self", "--unit self.service --unit galera-lease@self.service", service=IDLE),
+     "galera-lease@self.service", "sidecar"),
+    (units("srv", mount="[Mount]\nWhat=tmpfs\nWhere=/srv\nType=tmpfs\n"), "srv.mount"),
+]
+
+
+def cases(table):
+    return pytest.mark.parametrize("shape, words", [pytest.param(s, words, id=s.name) for s, *words in table])
+
+
+def snapshot(lease):
+    """All that enable changes: files, units and rows."""
+    return lease.first.run(
+        "find /etc/galera-lease /etc/systemd/system /etc/needrestart -printf '%p %T@\\n' | sort; "
+        "ls /run/galera-lease /var/lib/galera-lease; "
+        f"systemctl show -p ActiveState,InvocationID {lease.shape.units[0]} {lease.sidecar}; "
+        "mariadb -Ne 'SELECT name FROM galera_lease.lease'").stdout
+
+
+def assert_refused(lease, words, options=""):
+    before = snapshot(lease)
+    refused = lease.enable(options, check=False)
+    assert refused.returncode == 1, refused.stdout + refused.stderr
+    assert [w for w in (*words, "Nothing was changed") if w not in refused.stderr] == [], refused.stderr
+    assert snapshot(lease) == before
+
+
+def assert_hands_over(lease):
+    lease.move_to(lease.second)
+    lease.wait_work(lease.second)
+    assert lease.findings(lease.second, "FAIL") == ""
+
+
+@cases(RISKY)
+def test_refused_unless_the_risk_is_accepted(install, shape, words):
+    lease = install(shape)
+    if shape.name == "empty":
+        lease.start_by_hand()  # only then it shows that it leaves no process
+    assert_refused(lease, [*words, "--accept-risk"])
+    assert "controller_accept_risk = true" in lease.enable("--accept-risk --dry-run").stdout
+
+
+@cases(IMPOSSIBLE)
+def test_always_refused(install, shape, words):
+    lease = install(shape)
+    assert_refused(lease, words)
+    assert_refused(lease, words, "--accept-risk")
+
+
+@pytest.mark.full
+def test_recipe_user_instead_of_su(install):
+    lease = install(through_su("user"))
+    assert_refused(lease, ["User="])
+    lease.put({"user.service": f"[Service]\nUser=worker\nExecStart={WORK} user.main\n"})
+    lease.adopt()
+    assert_hands_over(lease)
+
+
+@pytest.mark.full
+def test_recipe_name_the_timer(install):
+    lease = install(job_without_timer("nightly"))
+    lease.start_by_hand()
+    assert_refused(lease, ["--unit nightly.timer"])
+    lease.shape.options = "--unit nightly.timer"
+    lease.adopt()
+    assert_hands_over(lease)
+
+
+def test_recipe_exclude_a_wanted_service(install):
+    """The excluded service has no gate, and outlives a handover."""
+    lease = install(loose_target("suite"))
+    lease.start_by_hand()
+    assert_refused(lease, ["--exclude-unit"])
+    lease.shape.options = "--unit suite.target --exclude-unit suite-b.service"
+    lease.adopt()
+    assert_hands_over(lease)
+    lease.first.run("systemctl is-active suite-b.service")
+    assert not lease.drop_in(lease.first, "suite-b.service").exists()
+
+
+def test_accepted_su_is_a_warning_and_is_fenced(install):
+    lease = install(dataclasses.replace(through_su("risk"), options="--unit risk.service --accept-risk"))
+    lease.adopt()
+    assert "User=" in lease.findings(lease.first, "WARN")
+    assert_hands_over(lease)
+    lease.fence(lease.second)
+
+
+@pytest.mark.full
+def test_accepted_unit_without_a_process_is_stopped_by_its_command(install):
+    lease = install(service("detached", f"Type=oneshot\nRemainAfterExit=yes\n"
+                                        f"ExecStart=systemd-run --collect -u away {WORK} detached.main\n"
+                                        "ExecStop=sh -c 'sleep 0.6; systemctl stop away'"))
+    lease.shape.options = "--unit detached.service --accept-risk"
+    lease.adopt(stop_timeout=10)
+    assert_hands_over(lease)
+
+
+def test_check_finds_later_edits(install):
+    lease = install(shapes.target("edited", grace=0))
+    lease.adopt()
+    edit = "edited-a.service.d/zzz-edit.conf"
+    for word, files in {
+        "PAMName=": {edit: "[Service]\nPAMName=login\n"},
+        "docker": {edit: "[Service]\nExecStart=\nExecStart=/usr/bin/docker run app\n"},
+        "LoadCredential=": {edit: "[Service]\nLoadCredential=\n"},
+        "extra.service": {"edited.target.d/extra.conf": "[Unit]\nWants=extra.service\n",
+                          "extra.service": "[Unit]\nPartOf=edited.target\n" + IDLE},
+    }.items():
+        lease.put(files)
+        for machine in lease.machines:
+            assert word in lease.findings(machine, "FAIL")
+        lease.put(dict.fromkeys(files, "# undone\n"))
+        assert lease.findings(lease.first, "FAIL") == ""

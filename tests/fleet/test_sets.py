@@ -1,0 +1,174 @@
+"""What a set of units does beyond the table: jobs, timers, sockets, crashes, the database and disable."""
+import re
+import time
+
+import pytest
+import shapes
+from conftest import Hosts
+from leases import SECOND, now
+from shapes import WORK, Shape
+from steps import wait_for
+
+JOB_S = 5  # longer than an unplanned stop may take
+
+
+def assert_job_finishes(lease):
+    """The job on the first host has just begun, and would die of SIGTERM. The handover waits for it."""
+    lease.wait_work(lease.first)
+    lease.move_to(lease.second)
+    [job] = lease.spans(lease.first)
+    assert job.end - int(job.run) >= JOB_S * SECOND
+
+
+def test_at_job_gets_stop_timeout(install):
+    lease = install(Shape("atd", ["atd.service"], {}))
+    lease.adopt(stop_timeout=30, works=False)
+    lease.first.run(f"echo {WORK} atd.main 0 {JOB_S} | at -M now")
+    assert_job_finishes(lease)
+
+
+def test_timer_job_gets_stop_timeout(install):
+    lease = install(shapes.timer("backup", "OnCalendar=2099-01-01", job=f"0 {JOB_S}"))
+    lease.adopt(stop_timeout=30, works=False)
+    lease.first.run("systemctl start --no-block backup.service")
+    assert_job_finishes(lease)
+
+
+@pytest.mark.full
+def test_worker_gets_stop_timeout(install):
+    lease = install(shapes.target("slow", grace=JOB_S))
+    lease.adopt(stop_timeout=30)
+    begin = now()
+    lease.move_to(lease.second)
+    lease.wait_work(lease.second)
+    assert min(span.end for span in lease.spans(lease.first)) - begin >= JOB_S * SECOND
+
+
+@pytest.mark.parametrize("persistent", ["true", pytest.param("false", marks=pytest.mark.full)])
+def test_timer_runs_at_most_once_for_each_time(install, persistent):
+    """From A to B to A. Each new leader has missed a time whose job has run on the other host."""
+    period = 6
+    lease = install(shapes.timer(f"once-{persistent}", f"OnCalendar=*:*:0/{period}\nPersistent={persistent}",
+                                 job="0 0"))
+    stamps = "/var/lib/systemd/timers"  # the timer ran there before galera-lease came
+    lease.second.run(f"mkdir -p {stamps} && touch -d yesterday {stamps}/stamp-{lease.name}.timer")
+    lease.adopt(works=False)
+    for leader in lease.machines:
+        time.sleep(period - time.time() % period)
+        due = now() // SECOND * SECOND
+        wait_for("the job of this time", lambda: lease.works(leader, due), period)
+        lease.move_to(lease.other(leader))
+    moved = now()
+    wait_for("the next job", lambda: lease.works(lease.first, moved), 2 * period)
+    times = [span.begin // (period * SECOND) for machine in lease.machines for span in lease.spans(machine)]
+    assert len(times) == len(set(times)), sorted(times)
+
+
+def test_client_on_a_follower_does_not_break_the_socket(install):
+    """A socket that listens without its service would end in trigger-limit-hit."""
+    lease = install(shapes.beanstalkd("queue"))
+    lease.adopt()
+    lease.second.run("systemctl start beanstalkd.socket")
+    time.sleep(2)  # the client connects all the time
+    assert lease.second.run("systemctl show -p Result --value beanstalkd.socket").stdout == "success\n"
+    lease.move_to(lease.second)
+    lease.wait_work(lease.second)
+
+
+def test_worker_may_exit_and_restart_itself(install):
+    shape = shapes.with_workers("recycle")
+    shape.files["recycle-part.service"] = shapes.worker("recycle.part", "PartOf=recycle.service", 0) + \
+        "Restart=always\n"
+    lease = install(shape)
+    lease.adopt()
+    lease.move_to(lease.second)
+    lease.wait_work(lease.second)
+    lease.second.run("systemctl kill recycle-part.service")  # it exits with 0
+    wait_for("the next worker", lambda: len(lease.spans(lease.second, "part")) == 2, 10)
+    time.sleep(1)
+    lease.wait_work(lease.second)
+    assert len({span.epoch for span in lease.spans(lease.second)}) == 1
+
+
+def test_killed_worker_restarts_the_set(install):
+    lease = install(shapes.with_workers("shop"))
+    lease.adopt()
+    lease.assert_death_is_seen(lease.first, lease.main_pid(lease.first, "shop-part.service"))
+
+
+@pytest.mark.full
+def test_cron_restarted_by_hand_while_a_job_runs(install):
+    """As its package does at an upgrade. The job must not pass for the daemon."""
+    lease = install(shapes.cron("recron"))
+    lease.adopt()
+    epoch, before = lease.status(lease.first)["epoch"], now()
+    lease.first.run("systemctl restart cron")
+    lease.wait_work(lease.first, begun_after=before)
+    assert lease.status(lease.first)["epoch"] > epoch
+
+
+@pytest.mark.parametrize("relation", ["Requires", pytest.param("Wants", marks=pytest.mark.full)])
+def test_restart_does_not_cancel_the_stop_of_the_database(fleet, install, relation):
+    """A web application delays that stop. The controller ends meanwhile. Its start would need MariaDB."""
+    needs = f"KillMode=mixed\n[Unit]\n{relation}=mariadb.service\nAfter=mariadb.service"
+    lease = install(shapes.daemon(relation.lower(), needs))
+    lease.adopt()
+    lease.first.run("systemd-run -p Requires=mariadb.service -p After=mariadb.service "
+                    "-p 'ExecStop=/bin/sleep 3' sleep infinity")
+    crash = f"(sleep 1; kill -KILL {lease.main_pid(lease.first)}) &" if relation == "Wants" else ""
+    try:
+        lease.first.run(f"{crash} systemctl stop mariadb")
+        lease.wait_work(lease.second, seconds=60)
+        assert lease.first.run("systemctl is-active mariadb", check=False).stdout == "inactive\n"
+    finally:
+        lease.first.run("systemctl start mariadb")
+        Hosts(fleet).wait_database()
+
+
+def test_crash_loop_is_reported_with_the_exit_status(install):
+    lease = install(Shape("flaky", ["flaky.service"], {
+        "flaky.service": f"[Service]\nExecStart=/bin/sh -c '{WORK} flaky.main 0 2; exit 42'\n"}))
+    lease.enable()
+    lease.join()
+
+    def reports(machine, verb):
+        done = lease.run(machine, verb, check=False)
+        return re.search(r"(?i)crash.loop.*\b42\b", done.stdout + done.stderr)
+
+    for machine in lease.machines:
+        for verb in ("list", "check"):
+            wait_for(f"the warning of {verb} on {machine.name}", lambda: reports(machine, verb), 60)
+
+
+@pytest.mark.parametrize("shape", [shapes.with_workers("frozen"), *(
+    pytest.param(make(f"frozen-{make.__name__}"), marks=pytest.mark.full)
+    for make in (shapes.timer, shapes.cron, shapes.beanstalkd, shapes.container))], ids=lambda s: s.name)
+def test_fence_with_init_frozen(install, shape):
+    """First the adopted set, then one that the sidecar has started. Nothing returns when systemd thaws."""
+    lease = install(shape)
+    lease.adopt()
+    for leader in lease.machines:
+        lease.fence(leader)
+
+
+@pytest.mark.parametrize("shape", [shapes.target("freed"), *(
+    pytest.param(make(f"freed-{make.__name__}"), marks=pytest.mark.full)
+    for make in (shapes.timer, shapes.monit, shapes.beanstalkd))], ids=lambda s: s.name)
+def test_disable_frees_every_member(install, shape):
+    """The leader hands over. The last member keeps the set running."""
+    lease = install(shape)
+    lease.adopt()
+    assert all(lease.drop_in(m, unit).exists() for m in lease.machines for unit in lease.shape.units)
+    enabled = f"systemctl is-enabled {shape.units[0]}"
+    lease.run(lease.first, "disable")
+    states = lease.first.run(f"systemctl is-active {lease.units}", check=False).stdout.split()
+    assert states and set(states) <= {"inactive", "failed"}
+    assert lease.first.run(enabled, check=False).stdout == "disabled\n"
+    lease.wait_work(lease.second)
+    wait_for("the end of the other member",
+             lambda: "remove the lease" in lease.run(lease.second, "disable --dry-run").stdout, 30)
+    lease.run(lease.second, "disable")
+    assert lease.second.run(enabled).stdout == "enabled\n"
+    lease.wait_work(lease.second)
+    for machine in lease.machines:
+        assert "galera-lease" not in machine.run(f"systemctl cat {lease.units}").stdout

@@ -1,0 +1,147 @@
+"""Hosts run the package of the latest release, and get this one. A fence works in each state on the way.
+
+Each test has its own lease, which the released package has set up.
+"""
+import shutil
+
+import product
+import pytest
+import shapes
+from conftest import Hosts
+from leases import Lease, now
+
+DAEMONS = ("old-guardian", "old-drop-in", "new-drop-in")
+# enable would refuse it today, because the script names a container engine.
+RISKY = shapes.Shape("old-risk", ["old-risk.service"], {
+    "old-risk.service": "[Service]\nExecStart=/opt/old-risk\n",
+    "/opt/old-risk": f"#!/bin/sh\ndocker run --detach cache\nexec {shapes.WORK} old-risk.main\n"})
+# Today its workers would have to be members.
+PARTIAL = shapes.Shape("old-part", ["old-part.service", "old-worker.service"], {
+    "old-part.service": shapes.worker("old-part.main", "Wants=old-worker.service", 0),
+    "old-worker.service": "[Unit]\nPartOf=old-part.service\n[Service]\nExecStart=/bin/sleep infinity\n"})
+
+
+@pytest.fixture(scope="module")
+def upgraded(fleet, package, released_package, tmp_path_factory):
+    """The new files are installed. All sidecars and guardians are still the released ones."""
+    hosts, later = Hosts(fleet), product.next_version(package, tmp_path_factory.mktemp("later"))
+    all_shapes = (*(shapes.daemon(name, "KillMode=mixed") for name in DAEMONS), RISKY, PARTIAL)
+    leases = {shape.name: Lease(fleet, shape) for shape in all_shapes}
+    first, second = machines = fleet.machines[:2]
+
+    def install(deb):
+        for machine in machines:
+            shutil.copy(deb, machine.root / "root/other.deb")
+            machine.run("apt-get install -qy /root/other.deb")
+
+    hosts.purge()
+    try:
+        install(released_package)
+        for lease in leases.values():
+            lease.install().start_by_hand()
+            lease.enable()
+            shutil.copytree(first.root / "etc/galera-lease", second.root / "etc/galera-lease",
+                            dirs_exist_ok=True)
+            lease.join()
+            lease.move_to(second)  # the released hook starts it, and writes its records
+            lease.wait_work(second)
+        install(later)
+        yield leases
+    finally:
+        for lease in leases.values():
+            lease.remove()
+        hosts.renew()
+
+
+@pytest.fixture
+def lease(upgraded, name):
+    lease = upgraded[name]
+    assert lease.settle()[0] is lease.second
+    assert len(lease.spans(lease.second, "main")) == 1, "the upgrade has restarted the controller"
+    yield lease
+    lease.print_journals()
+    lease.assert_exclusive()
+
+
+def drop_ins(lease):
+    return [lease.drop_in(machine).read_text() for machine in lease.machines]
+
+
+def runs_old_build(lease, machine):
+    status = lease.status(machine)
+    programs = machine.run(f"readlink /proc/{status['pid']}/exe /proc/{status['guardian_pid']}/exe").stdout
+    return programs.count("(deleted)") == 2
+
+
+def restart_sidecars(lease):
+    """The follower first. Returns the leader and the follower."""
+    for machine in lease.machines:
+        machine.run(f"systemctl restart {lease.sidecar}")
+        lease.wait_role(machine, "follower")
+        assert not runs_old_build(lease, machine)
+    return lease.settle()
+
+
+def assert_gate_holds(lease):
+    """The follower cannot start the unit, and a restart on the leader gets a new epoch."""
+    (leader, follower), unit, before = lease.settle(), lease.shape.units[0], now()
+    started = follower.run(f"systemctl start {unit}; systemctl is-active {unit}", check=False)
+    assert started.stdout in ("inactive\n", "failed\n")  # a fence leaves it failed
+    leader.run(f"systemctl restart {unit}")
+    lease.wait_work(leader, begun_after=before)
+    old, new = lease.spans(leader, "main")[-2:]
+    assert int(new.epoch) > int(old.epoch)
+    lease.settle()
+
+
+@pytest.mark.parametrize("name", ["old-guardian"])
+def test_old_guardian_with_new_hooks(lease):
+    """It fences a start by the old hook, then one by the new hook. enable keeps the drop-in for it."""
+    before = drop_ins(lease)
+    for machine in lease.machines:
+        lease.run(machine, "enable")
+        assert runs_old_build(lease, machine)
+    assert drop_ins(lease) == before
+    lease.fence(lease.second)
+    assert_gate_holds(lease)
+    assert runs_old_build(lease, lease.first)
+    lease.fence(lease.first)
+
+
+@pytest.mark.parametrize("name", ["old-drop-in"])
+def test_new_sidecar_with_old_drop_in(lease):
+    before = drop_ins(lease)
+    leader, _ = restart_sidecars(lease)
+    assert lease.findings(leader, "FAIL") == ""
+    assert "galera-lease enable" in lease.findings(leader, "WARN")
+    assert_gate_holds(lease)
+    lease.fence(leader)
+    assert drop_ins(lease) == before
+
+
+@pytest.mark.parametrize("name", ["new-drop-in"])
+def test_enable_replaces_the_drop_in_without_a_restart(lease):
+    before = drop_ins(lease)
+    leader, _ = restart_sidecars(lease)
+    pid = lease.main_pid(leader)
+    for machine in lease.machines:
+        lease.run(machine, "enable")
+        assert lease.findings(machine, "WARN") + lease.findings(machine, "FAIL") == ""
+    assert not set(drop_ins(lease)) & set(before)
+    leader.run(f"systemctl reload {lease.units}")  # its second ExecReload= fails under the old drop-in
+    assert lease.main_pid(leader) == pid
+    lease.fence(leader)
+    assert_gate_holds(lease)
+
+
+@pytest.mark.parametrize("name, word", [("old-risk", "docker"), ("old-part", "old-worker.service")])
+def test_bad_shape_gets_warnings_and_keeps_its_drop_in(lease, word):
+    before = drop_ins(lease)
+    _, follower = restart_sidecars(lease)
+    for machine in lease.machines:
+        assert word in lease.run(machine, "enable").stderr
+        assert word in lease.findings(machine, "WARN")
+        assert lease.findings(machine, "FAIL") == ""
+    assert drop_ins(lease) == before
+    lease.move_to(follower)
+    lease.wait_work(follower)
