@@ -129,6 +129,11 @@ request.
 	and the database shows that the lease is gone. If the sidecar was dead, its next start reports the event with the original time. The reason is
 	then *sidecar-died*, or another that the guardian's hooks get (*galera-lease.conf*(5)).
 
+*crashed*
+	The controller ended by itself or failed its checks (reason *unhealthy*), or did not start
+	(*promote-failed*). The exit status follows the reason if it is known. The event is written when the stop is
+	confirmed. Webhooks do not get it: they get *role* with the same reason.
+
 *stopped*
 	The check hook has confirmed that the controller is stopped. Also at each start of a sidecar.
 

@@ -77,6 +77,10 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 	leader. If the cause is that writes do not reach the cluster, it says so (_obstacle_ in JSON). *--watch* repeats the list until Ctrl-C, even
 	while the database is down.
 
+	A crash loop (*restart_window* in *galera-lease.conf*(5)) is a warning that does not change the exit status.
+	In JSON, _crash_loop_ is null, or has the number of _crashes_, and _member_, _epoch_, _reason_ and _age_ms_
+	of the last one.
+
 *status* [*--timeout* _10s_] [*--json*]
 	Shows the status that this host's sidecar has written: role, epoch, time left, why it does not lead, and what to do first. If no sidecar runs
 	here, shows what the database knows about this member (exit 3). Reports a sidecar that has stopped writing its status (exit 1).

@@ -178,6 +178,10 @@ in \_total are counters.
 :  {hook}, histogram: hooks that ended; fence: until the stop is confirmed
 |  *hook_failures_total*
 :  {hook}: promote, demote, check and precheck that failed, ran out of time or could not be run (a fence is repeated until the stop is confirmed: *fence-unconfirmed* in the log)
+|  *crash_loop*
+:  1: the controller is in a crash loop, on any members (see *restart_window*)
+|  *last_crash_info*
+:  {member, reason}: the last crash of that loop, with its exit status; no sample without a loop
 |  *controller_healthy*
 :  the last result of *health_url* on the leader: 1 or 0; no sample where it is not polled
 |  *health_answers_total*
@@ -487,6 +491,10 @@ neither stopped nor reported as *rogue*. If that can happen, write check, demote
 
 *restart_window* (default "10m"; reload)
 	The count of restarts is reset after the controller has run this long, 1s to 168h.
+
+	Three crashes on any members, each within this time of the next, are a crash loop. *list*, *check* and the
+	metrics warn until this time has passed without a crash. After a failed start, the time is at least 18 ttl
+	plus *promote_budget*, because members back off.
 
 *start_timeout* (default "5m"; reload)
 	Time for a started controller to become healthy, 1s to 24h. It is healthy when *check* exits with 0 and *health_url*, if set, reports healthy.

@@ -154,6 +154,14 @@ groups:
     annotations:
       summary: "The controller of {{ $labels.lease }} on {{ $labels.instance }} does not answer well at its health_url"
       action: It is started again, then another member takes over. If it only needs longer to start, raise start_timeout.
+  - alert: GaleraLeaseCrashLoop
+    expr: max by (lease) (galera_lease_crash_loop) == 1
+    labels: {severity: warning}
+    annotations:
+      summary: "The controller of {{ $labels.lease }} crashes again and again"
+      action: >-
+        Run "galera-lease list --lease {{ $labels.lease }}" for the last exit status and its member. Then read
+        the controller's log there.
   - alert: GaleraLeaseRenewalsFail
     expr: sum by (lease, instance) (increase(galera_lease_renewals_total{outcome!="confirmed"}[10m])) > 5
     labels: {severity: warning}

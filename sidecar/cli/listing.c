@@ -203,6 +203,10 @@ void listing_print_notices(const struct listing *l, FILE *f)
         fprintf(f, "Nobody leads. The sidecar of this host says: %s\n", l->own_why);
     if (l->own_action && l->own_action[0])
         fprintf(f, "      do: %s\n", l->own_action);
+    if (crash_loop_active(&l->crash_loop)) {
+        crash_loop_describe(&l->crash_loop, text[0], sizeof text[0]);
+        fprintf(f, "WARN  %s\n      do: " CRASH_LOOP_ADVICE "\n", text[0]);
+    }
     if (l->hold->rows > 0) {
         notice(l->hold, 0, text);
         fprintf(f, "Held until %s (UTC), %s\n", text[0], text[1]);
@@ -225,6 +229,15 @@ static json_t *hold_json(const struct listing *l)
         return json_null();
     notice(l->hold, 0, text);
     return json_pack("{s:s, s:s}", "until", text[0], "reason", text[1]);
+}
+
+static json_t *crash_loop_json(const struct crash_loop *loop)
+{
+    if (!crash_loop_active(loop))
+        return json_null();
+    return json_pack("{s:i, s:s, s:I, s:s, s:I}", "crashes", (int)loop->crashes, "member", loop->member,
+                     "epoch", (json_int_t)loop->epoch, "reason", loop->reason, "age_ms",
+                     (json_int_t)loop->age_ms);
 }
 
 static json_t *alarms_json(const struct listing *l)
@@ -260,12 +273,12 @@ int listing_print_json(const struct listing *l, FILE *f)
                                               "comment", text, "starting", starts(l, m)));
     }
     /* Takes the lists over, also when it fails. */
-    json_t *whole = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?}", "lease", l->lease,
-                              "state", rows_state_name(l->row->state), "holder",
-                              l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
-                              (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
-                              "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS,
-                              "obstacle", l->obstacle, "why_not_leader", l->own_why, "action", l->own_action);
+    json_t *whole = json_pack(
+        "{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o}", "lease", l->lease, "state",
+        rows_state_name(l->row->state), "holder", l->row->state != LEASE_ROW_FREE ? l->row->holder : "",
+        "epoch", (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l), "alarms",
+        alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS, "obstacle", l->obstacle,
+        "why_not_leader", l->own_why, "action", l->own_action, "crash_loop", crash_loop_json(&l->crash_loop));
     int r = whole && json_dumpf(whole, f, JSON_INDENT(2)) == 0 ? 0 : -EIO;
 
     fprintf(f, "\n");

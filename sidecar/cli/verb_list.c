@@ -81,6 +81,10 @@ static int look(const struct cli_options *o, const struct config *config)
                               .hold = hold,
                               .alarms = alarms};
 
+    r = blocking_crash_loop(db, config->name, crash_loop_window(&config->timing, config->restart_window_ns),
+                            &listing.crash_loop, &error);
+    if (r != 0)
+        return session_failed("cannot read the history", r, &error);
     /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
     if (!listing_has_leader(&listing) && blocking_replicates(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
         (error.error == WORKER_ERROR_NOT_REPLICATED || error.error == WORKER_ERROR_ENGINE)) {

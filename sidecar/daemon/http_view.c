@@ -172,6 +172,13 @@ static void fill_database(const struct node *n, struct view *v)
     free(s);
 }
 
+static void fill_crash_loop(const struct crash_loop *loop, struct view *v)
+{
+    v->crash_loop = crash_loop_active(loop);
+    snprintf(v->crash_member, sizeof v->crash_member, "%s", loop->member);
+    snprintf(v->crash_reason, sizeof v->crash_reason, "%s", loop->reason);
+}
+
 static void fill_receivers(const struct node *n, struct view *v)
 {
     struct delivery_queue_counts counts;
@@ -228,6 +235,7 @@ void http_view_tick(struct node *n)
         return;
     fill_database(n, v);
     fill_receivers(n, v);
+    fill_crash_loop(&n->crashes.loop, v);
     v->stall_max_ns = n->status.stall_max_ns;
     v->lateness = *loop_lateness(n->loop);
     clocks_sample(&n->clocks);

@@ -199,6 +199,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
         break;
     case CLIENT_MEMBERS: members_answered(n, a); break;
     case CLIENT_HISTORY: break;
+    case CLIENT_CRASH_LOOP: crashes_answered(n, a); break;
     case CLIENT_REQUESTS:
         if (a->answer == LEASE_ANSWER_ROW)
             requests_read(n, a);
@@ -248,6 +249,7 @@ static void on_tick(void *userdata)
     guardian_watch(n);
     tracing_tick(&n->tracing, n->config->name);
     history_tick(n);
+    crashes_tick(n);
     loop_timer_about(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
 }
 

@@ -10,6 +10,7 @@
 #include "config/config.h"
 #include "daemon/controller.h"
 #include "daemon/crash_cleanup.h"
+#include "daemon/crashes.h"
 #include "daemon/dashboard.h"
 #include "daemon/errors.h"
 #include "daemon/guardian.h"
@@ -77,6 +78,7 @@ struct node {
     struct members members;
     struct requests requests;
     struct history history;
+    struct crashes crashes;
     struct status status;
     struct errors errors;
     struct warnings warnings;

@@ -230,6 +230,7 @@ void report_note(struct node *n, const struct lease_command *c)
                                  .reason = reason,
                                  .alarm = is_alarm(c)};
 
+    crashes_note(n, c, event.at_ms);
     log_note(n, c);
     counters_note(&n->counters, c->note.note, c->note.role, event.alarm);
     fill_reason(n, c, reason, sizeof reason);

@@ -46,7 +46,8 @@ static void insert(struct background_queue *background, const struct background_
 
 static bool kind_reads(enum client_kind kind)
 {
-    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_LEFT || kind == CLIENT_HISTORY;
+    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_LEFT ||
+           kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP;
 }
 
 static bool kind_single(enum client_kind kind)
@@ -73,7 +74,8 @@ int background_queue_push(struct background_queue *background, enum client_kind 
                                            .request = request,
                                            .causal = causal,
                                            .late = kind == CLIENT_EVENT || kind == CLIENT_FORGET ||
-                                                   kind == CLIENT_ABANDON || kind == CLIENT_HISTORY};
+                                                   kind == CLIENT_ABANDON || kind == CLIENT_HISTORY ||
+                                                   kind == CLIENT_CRASH_LOOP};
 
     for (size_t i = 0; kind_single(kind) && i < background->count; i++) {
         if (background->queue[i].kind != kind)

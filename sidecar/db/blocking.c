@@ -238,6 +238,22 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
     return BLOCKING_OK;
 }
 
+int blocking_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
+                        struct crash_loop *ret, struct blocking_error *ret_error)
+{
+    struct table *table = NULL;
+    char sql[WORKER_SQL_MAX];
+    int r = crash_loop_statement(sql, sizeof(sql), lease, window);
+
+    if (r < 0)
+        return r;
+    r = blocking_query(db, false, sql, &table, ret_error);
+    if (r == BLOCKING_OK)
+        crash_loop_decode(table, window, ret);
+    table_free(table);
+    return r;
+}
+
 int blocking_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret_members,
                      size_t *ret_count, struct blocking_error *ret_error)
 {

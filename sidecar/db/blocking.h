@@ -8,6 +8,7 @@
 
 #include "core/lease.h"
 #include "db/access.h"
+#include "db/crash_loop.h"
 #include "db/rows.h"
 #include "db/table.h"
 #include "db/worker.h"
@@ -82,6 +83,8 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
                    bool *ret_found, struct blocking_error *ret_error);
 int blocking_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret_members,
                      size_t *ret_count, struct blocking_error *ret_error);
+int blocking_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
+                        struct crash_loop *ret, struct blocking_error *ret_error);
 /* Writes a request (CALL step_down, switchover, hold…). The leader or the database acts on it. */
 struct blocking_ask {
     enum action action;

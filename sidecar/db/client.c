@@ -443,6 +443,13 @@ int client_history(struct client *client)
     return r < 0 ? r : enqueue_read(client, CLIENT_HISTORY, false, sql);
 }
 
+int client_crash_loop(struct client *client, struct crash_loop_window window)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = crash_loop_statement(sql, sizeof(sql), client->config.lease, window);
+    return r < 0 ? r : enqueue_read(client, CLIENT_CRASH_LOOP, false, sql);
+}
+
 const struct client_place *client_place(const struct client *client, const char *member)
 {
     return background_queue_place(&client->background, member);

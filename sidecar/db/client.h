@@ -29,6 +29,7 @@
 
 #include "core/lease.h"
 #include "db/access.h"
+#include "db/crash_loop.h"
 #include "db/rows.h"
 
 #define CLIENT_ENDPOINTS_MAX 16
@@ -66,6 +67,7 @@ enum client_kind {
     CLIENT_EVENT,
     CLIENT_FORGET,
     CLIENT_HISTORY,
+    CLIENT_CRASH_LOOP,
 };
 
 struct client_answer {
@@ -209,6 +211,7 @@ int client_abandon(struct client *client, const uint64_t *requests, size_t count
 int client_event(struct client *client, const struct client_event *event);
 int client_forget(struct client *client, uint32_t days); /* deletes some older events; leaders only */
 int client_history(struct client *client);               /* for display: see statement_history() */
+int client_crash_loop(struct client *client, struct crash_loop_window window);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_idle(const struct client *client);

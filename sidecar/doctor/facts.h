@@ -9,6 +9,7 @@
 
 #include "config/config.h"
 #include "systemd/shape.h"
+#include "db/crash_loop.h"
 #include "db/rows.h"
 #include "db/schema_survey.h"
 #include "db/worker.h"
@@ -74,6 +75,7 @@ struct doctor_database {
     bool held_longer;     /* a hold is on: the row has another ttl */
     uint64_t unrenewed_s; /* since the lease was renewed last, or made */
     uint64_t open_alarms;
+    struct crash_loop crash_loop;
     bool accepted;               /* the database says which cluster the leases belong to */
     struct schema_report schema; /* compared with this program's schema */
     bool tables_asked;

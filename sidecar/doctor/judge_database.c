@@ -130,6 +130,12 @@ static void judge_lease(const struct doctor_facts *facts, struct findings *f)
         findings_add(f, FINDING_WARN, "lease", NULL, "set the same ttl on every host",
                      "the leader's ttl is %" PRIu32 " ms, this configuration's %" PRIu64 " ms", d->row.ttl_ms,
                      ttl_ms);
+    if (crash_loop_active(&d->crash_loop)) {
+        char text[CRASH_LOOP_TEXT_SIZE];
+
+        crash_loop_describe(&d->crash_loop, text, sizeof text);
+        findings_add(f, FINDING_WARN, "lease", NULL, CRASH_LOOP_ADVICE, "%s", text);
+    }
     if (d->open_alarms > 0)
         findings_add(
             f, FINDING_WARN, "lease", NULL,

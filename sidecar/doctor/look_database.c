@@ -125,6 +125,9 @@ void look_database(const struct look_login *l, struct doctor_facts *facts)
     cluster_accepted(db, accepted);
     d->accepted = accepted[0] != '\0';
     ask_lease(db, l->config->name, d);
+    blocking_crash_loop(db, l->config->name,
+                        crash_loop_window(&l->config->timing, l->config->restart_window_ns), &d->crash_loop,
+                        &error);
 }
 
 void look_deinit(struct doctor_facts *facts)

@@ -120,6 +120,16 @@ static void controller(struct metrics *m, const struct view *v)
     labelled(m, "outcome", "unhealthy", v->counters.unhealthy);
 }
 
+static void crashes(struct metrics *m, const struct view *v)
+{
+    number(m, "crash_loop", "gauge", v->crash_loop, "1: the controller is in a crash loop, on any members.");
+    family(m, "last_crash_info", "gauge", "The last crash of the crash loop, with its exit status.");
+    if (v->crash_loop) {
+        sample(m, "", "member", v->crash_member, "reason", v->crash_reason);
+        text_add(m->out, "1\n");
+    }
+}
+
 static void lease(struct metrics *m, const struct view *v, const struct handler_now *now)
 {
     uint64_t fast = now->clocks.fast_ns;
@@ -269,6 +279,7 @@ void metrics_render(const struct handler_site *site, const struct view *v, const
     alarms(&m, v);
     hooks(&m, v);
     controller(&m, v);
+    crashes(&m, v);
     safety_net(&m, v, now);
     database(&m, v, now);
     notices(&m, v);

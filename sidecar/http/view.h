@@ -48,6 +48,8 @@ struct view {
 
     /* for metrics: not every step brings these up to date */
     struct counters counters;
+    bool crash_loop;
+    char crash_member[LEASE_NAME_MAX + 1], crash_reason[VIEW_TEXT_MAX]; /* of its last crash */
     uint64_t stall_max_ns;
     struct histogram lateness; /* of the loop's timers */
     size_t endpoint_count;

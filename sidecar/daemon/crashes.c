@@ -1,0 +1,91 @@
+#include "daemon/crashes.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "controller/controller.h"
+#include "daemon/node.h"
+#include "util/fsio.h"
+#include "util/log.h"
+#include "util/parse.h"
+
+#define QUERY_TICKS 3
+
+/* The drivers write "EPOCH TEXT". With custom hooks the file is missing or older, and @ret is empty. */
+static void read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size)
+{
+    char path[CONFIG_PATH_MAX + 32], line[1024], prefix[32];
+    size_t length, prefix_length = (size_t)snprintf(prefix, sizeof prefix, "%" PRIu64 " ", epoch);
+
+    ret[0] = '\0';
+    snprintf(path, sizeof path, "%s/" CONTROLLER_EXIT_FILE, run_dir);
+    if (fsio_read(path, line, sizeof line, &length) < 0 || strncmp(line, prefix, prefix_length) != 0)
+        return;
+    line[strcspn(line, "\n")] = '\0';
+    table_sanitise(ret, size, line + prefix_length);
+}
+
+static void report_crash(struct node *n, uint64_t at_ms)
+{
+    const char *cause = lease_reason_name(n->crashes.failed_reason);
+    char status[ROWS_TEXT_MAX + 1], reason[ROWS_TEXT_MAX + 1], quoted[2 * sizeof status + 3];
+    struct client_event event = {
+        .at_ms = at_ms, .epoch = n->crashes.failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
+
+    read_exit_status(n->config->run_dir, event.epoch, status, sizeof status);
+    snprintf(reason, sizeof reason, "%s%s%s", cause, status[0] ? ": " : "", status);
+    parse_sanitise(reason); /* a character may have been cut */
+    log_warning("crashed", "The controller ended by itself, failed its checks or did not start",
+                "Read the controller's log", "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s",
+                n->config->name, n->config->member, cause, event.epoch,
+                log_quote(status[0] ? status : "unknown", quoted, sizeof quoted));
+    history_add(n, &event);
+    dashboard_event(n, &event);
+}
+
+/* A follower whose check hook fails also demotes as "unhealthy", but it has no controller. */
+static bool is_crash(const struct lease_command *c)
+{
+    return c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_DEMOTING &&
+           (c->note.from == LEASE_LEADER || c->note.from == LEASE_PROMOTING) &&
+           (c->note.reason == LEASE_REASON_UNHEALTHY || c->note.reason == LEASE_REASON_PROMOTE_FAILED);
+}
+
+/* The exit status may be written as late as the stop is confirmed, so the report waits for that. */
+void crashes_note(struct node *n, const struct lease_command *c, uint64_t at_ms)
+{
+    if (is_crash(c)) {
+        n->crashes.failed_epoch = c->note.epoch;
+        n->crashes.failed_reason = c->note.reason;
+    } else if (c->note.note == LEASE_NOTE_STOPPED && n->crashes.failed_epoch != 0) {
+        report_crash(n, at_ms);
+        n->crashes.failed_epoch = 0;
+    }
+}
+
+static struct crash_loop_window window_of(const struct node *n)
+{
+    return crash_loop_window(&n->config->timing, n->config->restart_window_ns);
+}
+
+/* No query at rest: each restart has a new epoch, so a loop cannot begin without one. */
+void crashes_tick(struct node *n)
+{
+    struct crashes *c = &n->crashes;
+
+    if (n->config->http_listen[0] == '\0' || n->exiting || ++c->ticks % QUERY_TICKS != 0)
+        return;
+    if (c->loop.crashes == 0 && c->known_epoch == n->lease.epoch_seen)
+        return;
+    if (client_crash_loop(n->client, window_of(n)) == 0)
+        c->queried_epoch = n->lease.epoch_seen;
+}
+
+void crashes_answered(struct node *n, const struct client_answer *a)
+{
+    if (!a->table || !*a->table)
+        return;
+    crash_loop_decode(*a->table, window_of(n), &n->crashes.loop);
+    n->crashes.known_epoch = n->crashes.queried_epoch;
+}

@@ -1,0 +1,72 @@
+#include "db/crash_loop.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "db/statement.h"
+
+#define CRASHES_MAX 100
+#define RETRY_TTLS  18 /* the core's longest back-off, and a ttl each to release and to acquire */
+
+enum { COLUMN_AGE_MS, COLUMN_FAILED_START, COLUMN_EPOCH, COLUMN_MEMBER, COLUMN_REASON };
+
+/* After failed starts, all members may back off for longer than restart_window. That is no recovery. */
+struct crash_loop_window crash_loop_window(const struct lease_timing *timing, uint64_t restart_window_ns)
+{
+    uint64_t window_ms = restart_window_ns / LEASE_NS_PER_MS;
+    uint64_t retry_ms = (RETRY_TTLS * timing->ttl_ns + timing->promote_budget_ns) / LEASE_NS_PER_MS;
+
+    return (struct crash_loop_window){.crash_ms = window_ms,
+                                      .failed_start_ms = retry_ms > window_ms ? retry_ms : window_ms};
+}
+
+/* Events carry the member's wall time. Without the upper bound, a wrong clock could warn for years. */
+int crash_loop_statement(char *buffer, size_t size, const char *lease, struct crash_loop_window window)
+{
+    uint64_t longest_s = window.failed_start_ms / 1000 + 1;
+    struct statement s;
+
+    if (!rows_name_ok(lease))
+        return -EINVAL;
+    statement_init(&s, buffer, size);
+    statement_add(&s,
+                  "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(3)) DIV 1000), "
+                  "reason LIKE 'promote-failed%%', epoch, member, reason FROM galera_lease.event "
+                  "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' "
+                  "AND at > UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND "
+                  "AND at < UTC_TIMESTAMP(3) + INTERVAL %" PRIu64 " SECOND ORDER BY at DESC LIMIT %d",
+                  lease, CRASH_LOOP_MIN * longest_s, longest_s, CRASHES_MAX);
+    return statement_end(&s);
+}
+
+void crash_loop_decode(const struct table *table, struct crash_loop_window window, struct crash_loop *ret)
+{
+    *ret = (struct crash_loop){};
+    for (size_t i = 0; i < table->rows; i++) {
+        bool failed_start = strcmp(table_text(table, i, COLUMN_FAILED_START), "1") == 0;
+        uint64_t pause_max_ms = failed_start ? window.failed_start_ms : window.crash_ms;
+        uint64_t age_ms;
+
+        if (!table_u64(table, i, COLUMN_AGE_MS, &age_ms) || age_ms > ret->first_age_ms + pause_max_ms)
+            break;
+        ret->first_age_ms = age_ms;
+        ret->crashes++;
+    }
+    if (ret->crashes == 0)
+        return;
+    table_u64(table, 0, COLUMN_AGE_MS, &ret->age_ms);
+    table_u64(table, 0, COLUMN_EPOCH, &ret->epoch);
+    table_sanitise(ret->member, sizeof ret->member, table_text(table, 0, COLUMN_MEMBER));
+    table_sanitise(ret->reason, sizeof ret->reason, table_text(table, 0, COLUMN_REASON));
+}
+
+void crash_loop_describe(const struct crash_loop *loop, char *buffer, size_t size)
+{
+    snprintf(buffer, size,
+             "the controller is in a crash loop: %u crashes in %" PRIu64 " s, the last one %" PRIu64
+             " s ago on %s with epoch %" PRIu64 " (%s)",
+             loop->crashes, loop->first_age_ms / 1000 + 1, loop->age_ms / 1000, loop->member, loop->epoch,
+             loop->reason);
+}

@@ -1,0 +1,126 @@
+"""A controller that crashes again and again is a warning in list, check and the metrics of every member."""
+import json
+import os
+import signal
+
+import pytest
+from sidecars import wait_for
+from test_http import add, metrics
+
+LOOP = "galera_lease_crash_loop"
+
+
+def listed(member):
+    return json.loads(member.cli("list", "--json").stdout)["crash_loop"]
+
+
+def warnings(member, verb):
+    lines = member.cli(verb, inside=True).stdout.splitlines()
+    return "\n".join(line for line in lines if line.startswith("WARN") and "is in a crash loop" in line)
+
+
+def crashes(group):
+    return list(group.lab.nodes[0].causal(
+        "SELECT epoch, reason FROM galera_lease.event WHERE lease = %s AND what = 'crashed' ORDER BY epoch",
+        (group.lease,)))
+
+
+def controller(group, epoch):
+    """Waits until a member leads with this epoch. Returns it, and the pid of its controller."""
+    def find():
+        leader = group.leader()
+        if leader and leader.status().get("epoch") == epoch:
+            return next(((leader, pid) for pid, its, _, _ in leader.starts() if its == epoch), None)
+    return wait_for(f"the controller of epoch {epoch}", find, 20)
+
+
+def script(member, name, body):
+    path = member.dir / name
+    path.write_text(f"#!/bin/sh\n{body}\n")
+    path.chmod(0o755)
+    return str(path)
+
+
+@pytest.mark.deep
+def test_loop_across_hosts_is_reported_everywhere_and_clears(group):
+    members = [add(group, 1, restarts=1), add(group, 2, restarts=1), add(group, 3, priority=0)]
+    group.init().start()
+    hosts = []
+    for epoch in (1, 2, 3):
+        leader, pid = controller(group, epoch)
+        assert listed(leader) is None and metrics(leader)[LOOP] == 0
+        hosts.append(leader.name)
+        os.kill(pid, signal.SIGKILL)
+    assert len(set(hosts)) == 2
+    controller(group, 4)
+    reason = "unhealthy: killed by signal 9"
+    for member in members:
+        wait_for("the metric", lambda: metrics(member)[LOOP] == 1, 10)
+        assert metrics(member)[f'galera_lease_last_crash_info{{member="{hosts[-1]}",reason="{reason}"}}'] == 1
+        for verb in ("list", "check"):
+            assert f"on {hosts[-1]} with epoch 3 ({reason})" in warnings(member, verb)
+        assert member.cli("list").returncode == 0
+
+    for member in members:  # instead of waiting for ten minutes
+        member.options["restart_window"] = "2s"
+        member.write_config()
+        member.signal(signal.SIGHUP)
+    for member in members:
+        wait_for("the end of the warning", lambda: metrics(member)[LOOP] == 0, 10)
+        assert warnings(member, "list") == warnings(member, "check") == ""
+
+
+@pytest.mark.deep
+def test_failed_starts_are_a_loop(group):
+    for index in (1, 2, 3):
+        member = add(group, index)
+        # Only the start with epoch 2 finds its own status in this file.
+        member.hook["promote"] = script(
+            member, "promote", r'printf "2 status \"7\"\033\n" >$GALERA_LEASE_RUNDIR/controller.exit; exit 1')
+    group.init().start()
+    wait_for("the warning", lambda: listed(member), 20)
+    assert crashes(group)[:3] == [(1, "promote-failed"), (2, 'promote-failed: status "7"?'),
+                                  (3, "promote-failed")]
+    assert "(promote-failed)" in warnings(member, "check")
+    wait_for("the metric", lambda: metrics(member)[LOOP] == 1, 10)
+
+
+@pytest.mark.deep
+def test_step_down_and_failed_check_of_a_follower_are_no_crashes(group):
+    broken = group.dir / "broken"
+    first, follower = group.add(1), group.add(2, priority=0)
+    follower.hook["check"] = script(
+        follower, "check", f'[ ! -e {broken} ] || exit 1\nexec {follower.hook["check"]} "$@"')
+    group.add(3)
+    group.init().start()
+    controller(group, 1)
+    wait_for("two followers", lambda: [m.role() for m in group.members].count("follower") == 2, 10)
+    assert first.cli("step-down", "--reason", "test").returncode == 0
+    broken.touch()
+    wait_for("the follower's stop", lambda: "to=demoting reason=unhealthy" in follower.log_text(), 10)
+    broken.unlink()
+    wait_for("its end", lambda: "to=follower reason=unhealthy" in follower.log_text(), 10)
+    group.end()
+    assert crashes(group) == []
+
+
+def test_which_histories_are_a_loop(group):
+    member = group.add(1, restart_window="100s", ttl="20s")
+    group.init()
+    for reason, ages_s, count in [
+        ("unhealthy", (1, 2), None),
+        ("unhealthy", (1, 2, 3), 3),
+        ("unhealthy", (50, 140, 230, 320), 4),  # a slow loop does not flap
+        ("unhealthy", (1, 2, 150), None),
+        ("unhealthy", (101, 102, 103), None),
+        ("promote-failed: exit status 1", (330, 660, 990), 3),  # the longest back-off
+        ("promote-failed", (500, 501, 502), None),
+        ("unhealthy", (-30, 1, 2), 3),  # a member's clock is ahead
+        ("unhealthy", (-9000, -9001, -9002), None),
+    ]:
+        member.node.causal("DELETE FROM galera_lease.event WHERE lease = %s", (group.lease,))
+        for age_s in ages_s:
+            member.node.causal("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) "
+                               "VALUES (%s, 1, 'm1', 'crashed', %s, UTC_TIMESTAMP(3) - INTERVAL %s SECOND)",
+                               (group.lease, reason, age_s))
+        assert (listed(member) or {}).get("crashes") == count, (reason, ages_s)
