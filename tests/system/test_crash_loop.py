@@ -86,6 +86,16 @@ def test_failed_starts_are_a_loop(group):
 
 
 @pytest.mark.deep
+def test_controller_that_exits_at_once_has_its_status(group):
+    for index in (1, 2, 3):
+        member = group.add(index)
+        member.command = script(member, "controller", "exit 7")
+    group.init().start()
+    wait_for("the warning", lambda: listed(member), 20)
+    assert {reason.partition(": ")[2] for _, reason in crashes(group)} == {"exit status 7"}
+
+
+@pytest.mark.deep
 def test_step_down_and_failed_check_of_a_follower_are_no_crashes(group):
     broken = group.dir / "broken"
     first, follower = group.add(1), group.add(2, priority=0)
