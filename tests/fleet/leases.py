@@ -77,7 +77,8 @@ class Lease:
         options = self.shape.options or f"--unit {self.shape.units[0]}"
         return self.run(self.first, f"enable {options} {more}", check=check)
 
-    def join(self, stop_timeout=2):
+    def join(self, stop_timeout=None):
+        stop_timeout = stop_timeout or self.shape.stop_timeout
         text = (self.first.root / self.config).read_text() + f'stop_timeout = "{stop_timeout}s";\n'
         for machine in self.machines:
             write(machine, self.config, text)
@@ -86,7 +87,7 @@ class Lease:
         self.run(self.second, "enable")
         self.wait_role(self.second, "follower")
 
-    def adopt(self, stop_timeout=2, works=True):
+    def adopt(self, stop_timeout=None, works=True):
         """Returns what enable printed. WORKS: the work runs all the time."""
         self.start_by_hand()
         if works:
@@ -107,6 +108,7 @@ class Lease:
                 (machine.root / path).unlink(missing_ok=True)
             for unit in self.shape.units:
                 shutil.rmtree(self.drop_in(machine, unit).parent, ignore_errors=True)
+            machine.run("systemctl daemon-reload")
 
     def run(self, machine, words, **more):
         return machine.run(f"galera-lease {words} --lease {self.name}", **more)
@@ -139,7 +141,8 @@ class Lease:
     def print_journals(self, since=0):
         """pytest shows this if the test fails."""
         for machine in self.machines:
-            print(*self.journal(machine, since, self.shape.units).splitlines()[-60:], sep="\n")
+            lines = self.journal(machine, since, self.shape.units).splitlines()
+            print(*[line for line in lines if "This is unsafe" not in line][-60:], sep="\n")
 
     def wait_role(self, machine, role):
         wait_for(f"{self.name}: {machine.name} as {role}",

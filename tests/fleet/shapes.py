@@ -20,6 +20,7 @@ class Shape:
     marks_stop: bool = False  # its ExecStop= creates /run/NAME.stopped
     client: str = ""  # a unit outside the set that runs on every host
     prepare: str = "true"  # a command for every host
+    stop_timeout: int = 2  # short, because much of the work ignores SIGTERM
     undo_alias: bool = False  # the second host has the unit disabled, so it lacks the alias
 
 
@@ -139,14 +140,14 @@ HAPROXY = """frontend work
 SHAPES = {shape.name: shape for shape in (
     daemon("simple"),
     daemon("exec", "Type=exec\nKillMode=process"),
-    daemon("idle", "Type=idle\nKillMode=none"),
+    daemon("idle", "Type=idle\nKillMode=mixed", stop_timeout=12),  # systemd delays its ExecStop=, too
     daemon("forking", "Type=forking\nKillMode=mixed\nSlice=vendor-apps.slice\nPIDFile=/run/forking.pid",
            "{} & echo $! >/run/forking.pid"),
     daemon("nopidfile", "Type=forking\nKillMode=mixed", "{} &"),
     # systemd escapes the dash in the name of the template's slice.
     daemon("notify", "Type=notify\nNotifyAccess=all\nKillMode=mixed", "systemd-notify --ready; exec {}",
            unit="my-app@one.service"),
-    daemon("bus", "Type=dbus\nBusName=test.Vendor\nKillMode=mixed", "exec own-name {}", files=BUS_FILES,
+    daemon("bus", "Type=dbus\nBusName=test.Vendor\nKillMode=none", "exec own-name {}", files=BUS_FILES,
            prepare="systemctl reload dbus"),
     daemon("oneshot", "Type=oneshot\nRemainAfterExit=yes\nRestart=no\nKillMode=mixed",
            "{} & echo $! >/run/oneshot.pid", main="cat /run/oneshot.pid"),

@@ -5,7 +5,7 @@ import pytest
 import shapes
 from shapes import WORK, Shape
 
-LXC = {"/run/systemd/system/service.d/zzz-lxc-service.conf": "[Service]\nLoadCredential=\n"}
+LXC = {"/usr/lib/systemd/system/service.d/zzz-lxc-service.conf": "[Service]\nLoadCredential=\n"}
 IDLE = "[Service]\nExecStart=/bin/sleep infinity\n"
 
 
@@ -125,6 +125,16 @@ def test_recipe_name_the_timer(install):
     assert_hands_over(lease)
 
 
+@pytest.mark.full
+def test_recipe_replace_the_drop_in_of_lxc(install):
+    lease = install(service("guest", f"ExecStart={WORK} guest.main", LXC))
+    replacement = "/etc/systemd/system/guest.service.d/zzz-lxc-service.conf"
+    assert_refused(lease, [replacement])
+    lease.put({replacement: "[Service]\n"})
+    lease.adopt()
+    assert_hands_over(lease)
+
+
 def test_recipe_exclude_a_wanted_service(install):
     """The excluded service has no gate, and outlives a handover."""
     lease = install(loose_target("suite"))
@@ -148,7 +158,7 @@ def test_accepted_su_is_a_warning_and_is_fenced(install):
 @pytest.mark.full
 def test_accepted_unit_without_a_process_is_stopped_by_its_command(install):
     lease = install(service("detached", f"Type=oneshot\nRemainAfterExit=yes\n"
-                                        f"ExecStart=systemd-run --collect -u away {WORK} detached.main\n"
+                                        f"ExecStart=systemd-run -r -u away {WORK} detached.main\n"
                                         "ExecStop=sh -c 'sleep 0.6; systemctl stop away'"))
     lease.shape.options = "--unit detached.service --accept-risk"
     lease.adopt(stop_timeout=10)

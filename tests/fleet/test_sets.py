@@ -116,9 +116,11 @@ def test_restart_does_not_cancel_the_stop_of_the_database(fleet, install, relati
     lease.first.run("systemd-run -p Requires=mariadb.service -p After=mariadb.service "
                     "-p 'ExecStop=/bin/sleep 3' sleep infinity")
     crash = f"(sleep 1; kill -KILL {lease.main_pid(lease.first)}) &" if relation == "Wants" else ""
+    before = now()
     try:
         lease.first.run(f"{crash} systemctl stop mariadb")
-        lease.wait_work(lease.second, seconds=60)
+        stopped, able = now(), lease.machines if relation == "Wants" else [lease.second]
+        wait_for("the next start", lambda: any(lease.works(m, stopped, before) for m in able), 60)
         assert lease.first.run("systemctl is-active mariadb", check=False).stdout == "inactive\n"
     finally:
         lease.first.run("systemctl start mariadb")
