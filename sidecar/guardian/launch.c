@@ -212,7 +212,7 @@ int main(int argc, char *argv[])
     if (!read_order(argc, argv, &o))
         return usage();
     if (o.record) {
-        int r = supervise(o.record, o.report_fd);
+        int r = supervise(o.record, o.report_fd, &o.cgroup);
 
         errno = -r;
         if (r == -EBUSY) {

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "controller/process.h"
+#include "proc/cgroup.h"
 #include "proc/child.h"
 #include "proc/kill.h"
 #include "proc/priority.h"
@@ -237,7 +238,7 @@ static int open_signals(void)
 }
 
 /* Returns 0 in the hook. In the supervisor, returns the hook's pid or a negative errno. */
-static pid_t start_hook(struct supervisor *s)
+static pid_t start_hook(struct supervisor *s, const char **cgroup)
 {
     int out[2];
 
@@ -246,15 +247,19 @@ static pid_t start_hook(struct supervisor *s)
     s->hook_fd = out[0];
     if (fcntl(out[0], F_SETFL, O_NONBLOCK) < 0)
         return -errno;
-    pid_t pid = fork();
+    pid_t pid = *cgroup ? cgroup_fork(*cgroup) : -1;
 
+    if (pid < 0)
+        pid = fork();
+    else
+        *cgroup = NULL;
     if (pid == 0 && (dup2(out[1], 1) < 0 || dup2(out[1], 2) < 0))
         _exit(1);
     close(out[1]);
     return pid < 0 ? -errno : pid;
 }
 
-static int as_supervisor(const char *record, int record_fd, int report_fd, pid_t standby)
+static int as_supervisor(const char *record, int record_fd, int report_fd, pid_t standby, const char **cgroup)
 {
     struct supervisor s = {.run_dir = getenv("GALERA_LEASE_RUNDIR"),
                            .record_fd = record_fd,
@@ -267,13 +272,13 @@ static int as_supervisor(const char *record, int record_fd, int report_fd, pid_t
     if (s.standby_fd < 0 || s.signal_fd < 0 || getppid() != standby || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
     tree_record_running(record_fd, record, &tree); /* if this fails, the page still knows the tree */
-    s.hook = start_hook(&s);
+    s.hook = start_hook(&s, cgroup);
     if (s.hook > 0)
         run(&s);
     return (int)s.hook;
 }
 
-int supervise(const char *record, int report_fd)
+int supervise(const char *record, int report_fd, const char **cgroup)
 {
     pid_t standby = getpid();
     struct tree last;
@@ -292,7 +297,7 @@ int supervise(const char *record, int report_fd)
     pid_t pid = fork();
 
     if (pid == 0)
-        return as_supervisor(record, record_fd, report_fd, standby);
+        return as_supervisor(record, record_fd, report_fd, standby, cgroup);
     if (pid < 0)
         return -errno;
     stand_by(pid, record_fd);

@@ -13,6 +13,8 @@
  * the read end is closed, an unfinished hook is killed with all that it started. The hook's output goes to
  * the caller's stdout, and is dropped once stdout is closed.
  *
+ * *@cgroup is the cgroup for the hook, or NULL. It becomes NULL if the hook's process is already there.
+ *
  * Returns 0 or a negative errno. -EBUSY: processes of the last promote still run.
  */
-int supervise(const char *record, int report_fd);
+int supervise(const char *record, int report_fd, const char **cgroup);

@@ -4,11 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "util/cleanup.h"
@@ -82,6 +85,31 @@ int cgroup_slot(const char *base, const char *slot, char ret_path[CGROUP_PATH_MA
     if (snprintf(ret_path, CGROUP_PATH_MAX, "%s/%s", base, slot) >= CGROUP_PATH_MAX)
         return -ENAMETOOLONG;
     return writable_folder(ret_path);
+}
+
+/* Some kernels kill such a child at once if cgroup.kill was ever used there. So it proves that it runs. */
+pid_t cgroup_fork(const char *path)
+{
+    _cleanup_(closep) int cgroup = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int ends[2];
+    char byte = 0;
+
+    if (cgroup < 0 || pipe2(ends, O_CLOEXEC) < 0)
+        return -errno;
+    struct clone_args args = {.flags = CLONE_INTO_CGROUP, .exit_signal = SIGCHLD, .cgroup = (unsigned)cgroup};
+    pid_t pid = (pid_t)syscall(SYS_clone3, &args, sizeof args);
+
+    if (pid < 0)
+        pid = -errno;
+    if (pid == 0 && write(ends[1], &byte, 1) != 1)
+        _exit(1);
+    close(ends[1]);
+    if (pid > 0 && TEMP_FAILURE_RETRY(read(ends[0], &byte, 1)) == 0) {
+        waitpid(pid, NULL, 0);
+        pid = -ECHILD;
+    }
+    close(ends[0]);
+    return pid;
 }
 
 static int kill_listed(const char *path)

@@ -21,6 +21,13 @@ int cgroup_base(const char *name, char ret_path[CGROUP_PATH_MAX]);
 /* Makes @base/@slot and writes its path. */
 int cgroup_slot(const char *base, const char *slot, char ret_path[CGROUP_PATH_MAX]);
 
+/*
+ * Like fork(), but the child begins in the cgroup @path. Moving a process there later waits for an RCU grace
+ * period, which takes many milliseconds. On a negative errno there is no child: fork and move instead.
+ * Waits until the child runs. Only for a single-threaded caller whose child will exec.
+ */
+pid_t cgroup_fork(const char *path);
+
 /* Kills every process below @path (cgroup.kill, Linux 5.14; else each listed process). */
 int cgroup_kill(const char *path);
 

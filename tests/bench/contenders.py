@@ -12,8 +12,10 @@
 """
 import json
 import os
+import pathlib
 import signal
 import subprocess
+import tempfile
 import time
 
 from observer import Observer
@@ -27,10 +29,12 @@ class GaleraLease:
     def __init__(self, lab, folder):
         self.lab = lab
         self.group = Group(lab, folder, f"bench.{lab.tag}")
+        self.memory = tempfile.TemporaryDirectory(dir="/dev/shm")  # for run_dir, as /run is on a host
         for index in (1, 2, 3):
             member = self.group.add(index, ttl=f"{TTL_S}s")
             member.options.pop("check_interval")  # use the default
             member.derived_times = True
+            member.run = pathlib.Path(self.memory.name, member.name)
         for member in self.group.members:
             member.trace = None
         self.observer = Observer(self.group)
@@ -80,6 +84,7 @@ class GaleraLease:
         self.group.end()
         self.observer.stop()
         self.group.slay()
+        self.memory.cleanup()
 
 
 class Waiter:

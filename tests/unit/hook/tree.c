@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proc/cgroup.h"
 #include "proc/kill.h"
 #include "proc/tree.h"
 #include "util/fsio.h"
@@ -195,6 +196,46 @@ static void test_output_does_not_delay_kill(void **state)
     assert_in_range(unread, sizeof flood / 2, sizeof flood);
 }
 
+static void freeze(const char *cgroup, bool frozen)
+{
+    char command[CGROUP_PATH_MAX + 32];
+
+    snprintf(command, sizeof command, "echo %d >%s/cgroup.freeze", frozen, cgroup);
+    assert_int_equal(system(command), 0);
+}
+
+/* A frozen cgroup holds the new process, so that the test can kill it before its first instruction. */
+static void test_promote_survives_kill_at_fork(void **state)
+{
+    char cgroup[CGROUP_PATH_MAX], path[512];
+    const char *name = strrchr(home, '/') + 1;
+    struct hook_spec spec = {.kind = HOOK_PROMOTE,
+                             .path = path,
+                             .launcher = getenv("LAUNCHER"),
+                             .cgroup = cgroup,
+                             .page_fd = -1,
+                             .budget_ns = 10 * S};
+    enum hook_outcome outcome;
+
+    (void)state;
+    script("where", "grep ^0:: /proc/self/cgroup");
+    snprintf(path, sizeof path, "%s/where", home);
+    output[0] = '\0';
+    assert_int_equal(cgroup_base(name, cgroup), 0);
+    freeze(cgroup, true);
+    assert_int_equal(hook_start(&kept, &spec, &(struct hook_facts){.run_dir = home}, remember, NULL), 0);
+    for (int i = 0; i < 5000 && !cgroup_populated(cgroup); i++)
+        poll(NULL, 0, 1);
+    cgroup_kill(cgroup);
+    freeze(cgroup, false);
+    while ((outcome = hook_dispatch(&kept)) == HOOK_RUNNING)
+        poll(NULL, 0, 1);
+    hook_deinit(&kept);
+    cgroup_remove(cgroup);
+    assert_int_equal(outcome, HOOK_OK);
+    assert_non_null(strstr(output, name));
+}
+
 static void test_a_lost_part_hides_no_running_one(void **state)
 {
     const uint64_t gone = kill_identity_of(getpid(), 1); /* this process did not start then */
@@ -227,6 +268,7 @@ int hook_tree(void)
         cmocka_unit_test(test_both_killed),
         cmocka_unit_test(test_never_two),
         cmocka_unit_test(test_output),
+        cmocka_unit_test(test_promote_survives_kill_at_fork),
         cmocka_unit_test(test_output_does_not_delay_kill),
         cmocka_unit_test(test_a_lost_part_hides_no_running_one),
     };
