@@ -333,6 +333,19 @@ static bool is_next(const struct lease *l)
     return lease_rank(l) == 0 && !target_waits(l);
 }
 
+/*
+ * R11: the stop begins one poll after the announcement, and most controllers stop at once. During that short
+ * time we read even more often, because half of the interval adds to the handover.
+ */
+static uint64_t quick_poll_ns(const struct lease *l)
+{
+    uint64_t window = add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing));
+    uint64_t elapsed = sub_ns(add_ns(l->now.fast_ns, window), l->quick_until_fast_ns);
+    bool release_due = elapsed < l->config.timing.poll_ns + 2 * ANNOUNCE_SLACK_NS;
+
+    return l->row.state == LEASE_ROW_HANDOVER && release_due ? RELEASE_POLL_NS : QUICK_POLL_NS;
+}
+
 static void poll_row(struct lease *l, struct lease_commands *out)
 {
     if (!may_send(l) || l->now.fast_ns < l->poll_fast_ns)
@@ -341,7 +354,7 @@ static void poll_row(struct lease *l, struct lease_commands *out)
     bool quick = l->row_known && l->row.state != LEASE_ROW_HELD && !l->row_suspect && may_compete(l) &&
                  l->now.fast_ns < l->quick_until_fast_ns && is_next(l);
 
-    l->poll_fast_ns = add_ns(l->now.fast_ns, quick ? QUICK_POLL_NS : l->config.timing.poll_ns);
+    l->poll_fast_ns = add_ns(l->now.fast_ns, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
     send_read(l, out, false, false);
 }
 

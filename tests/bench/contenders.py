@@ -13,6 +13,7 @@
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -28,7 +29,7 @@ class GaleraLease:
 
     def __init__(self, lab, folder):
         self.lab = lab
-        self.group = Group(lab, folder, f"bench.{lab.tag}")
+        self.group = Group(lab, folder, f"{folder.name}.{lab.tag}")
         self.memory = tempfile.TemporaryDirectory(dir="/dev/shm")  # for run_dir, as /run is on a host
         for index in (1, 2, 3):
             member = self.group.add(index, ttl=f"{TTL_S}s")
@@ -125,7 +126,7 @@ class EtcdLock:
         cluster = ",".join(f"{n.name}=http://{n.address}:2380" for n in self.lab.nodes)
         for n in self.lab.nodes:
             self.servers[n.name] = subprocess.Popen(
-                [*n.inside(), "etcd", "--name", n.name, "--data-dir", str(self.lab.dir / f"etcd-{n.name}"),
+                [*n.inside(), "etcd", "--name", n.name, "--data-dir", str(self.dir / f"etcd-{n.name}"),
                  "--listen-peer-urls", f"http://{n.address}:2380", "--initial-advertise-peer-urls", f"http://{n.address}:2380",
                  "--listen-client-urls", f"http://{n.address}:2379", "--advertise-client-urls", f"http://{n.address}:2379",
                  "--initial-cluster", cluster], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
@@ -206,4 +207,6 @@ class EtcdLock:
         for server in self.servers.values():
             server.kill()
             server.wait()
+        for name in self.servers:
+            shutil.rmtree(self.dir / f"etcd-{name}", ignore_errors=True)
         self.observer.stop()

@@ -5,6 +5,8 @@ controllers' own ticks (10 ms apart) and their true ends.
 What etcdctl does not do is measured as it is: a controller that nobody stopped ran until the bench ended it, WATCH_S
 after the next one began.
 """
+import contextlib
+import statistics
 import time
 
 import pytest
@@ -17,20 +19,26 @@ WATCH_S = 5
 CONTENDERS = [GaleraLease] if SHORT else [GaleraLease, EtcdLock]  # the short run needs nothing that is not installed for other tests
 
 
-@pytest.fixture(scope="module", params=CONTENDERS, ids=lambda c: c.who.split()[0])
-def contender(request, lab, tmp_path_factory):
+@contextlib.contextmanager
+def running(kind, lab, tmp_path_factory):
     lab.repair()
     folder = tmp_path_factory.mktemp("contender")
     for parent in (folder, *folder.parents):
         if str(parent).startswith("/tmp/"):
             parent.chmod(0o755)
-    contender = request.param(lab, folder)
+    contender = kind(lab, folder)
     try:
         contender.start()
         yield contender
     finally:
         contender.end()
         lab.repair()
+
+
+@pytest.fixture(params=CONTENDERS, ids=lambda c: c.who.split()[0])
+def contender(request, lab, tmp_path_factory):
+    with running(request.param, lab, tmp_path_factory) as started:
+        yield started
 
 
 def next_start(contender, before, timeout):
@@ -115,10 +123,17 @@ def hand_overs(contender, act):
 
 
 @pytest.mark.alone
-def test_hand_over(contender):
-    gaps = [gap for gap, _, _ in hand_overs(contender, contender.hand_over)]
-    row("handed over: from the old one's last act to the next's first", gaps, "ms",
-        "step-down" if contender.who == "galera-lease" else "the command is ended", contender.who)
+def test_hand_over(lab, tmp_path_factory):
+    """One test measures both, because the aim is relative."""
+    what, gaps = "handed over: from the old one's last act to the next's first", {}
+    for kind in CONTENDERS:
+        with running(kind, lab, tmp_path_factory) as contender:
+            gaps[kind] = [gap for gap, _, _ in hand_overs(contender, contender.hand_over)]
+    if EtcdLock not in gaps:
+        row(what, gaps[GaleraLease], "ms", "step-down")
+        return
+    aim(what, gaps[GaleraLease], "ms", round(2 * statistics.median(gaps[EtcdLock]), 1), remark="step-down")
+    row(what, gaps[EtcdLock], "ms", "the command is ended", EtcdLock.who)
 
 
 @pytest.mark.alone

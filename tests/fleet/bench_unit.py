@@ -1,0 +1,44 @@
+"""The handover of a unit, beside a bare stop and start of the same service. `tests/run bench` runs this file."""
+import os
+import statistics
+import time
+
+import acts
+from conftest import UNIT, wait_for, write
+
+RUNS = min(int(os.environ.get("GALERA_LEASE_BENCH_RUNS", "10")), 10)
+BARE = "a=$(date +%s%N); systemctl stop bare; systemctl start bare; echo $(($(date +%s%N) - a))"
+ELECTABLE = "mariadb -Ne 'SELECT COUNT(*) FROM galera_lease.member WHERE priority > 0'"
+
+
+def hand_over(hosts):
+    """Milliseconds from the old controller's last act to the next one's first."""
+    leader = hosts.wait_leader()
+    wait_for("a successor", lambda: int(leader.run(ELECTABLE).stdout) > 1, 30)
+    time.sleep(1)
+    hosts.forget_acts()
+    leader.run("galera-lease step-down --lease cmon")
+    return wait_for("the next controller", lambda: acts.gaps(hosts.machines), 10)[0] * 1000
+
+
+def test_unit_handover(hosts, capsys):
+    machine = hosts.machines[0]
+    unit = UNIT.replace("[Service]", "StartLimitIntervalSec=0\n[Service]\nEnvironment=ACTS=/var/log/bare")
+    write(machine, "etc/systemd/system/bare.service", unit)
+    machine.run("systemctl daemon-reload && systemctl start bare")
+    ours, bare = [], []
+    for _ in range(RUNS):
+        ours.append(hand_over(hosts))
+        time.sleep(1)
+        bare.append(int(machine.run(BARE).stdout) / 1e6)
+    machine.run("sleep 0.5; systemctl stop bare")
+    spans = acts.spans([machine], "bare")
+    gaps = [(after.begin - before.end) / 1000 for before, after in zip(spans, spans[1:])]
+    with capsys.disabled():
+        for what, values in (("unit handed over: from the last act to the first", ours),
+                             ("systemctl stop and start: both commands", bare),
+                             ("systemctl stop and start: from the last act to the first", gaps)):
+            print(f"\n| {what} | {min(values):.1f} | {statistics.median(values):.1f} | {max(values):.1f} "
+                  f"| ms | {len(values)} |", end="")
+        print()
+    assert statistics.median(ours) <= 2 * statistics.median(bare), "the aim is twice a bare stop and start"
