@@ -10,7 +10,7 @@
 #define LEAST_STOP_NS       (1 * LEASE_NS_PER_S)    /* a shell script needs this long on a busy host */
 #define RANK_STEP_NS        (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
 #define QUICK_POLL_NS       (10 * LEASE_NS_PER_MS)  /* while a handover is under way */
-#define RELEASE_POLL_NS (2 * LEASE_NS_PER_MS) /* ... and its release is expected at any moment */
+#define RELEASE_POLL_NS     (2 * LEASE_NS_PER_MS)   /* ... and its release is expected at any moment */
 #define ANNOUNCE_SLACK_NS   (50 * LEASE_NS_PER_MS)
 #define GUARDIAN_DEATHS_MAX 2
 
