@@ -3,6 +3,7 @@
 Scripts replace ip, arping and mariadb, and keep the address or the scheduler's state in a file. The hook `process` starts a real controller, which
 logs how it was called."""
 import pathlib
+import shutil
 import subprocess
 import time
 
@@ -330,6 +331,17 @@ def test_commands(tmp_path, form):
         host.conf.write_bytes(COMMANDS[form].replace(b"DIR", str(tmp_path).encode()))
         assert host.run("promote") == (0, "")
         assert host.runs()
+
+
+def test_program_is_found_through_link(tmp_path):
+    """Without GALERA_LEASE_LIBEXECDIR, as from an older sidecar."""
+    hooks = tmp_path / "libexec/hooks"
+    hooks.mkdir(parents=True)
+    shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", hooks.parent)
+    (tmp_path / "link").symlink_to(shutil.copy(ROOT / "hooks/process", hooks))
+    facts = {"HOOK": "check", "NAME": "cmon", "MEMBER": "node1", "RUNDIR": tmp_path, "STATEDIR": tmp_path}
+    environment = {f"GALERA_LEASE_{name}": value for name, value in facts.items()}
+    assert subprocess.run([tmp_path / "link"], env=environment, check=False).returncode == STOPPED
 
 
 def test_why_a_controller_ended(tmp_path):
