@@ -1,4 +1,4 @@
-"""The handover of a unit, beside a bare stop and start of the same service. `tests/run bench` runs this file."""
+"""The handover of a unit, beside a bare stop and start of the same service. `tests/run bench` runs it."""
 import os
 import statistics
 import time

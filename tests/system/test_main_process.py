@@ -28,7 +28,8 @@ def wait_running(group):
 
 
 @pytest.mark.parametrize("start, number, text", [("foreground", signal.SIGKILL, "killed by signal 9"),
-                                                 ("daemon", signal.SIGUSR2, "exit status 7")], ids=list(STARTS))
+                                                 ("daemon", signal.SIGUSR2, "exit status 7")],
+                         ids=list(STARTS))
 def test_death_is_seen_despite_children(group, start, number, text):
     member = lead(group, STARTS[start])
     wait_running(group)
@@ -46,7 +47,7 @@ def test_death_is_seen_despite_children(group, start, number, text):
 def test_several_daemons_have_no_main_process(group):
     member = lead(group, "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids")
     wait_running(group)
-    wait_for("the end of the script", lambda: " promote 0 0 " in (member.run / "process.record").read_text(), 5)
+    wait_for("no main process", lambda: " promote 0 0 " in (member.run / "process.record").read_text(), 5)
     for pid in (member.dir / "pids").read_text().split():
         os.kill(int(pid), signal.SIGKILL)
     time.sleep(1)

@@ -57,7 +57,7 @@ def stop_restart_and_fence(group, member):
     assert "event=fence" not in member.log_text()
     member.kill()
     stopped(group, 2)
-    wait_for("the confirmed fence", lambda: "event=stopped" in member.log_text().partition("event=fence")[2], 5)
+    wait_for("the fence", lambda: "event=stopped" in member.log_text().partition("event=fence")[2], 5)
 
 
 @each_release

@@ -333,6 +333,14 @@ def test_commands(tmp_path, form):
         assert host.runs()
 
 
+def test_promote_fails_without_command(tmp_path):
+    host = Host(tmp_path, "process")
+    assert host.run("promote") == (1, f"CONF cannot be read: No such file or directory. {STARTS_NOTHING}\n")
+    host.conf.write_text('COMMAND=""\n')
+    code, said = host.run("promote")
+    assert code == 1 and "does not set COMMAND" in said
+
+
 def test_program_is_found_through_link(tmp_path):
     """Without GALERA_LEASE_LIBEXECDIR, as from an older sidecar."""
     hooks = tmp_path / "libexec/hooks"

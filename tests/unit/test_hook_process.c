@@ -434,20 +434,7 @@ static void test_pid_reused(void **state)
     kill(other, SIGKILL);
 }
 
-static void test_no_command(void **state)
-{
-    (void)state;
-    assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_FAILED);
-    assert_non_null(strstr(output, "process.conf cannot be read: No such file or directory"));
-    command("");
-    assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_FAILED);
-    assert_non_null(strstr(output, "does not set COMMAND"));
-}
-
-/*
- * The controller's output goes to LOG. If that is impossible, nothing starts, because a failed start would be
- * invisible.
- */
+/* If LOG cannot be written, nothing starts, because a failed start would be invisible. */
 static void test_log(void **state)
 {
     char path[256], text[64];
@@ -505,7 +492,6 @@ int main(void)
         T(test_no_marks),
         T(test_similar_names),
         T(test_pid_reused),
-        T(test_no_command),
         T(test_log),
         T(test_started_by_somebody_else),
     };

@@ -143,7 +143,7 @@ static void test_somebody_elses(void **state)
             "GALERA_LEASE_STATEDIR=%s "
             "sleep 600 >/dev/null 2>&1 & echo $! >%s/pid",
             lease, home, home);
-    for (int i = 0; i < 1000 && known("follower") == HOOK_STOPPED; i++)
+    for (uint64_t end = hook_now_ns() + 5 * S; hook_now_ns() < end && known("follower") == HOOK_STOPPED;)
         usleep(1000); /* until it has its environment */
     assert_int_equal(known("follower"), HOOK_NOT_RUN);
     assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_OK);
