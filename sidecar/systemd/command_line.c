@@ -1,10 +1,8 @@
 #include "systemd/command_line.h"
 
-#include <ctype.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/words.h"
 
@@ -46,7 +44,7 @@ static const char *split_line(const char *text, char ret[LINE_SIZE], bool lower)
         int c = strchr("\t\r\n\"'`;&|(){}$", *text) ? ' ' : (unsigned char)*text;
 
         if (length < LINE_SIZE - 1)
-            ret[length++] = (char)(lower ? tolower(c) : c);
+            ret[length++] = (char)(lower && c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
     }
     ret[length] = '\0';
     return *text ? text + 1 : text;
@@ -78,11 +76,11 @@ static const char *search(const char *text, const struct pattern *patterns)
 
 static const char *search_script(const char *path)
 {
-    _cleanup_(freep) char *text = calloc(1, SCRIPT_SIZE);
+    char text[SCRIPT_SIZE] = "";
     const char *suffix = strrchr(path, '.');
     struct stat st;
 
-    if (!text || path[0] != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
+    if (path[0] != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
         return NULL;
     fsio_read(path, text, SCRIPT_SIZE, NULL); /* the beginning of a longer file will do */
     text[SCRIPT_SIZE - 1] = '\0';
