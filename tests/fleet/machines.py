@@ -53,8 +53,8 @@ class Machine:
             (self.folder / part).mkdir(parents=True)
         # volatile: no fsync waits for the host's disk, which all machines share. A power cut keeps the cache.
         command("mount", "-t", "overlay", self.label, "-o",
-                f"volatile,lowerdir={self.fleet.base},upperdir={self.folder}/upper,workdir={self.folder}/work",
-                str(self.root))
+                f"volatile,lowerdir={self.fleet.base},upperdir={self.folder}/upper,"
+                f"workdir={self.folder}/work", str(self.root))
         (self.root / "etc/hostname").write_text(self.name + "\n")
         (self.root / "etc/machine-id").write_text("")
         bridge, port = self.fleet.bridge, f"p{self.name}"

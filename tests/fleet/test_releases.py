@@ -15,7 +15,8 @@ SERVICE = "sidecar-of-cmon"  # people chose the name themselves
 
 def unit():
     """The unit file from the released manual."""
-    return released.FIRST.source("packaging/man/galera-lease.1.scd").split("\n# UNDER SYSTEMD\n")[1].split("```\n")[1]
+    manual = released.FIRST.source("packaging/man/galera-lease.1.scd")
+    return manual.split("\n# UNDER SYSTEMD\n")[1].split("```\n")[1]
 
 
 def sample(machine, machines):

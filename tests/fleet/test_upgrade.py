@@ -9,6 +9,7 @@ import pytest
 import shapes
 from conftest import Hosts
 from leases import Lease, now
+from steps import wait_for
 
 DAEMONS = ("old-guardian", "old-drop-in", "new-drop-in")
 # enable would refuse it today, because the script names a container engine.
@@ -76,8 +77,10 @@ def runs_old_build(lease, machine):
 def restart_sidecars(lease):
     """The follower first. Returns the leader and the follower."""
     for machine in lease.machines:
+        old = lease.status(machine)["pid"]
         machine.run(f"systemctl restart {lease.sidecar}")
-        lease.wait_role(machine, "follower")
+        wait_for("the status of the new sidecar", lambda: lease.status(machine).get("pid", old) != old, 30)
+        lease.settle()
         assert not runs_old_build(lease, machine)
     return lease.settle()
 
