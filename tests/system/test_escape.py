@@ -193,7 +193,8 @@ def test_process_limit_used_up(group, lab):
     shutil.copy(group.dir / "password", group.dir / "m1-password")
     group.init()
     hog = m.dir / "hog"
-    hog.write_text(f"#!/bin/sh\n{TICKER} {m.ticks} &\nwhile sleep 600 & do :; done\nwait\n")
+    # A shell exits when it cannot fork. The main process must live on, or the sidecar stops the controller.
+    hog.write_text(f"#!/bin/sh\n(while sleep 600 & do :; done) &\nexec {TICKER} {m.ticks}\n")
     hog.chmod(0o755)
     m.command = str(hog)
     m.run.mkdir()
