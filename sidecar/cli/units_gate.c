@@ -159,6 +159,8 @@ int units_ungate(const struct cli_options *o, const struct config *c, const stru
         if (!unit_name_is(u->id, "slice"))
             words_add(names, sizeof names, u->id);
     }
+    if (!o->dry_run)
+        unit_forget(c->run_dir);
     drop_in_list(c->run_dir, names);
     WORDS_FOREACH (name, names)
         if (remove_drop_in(o, name.word) != CLI_OK)

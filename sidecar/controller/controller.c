@@ -12,7 +12,7 @@
 #include "util/clocks.h"
 #include "util/fsio.h"
 
-#define POLL_MS 1
+#define POLL_MAX_MS 20 /* a stop that cannot be confirmed must not keep a CPU busy */
 
 static bool is_shipped(const char *hook, const char *libexec_dir, const char *name)
 {
@@ -55,12 +55,12 @@ enum controller_state controller_kill_wait(const struct controller_ref *ref, uin
     uint64_t end = clocks_boot_ns() + timeout_ns;
     enum controller_state state;
 
-    for (;;) {
+    for (int ms = 1;; ms += ms < POLL_MAX_MS) {
         controller_kill(ref);
         state = probe_tracked(ref);
         if (state == CONTROLLER_STOPPED || clocks_boot_ns() >= end)
             break;
-        poll(NULL, 0, POLL_MS);
+        poll(NULL, 0, ms);
     }
     if (!process_lost(ref))
         return state;

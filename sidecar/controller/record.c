@@ -18,15 +18,20 @@ int record_open(const char *run_dir, const char *file, FILE **ret)
     char path[PATH_MAX], boot[CLOCKS_BOOT_ID_SIZE], line[CLOCKS_BOOT_ID_SIZE + 1];
 
     snprintf(path, sizeof path, "%s/%s", run_dir, file);
-    _cleanup_(fclosep) FILE *f = fopen(path, "re");
-    int r = f ? clocks_boot_id(boot) : -errno;
+    FILE *f = fopen(path, "re");
 
-    if (r < 0)
-        return r;
+    if (!f)
+        return -errno;
+    int r = clocks_boot_id(boot);
+
     /* A power cut can leave an empty file. */
-    if (!fgets(line, sizeof line, f) || strncmp(line, boot, strlen(boot)) != 0)
-        return ferror(f) ? -EIO : -ENOENT;
-    *ret = steal_ptr(f);
+    if (r == 0 && (!fgets(line, sizeof line, f) || strncmp(line, boot, strlen(boot)) != 0))
+        r = ferror(f) ? -EIO : -ENOENT;
+    if (r < 0) {
+        fclose(f);
+        return r;
+    }
+    *ret = f;
     return 0;
 }
 

@@ -166,6 +166,16 @@ void unit_follow(const char *run_dir)
     signal_all(run_dir, 0);
 }
 
+void unit_forget(const char *run_dir)
+{
+    char path[PATH_MAX];
+
+    if (unit_probe(run_dir) != CONTROLLER_STOPPED)
+        return;
+    unlink(path_of(run_dir, UNIT_OLD_RECORD, path));
+    unlink(path_of(run_dir, UNIT_RECORD, path));
+}
+
 int unit_gate_open(const char *run_dir, uint64_t epoch)
 {
     char path[PATH_MAX], text[32];

@@ -42,6 +42,9 @@ void unit_terminate(const char *run_dir);
 /* Notes the processes that have left the cgroups, while their parents still show them. */
 void unit_follow(const char *run_dir);
 
+/* Removes the records of stopped units, so that no later kill reaches them. */
+void unit_forget(const char *run_dir);
+
 /* Opens the gate for all units. 0 or a negative errno. */
 int unit_gate_open(const char *run_dir, uint64_t epoch);
 bool unit_gate_is_open(const char *run_dir);

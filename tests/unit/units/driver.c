@@ -121,6 +121,18 @@ static void test_unit_without_process_needs_its_stop_command(void **state)
     assert_true(file_exists("done"));
 }
 
+static void test_only_stopped_units_are_forgotten(void **state)
+{
+    (void)state;
+    record(RECORD_PASSIVE, 0);
+    spawn("a.service", SLEEPER);
+    unit_forget(run_dir);
+    kill_until_stopped();
+    unit_forget(run_dir);
+    spawn("a.service", SLEEPER); /* without a lease, after disable */
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
+}
+
 static void test_damaged_record_is_unknown(void **state)
 {
     (void)state;
@@ -176,6 +188,7 @@ int driver_tests(void)
         TEST(test_scope_is_followed_after_its_founder_ends),
         TEST(test_administrators_session_is_spared),
         TEST(test_unit_without_process_needs_its_stop_command),
+        TEST(test_only_stopped_units_are_forgotten),
         TEST(test_damaged_record_is_unknown),
         TEST(test_hook_fences_by_the_old_record),
         TEST(test_record_of_another_unit_proves_nothing),
