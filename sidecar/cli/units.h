@@ -10,7 +10,7 @@
 struct units {
     struct unit_set set;
     char names[UNIT_SET_NAMES_SIZE]; /* the members, as systemd names them */
-    bool keep_drop_in;               /* that of 0.1.0, because today's rules would refuse the units */
+    bool tolerated;                  /* today's rules would refuse the units, but 0.1.0 has enabled them */
 };
 
 void units_free(struct units *units);

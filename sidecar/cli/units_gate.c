@@ -50,9 +50,11 @@ static int prepare_running_units(const struct config *c, const struct unit_set *
     return r;
 }
 
-static int write_drop_ins(const struct cli_options *o, const struct config *c, const struct unit_set *set)
+static int write_drop_ins(const struct cli_options *o, const struct config *c, const struct units *units)
 {
-    const struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk};
+    const struct drop_in_settings settings = {c->name, c->run_dir,
+                                              c->controller_accept_risk || units->tolerated};
+    const struct unit_set *set = &units->set;
     char path[PATH_MAX], text[DROP_IN_SIZE];
     bool reload = false;
 
@@ -79,8 +81,8 @@ static int write_drop_ins(const struct cli_options *o, const struct config *c, c
     return reload ? service_manage(o, "daemon-reload", NULL, NULL) : CLI_OK;
 }
 
-/* Former members stay gated: only the administrator knows whether they may run twice. */
-static void report_other_drop_ins(const struct config *c, const struct unit_set *set)
+/* Only the administrator knows whether a former member may run on every host. */
+static void report_former_members(const struct config *c, const struct unit_set *set)
 {
     char names[UNIT_SET_NAMES_SIZE] = "", path[PATH_MAX];
 
@@ -88,8 +90,11 @@ static void report_other_drop_ins(const struct config *c, const struct unit_set 
     WORDS_FOREACH (name, names)
         if (!unit_set_find(set, name.word)) {
             drop_in_path(name.word, path);
-            printf("%s is no longer a part of the controller. To let it run on any host, remove %s\n",
-                   name.word, path);
+            fprintf(
+                stderr,
+                "galera-lease: warning: %s is not in controller_unit, so nothing stops it. Add it there, or "
+                "remove %s\n",
+                name.word, path);
         }
 }
 
@@ -100,7 +105,7 @@ int units_gate(const struct cli_options *o, const struct config *c, const struct
     json_auto_t *status = status_file_read(c, &age, &answers);
     const char *controlled = json_string_value(json_object_get(status, "units"));
 
-    if (units->keep_drop_in) {
+    if (units->tolerated && units->set.count == 1) {
         printf("the drop-in of the earlier version stays until these warnings are fixed\n");
         return CLI_OK;
     }
@@ -113,12 +118,12 @@ int units_gate(const struct cli_options *o, const struct config *c, const struct
     int r = o->dry_run ? CLI_OK : prepare_running_units(c, &units->set);
 
     if (r == CLI_OK)
-        r = write_drop_ins(o, c, &units->set);
+        r = write_drop_ins(o, c, units);
     if (r != CLI_OK)
         return r;
     if (controlled && !o->dry_run)
         unit_gate_resume(c->run_dir);
-    report_other_drop_ins(c, &units->set);
+    report_former_members(c, &units->set);
     if (status && (!controlled || strcmp(controlled, c->controller_unit) != 0))
         printf(
             "the running sidecar does not control these units yet. Type: systemctl restart galera-lease@%s\n",
@@ -162,9 +167,12 @@ int units_ungate(const struct cli_options *o, const struct config *c, const stru
     if (!o->dry_run)
         unit_forget(c->run_dir);
     drop_in_list(c->run_dir, names);
-    WORDS_FOREACH (name, names)
+    WORDS_FOREACH (name, names) {
+        if (!unit_set_find(&units->set, name.word)) /* a former member; it may no longer exist */
+            service_manage(o, "disable", "--now", name.word);
         if (remove_drop_in(o, name.word) != CLI_OK)
             return CLI_FAILED;
+    }
     return service_manage(o, "daemon-reload", NULL, NULL);
 }
 
@@ -176,10 +184,15 @@ int units_start(const struct cli_options *o, const struct units *units)
 
     unit_set_sort(&sorted);
     UNIT_SET_FOREACH (u, &sorted) {
+        bool enables = unit_set_role(&sorted, u) == UNIT_JOB ? strcmp(u->unit_file_state, "enabled") == 0
+                                                             : strcmp(u->unit_file_state, "static") != 0;
+
+        if (has_unit_file(u) && enables && service_manage(o, "enable", NULL, u->id) != CLI_OK)
+            r = CLI_FAILED;
+    }
+    UNIT_SET_FOREACH (u, &sorted) {
         if (!has_unit_file(u) || unit_set_role(&sorted, u) == UNIT_JOB)
             continue;
-        if (strcmp(u->unit_file_state, "static") != 0 && service_manage(o, "enable", NULL, u->id) != CLI_OK)
-            r = CLI_FAILED;
         if (u->timers_calendar[0] && !o->dry_run)
             drop_in_stamp_timer(u);
         if (service_manage(o, "start", NULL, u->id) != CLI_OK)

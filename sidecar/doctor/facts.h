@@ -122,6 +122,7 @@ struct doctor_host {
     struct shape_problems shape;
     bool old_drop_in;                         /* 0.1.0 has enabled the unit */
     bool other_units;                         /* the sidecar runs with another controller_unit */
+    char former_member[UNIT_NAME_SIZE];       /* has our drop-in, but is not configured; empty: none */
     char stopped_requirement[UNIT_NAME_SIZE]; /* systemd/dependencies.h; empty: none */
     enum doctor_check check;
     char check_text[DOCTOR_TEXT_MAX]; /* details, if unhealthy */

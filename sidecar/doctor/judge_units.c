@@ -94,6 +94,11 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
             "the controller requires this service, which was stopped here: this member cannot start the "
             "controller");
     snprintf(fix, sizeof fix, "systemctl restart galera-lease@%s", facts->config->name);
+    if (h->former_member[0])
+        findings_add(f, FINDING_WARN, "unit", h->former_member,
+                     "add it to controller_unit, or remove its zz-galera-lease.conf",
+                     "it has our drop-in, but is not in controller_unit: it can start on the leader, and "
+                     "nothing stops it");
     if (h->other_units)
         findings_add(
             f, FINDING_FAIL, "unit", NULL, fix,

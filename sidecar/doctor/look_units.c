@@ -88,7 +88,12 @@ static void read_file_state(const char *unit, char *state, size_t size)
 static void copy_members(const struct config *c, const struct unit_set *set, struct doctor_host *h)
 {
     const struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk};
+    char gated[UNIT_SET_NAMES_SIZE] = "";
 
+    drop_in_list(c->run_dir, gated);
+    WORDS_FOREACH (name, gated)
+        if (!unit_set_find(set, name.word))
+            strcpy(h->former_member, name.word);
     UNIT_SET_FOREACH (u, set) {
         if (unit_set_role(set, u) == UNIT_SLICE)
             continue;

@@ -97,34 +97,54 @@ static int write_files(struct unit_hook *h)
     return r;
 }
 
+static bool reaches_stopped(struct unit_hook *h, const char *names, enum dependencies_kind kind,
+                            char ret[UNIT_NAME_SIZE])
+{
+    return dependencies_find_stopped(&h->manager, &h->set, h->run_dir, names, kind, ret) > 0;
+}
+
+static const char *list_dependencies(const struct unit_info *u, char ret[UNIT_SET_NAMES_SIZE])
+{
+    snprintf(ret, UNIT_SET_NAMES_SIZE, "%s %s %s", u->requires_, u->binds_to, u->wants);
+    return ret;
+}
+
 /* Queues @u and its dependencies one by one, without the stopped ones. */
 static int queue_selectively(struct unit_hook *h, const struct unit_info *u)
 {
-    const char *const lists[] = {u->requires_, u->binds_to, u->wants};
-    char stopped[UNIT_NAME_SIZE];
+    char list[UNIT_SET_NAMES_SIZE], stopped[UNIT_NAME_SIZE];
 
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-        WORDS_FOREACH (name, lists[i]) {
-            const struct unit_info *member = unit_set_find(&h->set, name.word);
+    WORDS_FOREACH (name, list_dependencies(u, list)) {
+        const struct unit_info *member = unit_set_find(&h->set, name.word);
 
-            if (member && unit_set_role(&h->set, member) != UNIT_JOB)
-                continue;
-            if (dependencies_find_stopped(&h->manager, &h->set, h->run_dir, name.word, stopped) == 0)
-                manager_start(&h->manager, name.word, member ? "ignore-requirements" : "fail");
-        }
+        if (member ? unit_set_role(&h->set, member) != UNIT_JOB
+                   : reaches_stopped(h, name.word, DEPENDENCIES_REQUIRED, stopped))
+            continue;
+        bool alone = member || reaches_stopped(h, name.word, DEPENDENCIES_ALL, stopped);
+
+        manager_start(&h->manager, name.word, alone ? "ignore-requirements" : "fail");
+    }
     return manager_start(&h->manager, u->id, "ignore-requirements");
 }
 
 static bool wants_stopped_service(struct unit_hook *h)
 {
-    char stopped[UNIT_NAME_SIZE];
+    char list[UNIT_SET_NAMES_SIZE], stopped[UNIT_NAME_SIZE];
 
     UNIT_SET_FOREACH (u, &h->set)
-        if (dependencies_find_stopped(&h->manager, &h->set, h->run_dir, u->wants, stopped) > 0) {
+        if (reaches_stopped(h, list_dependencies(u, list), DEPENDENCIES_ALL, stopped)) {
             printf("%s wants %s, which was stopped on this host and stays stopped\n", u->id, stopped);
             return true;
         }
     return false;
+}
+
+/* A start script may run su. systemd reports its new scope, and that wakes us. */
+static int await_start(struct unit_hook *h, const struct unit_info *u)
+{
+    while (manager_has_job(&h->manager, u->id) > 0 && manager_await_change(&h->manager))
+        unit_follow(h->run_dir);
+    return manager_await_job(&h->manager, u->id);
 }
 
 /* The mode "fail" never replaces a queued job, such as an administrator's stop. */
@@ -139,7 +159,7 @@ static int start_members(struct unit_hook *h)
             r = selective ? queue_selectively(h, u) : manager_start(&h->manager, u->id, "fail");
     UNIT_SET_FOREACH (u, &h->set)
         if (r == 0 && unit_set_role(&h->set, u) != UNIT_JOB)
-            r = manager_await_job(&h->manager, u->id);
+            r = await_start(h, u);
     return r;
 }
 

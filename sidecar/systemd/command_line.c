@@ -74,7 +74,7 @@ static const char *search(const char *text, const struct pattern *patterns)
     return NULL;
 }
 
-static const char *search_script(const char *path)
+static const char *search_script(const char *path, const struct pattern *patterns)
 {
     char text[SCRIPT_SIZE] = "";
     const char *suffix = strrchr(path, '.');
@@ -86,23 +86,28 @@ static const char *search_script(const char *path)
     text[SCRIPT_SIZE - 1] = '\0';
     bool shell = strncmp(text, "#!", 2) == 0 && memmem(text, strcspn(text, "\n"), "sh", 2);
 
-    return shell || (suffix && strcmp(suffix, ".sh") == 0) ? search(text, clients) : NULL;
+    return shell || (suffix && strcmp(suffix, ".sh") == 0) ? search(text, patterns) : NULL;
+}
+
+static const char *search_with_scripts(const char *commands, const struct pattern *patterns)
+{
+    const char *found = search(commands, patterns);
+    char line[LINE_SIZE];
+
+    while (*commands && !found) {
+        commands = split_line(commands, line, false);
+        for (struct words_cursor c = {.rest = line}; !found && words_next(&c);)
+            found = search_script(c.word, patterns);
+    }
+    return found;
 }
 
 const char *command_line_client(const char *commands)
 {
-    const char *client = search(commands, clients);
-    char line[LINE_SIZE];
-
-    while (*commands && !client) {
-        commands = split_line(commands, line, false);
-        for (struct words_cursor c = {.rest = line}; !client && words_next(&c);)
-            client = search_script(c.word);
-    }
-    return client;
+    return search_with_scripts(commands, clients);
 }
 
-bool command_line_opens_session(const char *commands)
+bool command_line_opens_session(const char *commands, bool in_scripts)
 {
-    return search(commands, logins) != NULL;
+    return (in_scripts ? search_with_scripts(commands, logins) : search(commands, logins)) != NULL;
 }

@@ -7,4 +7,4 @@
 const char *command_line_client(const char *commands);
 
 /* Does it run su, or another program that opens a login session? */
-bool command_line_opens_session(const char *commands);
+bool command_line_opens_session(const char *commands, bool in_scripts);

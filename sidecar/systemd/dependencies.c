@@ -51,18 +51,21 @@ static bool was_stopped(const struct unit_info *u, uint64_t since_us)
 
     if (u->job != 0)
         return words_contain("active deactivating", u->active_state);
-    return strcmp(u->active_state, "inactive") == 0 && daemon && u->active_exit_timestamp > since_us;
+    if (strcmp(u->active_state, "failed") == 0) /* the stop took too long, or ended a JVM */
+        daemon = strcmp(u->result, "timeout") == 0 || u->exec_main_status == 128 + SIGTERM;
+    return unit_info_inactive(u) && daemon && u->active_exit_timestamp > since_us;
 }
 
 int dependencies_find_stopped(struct manager *m, const struct unit_set *set, const char *run_dir,
-                              const char *names, char ret[UNIT_NAME_SIZE])
+                              const char *names, enum dependencies_kind kind, char ret[UNIT_NAME_SIZE])
 {
     _cleanup_(unit_info_free) struct unit_info u = {0};
     char queue[UNIT_SET_NAMES_SIZE];
 
     snprintf(queue, sizeof queue, "%s", names);
     WORDS_FOREACH (name, queue) {
-        if (!unit_name_is(name.word, "service target") || strcmp(name.word, "sysinit.target") == 0 ||
+        if (!unit_name_is(name.word, "service target") ||
+            words_contain("sysinit.target basic.target multi-user.target", name.word) ||
             unit_set_find(set, name.word))
             continue;
         int r = unit_info_read(m, name.word, &u);
@@ -73,8 +76,9 @@ int dependencies_find_stopped(struct manager *m, const struct unit_set *set, con
             snprintf(ret, UNIT_NAME_SIZE, "%s", u.id);
             return 1;
         }
-        if (!unit_info_active(&u))
-            add_requirements(queue, &u);
+        add_requirements(queue, &u);
+        WORDS_FOREACH (wanted, kind == DEPENDENCIES_ALL ? u.wants : "")
+            words_add(queue, sizeof queue, wanted.word);
     }
     return 0;
 }
@@ -86,5 +90,5 @@ int dependencies_find_required(struct manager *m, const struct unit_set *set, co
 
     UNIT_SET_FOREACH (u, set)
         add_requirements(required, u);
-    return dependencies_find_stopped(m, set, run_dir, required, ret);
+    return dependencies_find_stopped(m, set, run_dir, required, DEPENDENCIES_REQUIRED, ret);
 }

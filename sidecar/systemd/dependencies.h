@@ -5,12 +5,14 @@
  */
 #include "systemd/unit_set.h"
 
+enum dependencies_kind { DEPENDENCIES_REQUIRED, DEPENDENCIES_ALL };
+
 /*
- * Follows the list @names, and what its inactive units require. Writes the first service that is being
+ * Follows the list @names, and their dependencies of @kind. Writes the first service that is being
  * stopped, or was stopped since the first sidecar used @run_dir. Returns 1 then, else 0 or a negative errno.
  */
 int dependencies_find_stopped(struct manager *manager, const struct unit_set *set, const char *run_dir,
-                              const char *names, char ret[UNIT_NAME_SIZE]);
+                              const char *names, enum dependencies_kind kind, char ret[UNIT_NAME_SIZE]);
 
 /* The same, for all that the members require. */
 int dependencies_find_required(struct manager *manager, const struct unit_set *set, const char *run_dir,

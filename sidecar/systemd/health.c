@@ -6,6 +6,7 @@
 
 #include "controller/unit.h"
 #include "proc/kill.h"
+#include "systemd/command_line.h"
 #include "systemd/drop_in.h"
 #include "systemd/main_process.h"
 #include "util/cleanup.h"
@@ -27,9 +28,12 @@ static enum health_state assess_without_main(const struct unit_set *set, const s
 
     if (kill_alive(e->main))
         return HEALTH_RUNNING;
-    if (launcher_done)
+    /* The process of a oneshot service that needs none may have been a helper. */
+    if (launcher_done || (e->kind == RECORD_DAEMON && e->main == 0 && strcmp(u->type, "oneshot") == 0 &&
+                          drop_in_accepts_risk(u)))
         e->kind = RECORD_PASSIVE;
-    else if (e->main != 0 && strcmp(u->active_state, "active") == 0 && !main_process_replaced(e->cgroup))
+    else if (e->main != 0 && strcmp(u->active_state, "active") == 0 &&
+             !main_process_replaced(e->cgroup, e->main))
         return HEALTH_DEAD;
     e->main = 0;
     if (strcmp(u->active_state, "active") != 0)
@@ -47,13 +51,25 @@ static enum health_state assess_without_main(const struct unit_set *set, const s
     return drop_in_accepts_risk(u) ? HEALTH_RUNNING : HEALTH_DEAD;
 }
 
+/* By a condition of its own: our gate was open at its last start. */
+static bool skipped(const struct unit_info *u)
+{
+    return u->condition_timestamp != 0 && !u->condition_result;
+}
+
 /* Is it in order that this worker has no process now? */
 static bool worker_may_rest(const struct unit_set *set, const struct unit_info *u)
 {
-    bool skipped = u->condition_timestamp != 0 && !u->condition_result;
-
-    return !failed(u) &&
-           (!unit_info_inactive(u) || u->job != 0 || skipped || unit_set_trigger(set, u, "socket"));
+    if (failed(u))
+        return false;
+    if (!unit_info_inactive(u) || u->job != 0)
+        return true;
+    if (unit_set_trigger(set, u, "socket"))
+        return !skipped(u);
+    UNIT_SET_FOREACH (other, set)
+        if (unit_name_is(other->id, "service") && unit_set_role(set, other) != UNIT_GROUP && !skipped(other))
+            return skipped(u); /* an optional worker */
+    return false;
 }
 
 static enum health_state assess_service(const struct unit_set *set, const struct unit_info *u,
@@ -96,13 +112,24 @@ static enum health_state assess_slice(const struct unit_set *set, struct record_
     return HEALTH_RUNNING;
 }
 
+/*
+ * A failed ExecStop= proves nothing about work outside the cgroup. But most units without a process have only
+ * lost their daemon at the start. And the guardian of 0.1.0 makes the command fail, and counts that as a
+ * stop.
+ */
+static bool needs_successful_stop(const struct unit_info *u)
+{
+    return drop_in_state(u) != DROP_IN_OLD &&
+           (drop_in_accepts_risk(u) || command_line_client(u->exec_start) ||
+            command_line_opens_session(u->exec_start, true));
+}
+
 /* @e comes as it was recorded, and is updated. */
 static enum health_state assess_member(const struct unit_set *set, const struct unit_info *u,
                                        struct record_entry *e)
 {
     enum unit_role role = unit_set_role(set, u);
-    /* A failed stop proves nothing. But the guardian of 0.1.0 makes it fail, and counts it as a stop. */
-    bool unproven = e->kind == RECORD_EXTERNAL && failed(u) && drop_in_state(u) != DROP_IN_OLD;
+    bool unproven = e->kind == RECORD_EXTERNAL && failed(u) && needs_successful_stop(u);
 
     if (role == UNIT_SLICE)
         return assess_slice(set, e);
@@ -116,6 +143,8 @@ static enum health_state assess_member(const struct unit_set *set, const struct 
     }
     if (role == UNIT_DAEMON || role == UNIT_WORKER)
         return assess_service(set, u, e);
+    if (unit_info_active(u) && drop_in_state(u) == DROP_IN_OLD)
+        e->kind = RECORD_EXTERNAL; /* what it starts has no gate, so systemd must confirm its stop */
     return unit_info_inactive(u) && u->job == 0 ? HEALTH_DEAD : HEALTH_RUNNING;
 }
 

@@ -59,7 +59,8 @@ void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
         f->main_elsewhere = u->main_pid != 0 && cgroup_of((pid_t)u->main_pid, main_cgroup) == 0 &&
                             !is_inside(main_cgroup, cgroup);
         f->holds_database = runs_database(u) || is_inside(database_cgroup, cgroup);
-        f->opens_session = command_line_opens_session(u->exec_start);
+        /* A job's script waits for its su, which is then followed. A start script may leave it behind. */
+        f->opens_session = command_line_opens_session(u->exec_start, unit_set_role(s->set, u) != UNIT_JOB);
         f->client = command_line_client(u->exec_start);
         if (!f->client)
             f->client = command_line_client(u->exec_start_post);

@@ -2,6 +2,7 @@
 
 #include <glob.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "proc/kill.h"
 #include "proc/pids.h"
@@ -9,10 +10,11 @@
 #include "util/clocks.h"
 
 #define NS_PER_S UINT64_C(1000000000)
+#define LAUNCH_S 30 /* a younger process may still be the daemon's launcher */
 
 static bool is_new(uint64_t process)
 {
-    return kill_start(process) * (NS_PER_S / (uint64_t)sysconf(_SC_CLK_TCK)) + NS_PER_S > clocks_boot_ns();
+    return kill_start(process) / (uint64_t)sysconf(_SC_CLK_TCK) + LAUNCH_S > clocks_boot_ns() / NS_PER_S;
 }
 
 static void add_roots(struct pids *roots, const char *cgroup)
@@ -28,14 +30,14 @@ static void add_roots(struct pids *roots, const char *cgroup)
             pids_add(roots, all.list[i]);
 }
 
-static void add_pid_files(struct pids *named)
+static void add_pid_files(struct pids *named, time_t written_since)
 {
     _cleanup_(globfree) glob_t files = {0};
     struct stat st;
 
     glob("/run/{,*/}*.pid", GLOB_BRACE | GLOB_NOSORT, NULL, &files);
     for (size_t i = 0; i < files.gl_pathc; i++)
-        if (lstat(files.gl_pathv[i], &st) == 0 && S_ISREG(st.st_mode))
+        if (lstat(files.gl_pathv[i], &st) == 0 && S_ISREG(st.st_mode) && st.st_mtime >= written_since)
             pids_add_file(named, files.gl_pathv[i]);
 }
 
@@ -46,7 +48,7 @@ uint64_t main_process_guess(const char *cgroup)
     uint64_t oldest = 0;
 
     add_roots(&roots, cgroup);
-    add_pid_files(&named);
+    add_pid_files(&named, 0);
     for (size_t i = 0; i < roots.count; i++) {
         uint64_t process = kill_identity(roots.list[i]);
         bool fits = pids_contain(&named, roots.list[i]) || (roots.count == 1 && !is_new(process));
@@ -57,15 +59,19 @@ uint64_t main_process_guess(const char *cgroup)
     return oldest;
 }
 
-bool main_process_replaced(const char *cgroup)
+bool main_process_replaced(const char *cgroup, uint64_t ended)
 {
     _cleanup_(pids_free) struct pids roots = {0};
     _cleanup_(pids_free) struct pids named = {0};
 
+    add_pid_files(&named, 0);
+    if (pids_contain(&named, kill_pid(ended))) /* a crash leaves the file */
+        return false;
+    pids_free(&named);
+    add_pid_files(&named, time(NULL) - LAUNCH_S);
     add_roots(&roots, cgroup);
-    add_pid_files(&named);
     for (size_t i = 0; i < roots.count; i++)
-        if (is_new(kill_identity(roots.list[i])) && pids_contain(&named, roots.list[i]))
+        if (pids_contain(&named, roots.list[i]))
             return true;
     return false;
 }

@@ -8,9 +8,9 @@
 
 /*
  * The oldest process that a pid file in /run names. Else the only process without a parent in @cgroup, once
- * it is too old to be a step of a double fork. Returns its kill_identity(), or 0.
+ * it is too old to be the daemon's launcher. Returns its kill_identity(), or 0.
  */
 uint64_t main_process_guess(const char *cgroup);
 
 /* After the daemon's end: does a pid file name a process that has just replaced it? */
-bool main_process_replaced(const char *cgroup);
+bool main_process_replaced(const char *cgroup, uint64_t ended);

@@ -160,7 +160,9 @@ int manager_await_job(struct manager *m, const char *unit)
     int r;
 
     while ((r = manager_has_job(m, unit)) > 0)
-        if (!manager_await_change(m))
+        if (!manager_await_change(m)) {
+            snprintf(m->error, sizeof m->error, "the job of %s has not ended in time", unit);
             return -ETIMEDOUT;
+        }
     return r;
 }

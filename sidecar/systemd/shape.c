@@ -95,6 +95,19 @@ static bool check_identity(const struct member *m)
     return false;
 }
 
+/* These may or may not do the controller's work. A unit that the gate skips still satisfies Requires=. */
+static void add_undecided(const struct member *m, char missing[UNIT_SET_NAMES_SIZE])
+{
+    const char *const lists[] = {m->role == UNIT_SLICE ? "" : m->unit->required_by, m->unit->upholds,
+                                 m->unit->on_success};
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        WORDS_FOREACH (name, lists[i])
+            if (unit_name_is(name.word, "service") && !unit_set_find(m->shape->set, name.word) &&
+                !unit_names_contain(m->shape->excluded, name.word))
+                words_add(missing, UNIT_SET_NAMES_SIZE, name.word);
+}
+
 static void check_relatives(const struct member *m)
 {
     const struct unit_info *u = m->unit;
@@ -102,6 +115,8 @@ static void check_relatives(const struct member *m)
     char missing[UNIT_SET_NAMES_SIZE];
 
     unit_set_missing(m->shape->set, u, m->shape->excluded, missing);
+    if (!u->accept)
+        add_undecided(m, missing);
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++)
         WORDS_FOREACH (name, wanted[i]) {
             const struct unit_info *other = unit_set_find(m->shape->set, name.word);
@@ -123,6 +138,11 @@ static void check_relatives(const struct member *m)
                missing, how_to_add(m), how_to_exclude(m));
 }
 
+static bool repeats(const struct unit_info *timer)
+{
+    return timer->timers_calendar[0] || strstr(timer->timers_monotonic, "OnUnit");
+}
+
 static void check_job(const struct member *m)
 {
     const struct unit_set *set = m->shape->set;
@@ -133,7 +153,12 @@ static void check_job(const struct member *m)
 
     UNIT_SET_FOREACH (other, set)
         started = started || words_contain(other->wants, u->id) || words_contain(other->requires_, u->id);
-    if (timer && named && unit_names_contain(named, u->id) && !unit_names_contain(named, timer->id))
+    if (timer && strcmp(u->type, "oneshot") != 0 && (strcmp(u->restart, "always") == 0 || !repeats(timer)))
+        report(m, RISK,
+               "looks like a daemon that a timer only delays, and its death would not be seen\n"
+               "name the service, and leave out %s %s",
+               timer->id, how_to_exclude(m));
+    else if (timer && named && unit_names_contain(named, u->id) && !unit_names_contain(named, timer->id))
         report(m, REFUSED, "is the job of a timer\nname the timer: --unit %s", timer->id);
     else if (!started)
         report(m, REFUSED,

@@ -49,6 +49,8 @@ static const struct property texts[] = {
     {"Conditions", FIELD(conditions)},
     {"LoadCredential", FIELD(load_credential)},
     {"DropInPaths", FIELD(drop_in_paths)},
+    {"OnSuccess", FIELD(on_success)},
+    {"TimersMonotonic", FIELD(timers_monotonic)},
     {"TimersCalendar", FIELD(timers_calendar)},
 };
 

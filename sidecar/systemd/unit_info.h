@@ -16,9 +16,9 @@ struct unit_info {
     const char *id, *names, *load_state, *active_state, *sub_state, *result, *unit_file_state;
     const char *type, *kill_mode, *restart, *pam_name, *slice, *control_group;
     const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to;
-    const char *wants, *upholds, *requires_, *required_by, *after, *before;
+    const char *wants, *upholds, *on_success, *requires_, *required_by, *after, *before;
     const char *exec_start, *exec_start_post, *exec_stop;
-    const char *conditions, *load_credential, *drop_in_paths, *timers_calendar;
+    const char *conditions, *load_credential, *drop_in_paths, *timers_calendar, *timers_monotonic;
     uint64_t remain_after_exit, accept, persistent, transient, stop_when_unneeded, need_daemon_reload;
     uint64_t job, main_pid, exec_main_pid, exec_main_code, exec_main_status;
     uint64_t condition_result, condition_timestamp, active_exit_timestamp;

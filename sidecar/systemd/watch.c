@@ -15,7 +15,7 @@
 #define ANSWER_NS     UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
 #define REFRESH_TICKS 120
 #define FOLLOW_TICKS  20
-#define GUESS_TICKS   6 /* main_process_guess() needs a daemon of some age */
+#define GUESS_TICKS   6 /* a daemon may write its pid file after its start */
 #define SESSIONS      "/run/systemd/sessions"
 
 struct watch {

@@ -1,6 +1,7 @@
 /* When a set counts as running, and what its record says. */
 #include <signal.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "controller/unit.h"
 #include "fixture.h"
@@ -95,6 +96,7 @@ static void test_failed_stop_command_proves_nothing(void **state)
     u->remain_after_exit = true;
     assert_int_equal(assess(), HEALTH_DEAD); /* the risk was not accepted */
     u->active_state = "failed";
+    u->exec_start = "/usr/bin/docker compose up -d";
     assess();
     assert_int_equal(health.entries[0].kind, RECORD_EXTERNAL);
     u->active_state = "inactive";
@@ -102,12 +104,81 @@ static void test_failed_stop_command_proves_nothing(void **state)
     assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
 }
 
+static void test_daemon_that_dies_at_its_start_frees_the_lease(void **state)
+{
+    (void)state;
+    struct unit_info *u = add_unit("a.service");
+
+    u->remain_after_exit = true;
+    assert_int_equal(assess(), HEALTH_DEAD);
+    u->active_state = "failed"; /* ExecStop= has found no process to kill */
+    assess();
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
+}
+
+static void test_daemon_may_replace_itself(void **state)
+{
+    (void)state;
+    add_unit("a.service")->remain_after_exit = true;
+    uint64_t first = spawn("a.service", "echo $$ >a.pid; " SLEEPER);
+
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    uint64_t second = spawn("a.service", "echo $$ >a.pid; sleep 1.1; " SLEEPER);
+
+    crash(first);
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    assert_int_equal(health.entries[0].main, second);
+}
+
+static void test_set_of_skipped_workers_is_dead(void **state)
+{
+    (void)state;
+    struct unit_info *target = add_unit("a.target"), *worker = add_unit("w.service");
+
+    worker->part_of = target->id;
+    worker->active_state = "inactive";
+    worker->condition_timestamp = 1;
+    assert_int_equal(assess(), HEALTH_DEAD);
+    add_unit("a.service")->main_pid = (uint64_t)kill_pid(spawn("a.service", SLEEPER));
+    assert_int_equal(assess(), HEALTH_RUNNING);
+}
+
+static void test_old_timer_is_stopped_only_by_systemd(void **state)
+{
+    (void)state;
+    add_unit("a.timer")->conditions = "ConditionPathExists /run/a/" UNIT_GATE;
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
+}
+
+static void test_old_oneshot_outlives_its_helper(void **state)
+{
+    (void)state;
+    struct unit_info *u = add_unit("address.service");
+    uint64_t helper = spawn(u->id, SLEEPER);
+
+    u->conditions = "ConditionPathExists /run/a/" UNIT_GATE;
+    u->type = "oneshot";
+    u->remain_after_exit = true;
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    crash(helper);
+    assert_int_equal(waitpid(kill_pid(helper), NULL, 0), kill_pid(helper));
+    assert_int_equal(assess(), HEALTH_RUNNING);
+}
+
 int health_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_children_do_not_hide_a_dead_daemon), TEST(test_sysv_daemon_is_found_by_its_pid_file),
-        TEST(test_worker_may_exit_but_not_fail),       TEST(test_timer_runs_while_it_waits),
+        TEST(test_children_do_not_hide_a_dead_daemon),
+        TEST(test_sysv_daemon_is_found_by_its_pid_file),
+        TEST(test_worker_may_exit_but_not_fail),
+        TEST(test_timer_runs_while_it_waits),
         TEST(test_failed_stop_command_proves_nothing),
+        TEST(test_daemon_that_dies_at_its_start_frees_the_lease),
+        TEST(test_daemon_may_replace_itself),
+        TEST(test_set_of_skipped_workers_is_dead),
+        TEST(test_old_timer_is_stopped_only_by_systemd),
+        TEST(test_old_oneshot_outlives_its_helper),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

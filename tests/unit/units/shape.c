@@ -78,6 +78,8 @@ static void test_commands_that_leave_the_cgroup_are_a_risk(void **state)
     assert_int_equal(verdict(), ACCEPTED);
     write_file("wrapper", "#!/bin/sh\nexec \"$DOCKER\" \\\n  run app\n");
     assert_int_equal(verdict(), RISK);
+    write_file("wrapper", "#!/bin/sh\nsu app -c 'worker &'\nexec app\n");
+    assert_int_equal(verdict(), RISK);
     u->exec_start = "";
 }
 
@@ -92,7 +94,8 @@ static void test_incomplete_set_is_refused(void **state)
     service->wants = "mariadb.service";
     target->wants = "a.service network-online.target";
     assert_int_equal(verdict(), ACCEPTED);
-    const char **const ties[] = {&target->requires_, &service->consists_of, &service->bound_by};
+    const char **const ties[] = {&target->requires_,    &service->consists_of, &service->bound_by,
+                                 &service->required_by, &service->on_success,  &service->upholds};
 
     for (size_t i = 0; i < sizeof ties / sizeof ties[0]; i++) {
         *ties[i] = "b.service";
@@ -132,6 +135,10 @@ static void test_job_needs_its_timer(void **state)
     assert_int_equal(verdict_with("b.timer", "", IN_MEMORY), ACCEPTED);
     assert_int_equal(verdict_with("a.service", "", IN_MEMORY), REFUSED);
     assert_non_null(strstr(problems.list[0].recipe, "--unit b.timer"));
+    set.units[0].type = "simple"; /* a daemon behind OnBootSec= */
+    assert_int_equal(verdict(), RISK);
+    timer->timers_calendar = "OnCalendar *-*-* 00:00:00";
+    assert_int_equal(verdict(), ACCEPTED);
     timer->requires_ = "a.service";
     assert_int_equal(verdict(), RISK);
 }
