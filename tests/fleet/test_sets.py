@@ -127,6 +127,27 @@ def test_restart_does_not_cancel_the_stop_of_the_database(fleet, install, relati
         Hosts(fleet).wait_database()
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("relation", ["Requires", "Wants"])
+def test_start_leaves_a_stopped_service_stopped(install, relation):
+    """The controller depends on it through another service. Its stop is over before the next start."""
+    name, sleeps = f"far-{relation.lower()}", "[Service]\nExecStart=/bin/sleep infinity\n"
+    shape = shapes.daemon(name, f"KillMode=mixed\n[Unit]\nRequires={name}-cache.service")
+    shape.files[f"{name}-cache.service"] = f"[Unit]\n{relation}={name}-store.service\n{sleeps}"
+    shape.files[f"{name}-store.service"] = f"{sleeps}[Install]\nWantedBy=multi-user.target\n"
+    lease = install(shape)
+    lease.adopt()
+    before = now()
+    try:
+        lease.first.run(f"systemctl enable {name}-store && systemctl stop {name}-store {name}")
+        lease.wait_work(lease.first if relation == "Wants" else lease.second, begun_after=before)
+        assert lease.first.run(f"systemctl is-active {name}-store", check=False).stdout == "inactive\n"
+        advice = lease.run(lease.first, "check", check=False).stdout
+        assert (f"systemctl start {name}-store" in advice) == (relation == "Requires")
+    finally:
+        lease.first.run(f"systemctl disable {name}-store")
+
+
 def test_crash_loop_is_reported_with_the_exit_status(install):
     lease = install(Shape("flaky", ["flaky.service"], {
         "flaky.service": f"[Service]\nExecStart=/bin/sh -c '{WORK} flaky.main 0 2; exit 42'\n"}))
