@@ -16,6 +16,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/log.h"
+#include "util/service.h"
 
 #define OWNER_TRIES 50 /* 1 s: a child of a killed sidecar may have the lock until its exec */
 
@@ -54,6 +55,7 @@ static int take_lock(const struct config *c, int *ret_fd)
                         "SIGTERM and no process of the controller is left",
                         "lease=%s folder=%s", c->name, c->state_dir);
         said = true;
+        service_retry();
         if (sigtimedwait(&stop, NULL, &pause_20ms) > 0)
             return STATE_LOCKED;
     }

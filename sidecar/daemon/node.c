@@ -249,6 +249,7 @@ static void on_tick(void *userdata)
     guardian_watch(n);
     tracing_tick(&n->tracing, n->config->name);
     history_tick(n);
+    service_retry();
     crashes_tick(n);
     loop_timer_about(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
 }

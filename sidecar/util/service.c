@@ -1,6 +1,6 @@
 #include "util/service.h"
 
-#include <errno.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,19 +9,41 @@
 
 #include "util/cleanup.h"
 
-void service_tell(const char *variables)
+/* Not sent yet. A newer status replaces an older one. */
+static char unsent[256], unsent_status[512];
+
+/* False: try again later. */
+static bool send_variables(const char *variables)
 {
     const char *path = getenv("NOTIFY_SOCKET");
     struct sockaddr_un to = {.sun_family = AF_UNIX};
 
     if (!path || strlen(path) >= sizeof to.sun_path)
-        return;
+        return true;
     _cleanup_(closep) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
     memcpy(to.sun_path, path, strlen(path));
     if (to.sun_path[0] == '@')
         to.sun_path[0] = '\0'; /* an abstract name */
-    if (fd >= 0 && sendto(fd, variables, strlen(variables), MSG_NOSIGNAL, (struct sockaddr *)&to,
-                          (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) < 0)
-        errno = 0; /* the message is dropped */
+    return fd >= 0 && sendto(fd, variables, strlen(variables), MSG_NOSIGNAL, (struct sockaddr *)&to,
+                             (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) >= 0;
+}
+
+void service_retry(void)
+{
+    if (unsent[0] && send_variables(unsent))
+        unsent[0] = '\0';
+    if (!unsent[0] && unsent_status[0] && send_variables(unsent_status))
+        unsent_status[0] = '\0';
+}
+
+void service_tell(const char *variables)
+{
+    size_t used = strlen(unsent);
+
+    if (strncmp(variables, "STATUS=", strlen("STATUS=")) == 0)
+        snprintf(unsent_status, sizeof unsent_status, "%s", variables);
+    else
+        snprintf(unsent + used, sizeof unsent - used, "%s%s", used > 0 ? "\n" : "", variables);
+    service_retry();
 }

@@ -4,5 +4,8 @@
  * libsystemd here, because it blocks while the service manager hangs.
  */
 
-/* Variables as in sd_notify(3), one a line. Never blocks; what cannot be sent is dropped. */
+/* Variables as in sd_notify(3), one a line. Never blocks. For the main thread only. */
 void service_tell(const char *variables);
+
+/* Call it regularly. The manager's queue can be full during a boot, which would never end without READY=1. */
+void service_retry(void);

@@ -22,6 +22,8 @@ test('hook_process', executable('test_hook_process', 'test_hook_process.c', depe
 test('shipped', executable('test_shipped', 'test_shipped.c', dependencies: [hook_dep, dep_cmocka]),
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'LIBEXEC': build_libexecdir,
   'HOOKS': meson.project_source_root() / 'hooks'}, depends: [exe_launch, exe_process])
+test('service', executable('test_service', 'test_service.c', dependencies: [util_dep, dep_cmocka]),
+  suite: 'unit')
 test('units', executable('test_units',
   files('units/fixture.c', 'units/driver.c', 'units/health.c', 'units/shape.c'),
   dependencies: [units_dep, dep_cmocka]), suite: 'unit', depends: exe_unit, timeout: 90,
