@@ -355,7 +355,8 @@ static void poll_row(struct lease *l, struct lease_commands *out)
                  l->now.fast_ns < l->quick_until_fast_ns && is_next(l);
 
     l->poll_fast_ns = add_ns(l->now.fast_ns, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
-    send_read(l, out, false, false);
+    /* A plain read can show the release before its commit is complete. Galera would then refuse our claim. */
+    send_read(l, out, quick && quick_poll_ns(l) == RELEASE_POLL_NS, false);
 }
 
 /* True if a claim was applied after we had given up on it. */
