@@ -99,8 +99,10 @@ def test_switchover_ends_when_the_next_controller_runs(slow):
     other.terminate()
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
+    listed = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND role = 'follower' AND priority > 0"
+    wait_for("its heartbeat", lambda: leader.node.causal(listed, (slow.lease,)), 10)
     done = leader.cli("switchover", "--to", other.name)
-    assert "to=leader" in other.log_text()  # already
+    assert "to=leader" in other.log_text(), done.stderr  # already
     assert done.returncode == 0, done.stderr
     stopped, leads = done.stdout.splitlines()
     assert stopped == f"{leader.name}: done: the controller is stopped and the lease is given back"
