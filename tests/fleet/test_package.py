@@ -47,6 +47,7 @@ def test_upgrade_on_the_leader(hosts, package, tmp_path):
     assert "another build is installed" not in leader.run("galera-lease check", check=False).stdout
 
 
+@pytest.mark.full
 def test_removed_host_by_host(hosts):
     """A follower, the leader, and the last member, which keeps its controller. Then nothing is left, and all can be installed again."""
     hosts.also_without_lease = True
@@ -110,7 +111,6 @@ def test_removed_while_the_database_is_away(hosts):
     hosts.wait_whole()
 
 
-@pytest.mark.full
 def test_removed_with_a_mistake_in_the_configuration(hosts):
     """disable refuses: the package stops and frees the unit without it."""
     leader = hosts.leader()

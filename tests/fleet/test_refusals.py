@@ -147,6 +147,7 @@ def test_recipe_exclude_a_wanted_service(install):
     assert not lease.drop_in(lease.first, "suite-b.service").exists()
 
 
+@pytest.mark.full
 def test_accepted_su_is_a_warning_and_is_fenced(install):
     lease = install(dataclasses.replace(through_su("risk"), options="--unit risk.service --accept-risk"))
     lease.adopt()

@@ -27,6 +27,7 @@ def test_at_job_gets_stop_timeout(install):
     assert_job_finishes(lease)
 
 
+@pytest.mark.full
 def test_timer_job_gets_stop_timeout(install):
     lease = install(shapes.timer("backup", "OnCalendar=2099-01-01", job=f"0 {JOB_S}"))
     lease.adopt(stop_timeout=30, works=False)

@@ -106,6 +106,7 @@ def test_two_hosts_at_the_same_moment(bare):
     bare.wait_whole()
 
 
+@pytest.mark.full
 def test_last_member_keeps_its_controller(hosts):
     hosts.also_without_lease = True
     leader = hosts.leader()
