@@ -142,7 +142,8 @@ def test_bootstrapped_as_a_new_cluster(three, split):
     assert three.leader() is leader and not split.starts()
 
     # The new cluster is to replace the old one, whose controllers have ended.
-    for m in three.members:
+    # The leader ends last: the new cluster could not know the epoch of a successor.
+    for m in sorted(three.members, key=lambda m: m is leader):
         if m is not split:
             m.terminate()
     refused = split.cli("init", "--socket", str(split.node.socket))
