@@ -36,7 +36,8 @@ def test_death_is_seen_despite_children(group, start, number, text):
     killed = boottime_ns()
     os.kill(int((member.dir / "main.pid").read_text()), number)
     wait_for("the next start", lambda: len(spans(group)) == 2, 10)
-    assert 0 < spans(group)[0][4] - killed < 1e9
+    before, after = spans(group)
+    assert killed < after[3] and before[4] - killed < 1e9  # the stop can come before the next tick
     assert "its last words" in member.log_text()
     watched(group)
     assert member.terminate() == 0  # a stop that we ask for leaves no note
