@@ -8,7 +8,8 @@
 judged. --plan: only tells what would be done. --self-test: sabotage, and every rule is seen to fire.
 
 The seed is printed first and decides everything that is done; how the processes take it is theirs. A run that found something
-keeps its logs and a timeline in build/chaos-SEED. Ends with "N passed, N failed"; a round is a test.
+keeps its logs and a timeline in build/chaos-SEED or build/beyond-SEED.
+Ends with "N passed, N failed"; a round is a test.
 """
 import argparse
 import pathlib
@@ -158,7 +159,7 @@ def tell_plan(seed, rounds, left_out):
 def run(seed, faults, beyond):
     rounds, left_out = plan.rounds(seed, faults, beyond)
     tell_plan(seed, rounds, left_out)
-    directory = BUILD / f"chaos-{seed}"
+    directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
     lab = new_lab()
     passed, problems, count, world = 0, [], 0, None
