@@ -343,6 +343,10 @@ static void decide_acquiring(struct lease *l, struct lease_commands *out)
         drive_claim(l, out);
         return;
     }
+    if (l->deadline_ns == 0 && l->now.slow_ns < trusted_slow_ns(l)) {
+        fence(l, out, LEASE_REASON_LOST); /* R4: our claim in the row may hide a lost takeover */
+        return;
+    }
     bool unconfirmed = l->deadline_ns == 0 || (l->start == LEASE_START_RENEW && l->retry);
     bool late = (l->controller_stopped || adopts) &&
                 l->now.fast_ns >= add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);

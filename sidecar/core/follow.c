@@ -131,20 +131,28 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
 }
 
 /*
- * When the current row may be taken, on the slow clock.
+ * From when on no holder that the database may have forgotten can act, on the slow clock.
  *
  * A server restart or a loss of quorum can lose acknowledged commits. A row that looks unchanged may then
  * have changed in between, so the watch starts again. This includes a held row: its holder may rely on a
  * renewal that the database lost (R4).
  */
-uint64_t takeable_slow_ns(const struct lease *l)
+uint64_t trusted_slow_ns(const struct lease *l)
 {
     uint64_t trusted = max_u64(l->row_since_slow_ns, max_u64(l->instance_ok_slow_ns, l->quorum_ok_slow_ns));
-    uint64_t watched = add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->row_ttl_ns));
     uint64_t distrusted = add_ns(l->row_since_slow_ns, distrust_ns(l));
 
+    return l->row.version.epoch < l->epoch_seen ? max_u64(trusted, distrusted) : trusted;
+}
+
+/* When the current row may be taken, on the slow clock. */
+uint64_t takeable_slow_ns(const struct lease *l)
+{
+    uint64_t trusted = trusted_slow_ns(l);
+    uint64_t watched = add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->row_ttl_ns));
+
     if (l->row.version.epoch < l->epoch_seen)
-        return max_u64(trusted, max_u64(watched, distrusted));
+        return max_u64(trusted, watched);
     if (l->row.state != LEASE_ROW_FREE)
         return max_u64(trusted, watched);
     return never_held(l) ? l->row_since_slow_ns : trusted;
@@ -359,11 +367,14 @@ static void poll_row(struct lease *l, struct lease_commands *out)
     send_read(l, out, quick && quick_poll_ns(l) == RELEASE_POLL_NS, false);
 }
 
-/* True if a claim was applied after we had given up on it. */
+/*
+ * True if a claim was applied after we had given up on it. R4: another member may have taken over since, in a
+ * commit that was lost.
+ */
 static bool late_claim_landed(const struct lease *l)
 {
     return may_send(l) && l->row_known && l->row.state != LEASE_ROW_FREE && !l->fencing && l->claim_open &&
-           nonce_equal(&l->row.version.nonce, &l->claim_nonce);
+           nonce_equal(&l->row.version.nonce, &l->claim_nonce) && l->now.slow_ns >= trusted_slow_ns(l);
 }
 
 /*

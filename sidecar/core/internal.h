@@ -130,6 +130,7 @@ void watch_row(struct lease *l, const struct lease_event *event, const struct le
 void forget_held_ttl(struct lease *l);
 void decide_follower(struct lease *l, struct lease_commands *out);
 uint64_t distrust_ns(const struct lease *l);
+uint64_t trusted_slow_ns(const struct lease *l);
 uint64_t takeable_slow_ns(const struct lease *l);
 uint64_t attempt_slow_ns(const struct lease *l);
 bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs);

@@ -317,6 +317,8 @@ void decide_demoting(struct lease *l, struct lease_commands *out)
         fence(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
+    if (l->now.fast_ns >= l->deadline_ns) /* R4: a later renewal may hide a lost takeover */
+        l->restart = false;
     drive_stop(l, out);
     if (l->stop != LEASE_STOP_CONFIRMED) {
         drive_renewal(l, out); /* R6: no other member may start meanwhile */

@@ -134,6 +134,12 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
     /* We have given up this lease or claim. A later read settles what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
+    /*
+     * After a claim, only a read shows whether we have the lease. Without a deadline, we must see whether the
+     * next server may have lost commits (R4). A holder simply tries again.
+     */
+    bool reads_next = claim || (l->holding && l->deadline_ns == 0);
+
     l->retry = true;
     switch (answer) {
     case LEASE_ANSWER_ROW:
@@ -150,13 +156,12 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
     case LEASE_ANSWER_UNKNOWN:
         if (!claim && l->holding)
             may_have_landed(l, &op->wanted.version);
-        /* After a claim, only a read shows whether we have the lease. A holder simply tries again. */
-        l->settle = l->settle || claim;
+        l->settle = l->settle || reads_next;
         pace(l);
         break;
     case LEASE_ANSWER_REFUSED:
     case LEASE_ANSWER_NO_ROW:
-        l->settle = l->settle || claim;
+        l->settle = l->settle || reads_next;
         pace(l);
         break;
     }
