@@ -74,8 +74,11 @@ static void absorb_read(struct lease *l, const struct lease_event *e, struct lea
         /* A row that comes back was re-created: it is watched like a held one (R4). */
         l->quorum_ok_slow_ns = add_ns(l->now.slow_ns, distrust_ns(l));
     }
-    if (e->read.answer == LEASE_ANSWER_ROW)
+    if (e->read.answer == LEASE_ANSWER_ROW) {
+        pulse_read(l, e, &op);
         watch_row(l, e, &e->read.row);
+        l->row_may_lag = !op.causal && l->row.version.epoch < l->epoch_seen;
+    }
     settle_answer(l, out, &op, e->read.answer, &e->read.row);
 }
 
@@ -86,6 +89,8 @@ static void absorb_write(struct lease *l, const struct lease_event *e, struct le
     struct lease_op op = l->op;
 
     l->op.id = 0;
+    if (e->write.denied)
+        roster_denied(l);
     settle_answer(l, out, &op, e->write.answer, NULL);
 }
 
@@ -188,6 +193,18 @@ static void absorb_members(struct lease *l, const struct lease_event *e)
     }
 }
 
+/* R15: a member that cannot take a marked row could not replace us. */
+static bool peers_read_pulse(const struct lease *l, const struct lease_event *e)
+{
+    for (size_t i = 0; i < e->members.count; i++) {
+        const struct lease_member *m = &e->members.list[i];
+
+        if (!m->reads_pulse && strncmp(m->name, l->config.member, sizeof m->name) != 0)
+            return false;
+    }
+    return true;
+}
+
 /* R12: the request is sent at once. The hold counts only when the database confirms it. */
 static void absorb_hold(struct lease *l, const struct lease_event *e)
 {
@@ -227,6 +244,7 @@ static void absorb_settings(struct lease *l, const struct lease_event *e)
     l->config.restart_window_ns = e->settings.restart_window_ns;
     l->config.start_timeout_ns = e->settings.start_timeout_ns;
     l->config.stop_timeout_ns = e->settings.stop_timeout_ns;
+    l->config.stall_timeout_ns = e->settings.stall_timeout_ns;
 }
 
 /*
@@ -272,6 +290,7 @@ void absorb(struct lease *l, const struct lease_event *e, struct lease_commands 
     case LEASE_EVENT_GUARDIAN: absorb_guardian(l, e, out); break;
     case LEASE_EVENT_SAVED: absorb_saved(l, e); break;
     case LEASE_EVENT_MEMBERS:
+        l->peers_read_pulse = peers_read_pulse(l, e);
         absorb_members(l, e);
         absorb_identity(l, e, out);
         break;
@@ -280,6 +299,7 @@ void absorb(struct lease *l, const struct lease_event *e, struct lease_commands 
     case LEASE_EVENT_SETTINGS: absorb_settings(l, e); break;
     case LEASE_EVENT_HEALTH: absorb_health(l, e); break;
     case LEASE_EVENT_ENDED: absorb_ended(l, e); break;
+    case LEASE_EVENT_PROBE: absorb_probe(l, e, out); break;
     case LEASE_EVENT_STOP: l->stop_wanted = true; break;
     }
 }

@@ -109,7 +109,8 @@ static void controller_failed(struct lease *l, struct lease_commands *out)
 static bool excused(const struct lease *l)
 {
     return l->starting && !l->starting_ended &&
-           sub_ns(l->now.fast_ns, l->role_since_fast_ns) < l->config.start_timeout_ns;
+           sub_ns(l->now.fast_ns, l->role_since_fast_ns) <
+               l->config.start_timeout_ns + l->stall.start_pause_ns;
 }
 
 static void watch_start(struct lease *l, struct lease_commands *out)
@@ -164,7 +165,9 @@ static bool has_failed(struct lease *l, struct lease_commands *out)
     if (l->controller_dead || take_check(l, out))
         return true;
     watch_start(l, out);
-    if (!answers_badly(l) || excused(l))
+    if (stall_excuses(l))
+        l->check_failures = l->health_failures = 0;
+    if (!answers_badly(l) || excused(l) || stall_suspected(l))
         return false;
     if (l->starting && !l->starting_ended) {
         emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
@@ -204,6 +207,7 @@ void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reaso
     l->starting_noted = l->starting_ended = l->check_good = l->health_good = false;
     l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
     l->controller_dead = false;
+    l->stall.start_pause_ns = sub_ns(l->stall.deadline_ns, l->now.fast_ns);
     become(l, out, LEASE_LEADER, reason);
 }
 
@@ -218,7 +222,7 @@ static void decide_promoting(struct lease *l, struct lease_commands *out)
         leave(l, out, reason);
         return;
     }
-    bool hung = l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns;
+    bool hung = l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns && !stall_suspected(l);
 
     if (hung || (l->hook_ready && l->hook_result != LEASE_HOOK_DONE)) {
         l->promote_failures++;
@@ -295,7 +299,8 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
     }
     if (l->start == LEASE_START_VERIFY && may_send(l) && !l->settle)
         send_read(l, out, true, true);
-    if (l->start == LEASE_START_READY && l->guardian_up && !l->fencing && !l->settle)
+    if (l->start == LEASE_START_READY && l->guardian_up && !l->fencing && !l->settle &&
+        !roster_delays_start(l, out))
         promote(l, out);
 }
 
@@ -399,4 +404,6 @@ void decide(struct lease *l, struct lease_commands *out)
         lease_assert(++rounds <= LEASE_ROLES);
     } while (l->role != before && !l->exited);
     adoption_settle(l, out);
+    if (!l->exited)
+        drive_probes(l, out);
 }

@@ -163,9 +163,9 @@ bool lease_waiting(const struct lease *l, uint64_t *ret_stood_ns, uint64_t *ret_
     uint64_t now = l->now.slow_ns;
 
     *ret_stood_ns = sub_ns(now, l->row_since_slow_ns);
-    *ret_left_ns = sub_ns(takeable_slow_ns(l), now);
+    *ret_left_ns = sub_ns(max_u64(takeable_slow_ns(l), pulse_expiry_slow_ns(l)), now);
     return l->role == LEASE_FOLLOWER && l->row_known && l->row.state != LEASE_ROW_FREE &&
-           *ret_stood_ns > 2 * l->config.timing.renew_ns;
+           *ret_stood_ns > 2 * l->config.timing.renew_ns && !pulse_seen(l);
 }
 
 bool lease_alive(const struct lease *l, const struct lease_peer *p)
@@ -214,7 +214,7 @@ static bool target_waits(const struct lease *l)
 /* When the row may be taken, plus the wait for our turn. */
 uint64_t attempt_slow_ns(const struct lease *l)
 {
-    uint64_t at = add_ns(takeable_slow_ns(l), lease_rank(l) * RANK_STEP_NS);
+    uint64_t at = add_ns(max_u64(takeable_slow_ns(l), pulse_expiry_slow_ns(l)), lease_rank(l) * RANK_STEP_NS);
 
     if (l->row.state == LEASE_ROW_FREE && target_waits(l))
         at = add_ns(at, l->config.timing.ttl_ns / 4);
@@ -364,7 +364,12 @@ static void poll_row(struct lease *l, struct lease_commands *out)
 
     l->poll_fast_ns = add_ns(l->now.fast_ns, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
     /* A plain read can show the release before its commit is complete. Galera would then refuse our claim. */
-    send_read(l, out, quick && quick_poll_ns(l) == RELEASE_POLL_NS, false);
+    bool release_due = quick && quick_poll_ns(l) == RELEASE_POLL_NS;
+    /* R8: only a causal read tells a row that went back from a node that lags. */
+    bool behind =
+        l->row_known && l->row.version.epoch < l->epoch_seen && l->now.slow_ns >= attempt_slow_ns(l);
+
+    send_read(l, out, release_due || behind, false);
 }
 
 /*
@@ -384,8 +389,10 @@ static bool late_claim_landed(const struct lease *l)
  */
 static bool surely_dead(const struct lease *l)
 {
+    uint64_t watched = add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->config.timing.ttl_ns));
+
     return !nonce_equal(&l->left_nonce, &l->dead_nonce) ||
-           l->now.slow_ns >= add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->config.timing.ttl_ns));
+           (l->now.slow_ns >= watched && pulse_expired(l, watched));
 }
 
 /*
@@ -445,7 +452,8 @@ void decide_follower(struct lease *l, struct lease_commands *out)
          * R4: only a fresh read proves that the row is still unchanged. In a network partition, a claim based
          * on an old read could land whenever that version returns (lost commits, manual edit).
          */
-        if (l->row_read_fast_ns == l->now.fast_ns) {
+        if (l->row_read_fast_ns == l->now.fast_ns && !l->row_may_lag &&
+            pulse_expired(l, takeable_slow_ns(l))) {
             claim(l, out);
             return;
         }

@@ -85,6 +85,7 @@ void settle_answer(struct lease *l, struct lease_commands *out, const struct lea
                    enum lease_answer answer, const struct lease_row *row);
 void expire_op(struct lease *l, struct lease_commands *out);
 void forget_lease(struct lease *l);
+void publish_deadline(struct lease *l, struct lease_commands *out, bool must_save);
 
 /* decide.c */
 void decide(struct lease *l, struct lease_commands *out);
@@ -137,6 +138,33 @@ bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs);
 bool electable(const struct lease *l);
 void open_claim(struct lease *l, struct lease_commands *out);
 bool may_compete(const struct lease *l);
+
+/* roster.c: probes, and the roster that surveys find (R15). */
+void send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
+void absorb_probe(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+uint64_t probe_timeout_fast_ns(const struct lease *l);
+void expire_probe(struct lease *l);
+void drive_survey(struct lease *l, struct lease_commands *out);
+uint64_t survey_wait_fast_ns(const struct lease *l);
+bool roster_marks(const struct lease *l);
+void roster_confirmed(struct lease *l, const struct lease_op *op);
+void roster_drop(struct lease *l);
+void roster_denied(struct lease *l);
+bool roster_delays_start(struct lease *l, struct lease_commands *out);
+
+/* stall.c: the holder's rounds of pulses (R15). */
+void drive_probes(struct lease *l, struct lease_commands *out);
+uint64_t round_fast_ns(const struct lease *l);
+void round_answer(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+void stall_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op);
+bool stall_excuses(const struct lease *l);
+bool stall_suspected(const struct lease *l);
+
+/* pulse.c: a challenger's watch of the pulse (R15). */
+void pulse_read(struct lease *l, const struct lease_event *event, const struct lease_op *op);
+uint64_t pulse_expiry_slow_ns(const struct lease *l);
+bool pulse_expired(const struct lease *l, uint64_t ended_slow_ns);
+bool pulse_seen(const struct lease *l);
 
 /* invariant.c */
 void check_invariants(const struct lease *l, const struct lease_commands *out);

@@ -35,6 +35,8 @@ static void check_commands(const struct lease *l, const struct lease_commands *o
                          c->write.wanted.version.epoch >= c->write.expected.epoch);
         if (c->type == LEASE_COMMAND_HOOK && c->hook.hook == LEASE_HOOK_PROMOTE)
             lease_assert(l->role == LEASE_PROMOTING);
+        if (c->type == LEASE_COMMAND_PROBE && c->probe.pulse)
+            lease_assert(l->holding); /* R15 */
         if (c->type == LEASE_COMMAND_EXIT)
             lease_assert((l->controller_stopped || !l->owes_stop) && !l->holding);
     }

@@ -83,6 +83,7 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
     memcpy(l->entropy, event->entropy, sizeof l->entropy);
 
     expire_op(l, out);
+    expire_probe(l);
     absorb(l, event, out);
     if (l->started)
         decide(l, out);
@@ -98,10 +99,20 @@ static uint64_t earlier(const struct lease *l, uint64_t wake, uint64_t at)
     return at > l->now.fast_ns && at < wake ? at : wake;
 }
 
+/* Surveys need no timer: polls and renewals wake us often enough. */
+static uint64_t wake_probes(const struct lease *l)
+{
+    uint64_t wake = earlier(l, LEASE_NEVER, round_fast_ns(l));
+
+    if (l->probe.id != 0)
+        wake = earlier(l, wake, probe_timeout_fast_ns(l));
+    return l->role == LEASE_ACQUIRING ? earlier(l, wake, survey_wait_fast_ns(l)) : wake;
+}
+
 /* The earliest timer on the fast clock. */
 static uint64_t wake_fast(const struct lease *l)
 {
-    uint64_t wake = LEASE_NEVER;
+    uint64_t wake = wake_probes(l);
     bool rests = l->role == LEASE_FOLLOWER, leads = l->role == LEASE_LEADER;
 
     if (l->op.id != 0)

@@ -45,6 +45,8 @@ struct lease_config {
     uint64_t start_timeout_ns;  /* time allowed until the first good answer; 0: bad answers count at once */
     bool has_health_url;        /* both the check hook and the URL must answer well */
     uint64_t stop_timeout_ns;   /* the demote hook of a planned stop, while the lease is confirmed (R5) */
+    uint64_t stall_timeout_ns;  /* how long pulses may replace renewals (R15); 0: never */
+    uint32_t endpoint_count;    /* that can be probed; at most LEASE_ENDPOINTS_MAX */
 };
 
 struct lease_peer {
@@ -60,7 +62,47 @@ struct lease_op {
     bool controller_endpoint;
     enum lease_write kind;
     uint64_t sent_fast_ns;
+    uint64_t sent_slow_ns; /* of a read */
+    bool confirms_roster;  /* a write that was sent after the survey's result was known */
     struct lease_row wanted;
+};
+
+/* One endpoint for each node of a view of the cluster (R15). */
+struct lease_roster {
+    uint32_t endpoints; /* one bit for each index; 0: no roster */
+    uint64_t view;
+    uint64_t instance[LEASE_ENDPOINTS_MAX];
+};
+
+/* A survey or a round under way; one at a time. */
+struct lease_probe {
+    uint32_t id; /* 0: none */
+    bool pulse;
+    uint32_t waiting; /* endpoints that have not answered */
+    uint64_t sent_fast_ns;
+};
+
+struct lease_survey {
+    struct lease_roster partial; /* of the running survey */
+    struct lease_roster result;  /* of the last one, if it was complete */
+    uint64_t sent_fast_ns;       /* 0: the next one is due */
+};
+
+/* The holder's side of a write stall. */
+struct lease_stall {
+    uint64_t confirmed_fast_ns; /* when the last confirmed write was sent */
+    uint64_t next_fast_ns;      /* no round before */
+    uint64_t deadline_ns;       /* fast; what the last good round gave */
+    uint64_t since_fast_ns;     /* 0: no stall is reported */
+    uint64_t start_pause_ns;    /* added to start_timeout */
+    bool timeout_noted;
+};
+
+/* A challenger's watch of the pulse, for one version of the row. */
+struct lease_pulse_watch {
+    uint64_t since_slow_ns; /* no pulse since then; 0: the row is not marked */
+    uint64_t sent_slow_ns;  /* when the last answered read was sent */
+    uint64_t seen_slow_ns;  /* when a pulse was last seen; 0: never */
 };
 
 enum lease_stop_phase {
@@ -128,6 +170,7 @@ struct lease {
     uint64_t row_read_fast_ns;    /* receipt of the last read */
     uint64_t row_since_slow_ns;   /* receipt of the first read that showed this version */
     uint64_t held_ttl_ns;         /* ttl of the last held row seen: its holder may act that long */
+    bool row_may_lag;             /* it is below a known epoch, and the read was not causal */
     bool row_suspect;             /* free, but acknowledged commits may be missing: watch it */
     uint64_t instance;            /* the server we read from ... */
     uint64_t instance_ok_slow_ns; /* ... and when it will have been up for a whole watch */
@@ -151,6 +194,14 @@ struct lease {
     uint64_t hold_until_fast_ns;
     uint64_t hold_request;
     bool hold_confirmed;
+
+    /* write stalls (R15) */
+    bool peers_read_pulse; /* all other members do */
+    struct lease_survey survey;
+    struct lease_roster roster; /* confirmed by a marked write: rounds use it */
+    struct lease_probe probe;
+    struct lease_stall stall;
+    struct lease_pulse_watch pulse;
 
     /* our name (R10) */
     enum lease_name_state name;
@@ -276,6 +327,22 @@ bool lease_starting(const struct lease *lease);
 
 /* What is left of a hold (R12), on the fast clock; 0: none. */
 uint64_t lease_hold_left_ns(const struct lease *lease);
+
+/* Do pulses extend the lease now (R15)? A holder knows from its rounds, any other member from its reads. */
+bool lease_stalled(const struct lease *lease);
+
+/* For how long writes have been stalled; 0 unless lease_stalled(). */
+uint64_t lease_stall_ns(const struct lease *lease);
+
+/* Would this member keep leading through a write stall that began now? */
+enum lease_stall_cover {
+    LEASE_COVER_READY,
+    LEASE_COVER_OFF,        /* stall_timeout is 0, or the server is standalone */
+    LEASE_COVER_MEMBERS,    /* another member does not read pulses, or the schema has none */
+    LEASE_COVER_ROSTER,     /* some node is not reached, or does not accept pulses */
+    LEASE_COVER_NOT_HOLDER, /* only a holder keeps a roster */
+};
+enum lease_stall_cover lease_stall_cover(const struct lease *lease);
 
 /* How long an adoption waits at most before its claim (R14). */
 uint64_t lease_adoption_wait_ns(const struct lease_timing *timing);

@@ -9,12 +9,13 @@
 
 #include "core/timing.h"
 
-#define LEASE_NAME_MAX     63 /* bytes of a lease or member name, without the NUL */
-#define LEASE_NONCE_SIZE   16
-#define LEASE_MEMBERS_MAX  128 /* members beyond this are not ranked */
-#define LEASE_COMMANDS_MAX 32
-#define LEASE_HOLD_MAX_NS  (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
-#define LEASE_NEVER        UINT64_MAX
+#define LEASE_NAME_MAX      63 /* bytes of a lease or member name, without the NUL */
+#define LEASE_NONCE_SIZE    16
+#define LEASE_MEMBERS_MAX   128 /* members beyond this are not ranked */
+#define LEASE_ENDPOINTS_MAX 16
+#define LEASE_COMMANDS_MAX  32
+#define LEASE_HOLD_MAX_NS   (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
+#define LEASE_NEVER         UINT64_MAX
 /* Normal use never gets near this limit. A row with a higher epoch or counter is malformed. */
 #define LEASE_EPOCH_MAX ((UINT64_C(1) << 62) - 1)
 
@@ -51,6 +52,9 @@ struct lease_row {
     uint64_t epoch_table;            /* what the epoch table says; 0 when it has no row */
     uint32_t hold_ms;                /* in a write: time left of a hold (R12), for display */
     uint64_t hold_request;           /* ... and the id of its request; 0: unchanged */
+    bool marked;                     /* its holder may extend it by pulses (R15) */
+    uint32_t pulse_ttl_ms;           /* how long a pulse lasts, if less than ttl_ms; else 0 */
+    uint64_t pulse;                  /* in a read: the answering node's counter; 0: it cannot be read */
 };
 
 /* How a statement ended (R3). UNKNOWN is a value: it never extends a deadline and never counts as lost. */
@@ -140,8 +144,11 @@ enum lease_note {
     LEASE_NOTE_STARTED,       /* ... and now it does */
     LEASE_NOTE_START_TIMEOUT, /* ... or its time ran out: it is stopped */
     LEASE_NOTE_NOT_ADOPTED,   /* an adoption has failed: the controller is stopped (R14) */
+    LEASE_NOTE_STALLED,       /* writes are stalled, and pulses extend the lease (R15) */
+    LEASE_NOTE_STALL_ENDED,   /* ... and now renewals are confirmed again */
+    LEASE_NOTE_STALL_TIMEOUT, /* ... or stall_timeout is over: the lease runs out */
 };
-#define LEASE_NOTE_LAST LEASE_NOTE_NOT_ADOPTED
+#define LEASE_NOTE_LAST LEASE_NOTE_STALL_TIMEOUT
 
 /* ------------------------------------------------------------------ events */
 
@@ -159,6 +166,7 @@ enum lease_event_type {
     LEASE_EVENT_SETTINGS, /* an operator has changed settings at run time */
     LEASE_EVENT_HEALTH,   /* what the controller's health URL says */
     LEASE_EVENT_ENDED,    /* a part of the controller has ended: the check hook is asked at once */
+    LEASE_EVENT_PROBE,    /* the answer of one endpoint */
     LEASE_EVENT_STOP,
 };
 
@@ -190,6 +198,7 @@ struct lease_member {
     uint64_t epoch_seen;
     uint32_t priority;
     bool drifted;
+    bool reads_pulse; /* its latest sidecar can take a marked row (R15) */
 };
 
 struct lease_event {
@@ -209,7 +218,16 @@ struct lease_event {
         struct {
             uint32_t op;
             enum lease_answer answer;
+            bool denied; /* refused for a reason that waiting does not cure */
         } write;
+        struct {
+            uint32_t id;
+            uint32_t endpoint; /* index */
+            bool ok; /* Primary; survey: it accepts pulses; round: it had our mark, and has pulsed */
+            uint64_t instance;
+            uint64_t view; /* wsrep_cluster_conf_id */
+            uint32_t size; /* wsrep_cluster_size */
+        } probe;
         struct {
             uint32_t id;
             enum lease_hook_result result;
@@ -243,6 +261,7 @@ struct lease_event {
             uint64_t restart_window_ns;
             uint64_t start_timeout_ns;
             uint64_t stop_timeout_ns;
+            uint64_t stall_timeout_ns;
         } settings; /* all of them, as in struct lease_config */
         struct {
             uint64_t epoch; /* the leader's epoch when the URL was requested */
@@ -269,8 +288,9 @@ enum lease_command_type {
     LEASE_COMMAND_DISARM, /* guardian: the controller is confirmed stopped */
     LEASE_COMMAND_SAVE,
     LEASE_COMMAND_NOTE,
-    LEASE_COMMAND_EXIT, /* The stop is confirmed, or we started no controller and the check hook cannot tell.
-                           We hold no lease, unless the next start can resume it from the disk. */
+    LEASE_COMMAND_PROBE, /* R15; replaces the last probe. Each endpoint answers at most once. */
+    LEASE_COMMAND_EXIT,  /* The stop is confirmed, or we started no controller and the check hook cannot tell.
+                            We hold no lease, unless the next start can resume it from the disk. */
 };
 
 struct lease_command {
@@ -290,6 +310,12 @@ struct lease_command {
         struct {
             uint32_t op;
         } cancel;
+        struct {
+            uint32_t id;
+            uint32_t endpoints;       /* one bit for each index */
+            bool pulse;               /* a round; false: a survey, which changes nothing */
+            struct lease_nonce nonce; /* pulse only where this is the row's mark */
+        } probe;
         struct {
             uint32_t id;
             enum lease_hook hook;

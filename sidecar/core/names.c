@@ -39,6 +39,9 @@ const char *lease_note_name(enum lease_note note)
     case LEASE_NOTE_STARTED: return "started";
     case LEASE_NOTE_START_TIMEOUT: return "start-timeout";
     case LEASE_NOTE_NOT_ADOPTED: return "not-adopted";
+    case LEASE_NOTE_STALLED: return "stalled";
+    case LEASE_NOTE_STALL_ENDED: return "stall-ended";
+    case LEASE_NOTE_STALL_TIMEOUT: return "stall-timeout";
     }
     return "?";
 }
@@ -108,5 +111,7 @@ const char *lease_why_not(const struct lease *l)
                    ? "The lease is free, but commits may have been lost (a server has just started, or was "
                      "without a quorum): it is watched for a whole ttl."
                    : "The lease is free and about to be taken.";
+    if (l->row.marked && l->row.pulse == 0)
+        return "It cannot read the leader's pulse, so it cannot take over: run 'galera-lease init'.";
     return LEASE_WHY_HELD;
 }

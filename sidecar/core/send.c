@@ -28,7 +28,8 @@ void send_read(struct lease *l, struct lease_commands *out, bool causal, bool co
     l->op = (struct lease_op){.id = next_id(l),
                               .causal = causal,
                               .controller_endpoint = controller_endpoint,
-                              .sent_fast_ns = l->now.fast_ns};
+                              .sent_fast_ns = l->now.fast_ns,
+                              .sent_slow_ns = l->now.slow_ns};
     c->read.op = l->op.id;
     c->read.causal = causal;
     c->read.controller_endpoint = controller_endpoint;
@@ -91,6 +92,9 @@ static void fill_wanted(struct lease *l, enum lease_write kind, const struct lea
         w->hold_request = 0;
         break;
     }
+    w->marked = kind != LEASE_WRITE_RELEASE && roster_marks(l);
+    if (w->marked && w->ttl_ms > l->config.timing.ttl_ns / LEASE_NS_PER_MS)
+        w->pulse_ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);
 }
 
 static void lower_deadline(struct lease *l, struct lease_commands *out, uint64_t until)
@@ -149,6 +153,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
 
     l->op = (struct lease_op){
         .id = next_id(l), .is_write = true, .kind = kind, .sent_fast_ns = l->now.fast_ns, .wanted = wanted};
+    l->op.confirms_roster = wanted.marked;
     c->write.op = l->op.id;
     c->write.kind = kind;
     c->write.expected = expected;

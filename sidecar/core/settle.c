@@ -27,6 +27,8 @@ void forget_lease(struct lease *l)
     l->hold_until_fast_ns = 0;
     l->hold_request = 0;
     l->hold_confirmed = false;
+    l->stall = (struct lease_stall){0};
+    roster_drop(l);
 }
 
 /*
@@ -58,6 +60,20 @@ static bool disk_lags(const struct lease *l)
     return sub_ns(l->deadline_ns, l->saved_deadline_ns) >= lease_timing_heartbeat_ns(&l->config.timing);
 }
 
+/* Gives a new deadline to the guardian and the disk. */
+void publish_deadline(struct lease *l, struct lease_commands *out, bool must_save)
+{
+    if (l->armed && !l->fencing) {
+        struct lease_command *c = emit(out, LEASE_COMMAND_EXTEND);
+
+        c->guard.epoch = l->armed_epoch;
+        c->guard.deadline_ns = l->deadline_ns;
+    }
+    /* Erased stays erased: a release may be on its way. */
+    if (!l->saved_erased && l->save_id == 0 && (must_save || disk_lags(l)))
+        save(l, out, false, false);
+}
+
 static void confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op)
 {
     bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
@@ -76,10 +92,12 @@ static void confirmed(struct lease *l, struct lease_commands *out, const struct 
         l->start = LEASE_START_SAVE;
     l->deadline_ns =
         add_ns(op->sent_fast_ns, lease_timing_valid_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
+    l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns); /* a slow renewal keeps it (R15) */
     l->renewed_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
     l->row = op->wanted;
     l->row.epoch_table = op->wanted.version.epoch;
+    l->pulse = (struct lease_pulse_watch){0};
     l->row_known = true;
     l->row_missing = false;
     if (op->wanted.state == LEASE_ROW_HANDOVER)
@@ -92,15 +110,8 @@ static void confirmed(struct lease *l, struct lease_commands *out, const struct 
         l->hold_confirmed = false;
         emit_note(l, out, LEASE_NOTE_UNHOLD, LEASE_REASON_HOLD);
     }
-    if (l->armed && !l->fencing) {
-        struct lease_command *c = emit(out, LEASE_COMMAND_EXTEND);
-
-        c->guard.epoch = l->armed_epoch;
-        c->guard.deadline_ns = l->deadline_ns;
-    }
-    /* Erased stays erased: a release may be on its way. */
-    if (!l->saved_erased && l->save_id == 0 && (op->kind != LEASE_WRITE_RENEW || disk_lags(l)))
-        save(l, out, false, false);
+    publish_deadline(l, out, op->kind != LEASE_WRITE_RENEW);
+    stall_confirmed(l, out, op);
     if (claim)
         emit_note(l, out, LEASE_NOTE_ACQUIRED, l->reason);
 }
@@ -147,6 +158,7 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
             l->row = op->wanted;
             l->row_since_slow_ns = l->now.slow_ns;
             l->row_suspect = false;
+            l->pulse = (struct lease_pulse_watch){0};
             given_back(l, out);
         } else {
             confirmed(l, out, op);

@@ -20,7 +20,10 @@ static enum log_level level_of(enum lease_note note)
     case LEASE_NOTE_UNSTOPPED: return LOG_LEVEL_ERROR;
     case LEASE_NOTE_START_TIMEOUT:
     case LEASE_NOTE_NOT_ADOPTED:
+    case LEASE_NOTE_STALLED:
+    case LEASE_NOTE_STALL_TIMEOUT:
     case LEASE_NOTE_LOST: return LOG_LEVEL_WARNING;
+    case LEASE_NOTE_STALL_ENDED:
     case LEASE_NOTE_STARTING:
     case LEASE_NOTE_STARTED:
     case LEASE_NOTE_ROLE:
@@ -68,6 +71,10 @@ static struct meaning meaning_of(enum lease_note note)
                                 "stopped, and another member may lead",
                                 "See event=controller-output and event=health. If it only needs more time, "
                                 "raise start_timeout and reload"};
+    case LEASE_NOTE_STALLED: return (struct meaning){"Writes are stalled; this member keeps leading", NULL};
+    case LEASE_NOTE_STALL_ENDED: return (struct meaning){"Writes commit again", NULL};
+    case LEASE_NOTE_STALL_TIMEOUT:
+        return (struct meaning){"Writes have been stalled for stall_timeout. The lease runs out", NULL};
     case LEASE_NOTE_STARTED: return (struct meaning){"The controller is healthy", NULL};
     case LEASE_NOTE_ACQUIRED: return (struct meaning){"This member has acquired the lease", NULL};
     case LEASE_NOTE_RELEASED: return (struct meaning){"This member has released the lease", NULL};
@@ -101,6 +108,9 @@ static bool is_alarm(const struct lease_command *c)
     case LEASE_NOTE_STARTED:
     case LEASE_NOTE_START_TIMEOUT:
     case LEASE_NOTE_NOT_ADOPTED:
+    case LEASE_NOTE_STALLED:
+    case LEASE_NOTE_STALL_ENDED:
+    case LEASE_NOTE_STALL_TIMEOUT:
     case LEASE_NOTE_STOPPED: return false;
     }
     return false;

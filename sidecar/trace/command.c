@@ -7,9 +7,9 @@
 #define AT(member) offsetof(struct lease_command, member)
 
 static const char *const words_note[] = {
-    "role",       "acquired", "released",      "lost",        "stopped", "rogue",
-    "regression", "no-row",   "unstopped",     "hold",        "unhold",  "double",
-    "starting",   "started",  "start-timeout", "not-adopted", NULL};
+    "role",          "acquired",    "released", "lost",        "stopped",       "rogue",    "regression",
+    "no-row",        "unstopped",   "hold",     "unhold",      "double",        "starting", "started",
+    "start-timeout", "not-adopted", "stalled",  "stall-ended", "stall-timeout", NULL};
 
 static const struct field none[] = {{NULL}};
 static const struct field read_fields[] = {{"op", FIELD_U32, AT(read.op)},
@@ -46,12 +46,18 @@ static const struct field note[] = {{"note", FIELD_ENUM, AT(note.note), words_no
                                     {"reason", FIELD_ENUM, AT(note.reason), words_reason},
                                     {"epoch", FIELD_U64, AT(note.epoch)},
                                     {NULL}};
+static const struct field probe[] = {{"id", FIELD_U32, AT(probe.id)},
+                                     {"endpoints", FIELD_U32, AT(probe.endpoints)},
+                                     {"pulse", FIELD_BOOL, AT(probe.pulse)},
+                                     {"nonce", FIELD_NONCE, AT(probe.nonce)},
+                                     {NULL}};
 
 /* In the order of enum lease_command_type. */
 static const struct shape shapes[] = {
     {"READ", read_fields},    {"WRITE", write_head}, {"CANCEL", op},    {"HOOK", hook},
     {"HOOK_KILL", hook_kill}, {"ARM", guard},        {"EXTEND", guard}, {"FENCE", guard},
-    {"DISARM", guard},        {"SAVE", save},        {"NOTE", note},    {"EXIT", none},
+    {"DISARM", guard},        {"SAVE", save},        {"NOTE", note},    {"PROBE", probe},
+    {"EXIT", none},
 };
 
 int trace_command_print(const struct lease_command *c, char *buf, size_t size)

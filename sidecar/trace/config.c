@@ -47,6 +47,10 @@ int trace_config_print(const struct lease_config *c, char *buf, size_t size)
         line_add(&line, " start_timeout=%" PRIu64 "ms", c->start_timeout_ns / MS);
     if (c->stop_timeout_ns != 0)
         line_add(&line, " stop_timeout=%" PRIu64 "ms", c->stop_timeout_ns / MS);
+    if (c->endpoint_count != 0)
+        line_add(&line, " endpoints=%u", c->endpoint_count);
+    if (c->stall_timeout_ns != 0)
+        line_add(&line, " stall_timeout=%" PRIu64 "ms", c->stall_timeout_ns / MS);
     add_times(&line, &c->timing);
     return line.length;
 }

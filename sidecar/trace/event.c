@@ -38,9 +38,21 @@ static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
                                            {"epoch_table", FIELD_U64, ROW(epoch_table)},
                                            {"hold_ms", FIELD_U32, ROW(hold_ms)},
                                            {"hold_request", FIELD_U64, ROW(hold_request)},
+                                           {"marked", FIELD_BOOL, ROW(marked)},
+                                           {"pulse_ttl_ms", FIELD_U32, ROW(pulse_ttl_ms)},
+                                           {"pulse", FIELD_U64, ROW(pulse)},
                                            {NULL}};
-static const struct field write_fields[] = {
-    {"op", FIELD_U32, EVENT(write.op)}, {"answer", FIELD_ENUM, EVENT(write.answer), words_answer}, {NULL}};
+static const struct field write_fields[] = {{"op", FIELD_U32, EVENT(write.op)},
+                                            {"answer", FIELD_ENUM, EVENT(write.answer), words_answer},
+                                            {"denied", FIELD_BOOL, EVENT(write.denied)},
+                                            {NULL}};
+static const struct field probe[] = {{"id", FIELD_U32, EVENT(probe.id)},
+                                     {"endpoint", FIELD_U32, EVENT(probe.endpoint)},
+                                     {"ok", FIELD_BOOL, EVENT(probe.ok)},
+                                     {"instance", FIELD_U64, EVENT(probe.instance)},
+                                     {"view", FIELD_U64, EVENT(probe.view)},
+                                     {"size", FIELD_U32, EVENT(probe.size)},
+                                     {NULL}};
 static const struct field hook[] = {
     {"id", FIELD_U32, EVENT(hook.id)}, {"result", FIELD_ENUM, EVENT(hook.result), words_result}, {NULL}};
 static const struct field guardian[] = {{"news", FIELD_ENUM, EVENT(guardian.news), words_news},
@@ -61,6 +73,7 @@ static const struct field settings[] = {{"priority", FIELD_U32, EVENT(settings.p
                                         {"restart_window", FIELD_NS, EVENT(settings.restart_window_ns)},
                                         {"start_timeout", FIELD_NS, EVENT(settings.start_timeout_ns)},
                                         {"stop_timeout", FIELD_NS, EVENT(settings.stop_timeout_ns)},
+                                        {"stall_timeout", FIELD_NS, EVENT(settings.stall_timeout_ns)},
                                         {NULL}};
 static const struct field health[] = {
     {"epoch", FIELD_U64, EVENT(health.epoch)}, {"healthy", FIELD_BOOL, EVENT(health.healthy)}, {NULL}};
@@ -72,6 +85,7 @@ static const struct field member_fields[] = {{"name", FIELD_NAME, MEMBER(name)},
                                              {"epoch_seen", FIELD_U64, MEMBER(epoch_seen)},
                                              {"priority", FIELD_U32, MEMBER(priority)},
                                              {"drifted", FIELD_BOOL, MEMBER(drifted)},
+                                             {"reads_pulse", FIELD_BOOL, MEMBER(reads_pulse)},
                                              {NULL}};
 
 /* In the order of enum lease_event_type. */
@@ -79,7 +93,7 @@ static const struct shape shapes[] = {
     {"start", start},     {"tick", none},         {"read", read_fields},  {"write", write_fields},
     {"hook", hook},       {"guardian", guardian}, {"saved", saved},       {"members", none},
     {"request", request}, {"fitness", fitness},   {"settings", settings}, {"health", health},
-    {"ended", ended},     {"stop", none},
+    {"ended", ended},     {"probe", probe},       {"stop", none},
 };
 
 /* The fields that all events share, for the parser. */

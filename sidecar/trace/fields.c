@@ -383,4 +383,7 @@ const struct field fields_row[] = {{"epoch", FIELD_U64, ROW(version.epoch)},
                                    {"epoch_table", FIELD_U64, ROW(epoch_table)},
                                    {"hold_ms", FIELD_U32, ROW(hold_ms)},
                                    {"hold_request", FIELD_U64, ROW(hold_request)},
+                                   {"marked", FIELD_BOOL, ROW(marked)},
+                                   {"pulse_ttl_ms", FIELD_U32, ROW(pulse_ttl_ms)},
+                                   {"pulse", FIELD_U64, ROW(pulse)},
                                    {NULL}};

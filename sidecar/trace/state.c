@@ -107,6 +107,8 @@ int trace_summary_print(const struct lease *l, char *buf, size_t size)
         line_add(&line, " hold=");
         line_ns(&line, lease_hold_left_ns(l));
     }
+    if (lease_stalled(l))
+        line_add(&line, " stalled");
     if (l->claim_open)
         line_add(&line, " claim");
     if (l->settle)

@@ -109,6 +109,7 @@ static void renumber(const struct lease *l, struct lease_event *e)
     case LEASE_EVENT_WRITE: e->write.op = l->op.is_write ? l->op.id : 0; break;
     case LEASE_EVENT_HOOK: e->hook.id = l->hook_id; break;
     case LEASE_EVENT_SAVED: e->saved.id = l->save_id; break;
+    case LEASE_EVENT_PROBE: e->probe.id = l->probe.id; break;
     case LEASE_EVENT_START:
     case LEASE_EVENT_TICK:
     case LEASE_EVENT_GUARDIAN:
@@ -126,6 +127,7 @@ static void renumber(const struct lease *l, struct lease_event *e)
 static bool stale(const struct lease *l, const struct lease_event *e)
 {
     return (e->type == LEASE_EVENT_READ && e->read.op != l->op.id) ||
+           (e->type == LEASE_EVENT_PROBE && e->probe.id != l->probe.id) ||
            (e->type == LEASE_EVENT_WRITE && e->write.op != l->op.id) ||
            (e->type == LEASE_EVENT_HOOK && e->hook.id != l->hook_id) ||
            (e->type == LEASE_EVENT_SAVED && e->saved.id != l->save_id);

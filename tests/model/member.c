@@ -60,6 +60,7 @@ static void perform(struct world *w, unsigned i, struct queue *q, const struct l
     switch (c->type) {
     case LEASE_COMMAND_READ:
     case LEASE_COMMAND_WRITE: statement_send(w, i, c); break;
+    case LEASE_COMMAND_PROBE: break;
     case LEASE_COMMAND_CANCEL: statement_given_up(w, i); break;
     case LEASE_COMMAND_HOOK: hook_begin(w, i, c); break;
     case LEASE_COMMAND_HOOK_KILL:

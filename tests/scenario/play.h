@@ -21,6 +21,10 @@ struct play {
     struct lease_version expected; /* by the write under way */
     bool row_exists, silent, non_primary, frozen_hooks, runs;
     uint64_t instance, instance_up_ns;
+    bool stalled; /* writes and causal reads hang */
+    bool pulses;  /* another holder pulses before each read */
+    struct lease_event
+        nodes[LEASE_ENDPOINTS_MAX]; /* what each endpoint answers to a probe; size 0: nothing */
     struct lease_member members[LEASE_MEMBERS_MAX];
     size_t member_count;
 

@@ -14,6 +14,7 @@ static const struct {
     {"restart_window=", offsetof(struct lease_config, restart_window_ns)},
     {"start_timeout=", offsetof(struct lease_config, start_timeout_ns)},
     {"stop_timeout=", offsetof(struct lease_config, stop_timeout_ns)},
+    {"stall_timeout=", offsetof(struct lease_config, stall_timeout_ns)},
     {"renew=", offsetof(struct lease_config, timing.renew_ns)},
     {"demote_budget=", offsetof(struct lease_config, timing.demote_budget_ns)},
     {"kill_budget=", offsetof(struct lease_config, timing.kill_budget_ns)},
@@ -50,6 +51,8 @@ static int config_word(struct play *p, const char *word)
         p->config.restarts = (uint32_t)value;
     else if (strncmp(word, "check_failures=", 15) == 0 && parse_u64(word + 15, &value) == 0)
         p->config.check_failures = (uint32_t)value;
+    else if (strncmp(word, "endpoints=", 10) == 0 && parse_u64(word + 10, &value) == 0)
+        p->config.endpoint_count = (uint32_t)value;
     else if (strcmp(word, "prechecked") == 0)
         p->config.prechecked = true;
     else if (strcmp(word, "require_match") == 0)
@@ -114,15 +117,35 @@ int verb_server(struct play *p, char *words[], unsigned count, const char **what
             p->silent = words[i][0] == 's';
         } else if (strcmp(words[i], "non-primary") == 0 || strcmp(words[i], "primary") == 0) {
             p->non_primary = words[i][0] == 'n';
+        } else if (strcmp(words[i], "stalled") == 0 || strcmp(words[i], "commits") == 0) {
+            p->stalled = words[i][0] == 's';
+        } else if (strcmp(words[i], "pulses") == 0 || strcmp(words[i], "no-pulses") == 0) {
+            p->pulses = words[i][0] == 'p';
         } else if (strncmp(words[i], "restarted=", 10) == 0 && parse_duration_ns(words[i] + 10, &up) == 0) {
             p->instance++;
             p->instance_up_ns = up;
         } else {
-            return verb_wrong("silent, answers, non-primary, primary or restarted=TIME (that long ago)",
+            return verb_wrong("silent, answers, non-primary, primary, stalled, commits, pulses, no-pulses or "
+                              "restarted=TIME",
                               what);
         }
     }
     return 0;
+}
+
+int verb_node(struct play *p, char *words[], unsigned count, const char **what)
+{
+    static struct trace_event t;
+    uint64_t i;
+
+    if (count == 0 || parse_u64(words[0], &i) < 0 || i >= LEASE_ENDPOINTS_MAX)
+        return verb_wrong("node ENDPOINT FIELD=VALUE...", what);
+    t.event = p->nodes[i];
+    int r = verb_parse_over(&t, "probe", words + 1, count - 1, what);
+
+    if (r == 0)
+        p->nodes[i] = t.event;
+    return r;
 }
 
 int verb_controller(struct play *p, char *words[], unsigned count, const char **what)

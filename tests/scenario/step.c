@@ -20,12 +20,17 @@ void play_init(struct play *p, FILE *out)
     p->row.ttl_ms = 20000;
     p->instance = 7;
     p->instance_up_ns = 1000 * LEASE_NS_PER_S;
+    for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX; i++)
+        p->nodes[i] = (struct lease_event){
+            .type = LEASE_EVENT_PROBE,
+            .probe = {.endpoint = i, .ok = true, .instance = 7 + i, .view = 1, .size = 3}};
 }
 
 static bool is_news(const struct lease_command *c)
 {
     switch (c->type) {
     case LEASE_COMMAND_READ:
+    case LEASE_COMMAND_PROBE:
     case LEASE_COMMAND_EXTEND: return false;
     case LEASE_COMMAND_WRITE: return c->write.kind != LEASE_WRITE_RENEW;
     case LEASE_COMMAND_HOOK: return c->hook.hook != LEASE_HOOK_CHECK;
@@ -121,6 +126,7 @@ void play_answer(struct play *p, enum lease_answer answer, bool non_primary)
         e.read.non_primary = non_primary;
         e.read.instance = p->instance;
         e.read.instance_up_ns = p->instance_up_ns;
+        p->row.pulse += p->pulses;
         if (answer == LEASE_ANSWER_ROW)
             e.read.row = p->row;
     }
@@ -134,6 +140,21 @@ void play_hook_ends(struct play *p, enum lease_hook_result result)
     play_feed(p, &e);
 }
 
+static bool node_answers(struct play *p)
+{
+    for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX && !p->silent; i++) {
+        struct lease_event e = p->nodes[i];
+
+        if (!(p->lease.probe.waiting >> i & 1) || e.probe.size == 0)
+            continue;
+        e.probe.id = p->lease.probe.id;
+        e.probe.ok = !p->non_primary && (p->row.marked || !p->lease.probe.pulse);
+        play_feed(p, &e);
+        return true;
+    }
+    return false;
+}
+
 /* During `run`, the world answers automatically and at once. Returns true if it answered. */
 static bool world_answers(struct play *p)
 {
@@ -145,7 +166,9 @@ static bool world_answers(struct play *p)
         play_feed(p, &e);
         return true;
     }
-    if (l->op.id != 0 && !p->silent) {
+    if (node_answers(p))
+        return true;
+    if (l->op.id != 0 && !p->silent && !(p->stalled && (l->op.is_write || l->op.causal))) {
         if (p->non_primary)
             play_answer(p, LEASE_ANSWER_REFUSED, true);
         else if (!l->op.is_write)

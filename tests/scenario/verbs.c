@@ -11,17 +11,21 @@
 static int verb_answer(struct play *p, char *words[], unsigned count, const char **what)
 {
     static const char *const answers[] = {"row",     "mismatch",    "no-row", "refused",
-                                          "unknown", "non-primary", NULL};
+                                          "unknown", "non-primary", "denied", NULL};
     int a = count > 0 ? verb_choose(words[0], answers) : -1;
     bool applied = count == 2 && strcmp(words[1], "applied") == 0;
 
     if (a < 0 || (count > 1 && !applied))
-        return verb_wrong("row, mismatch, no-row, refused, unknown [applied] or non-primary", what);
+        return verb_wrong("row, mismatch, no-row, refused, unknown [applied], non-primary or denied", what);
     if (p->lease.op.id == 0)
         return verb_wrong("no statement is under way", what);
     if (applied)
         play_apply(p); /* applied, but the answer was lost */
-    play_answer(p, a == 5 ? LEASE_ANSWER_REFUSED : (enum lease_answer)a, a == 5);
+    if (a == 6)
+        play_feed(p, &(struct lease_event){.type = LEASE_EVENT_WRITE,
+                                           .write = {p->lease.op.id, LEASE_ANSWER_REFUSED, .denied = true}});
+    else
+        play_answer(p, a == 5 ? LEASE_ANSWER_REFUSED : (enum lease_answer)a, a == 5);
     return 0;
 }
 
@@ -79,6 +83,7 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
         char *files = strrchr(words[i], ':');
         size_t k = 0;
 
+        m.reads_pulse = !files || strcmp(files, ":old") != 0;
         m.drifted = files && strcmp(files, ":drifted") == 0;
         bool told = m.drifted || (files && strcmp(files, ":matches") == 0);
 
@@ -148,7 +153,8 @@ static int verb_settings(struct play *p, char *words[], unsigned count, const ch
                                                 .check_failures = c->check_failures,
                                                 .restart_window_ns = c->restart_window_ns,
                                                 .start_timeout_ns = c->start_timeout_ns,
-                                                .stop_timeout_ns = c->stop_timeout_ns}};
+                                                .stop_timeout_ns = c->stop_timeout_ns,
+                                                .stall_timeout_ns = c->stall_timeout_ns}};
     int r = verb_parse_over(&t, "settings", words, count, what);
 
     if (r == 0)
@@ -238,26 +244,13 @@ static const struct {
     int (*play)(struct play *p, char *words[], unsigned count, const char **ret_what);
     bool early; /* it may come before start */
 } verbs[] = {
-    {"config", verb_config, true},
-    {"start", verb_start, true},
-    {"row", verb_row, true},
-    {"server", verb_server, true},
-    {"controller", verb_controller, true},
-    {"hooks", verb_hooks, true},
-    {"answer", verb_answer, false},
-    {"hook", verb_hook, false},
-    {"saved", verb_saved, false},
-    {"guardian", verb_guardian, false},
-    {"members", verb_members, false},
-    {"ask", verb_ask, false},
-    {"precheck", verb_precheck, false},
-    {"settings", verb_settings, false},
-    {"health", verb_health, false},
-    {"ended", verb_ended, false},
-    {"stop", verb_stop, false},
-    {"wait", verb_wait, true},
-    {"run", verb_run, false},
-    {"tick", verb_tick, false},
+    {"config", verb_config, true},  {"start", verb_start, true},        {"row", verb_row, true},
+    {"server", verb_server, true},  {"node", verb_node, true},          {"controller", verb_controller, true},
+    {"hooks", verb_hooks, true},    {"answer", verb_answer, false},     {"hook", verb_hook, false},
+    {"saved", verb_saved, false},   {"guardian", verb_guardian, false}, {"members", verb_members, false},
+    {"ask", verb_ask, false},       {"precheck", verb_precheck, false}, {"settings", verb_settings, false},
+    {"health", verb_health, false}, {"ended", verb_ended, false},       {"stop", verb_stop, false},
+    {"wait", verb_wait, true},      {"run", verb_run, false},           {"tick", verb_tick, false},
     {"event", verb_event, true},
 };
 

@@ -22,6 +22,7 @@ int verb_config(struct play *p, char *words[], unsigned count, const char **ret_
 int verb_start(struct play *p, char *words[], unsigned count, const char **ret_what);
 int verb_row(struct play *p, char *words[], unsigned count, const char **ret_what);
 int verb_server(struct play *p, char *words[], unsigned count, const char **ret_what);
+int verb_node(struct play *p, char *words[], unsigned count, const char **what);
 int verb_controller(struct play *p, char *words[], unsigned count, const char **ret_what);
 int verb_hooks(struct play *p, char *words[], unsigned count, const char **ret_what);
 int verb_wait(struct play *p, char *words[], unsigned count, const char **ret_what);

@@ -139,6 +139,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
             enable_claim_sent(w, h, &c->write.wanted);
         stmt_client(w, h, c);
         break;
+    case LEASE_COMMAND_PROBE: break;
     case LEASE_COMMAND_CANCEL: stmt_cancel(w, h, c->cancel.op); break;
     case LEASE_COMMAND_HOOK:
         check_hook(w, h, c);

@@ -83,6 +83,9 @@ static void row(struct lease_row *r)
     r->epoch_table = number();
     r->hold_ms = (uint32_t)number();
     r->hold_request = number();
+    r->marked = below(2);
+    r->pulse_ttl_ms = (uint32_t)number();
+    r->pulse = number();
 }
 
 static void random_event(struct trace_event *t)
@@ -117,6 +120,15 @@ static void random_event(struct trace_event *t)
     case LEASE_EVENT_WRITE:
         e->write.op = (uint32_t)number();
         e->write.answer = below(5);
+        e->write.denied = below(2);
+        break;
+    case LEASE_EVENT_PROBE:
+        e->probe.id = (uint32_t)number();
+        e->probe.endpoint = (uint32_t)number();
+        e->probe.ok = below(2);
+        e->probe.instance = number();
+        e->probe.view = number();
+        e->probe.size = (uint32_t)number();
         break;
     case LEASE_EVENT_HOOK:
         e->hook.id = (uint32_t)number();
@@ -143,6 +155,7 @@ static void random_event(struct trace_event *t)
             m->epoch_seen = number();
             m->priority = (uint32_t)number();
             m->drifted = below(2);
+            m->reads_pulse = below(2);
             m->name[0] = 'm';
             m->name[LEASE_NAME_MAX] = '\0';
         }
@@ -162,6 +175,7 @@ static void random_event(struct trace_event *t)
         e->settings.restart_window_ns = number();
         e->settings.start_timeout_ns = number();
         e->settings.stop_timeout_ns = number();
+        e->settings.stall_timeout_ns = number();
         break;
     case LEASE_EVENT_HEALTH:
         e->health.epoch = below(100);
@@ -249,6 +263,12 @@ static void random_command(struct lease_command *c)
         c->note.role = below(LEASE_ROLES);
         c->note.reason = below(LEASE_REASONS);
         c->note.epoch = number();
+        break;
+    case LEASE_COMMAND_PROBE:
+        c->probe.id = (uint32_t)number();
+        c->probe.endpoints = (uint32_t)number();
+        c->probe.pulse = below(2);
+        nonce(c->probe.nonce.bytes);
         break;
     case LEASE_COMMAND_EXIT: break;
     }

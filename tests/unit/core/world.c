@@ -51,6 +51,7 @@ void feed(struct world *w, struct lease_event *e)
             w->fences++;
             break;
         case LEASE_COMMAND_EXIT: w->exits++; break;
+        case LEASE_COMMAND_PROBE:
         case LEASE_COMMAND_CANCEL:
         case LEASE_COMMAND_HOOK_KILL:
         case LEASE_COMMAND_DISARM:

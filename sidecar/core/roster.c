@@ -1,0 +1,193 @@
+/* Surveys find an endpoint for each node of the cluster: the roster that rounds of pulses go to (R15). */
+#include "core/internal.h"
+
+static bool roster_equal(const struct lease_roster *a, const struct lease_roster *b)
+{
+    return a->endpoints == b->endpoints && a->view == b->view &&
+           memcmp(a->instance, b->instance, sizeof a->instance) == 0;
+}
+
+static bool enabled(const struct lease *l)
+{
+    return l->config.stall_timeout_ns != 0 && l->config.endpoint_count != 0 && l->peers_read_pulse;
+}
+
+/* Does the next write mark the row? */
+bool roster_marks(const struct lease *l)
+{
+    return enabled(l) && l->survey.result.endpoints != 0;
+}
+
+static void set_result(struct lease *l, const struct lease_roster *roster)
+{
+    if (!roster_equal(&l->survey.result, roster))
+        l->op.confirms_roster = false; /* that write was sent before this roster was taken */
+    l->survey.result = *roster;
+}
+
+static void use_roster(struct lease *l, const struct lease_roster *roster)
+{
+    if (l->probe.pulse && !roster_equal(&l->roster, roster))
+        l->probe = (struct lease_probe){0};
+    l->roster = *roster;
+}
+
+/*
+ * A node that has left may still show the row, and gets no pulse. A write that was sent after the survey
+ * outdates that row, so its challenger's claim fails.
+ */
+void roster_confirmed(struct lease *l, const struct lease_op *op)
+{
+    if (!op->wanted.marked)
+        roster_drop(l);
+    else if (op->confirms_roster)
+        use_roster(l, &l->survey.result);
+}
+
+void roster_drop(struct lease *l)
+{
+    use_roster(l, &(struct lease_roster){0});
+}
+
+/* A leader that may not write must not keep the lease. Or the mark was refused: the next write has none. */
+void roster_denied(struct lease *l)
+{
+    roster_drop(l);
+    set_result(l, &(struct lease_roster){0});
+}
+
+void send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
+{
+    struct lease_command *c = emit(out, LEASE_COMMAND_PROBE);
+
+    l->probe = (struct lease_probe){
+        .id = next_id(l), .pulse = pulse, .waiting = endpoints, .sent_fast_ns = l->now.fast_ns};
+    l->survey.partial = (struct lease_roster){0};
+    c->probe.id = l->probe.id;
+    c->probe.endpoints = endpoints;
+    c->probe.pulse = pulse;
+    if (pulse)
+        c->probe.nonce = l->own.nonce;
+}
+
+static void end_survey(struct lease *l, bool complete)
+{
+    if (!complete && l->survey.result.endpoints != 0)
+        l->survey.sent_fast_ns = 0; /* it asked only the known nodes: ask all endpoints now */
+    set_result(l, complete ? &l->survey.partial : &(struct lease_roster){0});
+    l->survey.partial = (struct lease_roster){0};
+    l->probe = (struct lease_probe){0};
+}
+
+/* Returns the number of different nodes. Two endpoints may lead to one node, as behind a proxy. */
+static uint32_t add_node(struct lease_roster *roster, uint32_t endpoint, uint64_t instance)
+{
+    uint32_t nodes = 0;
+    bool listed = false;
+
+    for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX; i++) {
+        nodes += roster->instance[i] != 0;
+        listed = listed || roster->instance[i] == instance;
+    }
+    if (listed)
+        return nodes;
+    roster->endpoints |= 1u << endpoint;
+    roster->instance[endpoint] = instance;
+    return nodes + 1;
+}
+
+static void survey_answer(struct lease *l, const struct lease_event *e)
+{
+    struct lease_roster *partial = &l->survey.partial;
+    bool ok = e->probe.ok && e->probe.instance != 0;
+
+    if (ok && e->probe.view > partial->view)
+        *partial = (struct lease_roster){.view = e->probe.view};
+    /* The size includes arbitrators. None is subtracted: once it has left, that would hide a data node. */
+    bool complete = ok && e->probe.view == partial->view &&
+                    add_node(partial, e->probe.endpoint, e->probe.instance) == e->probe.size;
+
+    if (complete || l->probe.waiting == 0)
+        end_survey(l, complete);
+}
+
+void absorb_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+{
+    uint32_t bit = e->probe.endpoint < LEASE_ENDPOINTS_MAX ? 1u << e->probe.endpoint : 0;
+
+    if (e->probe.id != l->probe.id || (l->probe.waiting & bit) == 0)
+        return;
+    l->probe.waiting &= ~bit;
+    if (l->probe.pulse)
+        round_answer(l, e, out);
+    else
+        survey_answer(l, e);
+}
+
+uint64_t probe_timeout_fast_ns(const struct lease *l)
+{
+    return add_ns(l->probe.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing));
+}
+
+void expire_probe(struct lease *l)
+{
+    if (l->probe.id == 0 || l->now.fast_ns < probe_timeout_fast_ns(l))
+        return;
+    if (!l->probe.pulse)
+        end_survey(l, false);
+    l->probe = (struct lease_probe){0};
+}
+
+static bool claim_is_near(const struct lease *l)
+{
+    if (l->role == LEASE_ACQUIRING)
+        return true;
+    if (l->role == LEASE_BOOT)
+        return l->row_known && l->row.state == LEASE_ROW_FREE && l->config.priority != 0;
+    return may_compete(l) && (l->row.state == LEASE_ROW_HANDOVER ||
+                              add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= attempt_slow_ns(l));
+}
+
+/* A controller may stall the cluster as soon as it starts, so the roster is taken before the claim. */
+void drive_survey(struct lease *l, struct lease_commands *out)
+{
+    uint64_t interval_ns = l->config.timing.ttl_ns / (l->holding ? 1 : 5);
+    uint32_t known = l->survey.result.endpoints;
+
+    if (!enabled(l) || l->probe.id != 0 || !(l->holding || claim_is_near(l)))
+        return;
+    if (l->survey.sent_fast_ns != 0 && l->now.fast_ns < add_ns(l->survey.sent_fast_ns, interval_ns))
+        return;
+    l->survey.sent_fast_ns = l->now.fast_ns;
+    send_probe(l, out, known != 0 ? known : (1u << l->config.endpoint_count) - 1, false);
+}
+
+/* Until when a start waits for a running survey. */
+uint64_t survey_wait_fast_ns(const struct lease *l)
+{
+    return l->probe.id != 0 ? add_ns(l->probe.sent_fast_ns, l->config.timing.ttl_ns / 20) : 0;
+}
+
+/* A lease that is released without notice is claimed at once. The start then waits for the roster. */
+bool roster_delays_start(struct lease *l, struct lease_commands *out)
+{
+    drive_survey(l, out);
+    if (l->now.fast_ns < survey_wait_fast_ns(l))
+        return true;
+    if (!roster_marks(l) || roster_equal(&l->roster, &l->survey.result))
+        return false;
+    if (may_send(l))
+        send_write(l, out, LEASE_WRITE_RENEW);
+    return true;
+}
+
+enum lease_stall_cover lease_stall_cover(const struct lease *l)
+{
+    if (l->config.stall_timeout_ns == 0 || l->config.endpoint_count == 0)
+        return LEASE_COVER_OFF;
+    if (l->roster.endpoints != 0)
+        return LEASE_COVER_READY;
+    if (!l->peers_read_pulse)
+        return LEASE_COVER_MEMBERS;
+    return l->holding ? LEASE_COVER_ROSTER : LEASE_COVER_NOT_HOLDER;
+}

@@ -1,0 +1,129 @@
+/* While its renewal hangs, a holder extends its deadline by rounds of pulses (R15). */
+#include "core/internal.h"
+
+/* From then on the renewal is overdue: 0.2 ttl after the last confirmed one, with the default times. */
+static uint64_t overdue_fast_ns(const struct lease *l)
+{
+    const struct lease_timing *t = &l->config.timing;
+
+    return add_ns(l->stall.confirmed_fast_ns,
+                  t->renew_ns + min_u64(t->ttl_ns * 3 / 20, lease_timing_silent_ns(t) / 4));
+}
+
+static bool timed_out(const struct lease *l)
+{
+    return l->now.fast_ns >= add_ns(l->stall.confirmed_fast_ns, l->config.stall_timeout_ns);
+}
+
+/* After the demote point a claim may be on its way, which no pulse can stop. */
+static bool may_pulse(const struct lease *l)
+{
+    return l->roster.endpoints != 0 && !l->controller_stopped && !timed_out(l) && !out_of_time(l);
+}
+
+/* LEASE_NEVER: no round is planned. */
+uint64_t round_fast_ns(const struct lease *l)
+{
+    return may_pulse(l) ? max_u64(overdue_fast_ns(l), l->stall.next_fast_ns) : LEASE_NEVER;
+}
+
+/* The controller may wait for the database, too. So its budgets pause for the time that rounds cover. */
+static void pause_budgets(struct lease *l, uint64_t until_ns)
+{
+    uint64_t pause_ns = sub_ns(until_ns, max_u64(l->stall.deadline_ns, l->now.fast_ns));
+
+    if (l->role == LEASE_PROMOTING)
+        l->hook_until_fast_ns = add_ns(l->hook_until_fast_ns, pause_ns);
+    if (l->role == LEASE_LEADER && l->starting)
+        l->stall.start_pause_ns += pause_ns;
+}
+
+/* The configured ttl counts, not the row's: the ttl of a hold may have been shortened meanwhile. */
+static void round_good(struct lease *l, struct lease_commands *out)
+{
+    uint64_t ttl_ns = l->config.timing.ttl_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS;
+    uint64_t until_ns = add_ns(l->probe.sent_fast_ns, lease_timing_valid_ns(ttl_ns));
+
+    pause_budgets(l, until_ns);
+    l->stall.deadline_ns = until_ns;
+    if (until_ns > l->deadline_ns) {
+        l->deadline_ns = until_ns;
+        publish_deadline(l, out, false);
+    }
+    if (l->stall.since_fast_ns == 0 && l->now.fast_ns >= overdue_fast_ns(l)) {
+        l->stall.since_fast_ns = l->stall.confirmed_fast_ns;
+        emit_note(l, out, LEASE_NOTE_STALLED, LEASE_REASON_NONE);
+    }
+}
+
+/* A joiner changes the view. View ids begin again when the cluster restarts, but instances do not. */
+void round_answer(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+{
+    bool good = e->probe.ok && e->probe.view == l->roster.view &&
+                e->probe.instance == l->roster.instance[e->probe.endpoint];
+
+    if (good && l->probe.waiting != 0)
+        return; /* a challenger may watch the node that has not answered */
+    if (good && may_pulse(l))
+        round_good(l, out);
+    l->probe = (struct lease_probe){0};
+}
+
+void stall_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op)
+{
+    roster_confirmed(l, op);
+    l->stall.confirmed_fast_ns = op->sent_fast_ns;
+    l->stall.timeout_noted = false;
+    if (l->stall.since_fast_ns != 0 && l->now.fast_ns < overdue_fast_ns(l)) {
+        l->stall.since_fast_ns = 0;
+        emit_note(l, out, LEASE_NOTE_STALL_ENDED, LEASE_REASON_NONE);
+    }
+}
+
+/* Sends the round or the survey that is due. A round replaces a running survey. */
+void drive_probes(struct lease *l, struct lease_commands *out)
+{
+    if (l->stall.since_fast_ns != 0 && timed_out(l) && !l->stall.timeout_noted && !l->controller_stopped) {
+        l->stall.timeout_noted = true;
+        emit_note(l, out, LEASE_NOTE_STALL_TIMEOUT, LEASE_REASON_NONE);
+    }
+    if (!may_pulse(l) || l->now.fast_ns < overdue_fast_ns(l)) {
+        drive_survey(l, out);
+    } else if (!l->probe.pulse && l->now.fast_ns >= round_fast_ns(l)) {
+        l->stall.next_fast_ns = add_ns(l->now.fast_ns, l->config.timing.renew_ns);
+        send_probe(l, out, l->roster.endpoints, true);
+    }
+}
+
+/* Failed health answers do not count. This lasts a ttl beyond the stall, for the controller to catch up. */
+bool stall_excuses(const struct lease *l)
+{
+    return l->now.fast_ns < l->stall.deadline_ns;
+}
+
+/* A renewal hangs, and the first round will soon tell why. A verdict on the controller waits for that. */
+bool stall_suspected(const struct lease *l)
+{
+    const struct lease_timing *t = &l->config.timing;
+
+    return may_pulse(l) && l->renewed_fast_ns > l->stall.confirmed_fast_ns &&
+           l->now.fast_ns < add_ns(overdue_fast_ns(l), t->renew_ns);
+}
+
+bool lease_stalled(const struct lease *l)
+{
+    const struct lease_timing *t = &l->config.timing;
+    uint64_t last_good_ns = sub_ns(l->stall.deadline_ns, lease_timing_valid_ns(t->ttl_ns));
+
+    if (!l->holding)
+        return pulse_seen(l);
+    return l->stall.since_fast_ns != 0 && may_pulse(l) &&
+           l->now.fast_ns <= add_ns(last_good_ns, t->renew_ns + t->ttl_ns / 5);
+}
+
+uint64_t lease_stall_ns(const struct lease *l)
+{
+    if (!lease_stalled(l))
+        return 0;
+    return l->holding ? l->now.fast_ns - l->stall.since_fast_ns : l->now.slow_ns - l->row_since_slow_ns;
+}
