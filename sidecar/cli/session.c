@@ -52,6 +52,8 @@ int session_open(const struct cli_options *o, const struct config *c, bool write
     struct blocking_config k = {.endpoints = endpoints,
                                 .endpoint_count = c->endpoint_count,
                                 .user = c->user,
+                                .lease = c->name,
+                                .member = c->member,
                                 .tls = &tls,
                                 .limit_ns = o->timeout_ns,
                                 .lease_rules = true,

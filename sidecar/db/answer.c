@@ -19,6 +19,7 @@ static const struct {
     {1020, true, false}, /* record has changed since last read */
     {1047, true, true},  /* not executed: no quorum, or the node is not prepared */
     {1226, true, false}, /* an account limit, checked before the statement */
+    {ERROR_STALLED, true, false},
     /* the statement never ran: privileges, names, syntax */
     {1044, true, false, true},
     {1045, true, true},

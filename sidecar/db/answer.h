@@ -11,6 +11,7 @@
 
 #define ERROR_NO_OWNER  1449 /* the definer account of the views and triggers is missing */
 #define ERROR_NO_ANSWER 2013
+#define ERROR_STALLED   65020 /* our own: see worker.h */
 
 enum answer_stage {
     ANSWER_STAGE_CONNECT, /* connecting and session set-up: the statement was never sent */

@@ -183,7 +183,8 @@ static bool worth_again(struct background_queue_entry *entry, const struct worke
         return true;
     if (result->answer != LEASE_ANSWER_REFUSED || answer_permanent(result->error))
         return false;
-    return answer_closes(result->error) || entry->tries++ < RETRIES_MAX;
+    return answer_closes(result->error) || result->error == WORKER_ERROR_STALLED ||
+           entry->tries++ < RETRIES_MAX;
 }
 
 static void answer_first(struct background_queue *background, size_t endpoint, struct worker_result *result)
@@ -222,7 +223,7 @@ void background_queue_result(struct background_queue *background, struct worker_
     bool moves = answer_closes(result->error) && worker_error_blame(result->error) == WORKER_BLAME_ENDPOINT;
 
     route_note(background->route, endpoint, result);
-    if (result->answer == LEASE_ANSWER_UNKNOWN || moves) {
+    if (result->answer == LEASE_ANSWER_UNKNOWN || moves || result->error == WORKER_ERROR_STALLED) {
         route_drop(background->route, CLIENT_BACKGROUND);
         background->route->connections[CLIENT_BACKGROUND].endpoint = route_next(background->route, endpoint);
         background->wait = true; /* all endpoints may be down: avoid a reconnect loop */

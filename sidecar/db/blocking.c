@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "db/admission.h"
 #include "db/statement.h"
 
 struct blocking {
@@ -81,6 +82,8 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
         return -EINVAL;
     strcpy(wc.user, config->user);
     strcpy(wc.password, config->password ? config->password : "");
+    if (config->lease)
+        admission_tag(wc.tag, config->lease, config->member, ADMISSION_OTHER);
     if (config->tls)
         wc.tls = *config->tls;
     wc.connect_timeout_s = wc.io_timeout_s = (uint32_t)(limit_s > 3600 ? 3600 : limit_s);

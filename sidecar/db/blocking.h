@@ -25,6 +25,7 @@ struct blocking_config {
     const struct access_endpoint *endpoints;
     size_t endpoint_count;
     const char *user;
+    const char *lease, *member;    /* whose server threads these are (admission.h); NULL: no limit */
     const char *password;          /* NULL: none (unix_socket authentication) */
     const struct access_tls *tls;  /* NULL: none */
     uint64_t limit_ns;             /* for everything together: connecting and all queries */

@@ -8,14 +8,7 @@
 #include "db/cluster.h"
 #include "db/replication.h"
 #include "db/schema.h"
-
-static uint64_t hash_text(const char *text)
-{
-    uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a */
-    for (; *text; text++)
-        hash = (hash ^ (uint8_t)*text) * UINT64_C(1099511628211);
-    return hash ? hash : 1;
-}
+#include "util/hash.h"
 
 /*
  * A lower bound of the server's age. Uptime follows the wall clock. InnoDB's master timer loops once at the

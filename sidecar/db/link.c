@@ -305,7 +305,8 @@ bool link_open(struct link *link, struct worker_result *result)
     char password[ACCESS_PASSWORD_MAX + 1];
 
     link->facts = (struct worker_facts){};
-    link->proven = false;
+    link->proven = link->stalled = false;
+    link->admitted_until_ns = 0;
     if (!read_password(link, password, result))
         return false;
     link->mysql = mysql_init(NULL);

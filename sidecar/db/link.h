@@ -20,6 +20,8 @@ struct link {
     struct worker_facts facts;          /* of the last connection */
     bool proven;                        /* its writes are replicated (replication.h) */
     char last_written[64];              /* GTID of its last write; empty: another write followed */
+    uint64_t admitted_until_ns;         /* until then, a write needs no admission (admission.h) */
+    bool stalled;                       /* the last admission was refused */
 
     pthread_mutex_t lock; /* protects the fields below */
     int cancel_fd;        /* duplicate of the connection's socket; -1: none */

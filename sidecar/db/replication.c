@@ -9,9 +9,9 @@
 #define LAST_WRITTEN "SELECT WSREP_LAST_WRITTEN_GTID()"
 
 #define PROOF                                                                                                \
-    REPLICATION_PROOF("INSERT INTO galera_lease.event (lease, epoch, member, what, at) VALUES ('', 0, '', "  \
-                      "'proof', UTC_TIMESTAMP(3))",                                                          \
-                      "DELETE FROM galera_lease.event WHERE id = LAST_INSERT_ID()")
+    REPLICATION_PROOF("INSERT %sINTO galera_lease.event (lease, epoch, member, what, at) VALUES ('', 0, "    \
+                      "'', 'proof', UTC_TIMESTAMP(3))",                                                      \
+                      "DELETE %sFROM galera_lease.event WHERE id = LAST_INSERT_ID()", "%s")
 
 #define OPTIONS                                                                                              \
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \
@@ -83,8 +83,11 @@ static bool prove(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct options options;
+    const char *tag = link->config->tag;
+    char sql[sizeof PROOF + 4 * sizeof link->config->tag];
 
-    if (!link_run(link, ANSWER_STAGE_CONNECT, PROOF, result, &t))
+    snprintf(sql, sizeof sql, "%s" PROOF, tag, tag, tag, tag);
+    if (!link_run(link, ANSWER_STAGE_CONNECT, sql, result, &t))
         return answer_permanent(result->error) && without_proof(link, result);
     if (strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0) {
         remember(link, t, 1);

@@ -30,12 +30,13 @@
 /*
  * One transaction that inserts a row and deletes it: it is replicated and leaves nothing. It returns the last
  * written GTID before and after. Equal values mean that it was not replicated. The handler rolls back on
- * errors, because a session with an open transaction would never commit the lease.
+ * errors, because a session with an open transaction would never commit the lease. The process list
+ * shows only the current part of the block, so the commit needs its own @tag (admission.h).
  */
-#define REPLICATION_PROOF(insert, remove)                                                                    \
+#define REPLICATION_PROOF(insert, remove, tag)                                                               \
     "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); "                            \
     "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END; START TRANSACTION; " insert        \
-    "; " remove "; COMMIT; SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
+    "; " remove "; COMMIT " tag "WORK; SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
 
 /*
  * An extra WHERE condition for a lease write. The write locks the table, so the engine cannot change

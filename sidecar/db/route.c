@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 
+#include "db/admission.h"
 #include "db/advice.h"
 
 #define PING_NS            (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
@@ -46,6 +47,11 @@ static int open_worker(struct route *route, enum client_connection_role role, si
     strcpy(config.user, route->config->user);
     strcpy(config.password_file, route->config->password_file);
     strcpy(config.aside, route->aside);
+    admission_tag(config.tag, route->config->lease, route->config->member,
+                  role == CLIENT_BACKGROUND || role == CLIENT_CONTROLLER ? ADMISSION_OTHER : ADMISSION_LEASE);
+    config.admission_wait_ns =
+        role == CLIENT_CONTROLLER ? route->config->silence_ns * 2 : route->config->silence_ns / 4;
+    config.admission_valid_ns = route->config->silence_ns;
     config.tls = route->config->tls;
     config.connect_timeout_s = (uint32_t)(limit_s < 1 ? 1 : limit_s);
     config.io_timeout_s = config.connect_timeout_s * 3; /* the loop's timeouts expire first */

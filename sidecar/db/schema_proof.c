@@ -15,7 +15,7 @@
 #define ID "2 + CONNECTION_ID() MOD 250"
 #define PROOF                                                                                                \
     REPLICATION_PROOF("INSERT INTO galera_lease.schema_lock (id) VALUES (" ID ")",                           \
-                      "DELETE FROM galera_lease.schema_lock WHERE id = " ID)
+                      "DELETE FROM galera_lease.schema_lock WHERE id = " ID, "")
 
 #define OPTIONS                                                                                              \
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "db/admission.h"
 #include "db/link.h"
 #include "db/replication.h"
 #include "util/thread.h"
@@ -100,8 +101,8 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
                     struct worker_result *result)
 {
     enum answer_stage stage = kind == WORKER_READ ? ANSWER_STAGE_READ : ANSWER_STAGE_WRITE;
-    char text[sizeof(worker->op_sql)];
-    bool writes = kind == WORKER_WRITE || kind == WORKER_LEASE, ok;
+    char text[WORKER_TAG_SIZE + sizeof(worker->op_sql)];
+    bool writes = kind == WORKER_WRITE || kind == WORKER_LEASE, waits = writes || causal, ok;
 
     result->answer = LEASE_ANSWER_ROW;
     if (kind == WORKER_CLOSE) {
@@ -113,10 +114,14 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
     if (kind == WORKER_CONNECT)
         return;
     /* For this statement only, so that a lost answer cannot leave the session changed. */
-    snprintf(text, sizeof(text), "%s%s", causal ? "SET STATEMENT wsrep_sync_wait = 1 FOR " : "", sql);
-    ok = (!writes || replication_prove(&worker->link, kind == WORKER_LEASE, result)) &&
+    snprintf(text, sizeof(text), "%s%s%s", waits ? worker->config.tag : "",
+             causal ? "SET STATEMENT wsrep_sync_wait = 1 FOR " : "", sql);
+    ok = (!waits || admission_wait(&worker->link, writes, result)) &&
+         (!writes || replication_prove(&worker->link, kind == WORKER_LEASE, result)) &&
          link_run(&worker->link, stage, text, result, writes ? NULL : &result->table) &&
          (kind != WORKER_LEASE || replication_confirm(&worker->link, result));
+    if (writes)
+        admission_written(&worker->link, ok);
     if (ok && writes && result->changed == 0)
         result->answer = LEASE_ANSWER_MISMATCH;
     if (!ok && (result->answer == LEASE_ANSWER_UNKNOWN || answer_closes(result->error)))

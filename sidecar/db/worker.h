@@ -33,6 +33,7 @@
 #define WORKER_TEXT_MAX     255
 #define WORKER_CLUSTER_SIZE 37 /* a cluster's uuid, with the NUL */
 #define WORKER_ASIDE_MAX    256
+#define WORKER_TAG_SIZE     24
 #define WORKER_SCHEMA_NONE  0 /* the schema's version could not be read: no schema, or no right to see it */
 
 /* Our own error numbers, unused by the connector. This one: the schema has an unknown version. */
@@ -53,6 +54,8 @@
 #define WORKER_ERROR_ENGINE 65008
 /* The node is not in the cluster that init accepted (cluster.h). */
 #define WORKER_ERROR_OTHER_CLUSTER 65009
+/* Not sent, because an earlier statement still waits on this node (admission.h). Temporary. */
+#define WORKER_ERROR_STALLED ERROR_STALLED
 
 struct worker_config {
     struct access_endpoint endpoint;
@@ -67,6 +70,9 @@ struct worker_config {
     bool dirty_reads;             /* read also where there is no quorum, for the doctor */
     bool bookkeeping;             /* background connection: never writes the lease */
     char aside[WORKER_ASIDE_MAX]; /* SQL condition, evaluated with each lease write; empty: none */
+    char tag[WORKER_TAG_SIZE];    /* from admission_tag(); empty: every statement is sent at once */
+    uint64_t admission_wait_ns;   /* then a statement is refused; 0: it waits until it is cancelled */
+    uint64_t admission_valid_ns;  /* a successful write admits the next one for this long */
 };
 
 /* Facts about the server, read when we connected. Only up_ns is updated with each answer. */

@@ -137,6 +137,8 @@ static int open_node(const struct look_login *l, const struct doctor_node *n, bo
     struct blocking_config k = {.endpoints = &endpoint,
                                 .endpoint_count = 1,
                                 .user = l->config->user,
+                                .lease = l->config->name,
+                                .member = l->config->member,
                                 .password = l->password,
                                 .tls = &tls,
                                 .limit_ns = l->limit_ns,
@@ -203,6 +205,7 @@ static void ask_node(void *userdata)
     struct doctor_view second = ask_view(db);
 
     n->view = between(&first, &second);
+    db = blocking_close(db); /* one connection at a time */
     ask_replication(a->login, n);
 }
 

@@ -1,0 +1,108 @@
+#include "db/admission.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "db/link.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/hash.h"
+
+#define POLL_MIN_NS (2 * LEASE_NS_PER_MS) /* without a stall, the other statement ends this soon */
+#define POLL_MAX_NS (100 * LEASE_NS_PER_MS)
+
+enum { COLUMN_USER = 1, COLUMN_COMMAND = 4, COLUMN_TIME, COLUMN_STATE, COLUMN_INFO };
+
+struct lane {
+    bool occupied;
+    uint64_t age_s; /* of the statement that occupies it */
+};
+
+void admission_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char *member,
+                   enum admission_lane lane)
+{
+    char name[2 * LEASE_NAME_MAX + 16];
+
+    snprintf(name, sizeof name, "%d %s %s", (int)lane, lease, member);
+    snprintf(ret_tag, WORKER_TAG_SIZE, "/* %016" PRIx64 " */ ", hash_text(name));
+}
+
+/*
+ * The server hides the statement of a "Busy" thread for a moment. A thread that writes to a dead client does
+ * not wait for the cluster.
+ */
+static struct lane find_lane(const struct table *threads, const struct worker_config *config)
+{
+    struct lane lane = {0};
+
+    for (size_t i = 0; i < threads->rows; i++) {
+        if (strcmp(table_text(threads, i, COLUMN_USER), config->user) != 0 ||
+            strcmp(table_text(threads, i, COLUMN_STATE), "Writing to net") == 0)
+            continue;
+        if (strstr(table_text(threads, i, COLUMN_INFO), config->tag)) {
+            lane.occupied = true;
+            table_u64(threads, i, COLUMN_TIME, &lane.age_s);
+        } else if (strcmp(table_text(threads, i, COLUMN_COMMAND), "Busy") == 0) {
+            lane.occupied = true;
+        }
+    }
+    return lane;
+}
+
+/* Not information_schema.processlist: that needs a temporary table, and the disk may be full. */
+static bool read_lane(struct link *link, struct worker_result *result, struct lane *ret)
+{
+    _cleanup_(table_freep) struct table *threads = NULL;
+    struct worker_result asked = {.id = result->id, .kind = result->kind};
+
+    if (link_run(link, ANSWER_STAGE_CONNECT, "SHOW PROCESSLIST", &asked, &threads)) {
+        *ret = find_lane(threads, link->config);
+        return true;
+    }
+    if (answer_disconnected(asked.error)) {
+        *result = asked;
+        return false;
+    }
+    *ret = (struct lane){.occupied = asked.error == 1213}; /* a conflict can hit any statement: ask again */
+    return true;
+}
+
+/* The first refusal comes at once if the node has been stalled for long: another node may work. */
+static bool out_of_patience(const struct link *link, const struct lane *lane, uint64_t waited_ns)
+{
+    uint64_t limit_ns = link->config->admission_wait_ns;
+
+    return limit_ns != 0 &&
+           (waited_ns >= limit_ns || (!link->stalled && lane->age_s > limit_ns / LEASE_NS_PER_S));
+}
+
+bool admission_wait(struct link *link, bool writes, struct worker_result *result)
+{
+    uint64_t begun_ns = clocks_boot_ns(), pause_ns = link->stalled ? POLL_MAX_NS : POLL_MIN_NS;
+    struct lane lane;
+
+    if (!link->config->tag[0] || (writes && begun_ns < link->admitted_until_ns))
+        return true;
+    while (read_lane(link, result, &lane)) {
+        if (!lane.occupied) {
+            link->stalled = false;
+            return true;
+        }
+        if (out_of_patience(link, &lane, clocks_boot_ns() - begun_ns)) {
+            link->stalled = true;
+            link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_STALLED,
+                      "writes are stalled on this node: an earlier statement still waits for the cluster");
+            break;
+        }
+        nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
+        pause_ns = 2 * pause_ns < POLL_MAX_NS ? 2 * pause_ns : POLL_MAX_NS;
+    }
+    return false;
+}
+
+void admission_written(struct link *link, bool succeeded)
+{
+    link->admitted_until_ns = succeeded ? clocks_boot_ns() + link->config->admission_valid_ns : 0;
+}
