@@ -12,9 +12,7 @@ static size_t parts(struct world *w, uint8_t *at[HOSTS_MAX + 1], size_t size[HOS
     return design->hosts + 1;
 }
 
-/*
- * For each group of eight bytes that differs from @base, writes a skip count, a mask, and the changed bytes.
- */
+/* For each group of eight bytes that differs from @base, writes a skip count and the group. */
 size_t world_pack(const struct world *w, const struct world *base, uint8_t *buf)
 {
     uint8_t *at[HOSTS_MAX + 1], *base_at[HOSTS_MAX + 1], *out = buf;
@@ -32,16 +30,9 @@ size_t world_pack(const struct world *w, const struct world *base, uint8_t *buf)
                 skipped++;
                 continue;
             }
-            uint8_t *mask = out + 1;
-
-            *out = (uint8_t)skipped;
-            *mask = 0;
-            out += 2;
-            for (unsigned k = 0; k < 8; k++)
-                if (at[p][i + k] != base_at[p][i + k]) {
-                    *mask |= (uint8_t)(1u << k);
-                    *out++ = at[p][i + k];
-                }
+            *out++ = (uint8_t)skipped;
+            memcpy(out, &a, 8);
+            out += 8;
             skipped = 0;
         }
     return (size_t)(out - buf);
@@ -56,17 +47,13 @@ void world_unpack(struct world *w, const struct world *base, const uint8_t *buf,
     world_copy(w, base);
     parts(w, at, size);
     while (buf < end) {
-        size_t skip = (size_t)*buf++ * 8;
-        unsigned mask = *buf++;
-
-        i += skip;
+        i += (size_t)*buf++ * 8;
         while (i >= size[p]) {
             i -= size[p];
             p++;
         }
-        for (unsigned k = 0; k < 8; k++)
-            if (mask & 1u << k)
-                at[p][i + k] = *buf++;
+        memcpy(at[p] + i, buf, 8);
+        buf += 8;
         i += 8;
     }
 }

@@ -156,18 +156,17 @@ static bool expand(uint32_t number, unsigned into, struct search_result *ret)
     world_copy(&next, &here);
     if (check_led(&here))
         seen.nodes[number].calm = LED;
-    for (unsigned move = 0; move < MOVES; move++)
+    for (unsigned move = 0; move < MOVES; move++) {
+        unsigned variants = move < MOVE_FAULT ? 1 : here.left[move - MOVE_FAULT] > 0 ? VARIANTS : 0;
+
         for (unsigned host = 0; host < design->hosts; host++)
-            for (unsigned variant = 0; variant < VARIANTS; variant++) {
+            for (unsigned variant = 0; variant < variants; variant++) {
                 struct action a = {.move = (uint8_t)move, .host = (uint8_t)host, .variant = (uint8_t)variant};
 
-                if (world_act(&next, a)) {
-                    if (!arrived(number, a, into, ret))
-                        return false;
-                } else if (variant == 0 && move < MOVE_FAULT) {
-                    break;
-                }
+                if (world_act(&next, a) && !arrived(number, a, into, ret))
+                    return false;
             }
+    }
     if (seen.nodes[number].calm == NOBODY)
         check_fail(RULE_STUCK, 0, "nothing can happen any more");
     return !verdict.failed;
