@@ -2,278 +2,12 @@
  * The canonical form of a world. Two worlds are equal if no future step can distinguish them. Times are
  * relative to now, and all very old times are equal. For a statement or hook id, it matters only whether it
  * is current. Epochs and counters are compared with each other; nonces only for equality.
- *
- * Every lease field that this file does not name is part of the state. So a new field adds states, and never
- * hides any.
  */
-#include "world.h"
+#include "canon.h"
 
-#define FAR_NS     (200 * TICK_NS) /* the 1 h of a check that never is due */
-#define GAP_MAX    3               /* larger distances all count as equal */
-#define NUMBERS    128
 #define WORDS_MAX  1024
 #define LEASE_FROM offsetof(struct lease, now)
 #define LEASE_SIZE (offsetof(struct lease, peers) - LEASE_FROM)
-
-/* ------------------------------------------------------------------ numbers */
-
-struct numbers {
-    uint64_t *at[NUMBERS];
-    unsigned count;
-};
-static struct numbers epochs, counters;
-static struct lease_nonce *nonces[NUMBERS];
-static unsigned nonce_count;
-
-static void add(struct numbers *n, uint64_t *at)
-{
-    n->at[n->count++] = at;
-}
-
-/* 0 stays 0; the others keep their order, and small distances. */
-static void renumber(struct numbers *n)
-{
-    uint64_t sorted[NUMBERS], named[NUMBERS];
-    unsigned count = 0;
-
-    for (unsigned i = 0; i < n->count; i++) {
-        uint64_t v = *n->at[i];
-        unsigned k = count;
-
-        if (v == 0)
-            continue;
-        while (k > 0 && sorted[k - 1] > v)
-            k--;
-        if (k > 0 && sorted[k - 1] == v)
-            continue;
-        memmove(&sorted[k + 1], &sorted[k], (count - k) * sizeof sorted[0]);
-        sorted[k] = v;
-        count++;
-    }
-    for (unsigned k = 0; k < count; k++) {
-        uint64_t gap = k == 0 ? 1 : sorted[k] - sorted[k - 1];
-
-        named[k] = (k == 0 ? 0 : named[k - 1]) + (gap < GAP_MAX ? gap : GAP_MAX);
-    }
-    for (unsigned i = 0; i < n->count; i++)
-        for (unsigned k = 0; k < count; k++)
-            if (*n->at[i] == sorted[k]) {
-                *n->at[i] = named[k];
-                break;
-            }
-}
-
-static void rename_nonces(void)
-{
-    static const struct lease_nonce nobody;
-    struct lease_nonce seen[NUMBERS];
-    unsigned count = 0;
-
-    for (unsigned i = 0; i < nonce_count; i++) {
-        unsigned k = 0;
-
-        if (memcmp(nonces[i], &nobody, sizeof nobody) == 0)
-            continue;
-        while (k < count && memcmp(&seen[k], nonces[i], sizeof seen[k]) != 0)
-            k++;
-        if (k == count)
-            seen[count++] = *nonces[i];
-        memset(nonces[i], 0, sizeof *nonces[i]);
-        nonces[i]->bytes[0] = (uint8_t)(k + 1);
-    }
-}
-
-static void add_version(struct lease_version *v)
-{
-    add(&epochs, &v->epoch);
-    add(&counters, &v->counter);
-    nonces[nonce_count++] = &v->nonce;
-}
-
-/* ------------------------------------------------------------------ times */
-
-/* Rounds away the nanoseconds within a tick. They only keep events distinct (member.c). */
-static uint64_t apart(uint64_t from, uint64_t to)
-{
-    return (to - from + 500) / 1000;
-}
-
-/* Normalizes a due time: all past times are equal. put_host() stores whether a wake-up is pending. */
-static void due(uint64_t *at, uint64_t now)
-{
-    *at = *at <= now ? 0 : *at - now > FAR_NS ? FAR_NS : 1 + apart(now, *at);
-}
-
-/* The same where 0 is "none". */
-static void ends(uint64_t *at, uint64_t now)
-{
-    if (*at == 0)
-        return;
-    due(at, now);
-    ++*at;
-}
-
-/* Normalizes a start time. Ages above @most make no difference. */
-static void age(uint64_t *at, uint64_t now, uint64_t most)
-{
-    if (*at == 0)
-        return;
-    uint64_t past = now > *at ? now - *at : 0;
-
-    *at = 1 + (past < most ? apart(0, past) : most);
-}
-
-/* ------------------------------------------------------------------ a lease */
-
-/* Clears the padding between the fields. */
-static void clean_row(struct lease_row *row)
-{
-    struct lease_row r;
-
-    memset(&r, 0, sizeof r);
-    r.version = row->version;
-    r.ttl_ms = row->ttl_ms;
-    r.state = row->state;
-    memcpy(r.holder, row->holder, sizeof r.holder);
-    memcpy(r.target, row->target, sizeof r.target);
-    r.epoch_table = row->epoch_table;
-    r.hold_ms = row->hold_ms;
-    r.hold_request = row->hold_request;
-    *row = r;
-}
-
-static void clean_op(struct lease_op *op)
-{
-    struct lease_op o;
-
-    memset(&o, 0, sizeof o);
-    if (op->id != 0) {
-        o.id = 1;
-        o.is_write = op->is_write;
-        o.causal = op->causal;
-        o.controller_endpoint = op->controller_endpoint;
-        o.kind = op->kind;
-        o.sent_fast_ns = op->sent_fast_ns;
-        o.wanted = op->wanted;
-        clean_row(&o.wanted);
-    }
-    memcpy(op, &o, sizeof o);
-}
-
-static void lease_times(struct lease *l, const struct host *h)
-{
-    const struct lease_timing *t = &l->config.timing;
-    const uint64_t fast = h->fast_ns, slow = h->slow_ns, more = TICK_NS / 10;
-    uint64_t *fast_due[] = {&l->attempt_fast_ns,     &l->leave_fast_ns,  &l->check_fast_ns,
-                            &l->hook_until_fast_ns,  &l->poll_fast_ns,   &l->backoff_fast_ns,
-                            &l->quick_until_fast_ns, &l->restart_fast_ns};
-
-    for (size_t i = 0; i < sizeof fast_due / sizeof fast_due[0]; i++)
-        due(fast_due[i], fast);
-    due(&l->instance_ok_slow_ns, slow);
-    due(&l->quorum_ok_slow_ns, slow);
-    ends(&l->deadline_ns, fast);
-    ends(&l->adopt_until_fast_ns, fast);
-    ends(&l->hold_until_fast_ns, fast);
-    ends(&l->save_deadline_ns, fast);
-    ends(&l->saved_deadline_ns, fast);
-    age(&l->row_since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + more);
-    age(&l->renewed_fast_ns, fast, t->renew_ns + t->poll_ns);
-    age(&l->op.sent_fast_ns, fast, t->ttl_ns);
-    age(&l->role_since_fast_ns, fast, t->ttl_ns + more);
-    age(&l->guardian_failed_fast_ns, fast, 3 * t->ttl_ns + more);
-    age(&l->fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + more);
-    l->row_read_fast_ns = 0; /* the next step is later */
-    l->released_fast_ns = 0; /* only for reports */
-}
-
-/* Clears the fields that are not read before their next write. */
-static void forget(struct lease *l)
-{
-    bool rests = l->role == LEASE_FOLLOWER, leads = l->role == LEASE_LEADER;
-
-    memset(&l->now, 0, sizeof l->now);
-    memset(l->entropy, 0, sizeof l->entropy);
-    memset(l->previous, 0, sizeof l->previous); /* for the hooks */
-    l->next_id = 0;
-    l->hook_id = l->hook_id != 0;
-    l->save_id = l->save_id != 0;
-    if (l->hook_id == 0) {
-        l->hook = 0;
-        l->hook_until_fast_ns = 0;
-    }
-    if (!l->hook_ready)
-        l->hook_result = 0;
-    if (!l->handover) {
-        l->leave_fast_ns = 0;
-        l->leave_reason = 0;
-    }
-    if (l->save_id == 0) {
-        l->save_epoch = 0;
-        l->save_deadline_ns = 0;
-        l->save_erases = false;
-    }
-    if (!l->claim_open) {
-        memset(&l->claim_expected, 0, sizeof l->claim_expected);
-        memset(&l->claim_nonce, 0, sizeof l->claim_nonce);
-        if (l->role != LEASE_ACQUIRING) {
-            l->claim_epoch = 0;
-            l->claim_resume = false;
-        }
-    }
-    if (!l->armed && !l->fencing)
-        l->armed_epoch = 0;
-    if (l->adoption >= LEASE_ADOPTION_DONE)
-        l->adoption = LEASE_ADOPTION_NONE; /* only for reports */
-    if (!l->restart)
-        l->restart_fast_ns = 0;
-    if (memcmp(&l->left_nonce, &(struct lease_nonce){{0}}, sizeof l->left_nonce) == 0)
-        l->left_tried = false;
-    if (l->stop != LEASE_STOP_FENCE)
-        l->fence_fast_ns = 0;
-    if (l->saved_erased)
-        l->saved_deadline_ns = 0;
-    if (l->guardian_failures == 0 && l->guardian_up)
-        l->guardian_failed_fast_ns = 0;
-    if (rests && !l->claim_open)
-        l->epoch_saved = 0; /* below whatever it will hold */
-    if (!rests && l->role != LEASE_BOOT)
-        l->poll_fast_ns = 0;
-    if (!rests && !leads && l->stop != LEASE_STOP_CONFIRMED &&
-        !(l->role == LEASE_ACQUIRING && l->controller_stopped))
-        l->check_fast_ns = 0;
-    if (l->role != LEASE_DEMOTING && l->role != LEASE_FENCED)
-        l->reason = LEASE_REASON_NONE; /* only for reports */
-    if (l->role != LEASE_ACQUIRING && !(leads && l->restarts_used + l->promote_failures > 0))
-        l->role_since_fast_ns = 0;
-    if (l->row.state == LEASE_ROW_HELD)
-        l->quick_until_fast_ns = 0;
-}
-
-static void add_lease(struct lease *l, const struct host *h)
-{
-    lease_times(l, h);
-    forget(l);
-    clean_op(&l->op);
-    clean_row(&l->row);
-    add_version(&l->row.version);
-    add(&epochs, &l->row.epoch_table);
-    add_version(&l->own);
-    add(&counters, &l->own_counter_max);
-    add(&epochs, &l->own_epoch_max);
-    nonces[nonce_count++] = &l->left_nonce;
-    nonces[nonce_count++] = &l->dead_nonce;
-    add_version(&l->claim_expected);
-    nonces[nonce_count++] = &l->claim_nonce;
-    nonces[nonce_count++] = &l->boot_next;
-    add(&epochs, &l->claim_epoch);
-    add(&epochs, &l->epoch_seen);
-    add(&epochs, &l->epoch_saved);
-    add(&epochs, &l->save_epoch);
-    add(&epochs, &l->armed_epoch);
-    add_version(&l->op.wanted.version);
-    add(&epochs, &l->op.wanted.epoch_table);
-}
 
 /* ------------------------------------------------------------------ a host */
 
@@ -285,10 +19,10 @@ static void add_file(struct state_file *f, uint64_t fast)
         memset(&f->next, 0, sizeof f->next);
     }
     due(&f->deadline_ns, fast);
-    add(&epochs, &f->epoch_seen);
-    add(&epochs, &f->epoch);
-    nonces[nonce_count++] = &f->nonce;
-    nonces[nonce_count++] = &f->next;
+    add_epoch(&f->epoch_seen);
+    add_epoch(&f->epoch);
+    add_nonce(&f->nonce);
+    add_nonce(&f->next);
 }
 
 static void clean_page(struct host *h)
@@ -304,7 +38,7 @@ static void clean_page(struct host *h)
     h->guardian.view_word = h->guardian.fences ? 1 + (h->guardian.view_word == h->page.word) : 0;
     h->page.word = deadline_ns << 2 | state;
     h->page.anchor_seq = h->page.anchor_seq != 0;
-    add(&epochs, &h->page.epoch);
+    add_epoch(&h->page.epoch);
 }
 
 static void add_host(struct host *h)
@@ -313,10 +47,10 @@ static void add_host(struct host *h)
                         &h->witness,       &h->witnessed,        &h->disk_epoch_seen};
 
     for (size_t i = 0; i < sizeof seen / sizeof seen[0]; i++)
-        add(&epochs, seen[i]);
+        add_epoch(seen[i]);
     add_version(&h->statement.expected);
     add_version(&h->statement.row.version);
-    add(&epochs, &h->statement.row.epoch_table);
+    add_epoch(&h->statement.row.epoch_table);
     add_file(&h->file, h->fast_ns);
     add_file(&h->save.record, h->fast_ns);
     clean_page(h);
@@ -449,16 +183,15 @@ struct fingerprint world_fingerprint(const struct world *original)
     world_copy(&w, original);
     for (unsigned i = 0; i < design->hosts; i++)
         wakes[i] = member_due(original, i);
-    epochs.count = counters.count = nonce_count = 0;
     word_count = 0;
     forget_in_world(&w);
     add_version(&w.head.version);
-    add(&epochs, &w.head.epoch_table);
+    add_epoch(&w.head.epoch_table);
     add_version(&w.before.version);
-    add(&epochs, &w.before.epoch_table);
-    add(&epochs, &w.highest_started);
-    add(&epochs, &w.highest_promoted);
-    add(&epochs, &w.lost_epoch);
+    add_epoch(&w.before.epoch_table);
+    add_epoch(&w.highest_started);
+    add_epoch(&w.highest_promoted);
+    add_epoch(&w.lost_epoch);
     for (unsigned i = 0; i < LATE_MAX; i++)
         if (w.late[i].used) {
             add_version(&w.late[i].expected);
@@ -469,9 +202,7 @@ struct fingerprint world_fingerprint(const struct world *original)
         if (w.hosts[i].alive)
             add_lease(&w.leases[i], &w.hosts[i]);
     }
-    renumber(&epochs);
-    renumber(&counters);
-    rename_nonces();
+    rename_values();
     put_world(&w, wakes);
     return hash();
 }

@@ -40,6 +40,8 @@
 #define TICK_NS   LEASE_NS_PER_S
 #define TTL_TICKS 5
 
+#define FIRST_PULSE 1
+
 /* What the world's budget is spent on; in brackets the variants. */
 enum fault {
     FAULT_SILENCE,    /* after this write of a host nothing is answered until its turn is over:

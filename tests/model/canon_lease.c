@@ -1,0 +1,220 @@
+/*
+ * The canonical form of the core's state.
+ *
+ * Every field of struct lease that this file does not name is part of the state. So a new field adds states,
+ * and never hides any. Rows, statements, probes and stalls are copied field by field: add their new fields.
+ */
+#include "canon.h"
+
+/* Clears the padding between the fields. */
+static void clean_row(struct lease_row *row)
+{
+    struct lease_row r;
+
+    memset(&r, 0, sizeof r);
+    r.version = row->version;
+    r.ttl_ms = row->ttl_ms;
+    r.state = row->state;
+    memcpy(r.holder, row->holder, sizeof r.holder);
+    memcpy(r.target, row->target, sizeof r.target);
+    r.epoch_table = row->epoch_table;
+    r.hold_ms = row->hold_ms;
+    r.hold_request = row->hold_request;
+    r.marked = row->marked;
+    r.pulse_ttl_ms = row->pulse_ttl_ms;
+    r.pulse = row->pulse;
+    *row = r;
+}
+
+static void clean_op(struct lease_op *op)
+{
+    struct lease_op o;
+
+    memset(&o, 0, sizeof o);
+    if (op->id != 0) {
+        o.id = 1;
+        o.is_write = op->is_write;
+        o.causal = op->causal;
+        o.controller_endpoint = op->controller_endpoint;
+        o.kind = op->kind;
+        o.sent_fast_ns = op->sent_fast_ns; /* its age also gives that of sent_slow_ns */
+        o.confirms_roster = op->confirms_roster;
+        o.wanted = op->wanted;
+        clean_row(&o.wanted);
+    }
+    memcpy(op, &o, sizeof o);
+}
+
+static void clean_roster(struct lease_roster *roster)
+{
+    uint32_t endpoints = roster->endpoints;
+
+    memset(roster, 0, offsetof(struct lease_roster, view));
+    roster->endpoints = endpoints;
+}
+
+static void clean_probe(struct lease_probe *probe)
+{
+    struct lease_probe p;
+
+    memset(&p, 0, sizeof p);
+    p.id = probe->id != 0;
+    p.pulse = probe->pulse;
+    p.waiting = probe->waiting;
+    p.sent_fast_ns = probe->sent_fast_ns;
+    memcpy(probe, &p, sizeof p);
+}
+
+/* The holder's side of R15. The fields that are dropped serve only reports and start_timeout. */
+static void stall_times(struct lease *l, uint64_t fast)
+{
+    const uint64_t ttl = l->config.timing.ttl_ns;
+    struct lease_stall s = l->stall;
+
+    memset(&l->stall, 0, sizeof l->stall);
+    if (l->config.stall_timeout_ns == 0)
+        return;
+    bool unconfirmed = l->renewed_fast_ns > s.confirmed_fast_ns;
+
+    age(&s.confirmed_fast_ns, fast, ttl); /* stall_timeout never comes, so a stall may have any length */
+    due(&s.next_fast_ns, fast);
+    due(&s.deadline_ns, fast);
+    l->stall.confirmed_fast_ns = s.confirmed_fast_ns << 1 | unconfirmed;
+    l->stall.next_fast_ns = s.next_fast_ns;
+    l->stall.deadline_ns = s.deadline_ns;
+    age(&l->survey.sent_fast_ns, fast, ttl);
+    age(&l->probe.sent_fast_ns, fast, ttl);
+}
+
+/* The challenger's side. A read counts from its send time, so the end of a watch matters that much longer. */
+static void pulse_times(struct lease *l, uint64_t slow)
+{
+    const struct lease_timing *t = &l->config.timing;
+    const uint64_t watch = lease_timing_watch_ns(t->ttl_ns);
+
+    l->pulse.seen_slow_ns = 0; /* only for reports */
+    l->pulse.sent_slow_ns = l->pulse.sent_slow_ns >= l->pulse.since_slow_ns + watch;
+    age(&l->pulse.since_slow_ns, slow, watch + lease_timing_endpoint_limit_ns(t));
+}
+
+static void lease_times(struct lease *l, const struct host *h)
+{
+    const struct lease_timing *t = &l->config.timing;
+    const uint64_t fast = h->fast_ns, slow = h->slow_ns, more = TICK_NS / 10;
+    uint64_t *fast_due[] = {&l->attempt_fast_ns,     &l->leave_fast_ns,  &l->check_fast_ns,
+                            &l->hook_until_fast_ns,  &l->poll_fast_ns,   &l->backoff_fast_ns,
+                            &l->quick_until_fast_ns, &l->restart_fast_ns};
+
+    for (size_t i = 0; i < sizeof fast_due / sizeof fast_due[0]; i++)
+        due(fast_due[i], fast);
+    due(&l->instance_ok_slow_ns, slow);
+    due(&l->quorum_ok_slow_ns, slow);
+    ends(&l->deadline_ns, fast);
+    ends(&l->adopt_until_fast_ns, fast);
+    ends(&l->hold_until_fast_ns, fast);
+    ends(&l->save_deadline_ns, fast);
+    ends(&l->saved_deadline_ns, fast);
+    age(&l->row_since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + more);
+    age(&l->renewed_fast_ns, fast, t->renew_ns + t->poll_ns);
+    age(&l->op.sent_fast_ns, fast, t->ttl_ns);
+    age(&l->role_since_fast_ns, fast, t->ttl_ns + more);
+    age(&l->guardian_failed_fast_ns, fast, 3 * t->ttl_ns + more);
+    age(&l->fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + more);
+    l->row_read_fast_ns = 0; /* the next step is later */
+    l->released_fast_ns = 0; /* only for reports */
+}
+
+/* Clears the fields that are not read before their next write. */
+static void forget(struct lease *l)
+{
+    bool rests = l->role == LEASE_FOLLOWER, leads = l->role == LEASE_LEADER;
+
+    memset(&l->now, 0, sizeof l->now);
+    memset(l->entropy, 0, sizeof l->entropy);
+    memset(l->previous, 0, sizeof l->previous); /* for the hooks */
+    l->next_id = 0;
+    l->hook_id = l->hook_id != 0;
+    l->save_id = l->save_id != 0;
+    if (l->hook_id == 0) {
+        l->hook = 0;
+        l->hook_until_fast_ns = 0;
+    }
+    if (!l->hook_ready)
+        l->hook_result = 0;
+    if (!l->handover) {
+        l->leave_fast_ns = 0;
+        l->leave_reason = 0;
+    }
+    if (l->save_id == 0) {
+        l->save_epoch = 0;
+        l->save_deadline_ns = 0;
+        l->save_erases = false;
+    }
+    if (!l->claim_open) {
+        memset(&l->claim_expected, 0, sizeof l->claim_expected);
+        memset(&l->claim_nonce, 0, sizeof l->claim_nonce);
+        if (l->role != LEASE_ACQUIRING) {
+            l->claim_epoch = 0;
+            l->claim_resume = false;
+        }
+    }
+    if (!l->armed && !l->fencing)
+        l->armed_epoch = 0;
+    if (l->adoption >= LEASE_ADOPTION_DONE)
+        l->adoption = LEASE_ADOPTION_NONE; /* only for reports */
+    if (!l->restart)
+        l->restart_fast_ns = 0;
+    if (memcmp(&l->left_nonce, &(struct lease_nonce){{0}}, sizeof l->left_nonce) == 0)
+        l->left_tried = false;
+    if (l->stop != LEASE_STOP_FENCE)
+        l->fence_fast_ns = 0;
+    if (l->saved_erased)
+        l->saved_deadline_ns = 0;
+    if (l->guardian_failures == 0 && l->guardian_up)
+        l->guardian_failed_fast_ns = 0;
+    if (rests && !l->claim_open)
+        l->epoch_saved = 0; /* below whatever it will hold */
+    if (!rests && l->role != LEASE_BOOT)
+        l->poll_fast_ns = 0;
+    if (!rests && !leads && l->stop != LEASE_STOP_CONFIRMED &&
+        !(l->role == LEASE_ACQUIRING && l->controller_stopped))
+        l->check_fast_ns = 0;
+    if (l->role != LEASE_DEMOTING && l->role != LEASE_FENCED)
+        l->reason = LEASE_REASON_NONE; /* only for reports */
+    if (l->role != LEASE_ACQUIRING && !(leads && l->restarts_used + l->promote_failures > 0))
+        l->role_since_fast_ns = 0;
+    if (l->row.state == LEASE_ROW_HELD)
+        l->quick_until_fast_ns = 0;
+}
+
+void add_lease(struct lease *l, const struct host *h)
+{
+    stall_times(l, h->fast_ns);
+    pulse_times(l, h->slow_ns);
+    lease_times(l, h);
+    forget(l);
+    clean_op(&l->op);
+    clean_probe(&l->probe);
+    clean_roster(&l->roster);
+    clean_roster(&l->survey.partial);
+    clean_roster(&l->survey.result);
+    clean_row(&l->row);
+    add_pulse(&l->row.pulse);
+    add_version(&l->row.version);
+    add_epoch(&l->row.epoch_table);
+    add_version(&l->own);
+    add_counter(&l->own_counter_max);
+    add_epoch(&l->own_epoch_max);
+    add_nonce(&l->left_nonce);
+    add_nonce(&l->dead_nonce);
+    add_version(&l->claim_expected);
+    add_nonce(&l->claim_nonce);
+    add_nonce(&l->boot_next);
+    add_epoch(&l->claim_epoch);
+    add_epoch(&l->epoch_seen);
+    add_epoch(&l->epoch_saved);
+    add_epoch(&l->save_epoch);
+    add_epoch(&l->armed_epoch);
+    add_version(&l->op.wanted.version);
+    add_epoch(&l->op.wanted.epoch_table);
+}

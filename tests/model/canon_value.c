@@ -1,0 +1,159 @@
+/* The canonical form of numbers and times. */
+#include "canon.h"
+
+#define GAP_MAX 3 /* larger distances all count as equal */
+#define NUMBERS 128
+
+/* ------------------------------------------------------------------ numbers */
+
+struct numbers {
+    uint64_t *at[NUMBERS];
+    unsigned count;
+};
+static struct numbers epochs, counters, pulses;
+static struct lease_nonce *nonces[NUMBERS];
+static unsigned nonce_count;
+
+static void add(struct numbers *n, uint64_t *at)
+{
+    n->at[n->count++] = at;
+}
+
+/* 0 stays 0; the others keep their order, and small distances. */
+static void renumber(struct numbers *n)
+{
+    uint64_t sorted[NUMBERS], named[NUMBERS];
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < n->count; i++) {
+        uint64_t v = *n->at[i];
+        unsigned k = count;
+
+        if (v == 0)
+            continue;
+        while (k > 0 && sorted[k - 1] > v)
+            k--;
+        if (k > 0 && sorted[k - 1] == v)
+            continue;
+        memmove(&sorted[k + 1], &sorted[k], (count - k) * sizeof sorted[0]);
+        sorted[k] = v;
+        count++;
+    }
+    for (unsigned k = 0; k < count; k++) {
+        uint64_t gap = k == 0 ? 1 : sorted[k] - sorted[k - 1];
+
+        named[k] = (k == 0 ? 0 : named[k - 1]) + (gap < GAP_MAX ? gap : GAP_MAX);
+    }
+    for (unsigned i = 0; i < n->count; i++)
+        for (unsigned k = 0; k < count; k++)
+            if (*n->at[i] == sorted[k]) {
+                *n->at[i] = named[k];
+                break;
+            }
+}
+
+static void rename_nonces(void)
+{
+    static const struct lease_nonce nobody;
+    struct lease_nonce seen[NUMBERS];
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < nonce_count; i++) {
+        unsigned k = 0;
+
+        if (memcmp(nonces[i], &nobody, sizeof nobody) == 0)
+            continue;
+        while (k < count && memcmp(&seen[k], nonces[i], sizeof seen[k]) != 0)
+            k++;
+        if (k == count)
+            seen[count++] = *nonces[i];
+        memset(nonces[i], 0, sizeof *nonces[i]);
+        nonces[i]->bytes[0] = (uint8_t)(k + 1);
+    }
+}
+
+/* Pulses are compared only for equality. The first value stays, because a new node begins with it. */
+static void rename_pulses(void)
+{
+    uint64_t seen[NUMBERS] = {0, FIRST_PULSE};
+    unsigned count = 2;
+
+    for (unsigned i = 0; i < pulses.count; i++) {
+        unsigned k = 0;
+
+        while (k < count && seen[k] != *pulses.at[i])
+            k++;
+        if (k == count)
+            seen[count++] = *pulses.at[i];
+        *pulses.at[i] = k;
+    }
+}
+
+void rename_values(void)
+{
+    renumber(&epochs);
+    renumber(&counters);
+    rename_nonces();
+    rename_pulses();
+    epochs.count = counters.count = pulses.count = nonce_count = 0;
+}
+
+void add_epoch(uint64_t *at)
+{
+    add(&epochs, at);
+}
+
+void add_counter(uint64_t *at)
+{
+    add(&counters, at);
+}
+
+void add_pulse(uint64_t *at)
+{
+    add(&pulses, at);
+}
+
+void add_nonce(struct lease_nonce *at)
+{
+    nonces[nonce_count++] = at;
+}
+
+void add_version(struct lease_version *v)
+{
+    add_epoch(&v->epoch);
+    add_counter(&v->counter);
+    add_nonce(&v->nonce);
+}
+
+/* ------------------------------------------------------------------ times */
+
+/* Rounds away the nanoseconds within a tick. They only keep events distinct (member.c). */
+static uint64_t apart(uint64_t from, uint64_t to)
+{
+    return (to - from + 500) / 1000;
+}
+
+/* Normalizes a due time: all past times are equal. put_host() stores whether a wake-up is pending. */
+void due(uint64_t *at, uint64_t now)
+{
+    *at = *at <= now ? 0 : *at - now > FAR_NS ? FAR_NS : 1 + apart(now, *at);
+}
+
+/* The same where 0 is "none". */
+void ends(uint64_t *at, uint64_t now)
+{
+    if (*at == 0)
+        return;
+    due(at, now);
+    ++*at;
+}
+
+/* Normalizes a start time. Ages above @most make no difference. */
+void age(uint64_t *at, uint64_t now, uint64_t most)
+{
+    if (*at == 0)
+        return;
+    uint64_t past = now > *at ? now - *at : 0;
+
+    *at = 1 + (past < most ? apart(0, past) : most);
+}
