@@ -17,9 +17,17 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
     created_at  DATETIME(3) NOT NULL DEFAULT current_timestamp(3),
     acquired_at DATETIME(3) NULL,
     renewed_at  DATETIME(3) NULL,
+    pulse_ttl_ms INT UNSIGNED NULL COMMENT 'during a hold: how long a pulse lasts',
+    mark        BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce),
     PRIMARY KEY (name),
     CONSTRAINT lease_ttl CHECK (ttl_ms BETWEEN 100 AND 86400000)
 ) ENGINE = InnoDB;
+-- A sidecar that does not know the mark leaves it unchanged, so the CHECK refuses its claim.
+-- init makes one more table for each lease, pulse_<MD5 of its name>: see galera-lease init --print-sql.
+ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
+    pulse_ttl_ms INT UNSIGNED NULL COMMENT 'during a hold: how long a pulse lasts',
+    mark BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce)
+);
 
 -- Exactly one row per lease: the epoch whose work may commit. The primary key must be (name, epoch): with a foreign
 -- key to any other key a stale transaction was seen to commit. Moved by the trigger on lease, by nobody else.
@@ -66,8 +74,11 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
     sidecar     VARCHAR(63) NOT NULL DEFAULT '' COMMENT 'version of the sidecar',
     digest      VARCHAR(1023) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '' COMMENT 'of the controller''s files: path:hash,path:hash sorted; ?: not read yet',
     seen_at     DATETIME(3) NOT NULL,
+    pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
     PRIMARY KEY (lease, name)
 ) ENGINE = InnoDB;
+ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS
+    pulses_at DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses';
 
 -- What people ask for. Claimed before it is acted on, so that none acts twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (

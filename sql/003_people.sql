@@ -128,6 +128,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost FUNCTION galera_lease.s
 BEGIN
     RETURN (SELECT GROUP_CONCAT(object SEPARATOR ',') FROM (
         SELECT CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS object FROM information_schema.tables WHERE table_schema = 'galera_lease'
+            AND table_name NOT LIKE 'pulse\\_%'
         UNION ALL SELECT CONCAT(routine_type, ' ', routine_name) FROM information_schema.routines WHERE routine_schema = 'galera_lease'
         UNION ALL SELECT CONCAT('TRIGGER ', trigger_name) FROM information_schema.triggers WHERE trigger_schema = 'galera_lease') o);
 END$$
@@ -196,7 +197,8 @@ BEGIN
     DECLARE released INT UNSIGNED;
     CALL galera_lease.ask('release', lease_name, NULL, NULL, reason);
     SET request_id = LAST_INSERT_ID();
-    UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = counter + 1, target = '', hold_until = NULL, hold_reason = ''
+    UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = counter + 1, target = '', hold_until = NULL, hold_reason = '',
+        mark = NULL, pulse_ttl_ms = NULL
         WHERE name = lease_name AND epoch = stopped_epoch AND state <> 'free';
     SET released = ROW_COUNT();
     UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),

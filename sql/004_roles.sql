@@ -36,8 +36,8 @@ GRANT EXECUTE ON PROCEDURE galera_lease.forget_member TO galera_lease_operator;
 
 -- Competes for rows that exist; it can neither make nor remove a lease, nor write the epoch table except by winning.
 GRANT galera_lease_operator TO galera_lease_sidecar;
-GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, acquired_at, renewed_at)
-    ON galera_lease.lease TO galera_lease_sidecar;
+GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, acquired_at, renewed_at,
+    mark, pulse_ttl_ms) ON galera_lease.lease TO galera_lease_sidecar;
 GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;

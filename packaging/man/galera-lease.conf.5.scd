@@ -496,6 +496,16 @@ neither stopped nor reported as *rogue*. If that can happen, write check, demote
 	metrics warn until this time has passed without a crash. After a failed start, the time is at least 18 ttl
 	plus *promote_budget*, because members back off.
 
+*stall_timeout* (default "1h"; reload)
+	How long the leader keeps leading while the cluster commits nothing, as in a schema change or under flow
+	control; at most 24h. After that the lease runs out. The leader must reach every node through
+	*endpoints*. *galera-lease check* says whether it can.
+
+	During a stall, and for one *ttl* after it, *promote_budget* and *start_timeout* pause, and unhealthy
+	results do not count. A unit's own TimeoutStartSec= does not pause.
+
+	0 turns this off. Set 0 on all hosts and reload before a downgrade.
+
 *start_timeout* (default "5m"; reload)
 	Time for a started controller to become healthy, 1s to 24h. It is healthy when *check* exits with 0 and *health_url*, if set, reports healthy.
 	Until then, unhealthy results do not count, and *galera-lease list*, _status_ and the history show _starting_. When the time runs out, the

@@ -141,12 +141,20 @@ static void take_name(struct config_reader *r, const struct option_row *o, const
                         o->name, text);
 }
 
+/* Where 0 turns something off, it needs neither a unit nor quotes. */
+static bool may_be_zero(const struct option_row *o)
+{
+    return o->type == OPTION_DURATION && o->min == 0 && o->max != 0;
+}
+
 static void take_duration(struct config_reader *r, const struct option_row *o, const char *text,
                           const config_setting_t *where)
 {
     char least[64], most[32];
     uint64_t ns;
 
+    if (may_be_zero(o) && strcmp(text, "0") == 0)
+        text = "0s";
     if (parse_duration_ns(text, &ns) < 0) {
         const char *advice = parse_duration_advice(text, least, sizeof least);
 
@@ -254,7 +262,7 @@ void config_take_value(struct config_reader *r, const struct option_row *o, cons
         config_take_units(r, o, s);
     } else if (o->type == OPTION_EVENTS) {
         config_take_events(r, o, s);
-    } else if (o->type == OPTION_COUNT) {
+    } else if (o->type == OPTION_COUNT || (may_be_zero(o) && type == CONFIG_TYPE_INT)) {
         if (type != CONFIG_TYPE_INT && type != CONFIG_TYPE_INT64) {
             config_complain(r, s, "%s: must be a whole number without quotes", name);
             return;

@@ -69,6 +69,8 @@ const struct option_row option_rows[] = {
      "the count of restarts is reset after the controller has run this long"},
     {"start_timeout", OPTION_DURATION, OPTION_RELOAD, FIELD(start_timeout_ns), "5m", 1000, 86400000,
      "a started controller may take this long until check and health_url report healthy"},
+    {"stall_timeout", OPTION_DURATION, OPTION_RELOAD, FIELD(stall_timeout_ns), "1h", 0, 86400000,
+     "the leader keeps leading this long while the cluster commits nothing; 0 turns that off"},
     {"priority", OPTION_COUNT, OPTION_RELOAD, FIELD(priority), "100", 0, 1000,
      "higher leads first; 0 never leads"},
     {"promote", OPTION_PATH, OPTION_REQUIRED | OPTION_HOOK, FIELD(promote), NULL, 0, 0,

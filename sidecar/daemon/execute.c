@@ -64,7 +64,9 @@ static void perform(struct node *n, const struct lease_command *c)
     case LEASE_COMMAND_DISARM: guardian_disarm(n); break;
     case LEASE_COMMAND_SAVE: save_record(n, c); break;
     case LEASE_COMMAND_NOTE: report_note(n, c); break;
-    case LEASE_COMMAND_PROBE: break; /* not sent while stall_timeout_ns is 0 */
+    case LEASE_COMMAND_PROBE:
+        client_probe(n->client, c->probe.id, c->probe.endpoints, c->probe.pulse ? &c->probe.nonce : NULL);
+        break;
     case LEASE_COMMAND_EXIT:
         report_exit(n);
         loop_exit(n->loop, 0);

@@ -306,6 +306,15 @@ static void on_quick_check(void *userdata)
     run_hook_command(n, &c);
 }
 
+void hooks_stepped(struct node *n)
+{
+    if (n->hooks.id == 0 || n->hooks.id != n->lease.hook_id ||
+        n->lease.hook_until_fast_ns <= n->hooks.until_fast_ns)
+        return;
+    hook_prolong(&n->hooks.run, n->lease.hook_until_fast_ns - n->hooks.until_fast_ns);
+    n->hooks.until_fast_ns = n->lease.hook_until_fast_ns;
+}
+
 void hooks_kill(struct node *n, uint32_t id)
 {
     if (n->hooks.id == 0 || n->hooks.id != id)

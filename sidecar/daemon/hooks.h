@@ -34,3 +34,6 @@ void hooks_kill(struct node *node, uint32_t id);
 
 /* The processes of the promote hook have ended. Records how, unless we stopped them. */
 void hooks_note_exit(const struct node *node);
+
+/* Follows the core when a write stall pauses the promote hook's budget (R15). */
+void hooks_stepped(struct node *n);

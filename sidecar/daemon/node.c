@@ -84,6 +84,7 @@ void node_feed(struct node *n, struct lease_event *event)
         step(n, &next);
     }
     n->stepping = false;
+    hooks_stepped(n);
     monitors_stepped(n);
     members_stepped(n);
     unit_watch_stepped(n);
@@ -169,13 +170,32 @@ static void judge_schema(struct node *n, const struct client_answer *a)
     node_feed(n, &e);
 }
 
+/* A probe's error says nothing about the lease connection. check explains why a node refuses. */
+static void on_probe(struct node *n, const struct client_answer *a)
+{
+    struct lease_event e = {.type = LEASE_EVENT_PROBE,
+                            .probe = {.id = a->id,
+                                      .endpoint = a->probe_endpoint,
+                                      .ok = a->probe.ok,
+                                      .instance = a->probe.instance,
+                                      .view = a->probe.view,
+                                      .size = a->probe.size}};
+
+    if (a->error)
+        log_debug("probe", "A node refuses pulses", NULL, "lease=%s endpoint=%s error=%u", n->config->name,
+                  a->endpoint, a->error);
+    node_feed(n, &e);
+}
+
 static void on_answer(const struct client_answer *a, void *userdata)
 {
     struct node *n = userdata;
     struct lease_event e = {0};
 
-    errors_answer(n, a);
-    judge_schema(n, a);
+    if (a->kind != CLIENT_PROBE) {
+        errors_answer(n, a);
+        judge_schema(n, a);
+    }
     if (a->kind == CLIENT_READ || a->kind == CLIENT_WRITE)
         http_view_answer(n, a);
     switch (a->kind) {
@@ -193,10 +213,12 @@ static void on_answer(const struct client_answer *a, void *userdata)
         e.type = LEASE_EVENT_WRITE;
         e.write.op = a->id;
         e.write.answer = a->answer;
+        e.write.denied = a->denied;
         counters_written(&n->counters, a->answer, hook_now_ns());
         node_feed(n, &e);
         requests_told(n, a);
         break;
+    case CLIENT_PROBE: on_probe(n, a); break;
     case CLIENT_MEMBERS: members_answered(n, a); break;
     case CLIENT_HISTORY: break;
     case CLIENT_CRASH_LOOP: crashes_answered(n, a); break;
@@ -259,6 +281,7 @@ static int start_client(struct node *n)
     const struct config *c = n->config;
     struct client_config k = {.incarnation = n->incarnation,
                               .hedge_ns = c->timing.poll_ns,
+                              .probe_idle_ns = 2 * c->timing.ttl_ns,
                               .silence_ns = lease_timing_endpoint_limit_ns(&c->timing)};
 
     strcpy(k.lease, c->name);

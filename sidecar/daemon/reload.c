@@ -152,7 +152,8 @@ static void apply(struct reload *r)
                                          .check_failures = (uint32_t)c->check_failures,
                                          .restart_window_ns = c->restart_window_ns,
                                          .start_timeout_ns = c->start_timeout_ns,
-                                         .stop_timeout_ns = c->stop_timeout_ns}};
+                                         .stop_timeout_ns = c->stop_timeout_ns,
+                                         .stall_timeout_ns = c->stall_timeout_ns}};
 
     node_feed(n, &e);
     members_heartbeat(n); /* for the ranking and the member list */

@@ -103,6 +103,8 @@ static void fill_lease_config(const struct config *c, struct lease_config *ret)
                                  .start_timeout_ns = c->start_timeout_ns,
                                  .has_health_url = c->health_url[0] != '\0',
                                  .stop_timeout_ns = c->stop_timeout_ns,
+                                 .stall_timeout_ns = c->stall_timeout_ns,
+                                 .endpoint_count = c->standalone ? 0 : (uint32_t)c->endpoint_count,
                                  .prechecked = true,
                                  .require_match = c->require_match};
     memcpy(ret->member, c->member, sizeof ret->member);

@@ -47,3 +47,9 @@ bool answer_disconnected(unsigned error);
 
 /* After this error the connection must not be used again. */
 bool answer_closes(unsigned error);
+
+/* The statement names a column that the schema lacks, or that the account may not use. */
+static inline bool answer_no_column(unsigned error)
+{
+    return error == 1054 || error == 1143;
+}

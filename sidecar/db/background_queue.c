@@ -149,6 +149,7 @@ static size_t decode_members(struct background_queue *background, const struct t
         if (rows_member_decode(table, i, &member)) { /* one bad row must not hide the others */
             if (strcmp(member.member.name, background->config->member) == 0)
                 decode_own(background, &member);
+            background->pulse_column = member.pulse_column;
             keep_place(background, count, &member);
             background->members[count++] = member.member;
         }
@@ -223,6 +224,8 @@ void background_queue_result(struct background_queue *background, struct worker_
     bool moves = answer_closes(result->error) && worker_error_blame(result->error) == WORKER_BLAME_ENDPOINT;
 
     route_note(background->route, endpoint, result);
+    if (answer_no_column(result->error))
+        background->pulse_column = false;
     if (result->answer == LEASE_ANSWER_UNKNOWN || moves || result->error == WORKER_ERROR_STALLED) {
         route_drop(background->route, CLIENT_BACKGROUND);
         background->route->connections[CLIENT_BACKGROUND].endpoint = route_next(background->route, endpoint);

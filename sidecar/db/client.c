@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "db/background_queue.h"
+#include "db/probe.h"
 #include "db/reach.h"
 #include "db/route.h"
 #include "db/statement.h"
@@ -36,6 +37,10 @@ struct client {
     struct row_op op;
     bool doubt; /* the outcome of the last lease statement is unknown */
     struct background_queue background;
+    struct probe probe;
+    bool mark_seen;   /* the row has had a mark, so writes must set or clear it */
+    uint64_t counter; /* of the row as last read */
+    bool watching;    /* that row is marked, and was the same in the read before */
 };
 
 static void kick(struct client *client)
@@ -100,6 +105,19 @@ static void answer_malformed(struct client_answer *answer)
     answer->text = "the row is malformed: edited by hand, or written by another program";
 }
 
+static void note_mark(struct client *client, const struct client_answer *answer)
+{
+    if (answer_no_column(answer->error))
+        client->mark_seen = false;
+    if (answer->answer != LEASE_ANSWER_ROW)
+        return;
+    client->mark_seen = client->mark_seen || answer->row.marked;
+    client->watching = answer->row.marked && answer->row.version.counter == client->counter;
+    client->counter = answer->row.version.counter;
+    if (answer->row.pulse != 0) /* an empty member table does not show its columns */
+        client->background.pulse_column = true;
+}
+
 static void op_answer(struct client *client, size_t endpoint, struct worker_result *result)
 {
     struct client_answer answer = {.kind = client->op.is_write ? CLIENT_WRITE : CLIENT_READ,
@@ -114,6 +132,8 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
         else if (!rows_lease_decode(result->table, 0, &answer.row))
             answer_malformed(&answer);
     }
+    answer.denied = worker_error_blame(result->error) == WORKER_BLAME_DATABASE;
+    note_mark(client, &answer);
     op_end(client);
     client->callback(&answer, client->userdata);
 }
@@ -190,10 +210,10 @@ static void on_spare_result(struct client *client, struct worker_result *result)
     }
 }
 
-/* No lease statement is running or in doubt. */
+/* No lease statement is running or in doubt, and another server would restart no watch (R15). */
 static bool quiet(const struct client *client)
 {
-    return !client->op.active && !client->doubt;
+    return !client->op.active && !client->doubt && !client->watching;
 }
 
 static void op_failed(struct client *client)
@@ -232,6 +252,7 @@ int client_dispatch(struct client *client)
     if (client->op.active && client->op.failed)
         op_failed(client);
     hedge_send_if_due(client);
+    probe_dispatch(&client->probe);
     background_queue_send(&client->background);
     return 0;
 }
@@ -241,6 +262,7 @@ int client_tick(struct client *client, uint64_t now_ns)
     route_tick(&client->route, now_ns, quiet(client), client->background.count > 0);
     reach_tick(&client->reach, &client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
     background_queue_tick(&client->background);
+    probe_tick(&client->probe);
     return 0;
 }
 
@@ -274,6 +296,7 @@ int client_new(const struct client_config *config, client_callback callback, voi
     }
     route_init(&client->route, &client->config, client->epoll_fd, asked);
     background_queue_init(&client->background, &client->route, callback, userdata);
+    client->probe = (struct probe){.route = &client->route, .callback = callback, .userdata = userdata};
     *ret_client = client;
     return 0;
 }
@@ -282,6 +305,7 @@ struct client *client_free(struct client *client)
 {
     if (!client)
         return NULL;
+    probe_deinit(&client->probe);
     route_deinit(&client->route);
     background_queue_deinit(&client->background);
     if (client->epoll_fd >= 0)
@@ -332,9 +356,17 @@ int client_write(struct client *client, uint32_t id, enum lease_write kind,
 {
     if (client->op.active)
         return -EBUSY;
+    client->mark_seen = client->mark_seen || wanted->marked;
+    unsigned flags =
+        (client->config.standalone ? 0 : STATEMENT_REPLICATED) | (client->mark_seen ? STATEMENT_UNMARK : 0);
     int r = statement_write(client->op.sql, sizeof(client->op.sql), client->config.lease, kind, expected,
-                            wanted, hold_reason, !client->config.standalone);
+                            wanted, hold_reason, flags);
     return r < 0 ? r : op_start(client, id, true, false, false);
+}
+
+int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce)
+{
+    return probe_send(&client->probe, id, endpoints, nonce);
 }
 
 const char *client_cancel(struct client *client, uint32_t id)
@@ -372,8 +404,11 @@ static int enqueue(struct client *client, enum client_kind kind, uint64_t reques
 int client_heartbeat(struct client *client, const struct client_heartbeat *heartbeat)
 {
     char sql[WORKER_SQL_MAX];
+    struct client_heartbeat beat = *heartbeat;
+
+    beat.reads_pulse = client->background.pulse_column;
     int r = statement_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
-                                &client->config.incarnation, heartbeat);
+                                &client->config.incarnation, &beat);
     return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, sql);
 }
 

@@ -4,6 +4,7 @@
  *
  * There is one connection for the lease row, a connected spare on the next endpoint, one connection for the
  * background queue (members, requests, events), and one to the controller's endpoint (reach.h).
+ * Surveys and rounds have their own connections (probe.h).
  *
  * Endpoints are in order of preference. After an endpoint error, an UNKNOWN or a cancel, the next lease
  * statement goes to another endpoint at once. Two endpoints are tried, including the spare's, and the first
@@ -30,9 +31,10 @@
 #include "core/lease.h"
 #include "db/access.h"
 #include "db/crash_loop.h"
+#include "db/pulse.h"
 #include "db/rows.h"
 
-#define CLIENT_ENDPOINTS_MAX 16
+#define CLIENT_ENDPOINTS_MAX LEASE_ENDPOINTS_MAX
 #define CLIENT_QUEUE_MAX     64
 #define CLIENT_REQUESTS_MAX  16
 #define CLIENT_TEXT_MAX      255
@@ -50,8 +52,9 @@ struct client_config {
     char user[ACCESS_USER_MAX + 1];
     char password_file[ACCESS_PATH_MAX]; /* read at each connect; empty: none */
     struct access_tls tls;
-    uint64_t silence_ns; /* per endpoint: connect and background timeout; fallback for lease statements */
-    uint64_t hedge_ns;   /* a plain read over TCP goes to the spare, too, after this time; 0: never */
+    uint64_t silence_ns;    /* per endpoint: connect and background timeout; fallback for lease statements */
+    uint64_t hedge_ns;      /* a plain read over TCP goes to the spare, too, after this time; 0: never */
+    uint64_t probe_idle_ns; /* an unused probe connection is closed after this time */
 };
 
 enum client_kind {
@@ -68,11 +71,12 @@ enum client_kind {
     CLIENT_FORGET,
     CLIENT_HISTORY,
     CLIENT_CRASH_LOOP,
+    CLIENT_PROBE,
 };
 
 struct client_answer {
     enum client_kind kind;
-    uint32_t id; /* of a read or write: the caller's; else 0 */
+    uint32_t id; /* of a read, write or probe: the caller's; else 0 */
     /*
      * read: ROW, NO_ROW, REFUSED. write: ROW, MISMATCH, REFUSED, UNKNOWN.
      * heartbeat: ROW, or MISMATCH if another incarnation has our name.
@@ -85,7 +89,10 @@ struct client_answer {
     const char *endpoint;
     uint64_t instance; /* 0: none answered */
     uint64_t instance_up_ns;
-    struct lease_row row;               /* of a read that answered ROW */
+    struct lease_row row; /* of a read that answered ROW */
+    struct pulse_answer probe;
+    uint32_t probe_endpoint;            /* index */
+    bool denied;                        /* of a write: refused for a reason that all nodes share */
     bool requests_known;                /* for a write: requests_open is valid */
     bool requests_open;                 /* there are unclaimed requests */
     uint64_t request;                   /* of a claim or finish: its id */
@@ -110,6 +117,7 @@ struct client_heartbeat {
     uint16_t http_port;
     bool take_over;      /* true: overwrite the row even if another incarnation wrote it (R10) */
     bool ended;          /* the last heartbeat: marks the sidecar as ended */
+    bool reads_pulse;    /* set by the client, if the schema has the column */
     const char *address; /* NULL in any text: "" */
     const char *role;
     const char *why_not;
@@ -196,6 +204,12 @@ int client_write(struct client *client, uint32_t id, enum lease_write kind,
  * are ignored. Returns the abandoned endpoint, or NULL.
  */
 const char *client_cancel(struct client *client, uint32_t id);
+
+/*
+ * Sends a round that pulses for @nonce, or with NULL a survey, to the @endpoints (one bit each). It replaces
+ * the last probe. Each endpoint gives at most one callback. 0 or -errno.
+ */
+int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
 /* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
 int client_heartbeat(struct client *client, const struct client_heartbeat *heartbeat);

@@ -22,18 +22,22 @@ size_t route_next(const struct route *route, size_t endpoint)
     return (endpoint + 1) % route->config->endpoint_count;
 }
 
-void route_drop(struct route *route, enum client_connection_role role)
+void route_close(struct route *route, struct route_connection *c)
 {
-    struct route_connection *c = &route->connections[role];
     if (c->worker) {
         epoll_ctl(route->epoll_fd, EPOLL_CTL_DEL, worker_fd(c->worker), NULL);
         c->worker = worker_abandon(c->worker);
     }
 }
 
-static int open_worker(struct route *route, enum client_connection_role role, size_t endpoint)
+void route_drop(struct route *route, enum client_connection_role role)
 {
-    struct route_connection *c = &route->connections[role];
+    route_close(route, &route->connections[role]);
+}
+
+static int open_connection(struct route *route, struct route_connection *c, enum client_connection_role role,
+                           size_t endpoint)
+{
     struct worker_config config = {.endpoint = route->config->endpoints[endpoint],
                                    .lease_rules = true,
                                    .bookkeeping = role == CLIENT_BACKGROUND,
@@ -41,7 +45,7 @@ static int open_worker(struct route *route, enum client_connection_role role, si
     struct epoll_event event = {.events = EPOLLIN};
     uint64_t limit_s = (route->config->silence_ns + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S;
 
-    route_drop(route, role);
+    route_close(route, c);
     c->endpoint = endpoint;
     c->since_ns = route->now_ns;
     strcpy(config.user, route->config->user);
@@ -63,6 +67,16 @@ static int open_worker(struct route *route, enum client_connection_role role, si
         c->worker = worker_abandon(c->worker);
     }
     return r;
+}
+
+static int open_worker(struct route *route, enum client_connection_role role, size_t endpoint)
+{
+    return open_connection(route, &route->connections[role], role, endpoint);
+}
+
+int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint)
+{
+    return open_connection(route, c, CLIENT_SPARE, endpoint); /* like the spare, it commits nothing */
 }
 
 int route_submit(struct route *route, enum client_connection_role role, uint32_t id, enum worker_kind kind,

@@ -51,6 +51,10 @@ size_t route_next(const struct route *route, size_t endpoint);
 /* Drops the connection. Its thread ends by itself, even if it is stuck now. */
 void route_drop(struct route *route, enum client_connection_role role);
 
+/* For the connections of probe.h, which never move. 0 or -errno. */
+int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint);
+void route_close(struct route *route, struct route_connection *c);
+
 /* Connects where that is needed. 0, -EBUSY (still connecting, or another answer is awaited), or -errno. */
 int route_submit(struct route *route, enum client_connection_role role, uint32_t id, enum worker_kind kind,
                  bool causal, const char *sql);

@@ -93,7 +93,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
     static const struct lease_nonce nobody = {};
     struct lease_row out = {};
 
-    if (!table || table->columns != 8 || !decode_version(table, row, 0, &out.version.epoch) ||
+    if (!table || table->columns != 10 || !decode_version(table, row, 0, &out.version.epoch) ||
         !decode_version(table, row, 1, &out.version.counter) ||
         !decode_nonce(table, row, 2, &out.version.nonce) ||
         !decode_u32(table, row, 3, UINT32_MAX, &out.ttl_ms) || out.ttl_ms == 0 ||
@@ -101,6 +101,11 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
         !decode_name(table, row, 5, true, out.holder) || !decode_name(table, row, 6, true, out.target) ||
         !decode_version(table, row, 7, &out.epoch_table))
         return false;
+    out.marked = table_cell(table, row, 8) != NULL;
+    if (out.marked && !decode_u32(table, row, 8, UINT32_MAX, &out.pulse_ttl_ms))
+        return false;
+    if (!table_u64(table, row, 9, &out.pulse))
+        out.pulse = 0;
     /* The nonce identifies the holder. A row with a nonce is held, even if it was edited to "free". */
     if (memcmp(&out.version.nonce, &nobody, sizeof(nobody)) != 0 && out.state == LEASE_ROW_FREE)
         out.state = LEASE_ROW_HELD;
@@ -113,7 +118,7 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     struct rows_member out = {};
     uint32_t port, http_port;
 
-    if (!table || table->columns != 15 || !decode_name(table, row, 0, false, out.member.name) ||
+    if (!table || table->columns != 16 || !decode_name(table, row, 0, false, out.member.name) ||
         !decode_nonce(table, row, 1, &out.member.incarnation) ||
         !table_u64(table, row, 2, &out.member.heartbeat) ||
         !table_u64(table, row, 3, &out.member.epoch_seen) ||
@@ -123,6 +128,8 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
         return false;
     table_sanitise(out.drift, sizeof(out.drift), table_text(table, row, 5));
     out.member.drifted = out.drift[0] != '\0';
+    out.pulse_column = table_cell(table, row, 15) != NULL;
+    out.member.reads_pulse = strcmp(table_text(table, row, 15), "1") == 0;
     out.port = (uint16_t)port;
     out.http_port = (uint16_t)http_port;
     table_sanitise(out.address, sizeof(out.address), table_text(table, row, 9));

@@ -199,6 +199,8 @@ int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file
     if (r == 0)
         r = sink_lease_row(&sink, plan);
     if (r == 0)
+        r = schema_pulse_make(&sink, plan);
+    if (r == 0)
         r = schema_accounts_run(&sink, plan);
     if (r == 0 && fprintf(file, "\n") < 0)
         r = -EIO;

@@ -96,6 +96,28 @@ static int log_less(struct schema_work *w)
                : r;
 }
 
+static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
+{
+    struct lease_row row;
+    struct blocking_error error;
+    bool found = !plan->lease;
+
+    return found ||
+           (blocking_lease(sink->db, false, plan->lease, &row, &found, &error) != BLOCKING_FAILED && found);
+}
+
+/* It comes before the lease row, so that the first leader has it. */
+static int make_pulse(struct schema_work *w)
+{
+    if (w->leave || schema_pulse_ready(w->sink, w->plan))
+        return 0;
+    int r = schema_pulse_make(w->sink, w->plan);
+
+    if (r == 0 && w->plan->mended && lease_ready(w->sink, w->plan) && schema_pulse_ready(w->sink, w->plan))
+        w->plan->mended(w->plan->context, "added the pulse table of this lease, and its privileges");
+    return r;
+}
+
 /* Runs under the lock. The version is written last, so the next init completes a partial schema. */
 static int make(struct schema_work *w)
 {
@@ -119,6 +141,8 @@ static int make(struct schema_work *w)
     if (r == 0)
         r = accept_cluster(w->sink);
     if (r == 0)
+        r = make_pulse(w);
+    if (r == 0)
         r = sink_lease_row(w->sink, w->plan);
     if (r == 0)
         r = schema_accounts_run(w->sink, w->plan);
@@ -127,21 +151,12 @@ static int make(struct schema_work *w)
     return r == 0 ? log_less(w) : r; /* last: a refusal replaces the connection */
 }
 
-static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
-{
-    struct lease_row row;
-    struct blocking_error error;
-    bool found = !plan->lease;
-
-    return found ||
-           (blocking_lease(sink->db, false, plan->lease, &row, &found, &error) != BLOCKING_FAILED && found);
-}
-
 static bool ready(const struct schema_work *w)
 {
     bool unguarded = w->survey.unguarded && w->survey.unguarded->rows > 0;
-    bool schema = w->version == SCHEMA_VERSION &&
-                  (w->leave || (!w->missing && !w->differing && !w->behind && !unguarded));
+    bool schema =
+        w->version == SCHEMA_VERSION && (w->leave || (!w->missing && !w->differing && !w->behind &&
+                                                      !unguarded && schema_pulse_ready(w->sink, w->plan)));
 
     return schema && !w->logs && cluster_is_accepted(w->sink->db) && lease_ready(w->sink, w->plan) &&
            schema_accounts_ready(w->sink, w->plan);

@@ -53,6 +53,7 @@ bool schema_part_read(const char *sql, struct schema_part *ret)
         {"SET SESSION ", "", SCHEMA_PART_SESSION},
         {"CREATE DATABASE IF NOT EXISTS ", "DATABASE ", SCHEMA_PART_DATABASE},
         {"CREATE TABLE IF NOT EXISTS galera_lease.", "TABLE ", SCHEMA_PART_TABLE},
+        {"ALTER TABLE galera_lease.", "COLUMNS ", SCHEMA_PART_COLUMNS},
         {"CREATE INDEX IF NOT EXISTS ", "INDEX ", SCHEMA_PART_INDEX},
         {"CREATE USER IF NOT EXISTS ", "USER ", SCHEMA_PART_ACCOUNT},
         {"CREATE ROLE IF NOT EXISTS ", "ROLE ", SCHEMA_PART_ACCOUNT},

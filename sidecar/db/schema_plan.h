@@ -41,6 +41,10 @@ void schema_nap(void);
 /* schema_proof.c: returns 0, SCHEMA_LOCAL or an error. Creates the lock table if it is missing. */
 int schema_prove(struct sink *sink, const struct schema_plan *plan);
 
+/* schema_pulse.c */
+bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_pulse_make(struct sink *sink, const struct schema_plan *plan);
+
 /* schema_accounts.c */
 bool schema_role_may_give(const struct sink *sink, const char *role);
 int schema_accounts_may_give(struct sink *sink, const struct schema_plan *plan);

@@ -19,16 +19,19 @@
     "sql_mode, security_type, sql_data_access, is_deterministic, param_list, returns, comment, body)) FROM " \
     "mysql.proc WHERE db = 'galera_lease'"
 
+#define NO_PULSE " AND table_name NOT LIKE 'pulse\\_%'" /* one for each lease */
+
 #define ACCOUNTS                                                                                             \
     " UNION ALL SELECT CONCAT(IF(Host = '', 'ROLE ', 'USER '), User, IF(Host = '', '', CONCAT('@', "         \
     "Host))), '' FROM mysql.global_priv WHERE User LIKE 'galera\\_lease\\_%' UNION ALL SELECT "              \
     "CONCAT('TABLE ', table_name), '' FROM information_schema.tables WHERE table_schema = 'galera_lease' "   \
-    "AND table_type = 'BASE TABLE' UNION ALL SELECT DISTINCT CONCAT('INDEX ', index_name), '' FROM "         \
+    "AND table_type = 'BASE TABLE'" NO_PULSE                                                                 \
+    " UNION ALL SELECT DISTINCT CONCAT('INDEX ', index_name), '' FROM "                                      \
     "information_schema.statistics WHERE table_schema = 'galera_lease'"
 
 #define COLUMNS                                                                                              \
     "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
-    "'galera_lease'"
+    "'galera_lease'" NO_PULSE
 
 /* If the owner account was dropped, it lost its privileges, and all writes to protected tables fail. */
 #define WRITERS "SELECT 1 FROM galera_lease.writer LIMIT 1" /* no writer: no protected table */
@@ -181,6 +184,7 @@ enum schema_need schema_survey_need(const struct schema_survey *s, const struct 
             if (schema_part_granted(sql, s->grants[i]))
                 return SCHEMA_THERE;
         return SCHEMA_MISSING;
+    case SCHEMA_PART_COLUMNS:
     case SCHEMA_PART_SESSION:
     case SCHEMA_PART_DATABASE:
     case SCHEMA_PART_ROWS: break;

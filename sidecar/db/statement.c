@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "db/client.h"
+#include "db/pulse.h"
 #include "db/replication.h"
 #include "util/utf8.h"
 
@@ -64,6 +65,10 @@ int statement_end(const struct statement *statement)
     return statement->error ? statement->error : (int)statement->length;
 }
 
+/*
+ * An older schema lacks some columns. A subquery then finds their names in the derived table "absent". So one
+ * text fits every revision, also when init runs while we are connected.
+ */
 int statement_read(char *buffer, size_t size, const char *lease)
 {
     struct statement s;
@@ -73,9 +78,12 @@ int statement_read(char *buffer, size_t size, const char *lease)
     statement_init(&s, buffer, size);
     statement_add(
         &s,
-        "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table "
-        "FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'",
-        lease);
+        "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, "
+        "(SELECT IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0)) FROM galera_lease.lease WHERE name = "
+        "'%s'), " PULSE_READ " FROM (SELECT epoch, counter, nonce, ttl_ms, state, holder, target, "
+                             "epoch_table FROM galera_lease.lease_and_epoch "
+        "WHERE name = '%s') l, (SELECT NULL AS mark, NULL AS pulse_ttl_ms) absent",
+        lease, lease, lease);
     return statement_end(&s);
 }
 
@@ -109,7 +117,7 @@ static bool successor_ok(enum lease_write kind, const struct lease_version *from
 
 int statement_write(char *buffer, size_t size, const char *lease, enum lease_write kind,
                     const struct lease_version *expected, const struct lease_row *wanted,
-                    const char *hold_reason, bool replicated)
+                    const char *hold_reason, unsigned flags)
 {
     struct statement s;
 
@@ -121,6 +129,12 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
     statement_nonce(&s, &wanted->version.nonce);
     statement_add(&s, ", holder = '%s', ttl_ms = %" PRIu32 ", state = '%s', target = '%s'", wanted->holder,
                   wanted->ttl_ms, rows_state_name(wanted->state), wanted->target);
+    if (wanted->marked) {
+        statement_add(&s, ", pulse_ttl_ms = NULLIF(%" PRIu32 ", 0), mark = ", wanted->pulse_ttl_ms);
+        statement_nonce(&s, &wanted->version.nonce);
+    } else if (flags & STATEMENT_UNMARK) {
+        statement_add(&s, ", pulse_ttl_ms = NULL, mark = NULL");
+    }
     /* These columns are only for display. */
     if (kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_RESUME)
         statement_add(&s, ", acquired_at = UTC_TIMESTAMP(3)");
@@ -139,7 +153,7 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
                   " WHERE name = '%s' AND epoch = %" PRIu64 " AND counter = %" PRIu64 " AND nonce = ", lease,
                   expected->epoch, expected->counter);
     statement_nonce(&s, &expected->nonce);
-    if (replicated && wanted->version.epoch != expected->epoch)
+    if ((flags & STATEMENT_REPLICATED) && wanted->version.epoch != expected->epoch)
         statement_add(&s, "%s", REPLICATION_ENGINE);
     return statement_end(&s);
 }
@@ -152,17 +166,20 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
     if (!rows_name_ok(lease))
         return -EINVAL;
     statement_init(&s, buffer, size);
-    statement_add(&s,
-                  "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
-                  "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
-                  "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
-                  "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at "
-                  "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
-                  "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
-                  "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
-                  "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
-                  "ORDER BY m.name",
-                  lease, limit);
+    statement_add(
+        &s,
+        "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
+        "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
+        "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
+        "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, "
+        "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "
+        "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent) "
+        "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
+        "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
+        "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
+        "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
+        "ORDER BY m.name",
+        lease, limit);
     return statement_end(&s);
 }
 
@@ -250,9 +267,9 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
                         const struct lease_nonce *incarnation, const struct client_heartbeat *h)
 {
     /* incarnation is last: assignments run left to right, and the others test its old value. */
-    static const char *const columns[] = {"heartbeat", "epoch_seen", "priority",   "port",    "http_port",
-                                          "role",      "why_not",    "address",    "version", "sidecar",
-                                          "digest",    "seen_at",    "incarnation"};
+    static const char *const columns[] = {"pulses_at", "heartbeat", "epoch_seen", "priority",   "port",
+                                          "http_port", "role",      "why_not",    "address",    "version",
+                                          "sidecar",   "digest",    "seen_at",    "incarnation"};
     static const struct lease_nonce nobody = {};
     struct statement s;
 
@@ -262,9 +279,10 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
     statement_add(
         &s,
         "INSERT INTO galera_lease.member (lease, name, heartbeat, epoch_seen, priority, port, http_port, "
-        "role, why_not, address, version, sidecar, digest, seen_at, incarnation) VALUES ('%s', '%s', %" PRIu64
-        ", %" PRIu64 ", %" PRIu32 ", %u, %u, ",
-        lease, member, h->heartbeat, h->epoch_seen, h->priority, h->port, h->http_port);
+        "role, why_not, address, version, sidecar, digest, seen_at, %sincarnation) VALUES ('%s', '%s', "
+        "%" PRIu64 ", %" PRIu64 ", %" PRIu32 ", %u, %u, ",
+        h->reads_pulse ? "pulses_at, " : "", lease, member, h->heartbeat, h->epoch_seen, h->priority, h->port,
+        h->http_port);
     const struct {
         const char *text;
         size_t max;
@@ -274,16 +292,16 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
         statement_quote(&s, texts[i].text, texts[i].max);
         statement_add(&s, ", ");
     }
-    statement_add(&s, "UTC_TIMESTAMP(3), ");
+    statement_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
     statement_nonce(&s, h->ended ? &nobody : incarnation);
     statement_add(&s, ") ON DUPLICATE KEY UPDATE ");
-    for (size_t i = 0; i < sizeof(columns) / sizeof(columns[0]); i++) {
+    for (size_t first = !h->reads_pulse, i = first; i < sizeof(columns) / sizeof(columns[0]); i++) {
         const char *c = columns[i];
         if (h->take_over) {
-            statement_add(&s, "%s%s = VALUES(%s)", i ? ", " : "", c, c);
+            statement_add(&s, "%s%s = VALUES(%s)", i > first ? ", " : "", c, c);
         } else {
             /* Another incarnation's row stays as it is: nothing changed = MISMATCH. */
-            statement_add(&s, "%s%s = IF(incarnation = ", i ? ", " : "", c);
+            statement_add(&s, "%s%s = IF(incarnation = ", i > first ? ", " : "", c);
             statement_nonce(&s, incarnation);
             statement_add(&s, ", VALUES(%s), %s)", c, c);
         }

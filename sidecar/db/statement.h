@@ -37,15 +37,19 @@ int statement_end(const struct statement *statement);
 /* The lease row, columns in the order of rows_lease_decode(). */
 int statement_read(char *buffer, size_t size, const char *lease);
 
+enum statement_flag {
+    STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */
+    STATEMENT_UNMARK = 2,     /* the row may have a mark (R15); an older schema has no such column */
+};
+
 /*
  * One conditional autocommit UPDATE (R2). Returns -EINVAL if @wanted may not follow @expected: the counter
  * must rise by one, the epoch must not fall (bump: must rise), and the nonce must fit @kind.
  * @hold_reason: the reason shown for a hold; NULL: keep the stored reason.
- * @replicated: change nothing if Galera would not replicate the write (replication.h).
  */
 int statement_write(char *buffer, size_t size, const char *lease, enum lease_write kind,
                     const struct lease_version *expected, const struct lease_row *wanted,
-                    const char *hold_reason, bool replicated);
+                    const char *hold_reason, unsigned flags);
 
 int statement_members(char *buffer, size_t size, const char *lease, unsigned limit);
 /* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */

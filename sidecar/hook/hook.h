@@ -136,6 +136,12 @@ static inline uint64_t hook_deadline_ns(const struct hook_run *run)
 {
     return run->step_deadline_ns;
 }
+
+static inline void hook_prolong(struct hook_run *run, uint64_t more_ns)
+{
+    run->deadline_ns += more_ns;
+    run->step_deadline_ns += more_ns;
+}
 static inline int hook_end_fd(const struct hook_run *run)
 {
     return child_end_fd(&run->child);

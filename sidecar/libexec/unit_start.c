@@ -12,6 +12,8 @@
 #include "util/fsio.h"
 #include "util/words.h"
 
+#define STALL_MAX_NS (UINT64_C(86400) * 1000000000) /* the largest stall_timeout */
+
 /* Why the member must not be started; NULL: it may. */
 static const char *obstacle(const struct unit_set *set, const struct unit_info *u)
 {
@@ -195,7 +197,8 @@ int unit_hook_promote(struct unit_hook *h)
 
     if (r == 0 && !may_start(h))
         return 1;
-    h->manager.deadline_ns = h->begun_ns + h->budget_ns;
+    /* The sidecar ends this hook. Only it knows for how long a write stall has paused the budget (R15). */
+    h->manager.deadline_ns = h->begun_ns + h->budget_ns + STALL_MAX_NS;
     if (r == 0)
         r = reset_members(h);
     if (r == 0)

@@ -125,18 +125,18 @@ static struct table make_table(struct table_cell *cells, const char *const *text
 
 static bool decode_lease(const char *const *good, size_t change, const char *with, struct lease_row *ret_row)
 {
-    const char *texts[8];
-    struct table_cell cells[8];
+    const char *texts[10];
+    struct table_cell cells[10];
     memcpy(texts, good, sizeof(texts));
-    if (change < 8)
+    if (change < 10)
         texts[change] = with;
-    struct table table = make_table(cells, texts, 8);
+    struct table table = make_table(cells, texts, 10);
     return rows_lease_decode(&table, 0, ret_row);
 }
 
 static void test_lease_row(void **state)
 {
-    static const char *const good[8] = {"4611686018427387903", "7", HEX, "20000", "held", "node1", "", "41"};
+    static const char *const good[10] = {"4611686018427387903", "7", HEX, "20000", "held", "node1", "", "41"};
     static const char long_name[] =
         "a123456789012345678901234567890123456789012345678901234567890123"; /* 64 */
     static const struct {
@@ -176,17 +176,22 @@ static void test_lease_row(void **state)
     assert_true(row.epoch_table == 41);
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         assert_false(decode_lease(good, bad[i].column, bad[i].text, &row));
+    assert_true(!row.marked && row.pulse == 0);
+    assert_true(decode_lease(good, 8, "0", &row) && row.marked);
+    assert_true(decode_lease(good, 8, "4000", &row) && row.pulse_ttl_ms == 4000);
+    assert_false(decode_lease(good, 8, "x", &row));
+    assert_true(decode_lease(good, 9, "17", &row) && row.pulse == 17);
     /* "free" under a living nonce is an edit by hand: still held */
     assert_true(decode_lease(good, 4, "free", &row));
     assert_int_equal(row.state, LEASE_ROW_HELD);
-    static const char *const freed[8] = {"1", "7", ZERO, "20000", "free", "", "", "1"};
+    static const char *const freed[10] = {"1", "7", ZERO, "20000", "free", "", "", "1"};
     assert_true(decode_lease(freed, 99, NULL, &row));
     assert_int_equal(row.state, LEASE_ROW_FREE);
 }
 
 static void test_member_and_request(void **state)
 {
-    const char *member[15] = {
+    const char *member[16] = {
         "n1",       HEX, "5",   "42",  "100", "x\x1b differs.", "9501", "0", "12", "10.0.0.1\x1b[2J",
         "follower", "",  "2.3", "0.1", ""};
     const char *request[8] = {"3", "step_down", "", "42", "root@x\n", "why", "0", "0"};
@@ -195,17 +200,17 @@ static void test_member_and_request(void **state)
     struct rows_request r;
     (void)state;
 
-    struct table table = make_table(cells, member, 15);
+    struct table table = make_table(cells, member, 16);
     assert_true(rows_member_decode(&table, 0, &m));
     assert_true(m.member.drifted && m.member.heartbeat == 5 && m.port == 9501);
     assert_string_equal(m.address, "10.0.0.1?[2J");
     assert_string_equal(m.drift, "x? differs.");
     member[5] = "";
-    table = make_table(cells, member, 15);
+    table = make_table(cells, member, 16);
     assert_true(rows_member_decode(&table, 0, &m));
     assert_false(m.member.drifted);
     member[6] = "65536";
-    table = make_table(cells, member, 15);
+    table = make_table(cells, member, 16);
     assert_false(rows_member_decode(&table, 0, &m));
 
     table = make_table(cells, request, 8);
@@ -274,8 +279,8 @@ static void test_writes(void **state)
 
     ours.nonce.bytes[0] = 0xab;
     wanted.version = ours;
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_ACQUIRE, &free_version, &wanted, NULL,
-                                false) > 0);
+    assert_true(
+        statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_ACQUIRE, &free_version, &wanted, NULL, 0) > 0);
     assert_string_equal(
         sql, "UPDATE galera_lease.lease SET epoch = 5, counter = 10, nonce = "
              "x'ab000000000000000000000000000000', holder = 'n1', ttl_ms = 20000, state = 'held', target = "
@@ -284,42 +289,41 @@ static void test_writes(void **state)
              "WHERE name = 'cmon' AND "
              "epoch = 4 AND counter = 9 AND nonce = x'00000000000000000000000000000000'");
     wanted.version.counter = 11;
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, false) >
-                0);
+    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) > 0);
     assert_null(strstr(sql, "acquired_at"));
     /* In a cluster (R3); only a raised epoch moves another row, which may replicate alone. */
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, true) > 0);
+    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL,
+                                STATEMENT_REPLICATED) > 0);
     assert_null(strstr(sql, "engine"));
     wanted.hold_ms = 600000;
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, "me: it's due",
-                                false) > 0);
+    assert_true(
+        statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, "me: it's due", 0) > 0);
     assert_non_null(
         strstr(sql, ", hold_until = UTC_TIMESTAMP(3) + INTERVAL 600000000 MICROSECOND, hold_reason = 'me: "
                     "it\\'s due' WHERE"));
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, false) >
-                0);
+    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) > 0);
     assert_null(strstr(sql, "hold_reason"));
     wanted.hold_ms = 0;
-    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, false),
+    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0),
                      -EINVAL);
-    assert_int_equal(
-        statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, false), -EINVAL);
+    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
+                     -EINVAL);
     wanted.version.epoch = 6;
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, true) > 0);
+    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL,
+                                STATEMENT_REPLICATED) > 0);
     assert_non_null(strstr(sql, " = 'InnoDB'"));
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, false) > 0);
-    assert_int_equal(
-        statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, false), -EINVAL);
+    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0) > 0);
+    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0),
+                     -EINVAL);
     wanted.version.epoch = 4; /* never back */
-    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, false),
+    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0),
                      -EINVAL);
     wanted.version = (struct lease_version){.epoch = 5, .counter = 11};
     wanted.state = LEASE_ROW_FREE;
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, false) >
-                0);
+    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0) > 0);
     wanted.version.counter = 12; /* +1 at every write */
-    assert_int_equal(
-        statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, false), -EINVAL);
+    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
+                     -EINVAL);
 }
 
 static void test_endpoints(void **state)

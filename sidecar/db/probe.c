@@ -1,0 +1,102 @@
+#include "db/probe.h"
+
+#include "db/pulse.h"
+
+static bool busy(const struct route_connection *c)
+{
+    return c->worker && worker_busy(c->worker);
+}
+
+static void answer(struct probe *probe, size_t endpoint, const struct worker_result *result)
+{
+    struct client_answer a = {.kind = CLIENT_PROBE,
+                              .id = result->id,
+                              .probe = pulse_decode(result->error ? NULL : result->table),
+                              .probe_endpoint = (uint32_t)endpoint};
+
+    route_answer_fill(probe->route, endpoint, result, &a);
+    probe->callback(&a, probe->userdata);
+}
+
+static void send_unsent(struct probe *probe)
+{
+    for (size_t i = 0; i < probe->route->config->endpoint_count; i++) {
+        struct route_connection *c = &probe->connections[i];
+
+        if (!(probe->unsent & 1u << i) || busy(c))
+            continue;
+        probe->unsent &= ~(1u << i);
+        if (!c->worker && route_open_probe(probe->route, c, i) < 0)
+            continue; /* the core's time-out ends the probe */
+        c->since_ns = probe->route->now_ns;
+        if (worker_submit(c->worker, probe->id, WORKER_READ, false, probe->sql) == 0)
+            probe->route->status.statements++;
+    }
+}
+
+int probe_send(struct probe *probe, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce)
+{
+    int r = pulse_statement(probe->sql, sizeof probe->sql, probe->route->config->lease, nonce);
+
+    probe->id = id;
+    probe->unsent = r < 0 ? 0 : endpoints;
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++)
+        if (!(endpoints & 1u << i))
+            route_close(probe->route, &probe->connections[i]);
+    send_unsent(probe);
+    return r < 0 ? r : 0;
+}
+
+/* The survey counts only the first endpoint that answers for a node. */
+static bool duplicate(const struct probe *probe, size_t endpoint, const struct worker_result *result)
+{
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
+        const struct worker *other = probe->connections[i].worker;
+
+        if (i != endpoint && other && worker_connected(other) && !worker_busy(other) &&
+            worker_facts(other)->instance == result->facts.instance)
+            return true;
+    }
+    return false;
+}
+
+void probe_dispatch(struct probe *probe)
+{
+    struct worker_result result;
+
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
+        struct route_connection *c = &probe->connections[i];
+        bool reused = c->worker && worker_connected(c->worker);
+
+        if (!c->worker || worker_take(c->worker, &result) == 0)
+            continue;
+        if (duplicate(probe, i, &result))
+            route_close(probe->route, c);
+        if (result.id == probe->id && reused && answer_disconnected(result.error))
+            probe->unsent |= 1u << i; /* the server may have closed an idle connection: try a new one */
+        else
+            answer(probe, i, &result);
+        worker_result_deinit(&result);
+    }
+    send_unsent(probe);
+}
+
+void probe_tick(struct probe *probe)
+{
+    const struct client_config *config = probe->route->config;
+
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
+        struct route_connection *c = &probe->connections[i];
+        uint64_t limit_ns = busy(c) ? config->silence_ns : config->probe_idle_ns;
+
+        if (probe->route->now_ns - c->since_ns > limit_ns + LEASE_NS_PER_S) /* since_ns is a tick early */
+            route_close(probe->route, c);
+    }
+    send_unsent(probe);
+}
+
+void probe_deinit(struct probe *probe)
+{
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++)
+        route_close(probe->route, &probe->connections[i]);
+}

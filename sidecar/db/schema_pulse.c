@@ -1,0 +1,52 @@
+/* Makes the pulse table of a lease (pulse.h). sql/ cannot: its name depends on the lease. */
+#include <string.h>
+
+#include "db/pulse.h"
+#include "db/schema_plan.h"
+#include "util/cleanup.h"
+
+/* The leader marks the row once it may insert. By then the other members must be able to read. */
+static const struct {
+    const char *before, *after;
+} steps[] = {
+    {"CREATE TABLE IF NOT EXISTS",
+     "(id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY) ENGINE = InnoDB STATS_PERSISTENT = 0 "
+     "COMMENT ''always empty; a leader raises its AUTO_INCREMENT while writes are stalled''"},
+    {"GRANT SELECT ON", "TO galera_lease_reader"},
+    {"GRANT INSERT ON", "TO galera_lease_sidecar"},
+};
+
+bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error;
+    char sql[1024];
+
+    if (!plan->lease || plan->standalone)
+        return true;
+    snprintf(sql, sizeof sql,
+             "SELECT " PULSE_READ
+             " IS NOT NULL AND COUNT(*) = 2 FROM mysql.tables_priv WHERE Db = 'galera_lease' AND "
+             "Table_name = " PULSE_TABLE
+             " AND Host = '' AND FIND_IN_SET(CASE User WHEN 'galera_lease_reader' THEN 'Select' "
+             "WHEN 'galera_lease_sidecar' THEN 'Insert' END, Table_priv)",
+             plan->lease, plan->lease);
+    return sink->db && blocking_query(sink->db, false, sql, &t, &error) == BLOCKING_OK &&
+           strcmp(table_text(t, 0, 0), "1") == 0;
+}
+
+int schema_pulse_make(struct sink *sink, const struct schema_plan *plan)
+{
+    char sql[512];
+    int r = 0;
+
+    if (schema_pulse_ready(sink, plan))
+        return 0;
+    for (size_t i = 0; r == 0 && i < sizeof steps / sizeof steps[0]; i++) {
+        snprintf(sql, sizeof sql, "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE ", ' %s')",
+                 steps[i].before, plan->lease, steps[i].after);
+        r = sink_statement(sink, "the pulse table", sql);
+    }
+    /* An administrator who may only add a lease gets one that works without pulses. check reports that. */
+    return r == SCHEMA_FAILED && schema_denied(sink->error) ? 0 : r;
+}

@@ -1,0 +1,78 @@
+"""The pulse table and the mark, on real servers (R15)."""
+import hashlib
+
+import pymysql
+import pytest
+
+from sidecars import wait_for
+
+pytestmark = pytest.mark.deep
+
+
+def table(group):
+    return "pulse_" + hashlib.md5(group.lease.encode()).hexdigest()
+
+
+def pulses(group):
+    sql = "SELECT auto_increment FROM information_schema.tables WHERE table_schema = %s AND table_name = %s"
+    return [node.query(sql, ("galera_lease", table(group)))[0][0] for node in group.lab.nodes]
+
+
+def marked(group):
+    sql = "SELECT mark IS NOT NULL FROM galera_lease.lease WHERE name = %s"
+    return group.lab.nodes[0].query(sql, (group.lease,))[0][0]
+
+
+def test_row_locks_cause_pulses_that_stay_local_and_never_go_back(three):
+    leader, nodes = three.leader(), three.lab.nodes
+    wait_for("the mark", lambda: marked(three), 10)
+    connections = [node.connect() for node in nodes]
+
+    def pulsed_under_lock():
+        for connection in connections:
+            try:
+                connection.cursor().execute("SELECT 1 FROM galera_lease.lease WHERE name = %s FOR UPDATE",
+                                            (three.lease,))
+            except pymysql.err.OperationalError as error:
+                assert error.args[0] in (1020, 1213)  # a renewal came in between
+        return min(pulses(three)) > 1
+
+    for connection in connections:
+        connection.autocommit(False)
+    try:
+        wait_for("a pulse on each node", pulsed_under_lock, 10)
+        wait_for("the stall", lambda: "event=stalled" in leader.log_text(), 10)
+    finally:
+        for connection in connections:
+            connection.close()
+    wait_for("its end", lambda: "event=stall-ended" in leader.log_text(), 10)
+    three.end()
+    before = pulses(three)
+    assert len(set(before)) == 3
+    for sql in ("FLUSH TABLES {}", "OPTIMIZE TABLE {}", "ALTER TABLE {} FORCE"):
+        nodes[0].query(sql.format(f"galera_lease.{table(three)}"))
+        assert all(n.causal(f"SELECT COUNT(*) FROM galera_lease.{table(three)}")[0][0] == 0 for n in nodes)
+        assert pulses(three) == before, sql
+
+
+@pytest.mark.parametrize("setting", ["read_only = 1", "check_constraint_checks = 0"])
+def test_node_that_refuses_pulses_unmarks_the_row(three, setting):
+    wait_for("the mark", lambda: marked(three), 10)
+    node = next(n for n in three.lab.nodes if n is not three.leader().node)
+    node.query(f"SET GLOBAL {setting}")
+    try:
+        wait_for("no mark", lambda: not marked(three), 10)
+    finally:
+        node.query(f"SET GLOBAL {setting.split()[0]} = DEFAULT")
+    wait_for("the mark again", lambda: marked(three), 10)
+    assert len(three.observer.spans()) == 1
+
+
+@pytest.mark.parametrize("damage", ["DROP TABLE {}", "REVOKE INSERT ON {} FROM galera_lease_sidecar"])
+def test_init_repairs_the_pulse_table(three, damage):
+    wait_for("the mark", lambda: marked(three), 10)
+    three.lab.nodes[0].query(damage.format(f"galera_lease.{table(three)}"))
+    wait_for("no mark", lambda: not marked(three), 10)
+    three.init()
+    wait_for("the mark again", lambda: marked(three), 10)
+    assert len(three.observer.spans()) == 1
