@@ -3,7 +3,7 @@ import re
 
 ROLES = {"promoting": "promoting", "leader": "leading", "demoting": "demoting", "fenced": "fenced"}
 NOTES = ("acquired", "released", "stopped", "lost", "rogue", "regression", "no-row", "unstopped", "double", "hold", "unhold", "fenced", "starting",
-         "started", "start-timeout", "crashed", "not-adopted")
+         "started", "start-timeout", "crashed", "not-adopted", "stalled", "stall-ended", "stall-timeout")
 LINE = re.compile(r"^ts=(\S+) level=\w+ event=(\S+) (.*)$")
 
 
