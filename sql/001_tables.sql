@@ -48,6 +48,15 @@ CREATE TABLE IF NOT EXISTS galera_lease.guard (
         ON DELETE RESTRICT ON UPDATE RESTRICT
 ) ENGINE = InnoDB;
 
+-- Shows a large statement on a protected table that its transaction has a guard: see guard_writer. Each row
+-- belongs to one connection, so writers do not conflict. A committed row means nothing.
+CREATE TABLE IF NOT EXISTS galera_lease.guard_receipt (
+    day   INT UNSIGNED NOT NULL COMMENT 'since 1970: only for prune_receipts',
+    id    BINARY(16) NOT NULL COMMENT 'random, one for each connection',
+    stamp VARBINARY(160) NOT NULL,
+    PRIMARY KEY (day, id)
+) ENGINE = InnoDB;
+
 -- Which accounts may write to protected tables. The epoch of an account is the last one that its member won: the trigger
 -- on lease sets it, so the account of a stale leader keeps the epoch that is over. Never the current epoch of the lease.
 CREATE TABLE IF NOT EXISTS galera_lease.writer (

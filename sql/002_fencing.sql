@@ -68,13 +68,46 @@ BEGIN
     END;
 END$$
 
--- The guard of a writer that does not know its epoch: called by the triggers of protected tables. The epoch is that of
--- the account (table writer), and a connection stays with the epoch of its first guarded write, so that what a dead
--- process left in the server cannot go on under the epoch of its successor on the same host.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.guard_writer(IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
+-- Records that this transaction has a guard.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.write_receipt(
+        IN lease_name VARBINARY(63))
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
-    COMMENT 'for the triggers of protected tables'
+    COMMENT 'for guard_account'
+BEGIN
+    -- ON DUPLICATE KEY UPDATE would change how InnoDB locks duplicates for the controller's statement.
+    DECLARE CONTINUE HANDLER FOR 1062
+        UPDATE galera_lease.guard_receipt SET stamp = @galera_lease_stamp
+        WHERE day = @galera_lease_day AND id = @galera_lease_id;
+
+    SET @galera_lease_day = UNIX_TIMESTAMP(SYSDATE()) DIV 86400,
+        @galera_lease_id = COALESCE(@galera_lease_id, RANDOM_BYTES(16)),
+        @galera_lease_stamp = CONCAT_WS(' ', lease_name, NOW(6), WSREP_LAST_SEEN_GTID());
+    INSERT INTO galera_lease.guard_receipt (day, id, stamp)
+        VALUES (@galera_lease_day, @galera_lease_id, @galera_lease_stamp);
+END$$
+
+-- The leader calls it when it prunes the history. A DELETE of a range of days would also lock the first
+-- row after that range, and a writer may be using that row.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.prune_receipts()
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for sidecars: deletes some receipts from before yesterday'
+BEGIN
+    FOR oldest IN (SELECT day FROM galera_lease.guard_receipt
+                   WHERE day < UNIX_TIMESTAMP() DIV 86400 - 1 ORDER BY day LIMIT 1) DO
+        DELETE FROM galera_lease.guard_receipt WHERE day = oldest.day ORDER BY id LIMIT 1000;
+    END FOR;
+END$$
+
+-- The guard of a writer that does not know its epoch. The epoch is that of
+-- the account (table writer), and a connection stays with the epoch of its first guarded write, so that what a dead
+-- process left in the server cannot go on under the epoch of its successor on the same host.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.guard_account(
+        IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for guard_writer'
 BEGIN
     DECLARE writer_account VARCHAR(128) DEFAULT LEFT(USER(), CHAR_LENGTH(USER()) - CHAR_LENGTH(SUBSTRING_INDEX(USER(), '@', -1)) - 1);
     DECLARE writer_member VARCHAR(63) DEFAULT NULL;
@@ -97,6 +130,36 @@ BEGIN
     IF writer_member <> '' THEN
         CALL galera_lease.guard_row(lease_name, writer_epoch);
         SET @galera_lease_writer = mark;
+        SET @galera_lease_guards = IF(@galera_lease_statement = @@timestamp, @galera_lease_guards + 1, 1),
+            @galera_lease_statement = @@timestamp;
+        -- Small statements leave no receipt. On a very busy node receipts expire unused, so only every fourth
+        -- guard gets one. A commit with gtid_seq_no does not raise WSREP_LAST_SEEN_GTID().
+        IF @galera_lease_guards >= 32 AND @galera_lease_guards % 4 = 0 AND @@gtid_seq_no = 0 THEN
+            CALL galera_lease.write_receipt(lease_name);
+        END IF;
+    END IF;
+END$$
+
+-- The triggers of protected tables call it for each row. It skips the guard only if this connection's receipt
+-- has the current stamp. That proves that this transaction has a guard:
+-- - The receipt is written after the guard, so a rollback that undoes the guard also undoes the receipt.
+-- - A commit changes the stamp, because it raises WSREP_LAST_SEEN_GTID(). WSREP_LAST_WRITTEN_GTID() would not
+--   do: it stays the same if Galera replays the commit.
+-- The variable and NOW(6) prove nothing. They avoid most reads of a missing row, which can lock a gap.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.guard_writer(
+        IN lease_name VARBINARY(63))
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for the triggers of protected tables'
+BEGIN
+    DECLARE receipts INT DEFAULT 0;
+
+    IF @galera_lease_stamp = CONCAT_WS(' ', lease_name, NOW(6), WSREP_LAST_SEEN_GTID()) THEN
+        SELECT COUNT(*) INTO receipts FROM galera_lease.guard_receipt
+        WHERE day = @galera_lease_day AND id = @galera_lease_id AND stamp = @galera_lease_stamp;
+    END IF;
+    IF receipts = 0 THEN
+        CALL galera_lease.guard_account(lease_name);
     END IF;
 END$$
 

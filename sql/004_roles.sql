@@ -41,6 +41,7 @@ GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, 
 GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;
+GRANT EXECUTE ON PROCEDURE galera_lease.prune_receipts TO galera_lease_sidecar;
 
 -- For the account of a controller that guards its transactions. A writer to protected tables needs no role.
 GRANT EXECUTE ON PROCEDURE galera_lease.guard TO galera_lease_controller;

@@ -258,7 +258,8 @@ request.
 |  galera_lease_controller
 :  call *guard*; look at nothing
 
-No role has privileges on the tables _epoch_ and _guard_, or may write to _writer_. Triggers and procedures access them
+No role has privileges on the tables _epoch_, _guard_ and _guard_receipt_, or may write to _writer_.
+Triggers and procedures access them
 as *galera_lease_owner@localhost*. That account is locked against logins.
 
 By default, Galera also replicates the text of each statement, for readers of the binary log. That text would be more than half of what sidecars
@@ -396,8 +397,14 @@ A user who has the accounts' passwords, or may write to _writer_, can bypass the
 slave_run_triggers_for_rbr must stay NO on every node: one with another value leaves the cluster at the first write to a protected
 table. *protect_table* looks at its own node only. Statement-based replication from elsewhere into a protected table is refused.
 
-*guard* costs a transaction about 0.25 ms and 670 replicated bytes. A protected table costs for each row (0.04 ms and 170 bytes in a large
-statement, 0.2 ms in a small transaction): protect the tables in which work is claimed, not those of statistics.
+*guard* costs a transaction about 0.25 ms and 670 replicated bytes. A protected table guards each of the first
+32 rows of a statement, at 160 bytes a row. Later rows only read a receipt in _guard_receipt_, and replicate
+nothing more. Each other commit during the statement costs up to four more guards. A large statement still
+takes about 15 times as long on its own node: protect the tables in which work is claimed, not those of
+statistics.
+
+A connection with large statements leaves one receipt a day. The leader deletes it after two days. The
+triggers use the session variables *@galera_lease_*\*: do not set them.
 
 # SEE ALSO
 

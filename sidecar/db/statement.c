@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -354,10 +355,13 @@ int statement_forget(char *buffer, size_t size, const char *lease, uint32_t days
     if (!rows_name_ok(lease))
         return -EINVAL;
     statement_init(&s, buffer, size);
+    /* An earlier schema has no prune_receipts. The server adds up the rows of both parts. */
+    statement_add(&s, "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d, %d BEGIN END; ",
+                  ER_SP_DOES_NOT_EXIST, ER_PROCACCESS_DENIED_ERROR);
     statement_add(
         &s,
         "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
-        "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100",
+        "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); END",
         lease, (unsigned)days);
     return statement_end(&s);
 }

@@ -28,6 +28,29 @@ def measure(connection, statements, runs):
     return times, (replicated() - before) / runs
 
 
+def bulk(lab, connection):
+    """One large statement. A trigger that calls an empty procedure shows what any guard must cost."""
+    for sql in ("TABLE app.empty_call LIKE app.plain",
+                "PROCEDURE app.nothing(lease VARBINARY(63)) BEGIN END",
+                "TRIGGER app.nothing BEFORE INSERT ON app.empty_call FOR EACH ROW CALL app.nothing('x')"):
+        lab.nodes[0].query(f"CREATE OR REPLACE {sql}")
+    times, sizes = {"plain": [], "empty_call": [], "protected": []}, {}
+    for _ in range(TURNS):
+        for table in times:
+            for node in lab.nodes:
+                node.causal("SELECT 1 FROM app.plain LIMIT 1")  # the appliers share our CPUs
+            insert = f"INSERT INTO app.{table} (v) SELECT seq FROM app.seq_1_to_{BULK}"
+            took, sizes[table] = measure(connection, [insert], 1)
+            times[table] += took
+    title = f"{BULK} rows in one statement"
+    for table in times:
+        row(f"{title}, {table}", times[table], "ms", "")
+        row(f"{title}, {table}: replicated", [sizes[table] / BULK], "bytes a row", "")
+    slower = statistics.median(times["protected"]) / statistics.median(times["plain"])
+    row(f"{title}, protected / plain: time", [slower], "times", "<= 5 times")
+    row(f"{title}, protected / plain: bytes", [sizes["protected"] / sizes["plain"]], "times", "<= 1.2 times")
+
+
 @pytest.mark.alone
 def test_guard(group, lab):
     group.add(1)
@@ -58,9 +81,5 @@ def test_guard(group, lab):
         if name != "no guard":
             row(f"a transaction, {name}: more than without", [statistics.median(times[name]) - plain], "ms", "<= 0.5 ms")
             row(f"a transaction, {name}: more replicated", [statistics.median(sizes[name]) - plain_size], "bytes", "<= 700 bytes")
-    for table in ("plain", "protected"):
-        measure(connection, [f"DELETE FROM app.{table}"], 1)
-        times, size = measure(connection, [f"INSERT INTO app.{table} (v) SELECT seq FROM app.seq_1_to_{BULK}"], 1)
-        row(f"{BULK} rows in one statement, {table}", times, "ms", "")
-        row(f"{BULK} rows in one statement, {table}: replicated", [size / BULK], "bytes a row", "")
+    bulk(lab, connection)
     node.query("CALL galera_lease.unprotect_table('app', 'protected')")

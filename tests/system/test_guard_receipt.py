@@ -1,0 +1,170 @@
+"""A large statement on a protected table skips most guards. Its receipt must never outlive the guard."""
+import pytest
+import test_guard
+from sidecars import wait_for
+from test_guard import DEADLOCK, NO_PARENT, SIGNAL, Session, applier_held, still_running
+
+lease, protected = test_guard.lease, test_guard.protected
+
+DUPLICATE = 1062
+FREEZE = "SET timestamp = 1700000000.5"  # all statements now look like one
+LEVELS = ("REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED", "SERIALIZABLE")
+RECEIPT = "SELECT @galera_lease_stamp IS NOT NULL"
+
+
+def bulk(first=1, rows=100, verb="INSERT"):
+    return f"{verb} INTO app.job SELECT seq, 0 FROM app.seq_{first}_to_{first + rows - 1}"
+
+
+FAILING = "INSERT INTO app.job SELECT seq % 100, 0 FROM app.seq_1_to_101"
+# Statements that write a receipt and then lose their guard, and the result of the last one.
+ENDINGS = {
+    "commit": (["BEGIN", bulk(), "COMMIT"], ()),
+    "rollback": (["BEGIN", bulk(), "ROLLBACK"], ()),
+    "autocommit": ([bulk()], ()),
+    "chain": (["BEGIN", bulk(), "COMMIT AND CHAIN"], ()),
+    "implicit commit": (["BEGIN", bulk(), "BEGIN"], ()),
+    "savepoint": (["BEGIN", "SAVEPOINT s", bulk(), "ROLLBACK TO s"], ()),
+    "failed autocommit": ([FAILING], DUPLICATE),
+    "failed statement": (["BEGIN", FAILING], DUPLICATE),
+    "handler": ([f"BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1062 DO 0; {FAILING}; END"], ()),
+    "all ignored": ([bulk(), bulk(verb="INSERT IGNORE")], ()),
+}
+
+
+def status(session, name):
+    return int(session(f"SHOW STATUS LIKE '{name}'")[0][1])
+
+
+def writer(lab, *settings, node=2):
+    session = Session(lab.nodes[node - 1], "cmon_m2")
+    assert session(*settings or ["DO 0"]) == ()
+    return session
+
+
+def assert_fenced(lease, stale, statement="INSERT IGNORE INTO app.job VALUES (1000, 0)"):
+    """The session's node commits nothing before the stale write, so only the session changes its stamp."""
+    with applier_held(lease.lab, 2):
+        lease.take(1, "m1")
+        write = stale.later(statement, "COMMIT")
+        still_running(write)
+    write.join()
+    assert write.result in (DEADLOCK, NO_PARENT)
+    assert lease.rows("app.job WHERE id >= 1000") == ()
+
+
+def test_large_statements_replicate_few_guards(protected, lab):
+    assert protected.root[0]("CREATE OR REPLACE TABLE app.plain LIKE app.job") == ()
+    protected.settle()
+    session = writer(lab)
+
+    def replicated(sql):
+        before = status(session, "wsrep_replicated_bytes")
+        assert session(sql) == ()
+        return status(session, "wsrep_replicated_bytes") - before
+    assert session(bulk(rows=31), "DELETE FROM app.job", RECEIPT) == ((0,),)
+    for sql in (bulk(rows=5000), "UPDATE app.job SET v = 1", "DELETE FROM app.job"):
+        assert replicated(sql) <= 1.2 * replicated(sql.replace("app.job", "app.plain")), sql
+
+
+@pytest.mark.parametrize("level", [LEVELS[0], *(pytest.param(x, marks=pytest.mark.deep) for x in LEVELS[1:])])
+def test_receipt_ends_with_its_guard(protected, lab, level):
+    for name, (statements, result) in ENDINGS.items():
+        print(name)
+        stale = writer(lab, FREEZE, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
+        assert stale(*statements) == result and stale(RECEIPT) == ((1,),)
+        assert_fenced(protected, stale)
+        stale.connection.close()
+        protected.take(1, "m2")
+        assert protected.root[0]("TRUNCATE app.job") == ()
+        protected.settle()
+
+
+@pytest.mark.deep
+def test_receipt_ends_with_a_replayed_commit(protected, lab):
+    """An applier needs a row that the committing transaction has only locked. Galera then replays it."""
+    assert protected.root[0](protected.work(1, "locked")) == ()
+    protected.settle()
+    stale = writer(lab, FREEZE)
+    replays = status(stale, "wsrep_local_replays")
+    with applier_held(lab, 2):
+        assert protected.root[0](f"DELETE FROM app.work WHERE lease = '{protected.name}'") == ()
+        assert stale("BEGIN", "SELECT COUNT(*) FROM app.work FOR UPDATE", bulk()) == ()
+        commit = stale.later("COMMIT")
+        still_running(commit)
+    commit.join()
+    assert commit.result == () and status(stale, "wsrep_local_replays") == replays + 1
+    assert_fenced(protected, stale)
+
+
+@pytest.mark.deep
+def test_commit_with_its_own_gtid_leaves_no_receipt(protected, lab):
+    assert protected.root[1](f"CALL galera_lease.allow_writer('root', '{protected.name}', 'm2')") == ()
+    protected.settle()
+    stale = Session(lab.nodes[1])
+    assert stale(FREEZE, "SET gtid_seq_no = 1000000", bulk()) == ()
+    assert_fenced(protected, stale)
+
+
+@pytest.mark.deep
+def test_retried_statement_is_guarded_again(protected, lab):
+    """The takeover aborts the statement. The server runs it again, with the same time and variables."""
+    stale = writer(lab, "SET wsrep_retry_autocommit = 4")
+    assert_fenced(protected, stale, bulk(1000))
+    assert stale(RECEIPT) == ((1,),)
+
+
+@pytest.mark.deep
+def test_receipt_is_for_one_lease(protected, lab):
+    root, other = protected.root[1], f"other.{lab.tag}"
+    assert root(f"INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('{other}', 1000)",
+                f"CALL galera_lease.allow_writer('cmon_m2', '{other}', 'm2')",
+                "CREATE OR REPLACE TABLE app.other LIKE app.job",
+                f"CALL galera_lease.protect_table('app', 'other', '{other}')") == ()
+    session = writer(lab, FREEZE, "BEGIN", bulk())
+    result = session("INSERT INTO app.other VALUES (1, 1)")
+    session("ROLLBACK")
+    assert root("CALL galera_lease.unprotect_table('app', 'other')",
+                f"DELETE FROM galera_lease.lease WHERE name = '{other}'") == ()
+    assert result == SIGNAL
+
+
+@pytest.mark.deep
+def test_reused_connection_stays_with_its_epoch(protected, lab):
+    session = writer(lab, FREEZE, bulk())
+    protected.take(2, "m2")  # a committed receipt does not block it
+    assert session(bulk(1000)) == SIGNAL
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("snapshot", [0, 1])
+def test_receipts_do_not_conflict(protected, lab, snapshot):
+    """Four transactions are open at once on two nodes, while old receipts are pruned. None of them waits."""
+    settings = f"SET innodb_snapshot_isolation = {snapshot}, innodb_lock_wait_timeout = 1"
+    root, first = protected.root[0], 1
+    assert root(settings, "TRUNCATE galera_lease.guard_receipt") == ()
+    protected.settle()
+    for level in LEVELS:
+        sessions = [writer(lab, settings, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", node=node)
+                    for node in (1, 1, 1, 2)]
+        for verb, end in (("INSERT", "ROLLBACK"), ("REPLACE", "COMMIT"), ("INSERT IGNORE", "COMMIT")):
+            for session in sessions:
+                assert session("BEGIN", bulk(first, verb=verb), bulk(first + 100, verb=verb)) == ()
+                first += 200
+            assert root("INSERT INTO galera_lease.guard_receipt VALUES (1, '', '')",
+                        "CALL galera_lease.prune_receipts()") == ()
+            assert [session(end) for session in sessions] == [()] * 4
+            protected.settle()
+    assert len(protected.rows("app.job")) == len(LEVELS) * 2 * 4 * 200
+
+
+@pytest.mark.deep
+def test_leader_prunes_old_receipts(group, lab):
+    group.add(1)
+    group.init()
+    node = lab.nodes[0]
+    node.query("INSERT INTO galera_lease.guard_receipt SELECT UNIX_TIMESTAMP() DIV 86400 - seq % 3 * 2, "
+               "RANDOM_BYTES(16), seq % 3 * 2 FROM galera_lease.seq_1_to_3300")
+    group.start()
+    ages = "SELECT stamp, COUNT(*) FROM galera_lease.guard_receipt WHERE LENGTH(stamp) = 1 GROUP BY 1"
+    wait_for("only today's receipts", lambda: node.query(ages) == ((b"0", 1100),), 30)
