@@ -501,7 +501,7 @@ neither stopped nor reported as *rogue*. If that can happen, write check, demote
 	control; at most 24h. After that the lease runs out. The leader must reach every node through
 	*endpoints*. *galera-lease check* says whether it can.
 
-	During a stall, and for one *ttl* after it, *promote_budget* and *start_timeout* pause, and unhealthy
+	During a stall, and up to one *ttl* after it, *promote_budget* and *start_timeout* pause, and unhealthy
 	results do not count. A unit's own TimeoutStartSec= does not pause.
 
 	0 turns this off. Set 0 on all hosts and reload before a downgrade.

@@ -255,7 +255,7 @@ static void absorb_health(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER || e->health.epoch != l->own.epoch)
         return;
-    l->health_failures = e->health.healthy ? 0 : l->health_failures + 1;
+    l->health_failures = e->health.healthy ? 0 : l->health_failures + !stall_excuses(l);
     l->health_good = l->starting && e->health.healthy;
 }
 

@@ -150,7 +150,7 @@ static bool take_check(struct lease *l, struct lease_commands *out)
         return true;
     bool good = l->hook_result == LEASE_HOOK_DONE;
 
-    l->check_failures = good ? 0 : l->check_failures + 1;
+    l->check_failures = good ? 0 : l->check_failures + !stall_excuses(l);
     l->check_good = l->starting && good;
     if (good && l->health_failures == 0 && !l->starting &&
         sub_ns(l->now.fast_ns, l->role_since_fast_ns) >= l->config.restart_window_ns) {
@@ -165,8 +165,10 @@ static bool has_failed(struct lease *l, struct lease_commands *out)
     if (l->controller_dead || take_check(l, out))
         return true;
     watch_start(l, out);
-    if (stall_excuses(l))
-        l->check_failures = l->health_failures = 0;
+    if (stall_excuses(l) && answers_badly(l)) { /* the stall may have caused the last failure (R15) */
+        l->check_failures = (uint32_t)min_u64(l->check_failures, l->config.check_failures - 1);
+        l->health_failures = (uint32_t)min_u64(l->health_failures, l->config.check_failures - 1);
+    }
     if (!answers_badly(l) || excused(l) || stall_suspected(l))
         return false;
     if (l->starting && !l->starting_ended) {
@@ -207,7 +209,7 @@ void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reaso
     l->starting_noted = l->starting_ended = l->check_good = l->health_good = false;
     l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
     l->controller_dead = false;
-    l->stall.start_pause_ns = sub_ns(l->stall.deadline_ns, l->now.fast_ns);
+    l->stall.start_pause_ns = sub_ns(l->stall.grace_fast_ns, l->now.fast_ns);
     become(l, out, LEASE_LEADER, reason);
 }
 

@@ -93,6 +93,7 @@ struct lease_stall {
     uint64_t confirmed_fast_ns; /* when the last confirmed write was sent */
     uint64_t next_fast_ns;      /* no round before */
     uint64_t deadline_ns;       /* fast; what the last good round gave */
+    uint64_t grace_fast_ns;     /* until then the controller may wait for the database */
     uint64_t since_fast_ns;     /* 0: no stall is reported */
     uint64_t start_pause_ns;    /* added to start_timeout */
     bool timeout_noted;

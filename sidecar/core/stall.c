@@ -27,11 +27,14 @@ uint64_t round_fast_ns(const struct lease *l)
     return may_pulse(l) ? max_u64(overdue_fast_ns(l), l->stall.next_fast_ns) : LEASE_NEVER;
 }
 
-/* The controller may wait for the database, too. So its budgets pause for the time that rounds cover. */
-static void pause_budgets(struct lease *l, uint64_t until_ns)
+/* The controller may wait for the database, too. To catch up, it gets the stall's length, at most a ttl. */
+static void pause_budgets(struct lease *l)
 {
-    uint64_t pause_ns = sub_ns(until_ns, max_u64(l->stall.deadline_ns, l->now.fast_ns));
+    uint64_t length_ns = l->now.fast_ns - l->stall.confirmed_fast_ns;
+    uint64_t until_ns = min_u64(add_ns(l->now.fast_ns, length_ns), l->stall.deadline_ns);
+    uint64_t pause_ns = sub_ns(until_ns, max_u64(l->stall.grace_fast_ns, l->now.fast_ns));
 
+    l->stall.grace_fast_ns = max_u64(l->stall.grace_fast_ns, until_ns);
     if (l->role == LEASE_PROMOTING)
         l->hook_until_fast_ns = add_ns(l->hook_until_fast_ns, pause_ns);
     if (l->role == LEASE_LEADER && l->starting)
@@ -44,8 +47,8 @@ static void round_good(struct lease *l, struct lease_commands *out)
     uint64_t ttl_ns = l->config.timing.ttl_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS;
     uint64_t until_ns = add_ns(l->probe.sent_fast_ns, lease_timing_valid_ns(ttl_ns));
 
-    pause_budgets(l, until_ns);
     l->stall.deadline_ns = until_ns;
+    pause_budgets(l);
     if (until_ns > l->deadline_ns) {
         l->deadline_ns = until_ns;
         publish_deadline(l, out, false);
@@ -95,10 +98,10 @@ void drive_probes(struct lease *l, struct lease_commands *out)
     }
 }
 
-/* Failed health answers do not count. This lasts a ttl beyond the stall, for the controller to catch up. */
+/* Failed health answers do not count. Earlier ones are kept, or short stalls could hide a hang. */
 bool stall_excuses(const struct lease *l)
 {
-    return l->now.fast_ns < l->stall.deadline_ns;
+    return l->now.fast_ns < l->stall.grace_fast_ns;
 }
 
 /* A renewal hangs, and the first round will soon tell why. A verdict on the controller waits for that. */

@@ -39,7 +39,7 @@ struct background_queue {
     char drift[ROWS_TEXT_MAX + 1]; /* of our own row, if it was there */
     bool drift_known;
     bool stranger;
-    bool pulse_column; /* the schema has member.pulses_at, as far as reads have shown */
+    bool pulse_column; /* see rows_member; as last read */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "db/background_queue.h"
+#include "db/mark.h"
 #include "db/probe.h"
 #include "db/reach.h"
 #include "db/route.h"
@@ -38,9 +39,7 @@ struct client {
     bool doubt; /* the outcome of the last lease statement is unknown */
     struct background_queue background;
     struct probe probe;
-    bool mark_seen;   /* the row has had a mark, so writes must set or clear it */
-    uint64_t counter; /* of the row as last read */
-    bool watching;    /* that row is marked, and was the same in the read before */
+    struct mark_state mark;
 };
 
 static void kick(struct client *client)
@@ -49,6 +48,11 @@ static void kick(struct client *client)
 }
 
 /* ------------------------------------------------------------------ hedged reads */
+
+static bool watching(const struct client *client)
+{
+    return mark_watched(&client->mark, client->route.now_ns, client->config.silence_ns);
+}
 
 static void hedge_timer(struct client *client, uint64_t ns)
 {
@@ -68,7 +72,7 @@ static void hedge_begin(struct client *client)
     struct row_op *op = &client->op;
     size_t endpoint = client->route.connections[CLIENT_LEASE].endpoint;
 
-    if (op->is_write || op->causal || op->role != CLIENT_LEASE ||
+    if (op->is_write || op->causal || op->role != CLIENT_LEASE || watching(client) ||
         client->config.endpoints[endpoint].socket[0])
         return;
     op->hedge = HEDGE_WAITS;
@@ -105,19 +109,6 @@ static void answer_malformed(struct client_answer *answer)
     answer->text = "the row is malformed: edited by hand, or written by another program";
 }
 
-static void note_mark(struct client *client, const struct client_answer *answer)
-{
-    if (answer_no_column(answer->error))
-        client->mark_seen = false;
-    if (answer->answer != LEASE_ANSWER_ROW)
-        return;
-    client->mark_seen = client->mark_seen || answer->row.marked;
-    client->watching = answer->row.marked && answer->row.version.counter == client->counter;
-    client->counter = answer->row.version.counter;
-    if (answer->row.pulse != 0) /* an empty member table does not show its columns */
-        client->background.pulse_column = true;
-}
-
 static void op_answer(struct client *client, size_t endpoint, struct worker_result *result)
 {
     struct client_answer answer = {.kind = client->op.is_write ? CLIENT_WRITE : CLIENT_READ,
@@ -133,7 +124,9 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
             answer_malformed(&answer);
     }
     answer.denied = worker_error_blame(result->error) == WORKER_BLAME_DATABASE;
-    note_mark(client, &answer);
+    mark_answer(&client->mark, &answer, client->route.now_ns);
+    if (answer.row.pulse != 0) /* an empty member table does not show its columns */
+        client->background.pulse_column = true;
     op_end(client);
     client->callback(&answer, client->userdata);
 }
@@ -213,7 +206,7 @@ static void on_spare_result(struct client *client, struct worker_result *result)
 /* No lease statement is running or in doubt, and another server would restart no watch (R15). */
 static bool quiet(const struct client *client)
 {
-    return !client->op.active && !client->doubt && !client->watching;
+    return !client->op.active && !client->doubt && !watching(client);
 }
 
 static void op_failed(struct client *client)
@@ -356,9 +349,9 @@ int client_write(struct client *client, uint32_t id, enum lease_write kind,
 {
     if (client->op.active)
         return -EBUSY;
-    client->mark_seen = client->mark_seen || wanted->marked;
+    client->mark.used = client->mark.used || wanted->marked;
     unsigned flags =
-        (client->config.standalone ? 0 : STATEMENT_REPLICATED) | (client->mark_seen ? STATEMENT_UNMARK : 0);
+        (client->config.standalone ? 0 : STATEMENT_REPLICATED) | (client->mark.used ? STATEMENT_UNMARK : 0);
     int r = statement_write(client->op.sql, sizeof(client->op.sql), client->config.lease, kind, expected,
                             wanted, hold_reason, flags);
     return r < 0 ? r : op_start(client, id, true, false, false);
@@ -366,6 +359,8 @@ int client_write(struct client *client, uint32_t id, enum lease_write kind,
 
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce)
 {
+    if (nonce && mark_locked_out(&client->mark, client->route.now_ns, client->config.silence_ns))
+        return -EACCES;
     return probe_send(&client->probe, id, endpoints, nonce);
 }
 
@@ -376,6 +371,7 @@ const char *client_cancel(struct client *client, uint32_t id)
     size_t endpoint = client->route.connections[client->op.role].endpoint;
     op_end(client);
     client->doubt = true;
+    client->mark.admitted_ns = client->route.now_ns;
     client->route.status.endpoints[endpoint].failures++;
     if (client->op.role == CLIENT_LEASE)
         route_switch(&client->route);

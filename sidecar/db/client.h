@@ -117,7 +117,7 @@ struct client_heartbeat {
     uint16_t http_port;
     bool take_over;      /* true: overwrite the row even if another incarnation wrote it (R10) */
     bool ended;          /* the last heartbeat: marks the sidecar as ended */
-    bool reads_pulse;    /* set by the client, if the schema has the column */
+    bool reads_pulse;    /* set by the client, if it can read the pulse */
     const char *address; /* NULL in any text: "" */
     const char *role;
     const char *why_not;

@@ -34,7 +34,7 @@ struct rows_member {
     char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
     char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; display only */
     uint64_t seen_ms;                /* age by the answering node's wall clock; display only */
-    bool pulse_column;               /* the schema has member.pulses_at */
+    bool pulse_column;               /* member.pulses_at exists, and we can read the pulse */
 };
 
 struct rows_request {

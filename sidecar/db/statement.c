@@ -82,7 +82,7 @@ int statement_read(char *buffer, size_t size, const char *lease)
         "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, "
         "(SELECT IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0)) FROM galera_lease.lease WHERE name = "
         "'%s'), " PULSE_READ " FROM (SELECT epoch, counter, nonce, ttl_ms, state, holder, target, "
-                             "epoch_table FROM galera_lease.lease_and_epoch "
+        "epoch_table FROM galera_lease.lease_and_epoch "
         "WHERE name = '%s') l, (SELECT NULL AS mark, NULL AS pulse_ttl_ms) absent",
         lease, lease, lease);
     return statement_end(&s);
@@ -174,13 +174,14 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
         "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
         "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, "
         "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "
-        "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent) "
+        "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent WHERE " PULSE_READ
+        " > 0) "
         "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
         "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
         "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
         "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
         "ORDER BY m.name",
-        lease, limit);
+        lease, lease, limit);
     return statement_end(&s);
 }
 

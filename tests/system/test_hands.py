@@ -88,7 +88,7 @@ def last_resort(group):
 HANDS = {  # the edit made while no member leads, the follower's message, and the repair
     "row_deleted": (("DELETE FROM galera_lease.epoch WHERE name = '{0}'", "DELETE FROM galera_lease.lease WHERE name = '{0}'"),
                     "does not exist", put_back),
-    "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), counter = counter + 1 WHERE name = '{0}'",), "silent for", None),
+    "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 WHERE name = '{0}'",), "silent for", None),
     "schema_dropped": (("DROP DATABASE galera_lease",), "doesn't exist", put_back),
     "epoch_lowered": (("UPDATE galera_lease.lease SET epoch = 0, counter = counter - 1 WHERE name = '{0}'",), "silent for", None),
     "ttl_absurd": (("UPDATE galera_lease.lease SET ttl_ms = 86400000 WHERE name = '{0}'",), "silent for", last_resort),

@@ -230,7 +230,7 @@ def test_step_down_that_loses_the_lease_says_so(group):
     leader.cli("step-down", "--no-wait")
     wait_for("the demote", lambda: leader.role() == "demoting", 5)
     query = leader.node.query
-    query("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), counter = counter + 1 WHERE name = %s", (group.lease,))
+    query("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 WHERE name = %s", (group.lease,))
     (outcome,) = wait_for("the outcome", lambda: next((row for row in query(
         "SELECT outcome FROM galera_lease.request WHERE lease = %s", (group.lease,)) if row[0]), None), 15)
     assert outcome == "done: the controller is stopped; the lease was not given back: it ran out or was lost"

@@ -1,0 +1,40 @@
+#include "db/mark.h"
+
+#include <errmsg.h>
+#include <mysqld_error.h>
+
+#include "db/worker.h"
+
+/* The errors that a stall causes. Waiting applications may use up all connections. */
+static bool busy(unsigned error)
+{
+    return error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT || error == ER_LOCK_DEADLOCK ||
+           error == ER_CON_COUNT_ERROR || error == ER_TOO_MANY_USER_CONNECTIONS ||
+           error == ER_USER_LIMIT_REACHED || error == CR_SERVER_LOST;
+}
+
+void mark_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)
+{
+    if (!answer->error || busy(answer->error))
+        mark->admitted_ns = now_ns;
+    if (answer_no_column(answer->error))
+        mark->used = false;
+    if (answer->answer != LEASE_ANSWER_ROW)
+        return;
+    if (answer->row.version.counter != mark->counter)
+        mark->counter_ns = now_ns;
+    mark->counter = answer->row.version.counter;
+    mark->marked = answer->row.marked;
+    mark->used = mark->used || mark->marked;
+}
+
+bool mark_watched(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns)
+{
+    return mark->marked && now_ns - mark->counter_ns > silence_ns / 2;
+}
+
+/* A statement that hangs counts when it is cancelled, after silence_ns. Our times are a tick early. */
+bool mark_locked_out(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns)
+{
+    return now_ns - mark->admitted_ns > 2 * silence_ns + 2 * LEASE_NS_PER_S;
+}

@@ -1,0 +1,22 @@
+#pragma once
+/* What the answers on the lease connection tell the client about mark and stall (R15). Pure. */
+#include "db/client.h"
+
+struct mark_state {
+    bool used;            /* the row has had a mark, so writes must set or clear it */
+    bool marked;          /* the last answer was a read of a marked row ... */
+    uint64_t counter;     /* ... with this counter ... */
+    uint64_t counter_ns;  /* ... since then */
+    uint64_t admitted_ns; /* when a node last served us, or was only too busy for that */
+};
+
+void mark_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns);
+
+/* A marked row stands still. A change of server would start its watch again. */
+bool mark_watched(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);
+
+/*
+ * All nodes turn our writes away, as after a change of the password. That is no stall, and a leader must not
+ * hide it by pulses on connections that are still logged in.
+ */
+bool mark_locked_out(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);
