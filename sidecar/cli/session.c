@@ -54,6 +54,7 @@ int session_open(const struct cli_options *o, const struct config *c, bool write
                                 .user = c->user,
                                 .lease = c->name,
                                 .member = c->member,
+                                .run_dir = c->run_dir,
                                 .tls = &tls,
                                 .limit_ns = o->timeout_ns,
                                 .lease_rules = true,
@@ -79,6 +80,7 @@ int session_open(const struct cli_options *o, const struct config *c, bool write
         }
         k.password = password;
     }
+    k.local = access_first_socket(endpoints, c->endpoint_count);
     config_tls(c, &tls);
     int r = blocking_open(&k, ret, &error);
 

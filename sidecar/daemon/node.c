@@ -296,6 +296,7 @@ static int start_client(struct node *n)
     k.endpoint_count = c->endpoint_count;
     k.standalone = c->standalone;
     strcpy(k.password_file, c->password_file);
+    strcpy(k.run_dir, c->run_dir);
     config_tls(c, &k.tls);
     return client_new(&k, on_answer, n, &n->client);
 }

@@ -12,6 +12,7 @@
 
 #include "daemon/node.h"
 #include "config/options.h"
+#include "db/backoff.h"
 #include "util/log.h"
 #include "util/parse.h"
 #include "util/thread.h"
@@ -38,6 +39,7 @@ static void *read_file(void *userdata)
     struct reload *r = userdata;
     const uint64_t one = 1;
 
+    backoff_retry_now(r->config->run_dir); /* a reload never changes run_dir */
     config_load(r->config->file, hook_verify, &r->fresh, &r->errors);
     if (write(r->fd, &one, sizeof one) < 0)
         errno = 0; /* the counter can't be full */

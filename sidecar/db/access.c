@@ -93,6 +93,14 @@ int access_endpoint_parse(const char *text, struct access_endpoint *ret_endpoint
     return ACCESS_OK;
 }
 
+struct access_endpoint access_first_socket(const struct access_endpoint *endpoints, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (endpoints[i].socket[0])
+            return endpoints[i];
+    return (struct access_endpoint){0};
+}
+
 bool access_endpoint_remote(const struct access_endpoint *endpoint)
 {
     struct in6_addr v6;

@@ -41,6 +41,9 @@ enum access_result {
 /* ACCESS_OK or ACCESS_MALFORMED. */
 int access_endpoint_parse(const char *text, struct access_endpoint *ret_endpoint);
 
+/* The first unix socket among @endpoints; all empty if there is none. */
+struct access_endpoint access_first_socket(const struct access_endpoint *endpoints, size_t count);
+
 /* Does the text name another host? False for sockets, localhost, 127.0.0.0/8 and ::1. */
 bool access_endpoint_remote(const struct access_endpoint *endpoint);
 

@@ -23,7 +23,9 @@ static const struct {
     {1047, "bring the other nodes back; if the whole cluster is down, bootstrap it by hand. If that node is "
            "in the cluster: SET GLOBAL wsrep_reject_queries = NONE there"},
     {1049, MAKE_AGAIN},
-    {1129, "mariadb-admin flush-hosts there, and check max_connect_errors"},
+    {1129,
+     "that server blocks every client on this host after max_connect_errors failed handshakes. Fix their "
+     "cause (often an outdated tls_ca, or a port monitor), then run mariadb-admin flush-hosts there"},
     {1130, "galera-lease init with --account-host: the account may not log in from this host"},
     {1142, GIVE_RIGHTS},
     {1143, GIVE_RIGHTS},
@@ -51,8 +53,8 @@ static const struct {
     {ERROR_NO_ANSWER,
      "check every node for a full disk, and for DDL with SHOW PROCESSLIST: either on one node blocks writes "
      "on all nodes. If reads get no answer either, that server hangs or the network drops packets"},
-    {2026,
-     "check the server's certificate and tls_ca; the certificate must name the host as written in endpoints"},
+    {2026, "check the server's certificate and tls_ca; the certificate must name the host as written in "
+           "endpoints. Retries pause for up to an hour: to retry now, reload the sidecar or touch tls_ca"},
     {3159,
      "require_secure_transport is on there: give tls_ca instead of tls = false, or use its unix socket"},
     {4151, "ALTER USER ... ACCOUNT UNLOCK"},

@@ -98,3 +98,24 @@ bool answer_closes(unsigned error)
             return answers[i].closes;
     return error != 0;
 }
+
+bool answer_full(unsigned error)
+{
+    return error == 1040 || error == 1203 || error == 1226;
+}
+
+bool answer_login_refused(unsigned error)
+{
+    switch (error) {
+    case 1045: /* wrong password */
+    case 1129: /* the host is blocked */
+    case 1130: /* no account for this host */
+    case 1524: /* the account's plugin is not loaded */
+    case 1698: /* wrong OS user */
+    case 1862: /* expired password */
+    case 3159: /* TLS is required */
+    case 4150: /* max_password_errors */
+    case 4151: /* locked account */ return true;
+    default: return false;
+    }
+}

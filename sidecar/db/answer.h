@@ -9,6 +9,7 @@
 
 #include "core/lease.h"
 
+#define ERROR_LOCK_WAIT 1205
 #define ERROR_NO_OWNER  1449 /* the definer account of the views and triggers is missing */
 #define ERROR_NO_ANSWER 2013
 #define ERROR_STALLED   65020 /* our own: see worker.h */
@@ -53,3 +54,9 @@ static inline bool answer_no_column(unsigned error)
 {
     return error == 1054 || error == 1143;
 }
+
+/* The server or the account has no free connection. */
+bool answer_full(unsigned error);
+
+/* The server rejects this account or this host. */
+bool answer_login_refused(unsigned error);

@@ -5,8 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RETRIES_MAX 60 /* of an event or outcome that a working server refuses, about a second apart */
-#define RESERVED    8  /* slots that late entries may not use */
+#include "db/route_stall.h"
+
+#define RETRIES_MAX    60 /* of an event or outcome that a working server refuses, about a second apart */
+#define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS) /* since_ns is up to a tick early */
+#define RESERVED       8                        /* slots that late entries may not use */
 
 void background_queue_init(struct background_queue *background, struct route *route, client_callback callback,
                            void *userdata)
@@ -184,8 +187,9 @@ static bool worth_again(struct background_queue_entry *entry, const struct worke
         return true;
     if (result->answer != LEASE_ANSWER_REFUSED || answer_permanent(result->error))
         return false;
-    return answer_closes(result->error) || result->error == WORKER_ERROR_STALLED ||
-           entry->tries++ < RETRIES_MAX;
+    if (result->error == WORKER_ERROR_STALLED || result->error == ERROR_LOCK_WAIT)
+        return true; /* a stall or a backup may last for hours */
+    return answer_closes(result->error) || entry->tries++ < RETRIES_MAX;
 }
 
 static void answer_first(struct background_queue *background, size_t endpoint, struct worker_result *result)
@@ -226,10 +230,12 @@ void background_queue_result(struct background_queue *background, struct worker_
     route_note(background->route, endpoint, result);
     if (answer_no_column(result->error))
         background->pulse_column = false;
-    if (result->answer == LEASE_ANSWER_UNKNOWN || moves || result->error == WORKER_ERROR_STALLED) {
+    if (result->answer == LEASE_ANSWER_UNKNOWN || moves) {
         route_drop(background->route, CLIENT_BACKGROUND);
         background->route->connections[CLIENT_BACKGROUND].endpoint = route_next(background->route, endpoint);
         background->wait = true; /* all endpoints may be down: avoid a reconnect loop */
+    } else if (result->error == WORKER_ERROR_STALLED) {
+        route_stall_move(background->route, CLIENT_BACKGROUND);
     }
     if (background->sent)
         answer_first(background, endpoint, result);
@@ -263,12 +269,14 @@ void background_queue_tick(struct background_queue *background)
 {
     struct route_connection *own = &background->route->connections[CLIENT_BACKGROUND];
     struct worker_result result = {.error = 2013};
+    uint64_t silent_ns = background->route->now_ns - own->since_ns;
 
     background->wait = background->late_wait = false;
-    if (background->sent && background->route->now_ns - own->since_ns > background->config->silence_ns) {
+    if (background->sent && silent_ns > background->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
         result.answer = kind_reads(background->queue[0].kind) ? LEASE_ANSWER_REFUSED : LEASE_ANSWER_UNKNOWN;
         snprintf(result.text, sizeof(result.text), "no answer in time");
         background->dropped++;
+        route_stall_suspect(background->route, own->endpoint);
         background_queue_result(background, &result);
         background->wait = false;
     }

@@ -71,6 +71,8 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
                         struct blocking_error *ret_error)
 {
     struct worker_config wc = {.endpoint = config->endpoints[i],
+                               .local = config->local,
+                               .command = true,
                                .lease_rules = config->lease_rules,
                                .standalone = config->standalone,
                                .dirty_reads = config->dirty_reads};
@@ -84,6 +86,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
     strcpy(wc.password, config->password ? config->password : "");
     if (config->lease)
         admission_tag(wc.tag, config->lease, config->member, ADMISSION_OTHER);
+    snprintf(wc.backoff_dir, sizeof(wc.backoff_dir), "%s", config->run_dir ? config->run_dir : "");
     if (config->tls)
         wc.tls = *config->tls;
     wc.connect_timeout_s = wc.io_timeout_s = (uint32_t)(limit_s > 3600 ? 3600 : limit_s);

@@ -26,6 +26,8 @@ struct blocking_config {
     size_t endpoint_count;
     const char *user;
     const char *lease, *member;    /* whose server threads these are (admission.h); NULL: no limit */
+    struct access_endpoint local;  /* see struct worker_config */
+    const char *run_dir;           /* for backoff.h; NULL: no back-off */
     const char *password;          /* NULL: none (unix_socket authentication) */
     const struct access_tls *tls;  /* NULL: none */
     uint64_t limit_ns;             /* for everything together: connecting and all queries */

@@ -9,43 +9,9 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "db/background_queue.h"
-#include "db/mark.h"
-#include "db/probe.h"
-#include "db/reach.h"
-#include "db/route.h"
+#include "db/client_internal.h"
+#include "db/route_stall.h"
 #include "db/statement.h"
-
-/* The lease statement under way. */
-struct row_op {
-    bool active;
-    bool sent;   /* false: waits for its connection */
-    bool failed; /* submitting failed: client_dispatch() reports it */
-    bool is_write, causal;
-    enum { HEDGE_NONE, HEDGE_WAITS, HEDGE_SENT } hedge;
-    uint32_t id;
-    enum client_connection_role role;
-    char sql[WORKER_SQL_MAX + 1];
-};
-
-struct client {
-    struct client_config config;
-    client_callback callback;
-    void *userdata;
-    int epoll_fd, kick_fd, hedge_fd;
-    struct route route;
-    struct reach reach;
-    struct row_op op;
-    bool doubt; /* the outcome of the last lease statement is unknown */
-    struct background_queue background;
-    struct probe probe;
-    struct mark_state mark;
-};
-
-static void kick(struct client *client)
-{
-    eventfd_write(client->kick_fd, 1);
-}
 
 /* ------------------------------------------------------------------ hedged reads */
 
@@ -149,7 +115,7 @@ static void lease_send(struct client *client)
     if (op->sent)
         hedge_begin(client);
     if (op->failed)
-        kick(client);
+        client_kick(client);
 }
 
 static bool moves(const struct client *client, const struct worker_result *result)
@@ -181,7 +147,10 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         lease_send(client); /* the statement waited for this connect, or a former spare's ping */
         return;
     }
-    if (moves(client, result)) {
+    if (result->error == WORKER_ERROR_STALLED) {
+        if (role == CLIENT_LEASE)
+            route_alternate(&client->route);
+    } else if (moves(client, result)) {
         if (role != CLIENT_LEASE)
             route_drop(&client->route, role);
         else if (ours || route_connected(&client->route, CLIENT_SPARE))
@@ -247,6 +216,7 @@ int client_dispatch(struct client *client)
     hedge_send_if_due(client);
     probe_dispatch(&client->probe);
     background_queue_send(&client->background);
+    route_stall_shed(&client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
     return 0;
 }
 
@@ -373,127 +343,12 @@ const char *client_cancel(struct client *client, uint32_t id)
     client->doubt = true;
     client->mark.admitted_ns = client->route.now_ns;
     client->route.status.endpoints[endpoint].failures++;
+    route_stall_suspect(&client->route, endpoint);
     if (client->op.role == CLIENT_LEASE)
         route_switch(&client->route);
     else
         route_drop(&client->route, client->op.role);
     return client->config.endpoints[endpoint].text;
-}
-
-/* Sent by the next dispatch: a callback never comes from the call itself. */
-static int enqueue_read(struct client *client, enum client_kind kind, bool causal, const char *sql)
-{
-    int r = background_queue_push(&client->background, kind, 0, causal, sql);
-    if (r == 0)
-        kick(client);
-    return r;
-}
-
-static int enqueue(struct client *client, enum client_kind kind, uint64_t request, const char *sql)
-{
-    int r = background_queue_push(&client->background, kind, request, false, sql);
-    if (r == 0)
-        kick(client);
-    return r;
-}
-
-int client_heartbeat(struct client *client, const struct client_heartbeat *heartbeat)
-{
-    char sql[WORKER_SQL_MAX];
-    struct client_heartbeat beat = *heartbeat;
-
-    beat.reads_pulse = client->background.pulse_column;
-    int r = statement_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
-                                &client->config.incarnation, &beat);
-    return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, sql);
-}
-
-int client_members(struct client *client, bool causal)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX);
-    return r < 0 ? r : enqueue_read(client, CLIENT_MEMBERS, causal, sql);
-}
-
-int client_requests(struct client *client)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_requests(sql, sizeof(sql), client->config.lease, "", CLIENT_REQUESTS_MAX);
-    return r < 0 ? r : enqueue_read(client, CLIENT_REQUESTS, false, sql);
-}
-
-int client_claim(struct client *client, uint64_t request)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_claim(sql, sizeof(sql), client->config.lease, request, client->config.member);
-    return r < 0 ? r : enqueue(client, CLIENT_CLAIM, request, sql);
-}
-
-int client_finish(struct client *client, uint64_t request, const char *outcome)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_finish(sql, sizeof(sql), client->config.lease, request, client->config.member, outcome);
-    return r < 0 ? r : enqueue(client, CLIENT_FINISH, request, sql);
-}
-
-int client_left(struct client *client)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_requests(sql, sizeof(sql), client->config.lease, client->config.member,
-                               CLIENT_REQUESTS_MAX);
-    return r < 0 ? r : enqueue_read(client, CLIENT_LEFT, true, sql);
-}
-
-int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_abandon(sql, sizeof(sql), client->config.lease, requests, count, client->config.member,
-                              outcome);
-    return r < 0 ? r : enqueue(client, CLIENT_ABANDON, 0, sql);
-}
-
-int client_event(struct client *client, const struct client_event *event)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_event(sql, sizeof(sql), client->config.lease, client->config.member,
-                            &client->config.incarnation, event);
-    return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, sql);
-}
-
-int client_forget(struct client *client, uint32_t days)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_forget(sql, sizeof(sql), client->config.lease, days);
-    return r < 0 ? r : enqueue(client, CLIENT_FORGET, 0, sql);
-}
-
-int client_history(struct client *client)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_history(sql, sizeof(sql), client->config.lease);
-    return r < 0 ? r : enqueue_read(client, CLIENT_HISTORY, false, sql);
-}
-
-int client_crash_loop(struct client *client, struct crash_loop_window window)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = crash_loop_statement(sql, sizeof(sql), client->config.lease, window);
-    return r < 0 ? r : enqueue_read(client, CLIENT_CRASH_LOOP, false, sql);
-}
-
-const struct client_place *client_place(const struct client *client, const char *member)
-{
-    return background_queue_place(&client->background, member);
-}
-
-bool client_idle(const struct client *client)
-{
-    return client->background.count == 0;
-}
-
-void client_hurry(struct client *client)
-{
-    background_queue_hurry(&client->background);
 }
 
 bool client_connected(const struct client *client)

@@ -52,6 +52,7 @@ struct client_config {
     char user[ACCESS_USER_MAX + 1];
     char password_file[ACCESS_PATH_MAX]; /* read at each connect; empty: none */
     struct access_tls tls;
+    char run_dir[ACCESS_PATH_MAX]; /* for backoff.h; empty: no back-off */
     uint64_t silence_ns;    /* per endpoint: connect and background timeout; fallback for lease statements */
     uint64_t hedge_ns;      /* a plain read over TCP goes to the spare, too, after this time; 0: never */
     uint64_t probe_idle_ns; /* an unused probe connection is closed after this time */

@@ -8,7 +8,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "db/backoff.h"
 #include "db/facts.h"
+#include "util/clocks.h"
+
+#define ERROR_BAD_HANDSHAKE 1043
 
 #define PACKET_MAX (1024 * 1024UL)
 #define RESULT_MAX (512 * 1024UL) /* bytes of one result set */
@@ -38,6 +42,21 @@ void link_permit(struct link *link)
 {
     pthread_mutex_lock(&link->lock);
     link->cancelled = false;
+    pthread_mutex_unlock(&link->lock);
+}
+
+void link_exchange(struct link *link, struct link *other)
+{
+    pthread_mutex_lock(&link->lock);
+    if (!link->cancelled) {
+        MYSQL *mysql = link->mysql;
+        int cancel_fd = link->cancel_fd;
+
+        link->mysql = other->mysql;
+        link->cancel_fd = other->cancel_fd;
+        other->mysql = mysql;
+        other->cancel_fd = cancel_fd;
+    }
     pthread_mutex_unlock(&link->lock);
 }
 
@@ -261,6 +280,22 @@ static bool read_password(const struct link *link, char *password, struct worker
     return false;
 }
 
+/*
+ * A server refuses a host before TLS begins. Newer connectors then report error 2002, with the server's error
+ * in its text. Anyone on the network could have sent that, so we accept only what a server says this early.
+ */
+static bool fail_before_tls(const char *said, struct worker_result *result)
+{
+    const char *words = "cannot be verified:", *found = strstr(said, words);
+    char *text = NULL;
+    long error = found ? strtol(found + strlen(words), &text, 10) : 0;
+
+    if (error != 1040 && error != 1129 && error != 1130)
+        return false;
+    link_fail(result, ANSWER_STAGE_CONNECT, (unsigned)error, text + strspn(text, " -"));
+    return true;
+}
+
 /* The connector gives a reason for each certificate error except a wrong host name. Add that hint. */
 static bool fail_connect(struct link *link, bool secure, struct worker_result *result)
 {
@@ -268,6 +303,8 @@ static bool fail_connect(struct link *link, bool secure, struct worker_result *r
     const char *said = mysql_error(link->mysql), *bare = "Validation of SSL server certificate failed";
     size_t length = strlen(said);
 
+    if (fail_before_tls(said, result))
+        return false;
     if (!secure || length < strlen(bare) || strcmp(said + length - strlen(bare), bare) != 0)
         return fail_mysql(link, result, ANSWER_STAGE_CONNECT);
     snprintf(text, sizeof(text), "%s (is it issued for the host %s?)", said, link->config->endpoint.host);
@@ -293,11 +330,44 @@ static bool shake_hands(struct link *link, const char *password, struct worker_r
                   "the server does not use TLS, but tls_ca requires it: refused");
         return false;
     }
-    if (!link_socket(link)) {
+    return true;
+}
+
+/*
+ * A handshake has failed if the server has greeted us, and one side then broke off. A timeout is no such
+ * failure, nor is a lost connection without TLS. Servers block only other hosts.
+ */
+static enum backoff_kind failure_kind(const struct link *link, unsigned error, uint64_t took_ns)
+{
+    const struct worker_config *c = link->config;
+    bool greeted = link->mysql->server_capabilities != 0;
+    bool timed_out = took_ns >= c->connect_timeout_s * LEASE_NS_PER_S;
+    bool broken = error == ERROR_NO_ANSWER ? c->tls.ca[0] != '\0'
+                                           : answer_disconnected(error) || error == ERROR_BAD_HANDSHAKE;
+
+    if (answer_login_refused(error) || error == WORKER_ERROR_TLS)
+        return BACKOFF_LOGIN;
+    if (!greeted || !broken || timed_out)
+        return BACKOFF_NONE;
+    return access_endpoint_remote(&c->endpoint) ? BACKOFF_HANDSHAKE : BACKOFF_LOGIN;
+}
+
+static bool log_in(struct link *link, const char *password, struct worker_result *result)
+{
+    uint64_t begun_ns = clocks_boot_ns();
+    struct backoff_attempt attempt;
+
+    if (!backoff_begin(link->config, begun_ns, &attempt, result))
+        return false;
+    bool ok = shake_hands(link, password, result);
+    uint64_t now_ns = clocks_boot_ns();
+
+    backoff_end(link->config, now_ns, &attempt, failure_kind(link, result->error, now_ns - begun_ns), result);
+    if (ok && !link_socket(link)) {
         link_fail(result, ANSWER_STAGE_CONNECT, 2013, "cancelled");
         return false;
     }
-    return true;
+    return ok;
 }
 
 bool link_open(struct link *link, struct worker_result *result)
@@ -316,7 +386,7 @@ bool link_open(struct link *link, struct worker_result *result)
         return false;
     }
     set_options(link);
-    bool ok = shake_hands(link, password, result);
+    bool ok = log_in(link, password, result);
     explicit_bzero(password, sizeof(password));
     if (ok && facts_learn(link, result))
         return true;

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * One connection, with the connector's blocking calls: open, run a statement, close. Only this file sends
- * statements through the connector. It knows nothing about leases and never retries. Only worker.c owns
+ * statements through the connector. It knows nothing about leases and never retries. Only workers own
  * links.
  *
  * Thread: the worker's. Any thread may call link_cancel() and link_permit().
@@ -38,6 +38,9 @@ void link_close(struct link *link);
 /* Sends one statement; the first result set goes to @ret_table, others are read and dropped. */
 bool link_run(struct link *link, enum answer_stage stage, const char *sql, struct worker_result *result,
               struct table **ret_table);
+
+/* Exchanges two new connections to one server. A cancel of @link stays in effect. @other is private. */
+void link_exchange(struct link *link, struct link *other);
 
 /* Aborts the running call, and refuses to connect until link_permit(). */
 void link_cancel(struct link *link);

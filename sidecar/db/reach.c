@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "db/route_stall.h"
+
 #define WELL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
 #define TOLD_NS (4 * LEASE_NS_PER_S)  /* the same for told_ns, which may be one tick early */
 #define IDLE_NS (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
@@ -14,6 +16,13 @@ static bool told_lately(const struct reach *reach, const struct route *route)
 {
     return reach->told_ns != 0 && route->now_ns - reach->told_ns < TOLD_NS &&
            route->connections[CLIENT_LEASE].endpoint == route->config->controller;
+}
+
+static void note_silence(struct reach *reach)
+{
+    reach->asked = true;
+    reach->answers = false;
+    snprintf(reach->why, sizeof(reach->why), "no answer in time");
 }
 
 void reach_tick(struct reach *reach, struct route *route, bool in_use)
@@ -29,11 +38,14 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
     }
     if (own->worker && worker_busy(own->worker)) {
         /* Keep the connection: a late answer then counts at once. */
-        if (route->now_ns - own->since_ns > route->config->silence_ns) {
-            reach->asked = true;
-            reach->answers = false;
-            snprintf(reach->why, sizeof(reach->why), "no answer in time");
-        }
+        if (route->now_ns - own->since_ns > route->config->silence_ns)
+            note_silence(reach);
+        return;
+    }
+    if (!route_stall_has_room(route, CLIENT_CONTROLLER, route->config->controller)) {
+        /* The background connection is on that server. Its next commit ends this. */
+        if (route->now_ns - reach->told_ns > TOLD_NS + route->config->silence_ns)
+            note_silence(reach);
         return;
     }
     if (own->worker && reach->answers && route->now_ns - own->since_ns < WELL_NS)

@@ -7,8 +7,10 @@
 
 #include "db/admission.h"
 #include "db/advice.h"
+#include "db/route_stall.h"
 
 #define PING_NS            (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
+#define LEASE_IO_TIMEOUT_S 86400 /* route_switch() may keep a connection through a whole stall */
 #define HOME_DOUBLINGS_MAX 4
 
 /* The pause before a return to the first endpoint: a few ttl, doubled if that endpoint keeps failing. */
@@ -42,6 +44,7 @@ static int open_connection(struct route *route, struct route_connection *c, enum
                                    .lease_rules = true,
                                    .bookkeeping = role == CLIENT_BACKGROUND,
                                    .standalone = route->config->standalone};
+    bool for_lease = role != CLIENT_BACKGROUND && role != CLIENT_CONTROLLER;
     struct epoll_event event = {.events = EPOLLIN};
     uint64_t limit_s = (route->config->silence_ns + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S;
 
@@ -52,13 +55,18 @@ static int open_connection(struct route *route, struct route_connection *c, enum
     strcpy(config.password_file, route->config->password_file);
     strcpy(config.aside, route->aside);
     admission_tag(config.tag, route->config->lease, route->config->member,
-                  role == CLIENT_BACKGROUND || role == CLIENT_CONTROLLER ? ADMISSION_OTHER : ADMISSION_LEASE);
+                  for_lease ? ADMISSION_LEASE : ADMISSION_OTHER);
     config.admission_wait_ns =
         role == CLIENT_CONTROLLER ? route->config->silence_ns * 2 : route->config->silence_ns / 4;
     config.admission_valid_ns = route->config->silence_ns;
+    strcpy(config.backoff_dir, route->config->run_dir);
+    if (c == &route->connections[role]) /* not a probe */
+        config.local = access_first_socket(route->config->endpoints, route->config->endpoint_count);
     config.tls = route->config->tls;
     config.connect_timeout_s = (uint32_t)(limit_s < 1 ? 1 : limit_s);
     config.io_timeout_s = config.connect_timeout_s * 3; /* the loop's timeouts expire first */
+    if (for_lease)
+        config.io_timeout_s = LEASE_IO_TIMEOUT_S;
     int r = worker_new(&config, &c->worker);
     if (r < 0)
         return r;
@@ -109,14 +117,26 @@ bool route_may_try(const struct route *route)
 
 static void connect_to(struct route *route, enum client_connection_role role, size_t endpoint)
 {
-    if (open_worker(route, role, endpoint) == 0)
+    if (!route_stall_has_room(route, role, endpoint)) {
+        route_drop(route, role);
+        route->connections[role].endpoint = route_next(route, endpoint);
+    } else if (open_worker(route, role, endpoint) == 0) {
         route_submit(route, role, 0, WORKER_CONNECT, false, NULL);
+    }
+}
+
+/* Connected, but maybe busy. */
+static bool established(const struct route *route, enum client_connection_role role)
+{
+    return route->connections[role].worker && worker_connected(route->connections[role].worker);
 }
 
 /* Opens the spare, if possible not on the lease connection's endpoint. */
 static void spare_open(struct route *route, size_t endpoint)
 {
-    if (endpoint == route->connections[CLIENT_LEASE].endpoint)
+    bool replaces_kept = route->racing && established(route, CLIENT_LEASE); /* which may be dead */
+
+    if (endpoint == route->connections[CLIENT_LEASE].endpoint && !replaces_kept)
         endpoint = route_next(route, endpoint);
     connect_to(route, CLIENT_SPARE, endpoint);
 }
@@ -200,8 +220,22 @@ void route_rest(struct route *route)
     route->connections[CLIENT_LEASE].endpoint = next;
 }
 
+void route_alternate(struct route *route)
+{
+    if (!route_connected(route, CLIENT_SPARE))
+        return;
+    exchange(route, CLIENT_LEASE, CLIENT_SPARE);
+    route->status.switches++;
+    route->moved_ns = route->now_ns;
+}
+
 void route_switch(struct route *route)
 {
+    if (route_stall_full(route) && established(route, CLIENT_LEASE) && !established(route, CLIENT_SPARE)) {
+        /* Only a busy connection may race: an idle one gets the next statement at once. */
+        route->racing = worker_busy(route->connections[CLIENT_LEASE].worker);
+        return;
+    }
     size_t failed = leave_endpoint(route);
 
     if (route_connected(route, CLIENT_SPARE))
@@ -262,7 +296,7 @@ static void tick_home(struct route *route, bool quiet)
             route_drop(route, CLIENT_HOME);
             route->moved_ns = route->now_ns;
         }
-    } else if (route->connections[CLIENT_LEASE].endpoint != 0 && quiet &&
+    } else if (route->connections[CLIENT_LEASE].endpoint != 0 && quiet && !route_stall_known(route, 0) &&
                route->now_ns - route->moved_ns >= home_pause_ns(route)) {
         connect_to(route, CLIENT_HOME, 0);
     }
@@ -274,6 +308,8 @@ static void tick_spare(struct route *route)
 {
     struct route_connection *spare = &route->connections[CLIENT_SPARE];
 
+    if (route_connected(route, CLIENT_SPARE))
+        route_stall_move(route, CLIENT_SPARE);
     if (!spare->worker) {
         spare_open(route, spare->endpoint);
     } else if (worker_busy(spare->worker)) {
@@ -289,7 +325,7 @@ static void tick_background(struct route *route, bool background_queue_busy)
 {
     struct route_connection *background = &route->connections[CLIENT_BACKGROUND];
 
-    if (background->endpoint != 0 && !background_queue_busy &&
+    if (background->endpoint != 0 && !background_queue_busy && !route_stall_known(route, 0) &&
         route->connections[CLIENT_LEASE].endpoint == 0 && !route->status.endpoints[0].error &&
         route->now_ns - route->moved_ns >= home_pause_ns(route)) {
         route_drop(route, CLIENT_BACKGROUND);
@@ -360,6 +396,7 @@ static const char *kept_lately(const struct route *route, size_t endpoint)
 void route_note(struct route *route, size_t endpoint, const struct worker_result *result)
 {
     note_kept(route, endpoint, result);
+    route_stall_note(route, endpoint, result);
     route->status.endpoints[endpoint].error = result->error;
     memcpy(route->status.endpoints[endpoint].error_text, result->text, sizeof(result->text));
     route->status.endpoints[endpoint].failures += result->error != 0;

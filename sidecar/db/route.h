@@ -28,6 +28,13 @@ struct route_kept {
     char text[ACCESS_ENDPOINT_MAX + 2 + WORKER_TEXT_MAX + 1];
 };
 
+/* What route_stall.c knows about an endpoint. Times are as of the last tick; 0: not so. */
+struct route_server {
+    uint64_t instance; /* equal for endpoints that lead to one server */
+    uint64_t stalled_ns;
+    uint64_t failed_ns;
+};
+
 struct route {
     const struct client_config *config; /* the client's; outlives the route */
     int epoll_fd;                       /* the client's: workers are added to it */
@@ -40,6 +47,8 @@ struct route {
     unsigned home_doublings;     /* how often the pause before a return was doubled */
     struct client_status status; /* counters and endpoints' errors */
     struct route_kept kept[CLIENT_ENDPOINTS_MAX];
+    struct route_server servers[CLIENT_ENDPOINTS_MAX];
+    uint64_t full_ns; /* when a server last had no free connection */
 };
 
 /* Starts to connect the spare. @aside: see struct worker_config. */
@@ -69,9 +78,12 @@ bool route_may_try(const struct route *route);
 
 /*
  * Replaces a suspect lease connection. Pings the spare and opens another connection. The first to answer
- * becomes the lease connection.
+ * becomes the lease connection. If servers are full and there is no spare, the suspect connection stays.
  */
 void route_switch(struct route *route);
+
+/* The lease connection's node is stalled. It changes roles with the spare, and both stay open. */
+void route_alternate(struct route *route);
 
 /*
  * The lease connection failed while no statement was waiting. The next statement reopens it on the next

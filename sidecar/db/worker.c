@@ -14,6 +14,7 @@
 
 #include "db/admission.h"
 #include "db/link.h"
+#include "db/local_account.h"
 #include "db/replication.h"
 #include "util/thread.h"
 
@@ -81,6 +82,8 @@ static bool connect_link(struct worker *worker, struct worker_result *result)
 {
     bool ok = link_open(&worker->link, result);
 
+    if (ok)
+        local_account_prefer(&worker->link);
     worker->connected_raw_ns = raw_ns();
     return ok;
 }

@@ -59,6 +59,7 @@
 
 struct worker_config {
     struct access_endpoint endpoint;
+    struct access_endpoint local; /* the listed socket, if there is one (local_account.h) */
     char user[ACCESS_USER_MAX + 1];
     char password[ACCESS_PASSWORD_MAX + 1];
     char password_file[ACCESS_PATH_MAX]; /* if set, read at each connect instead, to allow rotation */
@@ -73,6 +74,8 @@ struct worker_config {
     char tag[WORKER_TAG_SIZE];    /* from admission_tag(); empty: every statement is sent at once */
     uint64_t admission_wait_ns;   /* then a statement is refused; 0: it waits until it is cancelled */
     uint64_t admission_valid_ns;  /* a successful write admits the next one for this long */
+    char backoff_dir[ACCESS_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
+    bool command;                      /* it belongs to a command, not to the sidecar */
 };
 
 /* Facts about the server, read when we connected. Only up_ns is updated with each answer. */

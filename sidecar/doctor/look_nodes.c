@@ -1,5 +1,7 @@
 /* Queries every endpoint: settings, state, and two readings of its clock and its component. */
 #include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -14,7 +16,14 @@
 /* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
 #define CLOCK_PAUSE_NS (600 * LEASE_NS_PER_MS)
 
+/* Endpoints of one server take turns with their test writes. Otherwise both could be admitted, and stay. */
+struct server_turn {
+    _Atomic uint64_t instance; /* 0: unused */
+    pthread_mutex_t lock;
+};
+
 struct asking {
+    struct server_turn *turns; /* shared; as many as there are endpoints */
     const struct look_login *login;
     struct doctor_node *node;
     struct thread thread;
@@ -139,6 +148,7 @@ static int open_node(const struct look_login *l, const struct doctor_node *n, bo
                                 .user = l->config->user,
                                 .lease = l->config->name,
                                 .member = l->config->member,
+                                .run_dir = l->config->run_dir,
                                 .password = l->password,
                                 .tls = &tls,
                                 .limit_ns = l->limit_ns,
@@ -148,6 +158,8 @@ static int open_node(const struct look_login *l, const struct doctor_node *n, bo
 
     if (access_endpoint_parse(n->endpoint, &endpoint) != ACCESS_OK)
         return -1;
+    for (size_t i = 0; as_sidecar && i < l->config->endpoint_count && !k.local.socket[0]; i++)
+        access_endpoint_parse(l->config->endpoints[i], &k.local);
     config_tls(l->config, &tls);
     return blocking_open(&k, ret, ret_error);
 }
@@ -167,6 +179,16 @@ static void ask_replication(const struct look_login *l, struct doctor_node *n)
         return; /* no error, or a temporary error */
     n->kept_error = error.error;
     snprintf(n->kept_text, sizeof n->kept_text, "%s", error.text);
+}
+
+static pthread_mutex_t *server_lock(struct server_turn *turn, uint64_t instance)
+{
+    for (;; turn++) {
+        uint64_t found = 0;
+
+        if (atomic_compare_exchange_strong(&turn->instance, &found, instance) || found == instance)
+            return &turn->lock;
+    }
 }
 
 static void ask_node(void *userdata)
@@ -206,17 +228,24 @@ static void ask_node(void *userdata)
 
     n->view = between(&first, &second);
     db = blocking_close(db); /* one connection at a time */
+    pthread_mutex_t *lock = server_lock(a->turns, n->said.instance);
+
+    pthread_mutex_lock(lock);
     ask_replication(a->login, n);
+    pthread_mutex_unlock(lock);
 }
 
 void look_nodes(const struct look_login *l, struct doctor_facts *facts)
 {
     struct asking asking[CONFIG_ENDPOINTS_MAX];
+    struct server_turn turns[CONFIG_ENDPOINTS_MAX];
 
+    for (size_t i = 0; i < CONFIG_ENDPOINTS_MAX; i++)
+        turns[i] = (struct server_turn){.lock = PTHREAD_MUTEX_INITIALIZER};
     facts->node_count = l->config->endpoint_count;
     for (size_t i = 0; i < facts->node_count; i++) {
         facts->nodes[i].endpoint = l->config->endpoints[i];
-        asking[i] = (struct asking){.login = l, .node = &facts->nodes[i]};
+        asking[i] = (struct asking){.turns = turns, .login = l, .node = &facts->nodes[i]};
         asking[i].started = thread_start(&asking[i].thread, ask_node, &asking[i], THREAD_DEFAULT_STACK) == 0;
         if (!asking[i].started)
             ask_node(&asking[i]);

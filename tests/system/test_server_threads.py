@@ -1,11 +1,15 @@
-"""In a write stall, a member holds at most eight server threads on a node (sidecar/db/admission.h)."""
+"""In a write stall, a member holds at most eight server threads on a node (sidecar/db/route_stall.h)."""
 import collections
+import contextlib
 import threading
 import time
 
+import pymysql
+import pytest
 import write_stall
 from sidecars import wait_for
 
+pytestmark = pytest.mark.deep
 THREADS_MAX, WAITING_MAX = 8, 3
 
 
@@ -46,11 +50,26 @@ class Census(threading.Thread):
         assert len(self.threads) <= THREADS_MAX, self.threads
 
 
+@pytest.fixture(autouse=True)
+def two_accounts(lab):
+    """Socket and TCP log in to different accounts, as after init --account-host: see init()."""
+    yield
+    lab.nodes[0].insist("DROP USER IF EXISTS sidecar@localhost")
+
+
+def init(group):
+    member = group.members[0]
+    group.init()
+    done = member.cli("init", "--socket", str(member.node.socket), "--account-host", "localhost")
+    assert done.returncode == 0, done.stderr
+    return group
+
+
 def held_leader(group, endpoints=None, ttl="2s"):
     """The only member. Under a hold it keeps renewing in any stall."""
     member = group.add(1, ttl=ttl)
     member.endpoints = endpoints
-    group.init().start()
+    init(group).start()
     group.wait_leader(10)
     held = member.cli("hold", "--for", "5m", "--reason", "stall", inside=True)
     assert held.returncode == 0, held.stderr
@@ -68,11 +87,144 @@ def wait_renewal(member, timeout, node=None):
     wait_for("a new renewal", lambda: counter(member, node) >= before + 2, timeout)
 
 
-def test_threads_are_bounded(group, lab):
-    member = held_leader(group)
-    with Census(lab) as census, write_stall.Ddl(lab, 12) as stall:
-        while stall.left_s() > 2:
-            member.cli("check", "--timeout", "1s", inside=True)
-            time.sleep(0.1)
+def endpoints_of(lab, shape):
+    socket, tcp = f"unix:{lab.nodes[0].socket}", [f"{node.address}:3306" for node in lab.nodes]
+    return {"socket": [socket], "each": [socket, *tcp[1:]], "twice": [socket, *tcp],
+            "only-twice": [socket, tcp[0]]}[shape]
+
+
+def connection_ids(lab, condition="TRUE"):
+    return {(node.name, number) for node in lab.nodes for number, in node.query(
+        f"SELECT id FROM information_schema.processlist WHERE user = 'sidecar' AND {condition}")}
+
+
+def logins(lab):
+    """Only our sessions begin with a CALL."""
+    return sum(int(node.query("SHOW GLOBAL STATUS LIKE 'Com_call_procedure'")[0][1]) for node in lab.nodes)
+
+
+@contextlib.contextmanager
+def donors(nodes):
+    """The lock that a donor holds during a state transfer with rsync."""
+    with contextlib.ExitStack() as stack:
+        for node in nodes:
+            stack.enter_context(node.connect()).query("FLUSH TABLES WITH READ LOCK")
+        yield
+
+
+def monitor(member, seconds):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        for verb in ("check", "list", "history"):
+            member.cli(verb, "--timeout", "1s", inside=True)
+
+
+def full(*values):
+    return pytest.param(*values, marks=pytest.mark.full)
+
+
+@pytest.mark.parametrize("kind, shape, ttl", [
+    ("ddl", "only-twice", "2s"), full("ddl", "twice", "10s"), full("ddl", "socket", "1s"),
+    full("flow-control", "twice", "2s"), full("apart", "each", "2s"), full("donor", "twice", "2s")])
+def test_threads_are_bounded(group, lab, kind, shape, ttl):
+    """With monitoring, and with restarts of the sidecar."""
+    member = held_leader(group, endpoints_of(lab, shape), ttl)
+    period_s = max(2, int(ttl[:-1]))
+    stall = donors(lab.nodes[:1]) if kind == "donor" else write_stall.KINDS[kind](lab, 4 * period_s + 10)
+    with Census(lab) as census, stall:
+        monitor(member, 2 * period_s)
+        for _ in range(2):
+            member.kill()
+            member.start()
+            monitor(member, period_s)
     census.assert_bounded()
-    wait_renewal(member, 5)
+    wait_renewal(member, 3 * period_s)
+
+
+def test_commands_leave_one_thread(group, lab):
+    member = group.add(1)
+    member.endpoints = endpoints_of(lab, "only-twice")
+    init(group)
+    with write_stall.Ddl(lab, 8):
+        monitor(member, 4)
+        assert len(connection_ids(lab, "info LIKE '%/*%'")) == 1
+
+
+@pytest.mark.parametrize("shape", ["socket", full("twice")])
+def test_connections_stay_open(group, lab, shape):
+    member = held_leader(group, endpoints_of(lab, shape))
+    with write_stall.Ddl(lab, 14) as stall:
+        time.sleep(8)
+        before = logins(lab)
+        time.sleep(stall.left_s() - 1)
+        made = logins(lab) - before
+        print(made, "logins")
+        assert made <= (0 if shape == "socket" else 6)  # surveys, and another try of the third node
+        if shape == "socket":  # lease, background and probe
+            assert len(connection_ids(lab, "COALESCE(info, '') NOT LIKE '%/*%'")) <= 3
+        assert "error=65020" in member.log_text() and member.role() == "leader"
+    wait_renewal(member, 1.5)
+
+
+@pytest.mark.full
+def test_the_node_that_works_is_found(group, lab):
+    """Two nodes lag. Without flow control, the third one commits."""
+    member = held_leader(group)
+    working = lab.nodes[2]
+
+    def heartbeat():
+        return working.query("SELECT heartbeat FROM galera_lease.member WHERE lease = %s", (group.lease,))
+
+    try:
+        for node in lab.nodes[:2]:
+            node.query("SET GLOBAL wsrep_desync = ON")
+        with write_stall.Apart(lab, 18, working) as stall:
+            time.sleep(6)
+            member.kill()  # the next sidecar meets refusals, not timeouts
+            member.start()
+            time.sleep(1)
+            wait_renewal(member, 5, working)
+            before = heartbeat()
+            wait_for("a heartbeat", lambda: heartbeat() != before, 4)
+            assert stall.left_s() > 0
+    finally:
+        for node in lab.nodes[:2]:
+            node.query("SET GLOBAL wsrep_desync = OFF")
+
+
+def test_a_full_server_keeps_its_leader(group, lab):
+    """The applications have taken all connections, and keep them after the stall."""
+    member = held_leader(group)
+    with contextlib.ExitStack() as stack:
+        admins = [stack.enter_context(node.connect()) for node in lab.nodes]
+        cursor = admins[0].cursor()
+
+        def count():
+            cursor.execute("SELECT counter FROM galera_lease.lease WHERE name = %s", (group.lease,))
+            return cursor.fetchone()[0]
+
+        for node in lab.nodes * 12:
+            stack.enter_context(node.connect())
+        with write_stall.Ddl(lab, 8):
+            for admin in admins:
+                stack.callback(admin.query, "SET GLOBAL max_connections = DEFAULT")
+                admin.query("SET GLOBAL max_connections = 10")
+        with pytest.raises(pymysql.OperationalError, match="1040"):
+            lab.nodes[0].connect()
+        before = count()
+        wait_for("new renewals", lambda: count() >= before + 3, 3)
+        assert member.role() == "leader"
+
+
+@pytest.mark.full
+def test_history_survives(group, lab):
+    """The stall lasts longer than the retries of an entry that a working server refuses."""
+    member = group.add(1, ttl="2s")
+    member.endpoints = endpoints_of(lab, "socket")
+    group.init().start()
+    group.wait_leader(10)
+    with write_stall.Ddl(lab, 100):
+        wait_for("the stop", lambda: "stopped" in member.log_text() and not group.leader(), 5)
+    group.wait_leader(10)
+    wait_for("the entry", lambda: "stopped" in member.cli("history").stdout, 5)
+    assert "It is not stored" not in member.log_text()

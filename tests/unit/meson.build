@@ -4,6 +4,8 @@ alone = -1
 test('core', executable('test_core', files('core/main.c', 'core/world.c', 'core/lead.c', 'core/follow.c', 'core/claim.c', 'core/hold.c',
   'core/name.c', 'core/rules.c'), dependencies: [core_dep, dep_cmocka]), suite: 'unit')
 test('db', executable('test_db', 'test_db.c', dependencies: [db_dep, dep_cmocka]), suite: 'unit')
+test('backoff', executable('test_backoff', 'test_backoff.c', dependencies: [db_dep, dep_cmocka]),
+  suite: 'unit')
 test('schema', executable('test_schema', 'test_schema.c', dependencies: [db_dep, dep_cmocka]), suite: 'unit')
 test('db_live', executable('test_db_live', files('db_live/main.c', 'db_live/kit.c', 'db_live/schema.c', 'db_live/rows.c',
   'db_live/replication.c', 'db_live/session.c', 'db_live/connection.c'), dependencies: [db_dep, dep_cmocka]), suite: 'unit', timeout: 120, is_parallel: false, priority: alone)

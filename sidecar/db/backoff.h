@@ -1,0 +1,44 @@
+#pragma once
+/*
+ * Delays new connections to an endpoint after a failed handshake or login.
+ *
+ * A server blocks a host, with all its applications, after max_connect_errors (100) failed handshakes in a
+ * row. So the pause doubles up to an hour: 37 tries on the first day, then 24 a day. A refused login does not
+ * count there. Its pause doubles up to 8 s, and commands ignore it. A server that is down, silent or full
+ * causes no pause.
+ *
+ * Each endpoint has a record in run_dir. All connections of the sidecar, its successors and commands share
+ * it. A process that cannot write the record still obeys it. No process waits for another one: a race between
+ * two costs one more try.
+ *
+ * A reload, or a change of a TLS or password file, allows one try at once. Only a success resets the pause.
+ *
+ * Thread: any but the loop's.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "db/worker.h"
+
+enum backoff_kind {
+    BACKOFF_HANDSHAKE,
+    BACKOFF_LOGIN,
+    BACKOFF_KINDS,
+    BACKOFF_NONE = BACKOFF_KINDS,
+};
+
+struct backoff_attempt {
+    uint64_t files[BACKOFF_KINDS];    /* identifies the versions of the files that it uses */
+    uint32_t failures[BACKOFF_KINDS]; /* before it began */
+};
+
+/* False: do not connect; @result repeats the last error. True: connect, then call backoff_end(). */
+bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct backoff_attempt *ret_attempt,
+                   struct worker_result *result);
+
+/* @failed: BACKOFF_NONE after a success, or after an error that needs no pause. */
+void backoff_end(const struct worker_config *config, uint64_t now_ns, const struct backoff_attempt *attempt,
+                 enum backoff_kind failed, const struct worker_result *result);
+
+/* Ends the current pauses of all endpoints. */
+void backoff_retry_now(const char *run_dir);

@@ -1,0 +1,119 @@
+/* The calls of client.h that use the background queue. */
+#include "db/client_internal.h"
+#include "db/statement.h"
+
+/* Sent by the next dispatch: a callback never comes from the call itself. */
+static int enqueue_read(struct client *client, enum client_kind kind, bool causal, const char *sql)
+{
+    int r = background_queue_push(&client->background, kind, 0, causal, sql);
+    if (r == 0)
+        client_kick(client);
+    return r;
+}
+
+static int enqueue(struct client *client, enum client_kind kind, uint64_t request, const char *sql)
+{
+    int r = background_queue_push(&client->background, kind, request, false, sql);
+    if (r == 0)
+        client_kick(client);
+    return r;
+}
+
+int client_heartbeat(struct client *client, const struct client_heartbeat *heartbeat)
+{
+    char sql[WORKER_SQL_MAX];
+    struct client_heartbeat beat = *heartbeat;
+
+    beat.reads_pulse = client->background.pulse_column;
+    int r = statement_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
+                                &client->config.incarnation, &beat);
+    return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, sql);
+}
+
+int client_members(struct client *client, bool causal)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX);
+    return r < 0 ? r : enqueue_read(client, CLIENT_MEMBERS, causal, sql);
+}
+
+int client_requests(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_requests(sql, sizeof(sql), client->config.lease, "", CLIENT_REQUESTS_MAX);
+    return r < 0 ? r : enqueue_read(client, CLIENT_REQUESTS, false, sql);
+}
+
+int client_claim(struct client *client, uint64_t request)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_claim(sql, sizeof(sql), client->config.lease, request, client->config.member);
+    return r < 0 ? r : enqueue(client, CLIENT_CLAIM, request, sql);
+}
+
+int client_finish(struct client *client, uint64_t request, const char *outcome)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_finish(sql, sizeof(sql), client->config.lease, request, client->config.member, outcome);
+    return r < 0 ? r : enqueue(client, CLIENT_FINISH, request, sql);
+}
+
+int client_left(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_requests(sql, sizeof(sql), client->config.lease, client->config.member,
+                               CLIENT_REQUESTS_MAX);
+    return r < 0 ? r : enqueue_read(client, CLIENT_LEFT, true, sql);
+}
+
+int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_abandon(sql, sizeof(sql), client->config.lease, requests, count, client->config.member,
+                              outcome);
+    return r < 0 ? r : enqueue(client, CLIENT_ABANDON, 0, sql);
+}
+
+int client_event(struct client *client, const struct client_event *event)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_event(sql, sizeof(sql), client->config.lease, client->config.member,
+                            &client->config.incarnation, event);
+    return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, sql);
+}
+
+int client_forget(struct client *client, uint32_t days)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_forget(sql, sizeof(sql), client->config.lease, days);
+    return r < 0 ? r : enqueue(client, CLIENT_FORGET, 0, sql);
+}
+
+int client_history(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_history(sql, sizeof(sql), client->config.lease);
+    return r < 0 ? r : enqueue_read(client, CLIENT_HISTORY, false, sql);
+}
+
+int client_crash_loop(struct client *client, struct crash_loop_window window)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = crash_loop_statement(sql, sizeof(sql), client->config.lease, window);
+    return r < 0 ? r : enqueue_read(client, CLIENT_CRASH_LOOP, false, sql);
+}
+
+const struct client_place *client_place(const struct client *client, const char *member)
+{
+    return background_queue_place(&client->background, member);
+}
+
+bool client_idle(const struct client *client)
+{
+    return client->background.count == 0;
+}
+
+void client_hurry(struct client *client)
+{
+    background_queue_hurry(&client->background);
+}

@@ -1,0 +1,40 @@
+#pragma once
+/* The state of a client, for client.c and client_background.c. */
+#include <sys/eventfd.h>
+
+#include "db/background_queue.h"
+#include "db/mark.h"
+#include "db/probe.h"
+#include "db/reach.h"
+#include "db/route.h"
+
+/* The lease statement under way. */
+struct row_op {
+    bool active;
+    bool sent;   /* false: waits for its connection */
+    bool failed; /* submitting failed: client_dispatch() reports it */
+    bool is_write, causal;
+    enum { HEDGE_NONE, HEDGE_WAITS, HEDGE_SENT } hedge;
+    uint32_t id;
+    enum client_connection_role role;
+    char sql[WORKER_SQL_MAX + 1];
+};
+
+struct client {
+    struct client_config config;
+    client_callback callback;
+    void *userdata;
+    int epoll_fd, kick_fd, hedge_fd;
+    struct route route;
+    struct reach reach;
+    struct row_op op;
+    bool doubt; /* the outcome of the last lease statement is unknown */
+    struct background_queue background;
+    struct probe probe;
+    struct mark_state mark;
+};
+
+static inline void client_kick(struct client *client)
+{
+    eventfd_write(client->kick_fd, 1);
+}

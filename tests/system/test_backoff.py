@@ -1,0 +1,139 @@
+"""Failed handshakes and logins back off, so that no server blocks the host (sidecar/db/backoff.h)."""
+import math
+import shutil
+import signal
+import time
+
+import pytest
+from certificates import Authority
+from sidecars import wait_for
+
+pytestmark = pytest.mark.deep
+LONG_PAUSE = 8  # failures; the pause is then 32 s
+
+
+@pytest.fixture
+def server(lab):
+    node = lab.nodes[1]
+    yield node
+    node.certify()
+
+
+@pytest.fixture
+def member(group, server):
+    """It runs on the first host, and knows only the second node."""
+    ca = shutil.copy(group.lab.authority.certificate, group.dir / "trusted.pem")
+    member = group.add(1, tls=True, tls_ca=str(ca), ttl="3s")
+    member.endpoints = [f"{server.address}:3306"]
+    group.init()
+    server.causal("SELECT 1 FROM galera_lease.lease")
+    return member
+
+
+def failures(node):
+    return int(node.query("SHOW GLOBAL STATUS LIKE 'Aborted_connects'")[0][1])
+
+
+def allowed(begun):
+    """The first connections fail together. Then the pause doubles from 0.25 s."""
+    return 5 + math.log2(1 + 4 * (time.monotonic() - begun))
+
+
+def connected(member):
+    return member.node.query("SELECT 1 FROM galera_lease.member WHERE lease = %s", (member.group.lease,))
+
+
+@pytest.mark.parametrize("cure", ["reload", "new-ca"])
+def test_a_stale_ca(group, member, server, cure):
+    authority = Authority(group.dir / "new")
+    server.certify(authority=authority)
+    before, begun = failures(server), time.monotonic()
+    for _ in range(3):
+        member.start()
+        time.sleep(1)
+        for verb in ("check", "list") * 3:
+            done = member.cli(verb, inside=True)
+            assert "issuer" in done.stdout + done.stderr and "touch tls_ca" in done.stdout + done.stderr
+        member.terminate()
+    assert 3 <= failures(server) - before <= allowed(begun)
+
+    member.start()
+    wait_for("its start", lambda: member.status().get("pid") == member.process.pid, 5)
+    for _ in range(LONG_PAUSE - 3):
+        before = failures(server)
+        member.signal(signal.SIGHUP)
+        wait_for("one more try", lambda before=before: failures(server) > before, 3)
+        time.sleep(0.2)  # the sidecar records the failure
+    if cure == "reload":
+        server.certify()
+        member.signal(signal.SIGHUP)
+    else:
+        shutil.copy(authority.certificate, member.options["tls_ca"])
+    wait_for("a heartbeat", lambda: connected(member), 4)
+    group.wait_leader(10)
+
+
+def test_a_wrong_password(group, member, server):
+    file = group.dir / "password"
+    right = file.read_text()
+    file.write_text("Another-password-1\n")
+    before, begun = failures(server), time.monotonic()
+    member.start()
+    time.sleep(9)  # the next try is after 16 s
+    assert 3 <= failures(server) - before <= allowed(begun)
+    assert "Access denied" in member.status()["why_not_leader"]
+    file.write_text(right)
+    wait_for("a heartbeat", lambda: connected(member), 4)
+    group.wait_leader(10)
+
+
+def test_a_server_that_was_down(group, member, server):
+    server.stop()
+    member.start()
+    wait_for("a refusal", lambda: "error=2002" in member.log_text(), 5)
+    for _ in range(LONG_PAUSE):  # each try would double a pause
+        (group.dir / "trusted.pem").touch()
+        assert member.cli("list", inside=True).returncode != 0
+    server.start()
+    server.wait_synced()
+    wait_for("a heartbeat", lambda: connected(member), 4)
+
+
+@pytest.fixture
+def resolving(group, server, monkeypatch):
+    """A server counts errors only for hosts whose names it has resolved. It gets its own /etc/hosts."""
+    hosts = group.dir / "hosts"
+    hosts.write_text("127.0.0.1 localhost\n" + "".join(f"{n.address} {n.name}\n" for n in group.lab.nodes))
+    script = f'mount --bind {hosts} /etc/hosts && exec "$@" --skip-name-resolve=0 --max-connect-errors=2'
+    inside = server.inside()
+
+    def restart():
+        server.stop()
+        server.start()
+        server.wait_synced()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(server, "inside", lambda: [*inside, "unshare", "--mount", "sh", "-c", script, "sh"])
+        restart()
+    yield
+    restart()
+
+
+@pytest.mark.full
+def test_check_names_a_blocked_host(group, member, server, resolving):
+    password = group.dir / "password"
+    right = password.read_text()
+    password.write_text("Another-password-1\n")
+    for _ in range(4):  # refused logins do not count
+        assert "Access denied" in member.cli("list", inside=True).stderr
+    password.write_text(right)
+    server.certify(authority=Authority(group.dir / "new"))
+    for _ in range(3):  # no sidecar has made run_dir, so nothing backs off
+        member.cli("list", inside=True)
+    server.certify()
+    said = member.cli("check", inside=True).stdout
+    assert "(error 1129)" in said and "then run mariadb-admin flush-hosts" in " ".join(said.split()), said
+    member.start()
+    wait_for("its reason", lambda: "is blocked" in member.status().get("why_not_leader", ""), 5)
+    server.query("FLUSH LOCAL HOSTS")
+    group.wait_leader(15)

@@ -1,0 +1,186 @@
+/* The back-off of connections, with real records and a given time. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "db/backoff.h"
+#include "util/fsio.h"
+
+#define HOUR_S 3600
+
+static struct worker_config sidecar, command;
+static uint64_t now_ns;
+static char directory[32];
+
+static void replace(const char *path)
+{
+    assert_int_equal(fsio_replace(path, "x", 1, 0600, false), 0);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    strcpy(directory, "/tmp/backoff-XXXXXX");
+    assert_non_null(mkdtemp(directory));
+    sidecar = (struct worker_config){.endpoint.text = "db1:3306"};
+    strcpy(sidecar.backoff_dir, directory);
+    snprintf(sidecar.tls.ca, sizeof sidecar.tls.ca, "%s/ca", directory);
+    command = sidecar;
+    command.command = true;
+    snprintf(sidecar.password_file, sizeof sidecar.password_file, "%s/password", directory);
+    replace(sidecar.tls.ca);
+    replace(sidecar.password_file);
+    now_ns = LEASE_NS_PER_S;
+    return 0;
+}
+
+static glob_t find(const char *prefix)
+{
+    char pattern[64];
+    glob_t found;
+
+    snprintf(pattern, sizeof pattern, "%s/%s*", directory, prefix);
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    return found;
+}
+
+static int teardown(void **state)
+{
+    glob_t found = find("");
+    (void)state;
+
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        unlink(found.gl_pathv[i]);
+    globfree(&found);
+    return rmdir(directory);
+}
+
+/* True if the connection was allowed. It then ends with @error. */
+static bool tries(const struct worker_config *config, unsigned error)
+{
+    struct worker_result result = {0};
+    struct backoff_attempt attempt;
+    enum backoff_kind kind = error == 2026 ? BACKOFF_HANDSHAKE : BACKOFF_NONE;
+
+    if (!backoff_begin(config, now_ns, &attempt, &result)) {
+        assert_int_equal(result.answer, LEASE_ANSWER_REFUSED);
+        assert_non_null(strstr(result.text, "the cause"));
+        return false;
+    }
+    result = (struct worker_result){.error = error, .text = "the cause"};
+    backoff_end(config, now_ns, &attempt, error == 1045 ? BACKOFF_LOGIN : kind, &result);
+    return true;
+}
+
+/* The sidecar wants a connection each second, and a command each minute. */
+static unsigned tries_within(unsigned seconds, unsigned error)
+{
+    unsigned count = 0;
+
+    for (unsigned s = 0; s < seconds; s++) {
+        now_ns += LEASE_NS_PER_S;
+        count += s % 60 == 0 && tries(&command, error);
+        count += tries(&sidecar, error);
+    }
+    return count;
+}
+
+static void test_a_day_of_failed_handshakes(void **state)
+{
+    (void)state;
+    assert_in_range(tries_within(24 * HOUR_S, 2026), 36, 37);
+    assert_int_equal(tries_within(3 * HOUR_S, 2026), 3);
+}
+
+static void test_logins(void **state)
+{
+    (void)state;
+    tries_within(60, 1045);
+    assert_int_equal(tries_within(48, 1045), 6 + 1);
+    assert_false(tries(&sidecar, 1045));
+    replace(sidecar.password_file);
+    assert_true(tries(&sidecar, 1045));
+    assert_true(tries(&command, 0));
+    assert_true(tries(&sidecar, 0));
+}
+
+static void test_a_change_allows_one_try(void **state)
+{
+    (void)state;
+    tries_within(HOUR_S, 2026);
+    backoff_retry_now(directory);
+    assert_int_equal(tries_within(600, 2026), 1);
+    replace(sidecar.tls.ca);
+    assert_int_equal(tries_within(600, 2026), 1);
+    now_ns = LEASE_NS_PER_S; /* a reboot */
+    assert_true(tries(&sidecar, 0));
+    assert_int_equal(tries_within(3, 2026), 3);
+}
+
+static void test_concurrent_connections(void **state)
+{
+    struct worker_result result = {.error = 2026, .text = "the cause"};
+    struct backoff_attempt attempts[6];
+    (void)state;
+
+    for (size_t i = 0; i < 6; i++)
+        assert_true(backoff_begin(&sidecar, now_ns, &attempts[i], &result));
+    for (size_t i = 0; i < 6; i++)
+        backoff_end(&sidecar, now_ns, &attempts[i], BACKOFF_HANDSHAKE, &result);
+    now_ns += 250 * LEASE_NS_PER_MS;
+    assert_true(backoff_begin(&sidecar, now_ns, &attempts[0], &result));
+    now_ns--;
+    assert_false(tries(&sidecar, 2026));
+}
+
+static void test_a_server_that_is_down(void **state)
+{
+    (void)state;
+    assert_true(tries(&sidecar, 2026));
+    assert_int_equal(tries_within(120, 2002), 120 + 2);
+    assert_true(tries(&sidecar, 0));
+}
+
+static void test_unusable_records(void **state)
+{
+    char text[8];
+    size_t length;
+    (void)state;
+
+    assert_true(tries(&sidecar, 2026));
+    glob_t found = find("backoff.");
+    const char *record = found.gl_pathv[0];
+
+    replace(record);
+    assert_true(tries(&sidecar, 2026));
+    for (int hard = 0; hard < 2; hard++) {
+        assert_int_equal(unlink(record), 0);
+        assert_int_equal((hard ? link : symlink)(sidecar.password_file, record), 0);
+        assert_true(tries(&sidecar, 2026));
+        assert_int_equal(fsio_read(sidecar.password_file, text, sizeof text, &length), 0);
+        assert_string_equal(text, "x");
+    }
+    globfree(&found);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_day_of_failed_handshakes, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_logins, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_change_allows_one_try, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_concurrent_connections, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_server_that_is_down, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_unusable_records, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
