@@ -77,14 +77,16 @@ int statement_read(char *buffer, size_t size, const char *lease)
     if (!rows_name_ok(lease))
         return -EINVAL;
     statement_init(&s, buffer, size);
-    statement_add(
-        &s,
-        "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, "
-        "(SELECT IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0)) FROM galera_lease.lease WHERE name = "
-        "'%s'), " PULSE_READ " FROM (SELECT epoch, counter, nonce, ttl_ms, state, holder, target, "
-        "epoch_table FROM galera_lease.lease_and_epoch "
-        "WHERE name = '%s') l, (SELECT NULL AS mark, NULL AS pulse_ttl_ms) absent",
-        lease, lease, lease);
+    statement_add(&s,
+                  "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, "
+                  "l.epoch_table, (SELECT IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0)) "
+                  "FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ,
+                  lease, lease);
+    statement_add(&s,
+                  " FROM (SELECT epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table "
+                  "FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
+                  "(SELECT NULL AS mark, NULL AS pulse_ttl_ms) absent",
+                  lease);
     return statement_end(&s);
 }
 

@@ -2,6 +2,7 @@
 import datetime
 import os
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -46,9 +47,19 @@ def test_commit_outcome_unknown(three, lab):
         subprocess.run([*nft, "delete table inet deaf"], check=True)
 
 
+def without_pulses(group):
+    """Returns the leader, which no longer survives a write stall."""
+    leader = group.leader()
+    leader.options["stall_timeout"] = 0
+    leader.write_config()
+    leader.signal(signal.SIGHUP)
+    wait_for("the reload", lambda: "stall_timeout" in leader.log_text(), 5)
+    return leader
+
+
 def test_applier_held_longer_than_the_budget(three, lab):
     """Flow control stops every write of the cluster, on every endpoint: a clean step-down, and back afterwards."""
-    leader = three.leader()
+    leader = without_pulses(three)
     watched(three)
     other = next(n for n in lab.nodes if n is not leader.node)
     lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
@@ -84,7 +95,7 @@ def long_ddl(node, seconds):
 @pytest.mark.full
 def test_ddl_longer_than_the_budget(three, lab):
     """The controller stops in time, no controllers overlap, and a member leads again without help."""
-    leader = three.leader()
+    leader = without_pulses(three)
     watched(three)
     ddl = long_ddl(next(n for n in lab.nodes if n is not leader.node), 1.5 * TTL)
     stopped(three, 2 * TTL)

@@ -10,6 +10,7 @@ import pytest
 from program import BINARY, BUILD, GOOD, run
 
 RELOADABLE = {"address": '"there"', "check_failures": "4", "restarts": "1", "restart_window": '"90s"', "start_timeout": '"8m"', "stop_timeout": '"90s"', "priority": "7",
+              "stall_timeout": '"20m"',
               "notify_budget": '"3s"', "controller_version": '"2.0"', "controller_port": "9501", "history_days": "30",
               "log_level": '"debug"'}
 
@@ -70,8 +71,9 @@ def test_what_may_change_changes(running):
     lines = running.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items()))
     assert sorted(lines[:-1]) == sorted(
         f"level=info event=reload option={name} from={before} to={RELOADABLE[name].strip(chr(34)) if name in times else RELOADABLE[name]}"
-        for times in [("restart_window", "start_timeout", "stop_timeout", "notify_budget")] for name, before in
+        for times in [("restart_window", "start_timeout", "stop_timeout", "stall_timeout", "notify_budget")] for name, before in
         {"address": '""', "check_failures": 3, "restarts": 3, "restart_window": "10m", "start_timeout": "5m", "stop_timeout": "1m", "priority": 100, "notify_budget": "10s",
+         "stall_timeout": "1h",
          "controller_version": '""', "controller_port": 0, "history_days": 90, "log_level": '"info"'}.items())
     assert lines[-1] == "level=info event=reload file=FILE taken=12 waiting=0"
     running.wait(lambda: running.status()["reload"]["at"] > 0)

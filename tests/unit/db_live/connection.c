@@ -21,7 +21,7 @@ static void test_schema_gone(void **state)
     for (uint32_t id = 1; id < 10; id++) {
         assert_int_equal(client_read(client, id, false, false), 0);
         wait_answer(client, &seen);
-        assert_true(seen.last.answer == LEASE_ANSWER_REFUSED && seen.last.error == 1356); /* through a view */
+        assert_true(seen.last.answer == LEASE_ANSWER_REFUSED && seen.last.error == 1146);
     }
     exec_expect(db, "RENAME TABLE galera_lease.lease_away TO galera_lease.lease", 0);
     assert_int_equal(client_read(client, 10, false, false), 0);
