@@ -126,7 +126,7 @@ static const struct mistake mistakes[] = {
      {":2: priority: must be a whole number without quotes",
       ":3: restarts: must be a whole number without quotes"}},
     {GOOD "stall_timeout = \"25h\";\n", {":2: stall_timeout: 25h is not between 0s and 24h"}},
-    {GOOD "stall_timeout = 30;\n", {":2: stall_timeout: \"30\" is not a duration"}},
+    {GOOD "stall_timeout = 30;\n", {":2: stall_timeout: \"30\" is not a duration: write \"30s\" or \"30m\""}},
     {GOOD "restart_window = \"999ms\";\n", {":2: restart_window: 999ms is not between 1s and 168h"}},
     {GOOD "state_dir = \"var\";\nrun_dir = 5;\naddress = \"a\\x1bb\";\n",
      {":2: state_dir: \"var\" must be an absolute path", ":3: run_dir: must be a string in quotes",

@@ -75,14 +75,14 @@ def test_what_may_change_changes(running):
         {"address": '""', "check_failures": 3, "restarts": 3, "restart_window": "10m", "start_timeout": "5m", "stop_timeout": "1m", "priority": 100, "notify_budget": "10s",
          "stall_timeout": "1h",
          "controller_version": '""', "controller_port": 0, "history_days": 90, "log_level": '"info"'}.items())
-    assert lines[-1] == "level=info event=reload file=FILE taken=12 waiting=0"
+    assert lines[-1] == "level=info event=reload file=FILE taken=13 waiting=0"
     running.wait(lambda: running.status()["reload"]["at"] > 0)
     assert any(line.startswith("reloaded:   20") for line in told(running))
     # The same values change nothing. The debug line shows that the new log level applies.
     assert running.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items())) == [
         "level=info event=reload file=FILE taken=0 waiting=0"]
     # What is taken out of the file goes back to its default.
-    assert running.reload("")[-1] == "level=info event=reload file=FILE taken=12 waiting=0"
+    assert running.reload("")[-1] == "level=info event=reload file=FILE taken=13 waiting=0"
 
 
 def test_priority_reaches_the_core(running):
