@@ -8,6 +8,7 @@ test('backoff', executable('test_backoff', 'test_backoff.c', dependencies: [db_d
   suite: 'unit')
 test('schema', executable('test_schema', 'test_schema.c', dependencies: [db_dep, dep_cmocka]), suite: 'unit')
 test('db_live', executable('test_db_live', files('db_live/main.c', 'db_live/kit.c', 'db_live/schema.c', 'db_live/rows.c',
+  'db_live/pulse.c',
   'db_live/replication.c', 'db_live/session.c', 'db_live/connection.c'), dependencies: [db_dep, dep_cmocka]), suite: 'unit', timeout: 120, is_parallel: false, priority: alone)
 test('config', executable('test_config', 'test_config.c', dependencies: [conf_dep, dep_cmocka],
   c_args: ['-DSAMPLE="@0@"'.format(meson.project_source_root() / 'packaging/galera-lease.conf.sample')]), suite: 'unit')

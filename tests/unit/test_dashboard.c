@@ -20,7 +20,7 @@ static struct handler_now now;
 static struct dashboard dashboard;
 static struct dashboard_table members, history;
 static struct table member_table, history_table;
-static struct table_cell member_cells[3 * 15], history_cells[60 * 9];
+static struct table_cell member_cells[3 * 16], history_cells[60 * 9];
 static struct dashboard_news news;
 static json_t *shown;
 static const struct handler_site site = {
@@ -49,7 +49,8 @@ static void add_member(const char *name, const char *role, const char *why_not, 
                                  why_not,
                                  "2.3.4",
                                  "1.2.3",
-                                 "2026-01-02 03:04:05.678"};
+                                 "2026-01-02 03:04:05.678",
+                                 "1"};
 
     add_row(&member_table, texts);
 }
@@ -80,7 +81,7 @@ static int make(void **state)
     strcpy(view.leader_address, "10.0.0.1");
     view.leader_port = 9501;
     now = (struct handler_now){.clocks = view.at, .wall_s = 1767323045};
-    member_table = (struct table){.columns = 15, .cells = member_cells};
+    member_table = (struct table){.columns = 16, .cells = member_cells};
     history_table = (struct table){.columns = 9, .cells = history_cells};
     members = (struct dashboard_table){.at_fast_ns = 998 * S, .table = &member_table};
     history = (struct dashboard_table){.at_fast_ns = 997 * S, .table = &history_table};

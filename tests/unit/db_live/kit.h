@@ -67,5 +67,6 @@ int db_live_rows(void);
 int db_live_replication(void);
 int db_live_connection(void);
 int db_live_session(void);
+int db_live_pulse(void);
 
 #endif

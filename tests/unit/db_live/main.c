@@ -9,6 +9,7 @@ int main(void)
         failed += db_live_rows();
         failed += db_live_replication();
         failed += db_live_session();
+        failed += db_live_pulse();
         failed += db_live_connection();
     }
     end_all(NULL); /* also when it began only in part */

@@ -1,0 +1,96 @@
+/* The SQL of R15: pulse, mark and survey. */
+#include "db/pulse.h"
+
+#include "db/schema.h"
+#include "kit.h"
+#include "util/cleanup.h"
+
+#define SET_ROW(columns) "UPDATE galera_lease.lease SET " columns " WHERE name = 'pulsing'"
+
+static const struct lease_nonce ours = {{'a'}}, theirs = {{'b'}};
+static struct blocking_error error;
+
+static int open_marked(void **state)
+{
+    struct schema_plan plan = {.lease = "pulsing", .ttl_ms = 20000};
+    char step[128];
+
+    *state = open_as("root", NULL, true, &error);
+    assert_int_equal(schema_apply(*state, &plan, step, &error), SCHEMA_OK);
+    exec_expect(*state, SET_ROW("state = 'held', nonce = 'a', mark = 'a'"), 0);
+    return 0;
+}
+
+static int close_db(void **state)
+{
+    blocking_close(*state);
+    return 0;
+}
+
+static uint64_t read_pulse(struct blocking *db)
+{
+    struct lease_row row;
+    bool found;
+
+    assert_int_equal(blocking_lease(db, false, "pulsing", &row, &found, &error), BLOCKING_OK);
+    assert_true(found && row.pulse != 0);
+    return row.pulse;
+}
+
+static struct pulse_answer probe(struct blocking *db, const struct lease_nonce *nonce)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    char sql[WORKER_SQL_MAX];
+
+    assert_true(pulse_statement(sql, sizeof sql, "pulsing", nonce) > 0);
+    assert_int_equal(blocking_query(db, false, sql, &table, &error), BLOCKING_OK);
+    return pulse_decode(table);
+}
+
+static void test_pulse_rises_when_the_clock_goes_back(void **state)
+{
+    for (int i = 0; i < 3; i++) {
+        uint64_t before = read_pulse(*state);
+
+        assert_true(probe(*state, &ours).ok);
+        assert_true(read_pulse(*state) > before);
+        exec_expect(*state, "SET timestamp = 1000", 0);
+    }
+}
+
+static void test_pulse_needs_our_mark(void **state)
+{
+    uint64_t before = read_pulse(*state);
+
+    assert_false(probe(*state, &theirs).ok);
+    exec_expect(*state, SET_ROW("mark = NULL"), 0);
+    assert_false(probe(*state, &ours).ok);
+    assert_true(read_pulse(*state) == before);
+}
+
+static void test_survey_does_not_pulse(void **state)
+{
+    uint64_t before = read_pulse(*state);
+    struct pulse_answer answer = probe(*state, NULL);
+
+    assert_true(answer.ok && answer.size == 1 && answer.instance != 0);
+    assert_true(read_pulse(*state) == before);
+}
+
+static void test_claim_that_ignores_the_mark_is_refused(void **state)
+{
+    exec_expect(*state, SET_ROW("nonce = 'b'"), 4025);
+    exec_expect(*state, SET_ROW("nonce = 'b', mark = NULL"), 0);
+}
+
+int db_live_pulse(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_pulse_rises_when_the_clock_goes_back, open_marked, close_db),
+        cmocka_unit_test_setup_teardown(test_pulse_needs_our_mark, open_marked, close_db),
+        cmocka_unit_test_setup_teardown(test_survey_does_not_pulse, open_marked, close_db),
+        cmocka_unit_test_setup_teardown(test_claim_that_ignores_the_mark_is_refused, open_marked, close_db),
+    };
+
+    return cmocka_run_group_tests_name("pulse", tests, NULL, NULL);
+}
