@@ -25,9 +25,13 @@ def connect(node):
     return pymysql.connect(unix_socket=str(node.socket), user="root", autocommit=True, connect_timeout=5)
 
 
+def running(lab):
+    return [node for node in lab.nodes if node.process]
+
+
 def prepare(lab):
     """Creates the tables, once for each cluster."""
-    first = lab.nodes[0]
+    first = running(lab)[0]
     if not first.causal("SELECT 1 FROM information_schema.tables "
                         "WHERE table_schema = 'stall' AND table_name = 'witness'"):
         first.insist("CREATE DATABASE IF NOT EXISTS stall")
@@ -37,13 +41,13 @@ def prepare(lab):
 
 
 def catch_up(lab):
-    for node in lab.nodes:
+    for node in running(lab):
         node.causal("SELECT 1 FROM stall.brake LIMIT 1")
 
 
 def seconds_until(wall_time):
     """An SQL expression. SYSDATE() is the time of the node that evaluates it."""
-    return f"GREATEST(0, {wall_time:.3f} - UNIX_TIMESTAMP(SYSDATE(6)))"
+    return f"GREATEST(0, {wall_time} - UNIX_TIMESTAMP(SYSDATE(6)))"
 
 
 def sleeping_ddl(seconds, name="sleep"):
@@ -51,6 +55,20 @@ def sleeping_ddl(seconds, name="sleep"):
     The sender evaluates the schedule before it replicates, so a sleep there would block nothing."""
     return (f"CREATE OR REPLACE EVENT stall.{name} ON SCHEDULE AT NOW() + INTERVAL 1 + "
             f"SLEEP(IF(USER() LIKE 'root@%', 0, {seconds})) DAY DISABLE DO SELECT 1")
+
+
+def migration(here, there, seconds):
+    """Shell lines that stall all nodes, and return when the stall ends. HERE and THERE are client commands
+    for two nodes. The lines fail unless their second statement had to wait for the first."""
+    return f"""end=$(($(date +%s) + {seconds + 1}))
+{here} <<END || exit 1
+{sleeping_ddl(seconds_until("$end.1"))}
+END
+{there} <<END || exit 1
+{sleeping_ddl(seconds_until("$end.1"), "reply")}
+END
+[ "$(date +%s)" -ge $end ] || exit 1
+"""
 
 
 class Witness(threading.Thread):
@@ -83,14 +101,14 @@ class Witness(threading.Thread):
 
 
 class Stall:
-    """What all kinds share. The constructor prepares the stall, and needs a whole cluster."""
+    """What all kinds share. The constructor prepares the stall; all running nodes must be synced."""
 
     def __init__(self, lab, seconds, node=None):
-        self.lab = lab
+        self.nodes = running(lab)
         self.seconds = seconds
-        self.node = node or lab.nodes[-1]
-        self.others = [n for n in lab.nodes if n is not self.node]
-        self.stalled_nodes = lab.nodes
+        self.node = node or self.nodes[-1]
+        self.others = [n for n in self.nodes if n is not self.node]
+        self.stalled_nodes = self.nodes
         self.threads = []
         self.errors = []
         self.witnesses = []
@@ -195,7 +213,7 @@ class Ddl(Stall):
         self._spawn(self._execute, self.others[0], sleeping_ddl(seconds, "reply"))
 
     def _blocked(self):
-        return all(threads_running(node, "CREATE%EVENT") for node in self.lab.nodes)
+        return all(threads_running(node, "CREATE%EVENT") for node in self.nodes)
 
 
 class Alter(Stall):
@@ -212,10 +230,10 @@ class Alter(Stall):
         self._spawn(self._execute, self.node, "ALTER TABLE stall.altered ADD digits INT DEFAULT "
                     f"(LENGTH(SHA2(REPEAT(id % 10, {length}), 512))), ALGORITHM = COPY")
         self._await("the ALTER", self._blocked)
-        self._spawn(self._idle, [t for node in self.lab.nodes for t in threads_running(node, "ALTER TABLE")])
+        self._spawn(self._idle, [t for node in self.nodes for t in threads_running(node, "ALTER TABLE")])
 
     def _blocked(self):
-        return all(threads_running(node, "ALTER TABLE") for node in self.lab.nodes)
+        return all(threads_running(node, "ALTER TABLE") for node in self.nodes)
 
     def _idle(self, threads):
         for policy in (os.SCHED_IDLE, os.SCHED_OTHER):
@@ -234,7 +252,7 @@ class FlowControl(Stall):
 
     def _blocked(self):
         return all(node.query("SHOW STATUS LIKE 'wsrep_flow_control_active'")[0][1] == "true"
-                   for node in self.lab.nodes)
+                   for node in self.nodes)
 
     def _brake(self, nodes):
         connections = [connect(node) for node in nodes]

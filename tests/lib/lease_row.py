@@ -1,0 +1,37 @@
+"""Reads a group's lease in the database. The reads are not causal, so they also answer in a write stall."""
+from sidecars import wait_for
+
+
+def _node(group):
+    return (group.leader() or group.members[0]).node
+
+
+def _value(group, expression):
+    return _node(group).insist(f"SELECT {expression} FROM galera_lease.lease WHERE name = %s",
+                               (group.lease,))[0][0]
+
+
+def is_marked(group):
+    return bool(_value(group, "mark IS NOT NULL"))
+
+
+def pulse(group):
+    return _node(group).insist("SELECT auto_increment FROM information_schema.tables "
+                               "WHERE table_schema = 'galera_lease' "
+                               "AND table_name = CONCAT('pulse_', MD5(%s))", (group.lease,))[0][0]
+
+
+def alarms(group):
+    return _node(group).insist("SELECT member, what, reason FROM galera_lease.alarms WHERE lease = %s",
+                               (group.lease,))
+
+
+def wait_renewals(group, count=3):
+    goal = _value(group, "counter") + count
+    wait_for(f"{count} renewals", lambda: _value(group, "counter") >= goal, 10 + count)
+
+
+def wait_marked(group):
+    """Waits until the leader knows that its row is marked (R15)."""
+    wait_for("a marked row", lambda: is_marked(group), 15)
+    wait_renewals(group, 1)

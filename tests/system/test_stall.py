@@ -1,0 +1,262 @@
+"""R15: the same controller runs through a write stall. See test_stall_faults.py and test_stall_start.py."""
+import contextlib
+import subprocess
+import time
+
+import pymysql
+import pytest
+import write_stall
+from farend import FarEnd
+from lab import TUNED
+from lease_row import alarms, is_marked, pulse, wait_marked, wait_renewals
+from observer import Observer, spans, stopped
+from sidecars import Group, wait_for
+from test_reload import reload
+
+TTL = 6
+STALL_S = 2.5 * TTL
+
+
+def slow(test):
+    return pytest.mark.deep(pytest.mark.full(test))
+
+
+def start(group, **options):
+    """Starts three members, unless the test has added some. The first one leads."""
+    first, *others = group.members or [group.add(index, **options) for index in (1, 2, 3)]
+    group.init()
+    first.start()
+    group.wait_leader(15)
+    for member in others:
+        member.start()
+    wait_for("the followers", lambda: all(member.role() == "follower" for member in others), 10)
+    wait_for("the controller", lambda: group.observer.watched, 5)
+    return first
+
+
+def assert_undisturbed(group, starts=1):
+    """Call it after the stall. A claim that had queued up would win during these renewals."""
+    assert group.observer.watched, "the controller has stopped"
+    wait_renewals(group)
+    assert group.observer.watched and len(spans(group)) == starts, spans(group)
+    assert group.leader().status()["epoch"] == spans(group)[-1][2]
+    assert alarms(group) == ()
+    assert not any("event=regression" in member.log_text() for member in group.members)
+
+
+def assert_recovers(group):
+    wait_for("the next controller", lambda: len(spans(group)) > 1 and group.observer.watched, 3 * TTL)
+    group.wait_leader(10)
+
+
+def assert_stops_in_a_stall(group):
+    with write_stall.Ddl(group.lab, TTL + 2):
+        stopped(group, TTL)
+    assert_recovers(group)
+
+
+def test_short_stall(three, lab):
+    wait_marked(three)
+    at_rest = pulse(three)
+    with write_stall.Ddl(lab, TTL + 2):
+        pass
+    assert_undisturbed(three)
+    assert pulse(three) > at_rest
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("kind, index", [
+    ("apart", 2),
+    pytest.param("alter", 2, marks=[pytest.mark.full, pytest.mark.alone]),
+    *(pytest.param(*case, marks=pytest.mark.full)
+      for case in (("ddl", 1), ("apart", 1), ("flow-control", 1), ("flow-control", 2),
+                   ("huge-transaction", 1), ("huge-transaction", 2)))])
+def test_controller_keeps_running(group, lab, kind, index):
+    """The stall comes from the leader's node (1), or from a follower's."""
+    start(group)
+    wait_marked(group)
+    with write_stall.KINDS[kind](lab, STALL_S, lab.nodes[index - 1]):
+        pass
+    assert_undisturbed(group)
+
+
+@slow
+def test_stalls_in_a_row(group, lab):
+    start(group)
+    wait_marked(group)
+    for stall in [write_stall.Ddl(lab, seconds) for seconds in (TTL, 2, 3, TTL)]:
+        stall.start().finish()
+    assert_undisturbed(group)
+
+
+@slow
+def test_node_that_has_left_is_not_needed(group, lab):
+    start(group)
+    lab.nodes[2].stop()
+    wait_renewals(group, 15)  # the leader takes a roster once a ttl
+    with write_stall.Ddl(lab, STALL_S):
+        pass
+    assert_undisturbed(group)
+
+
+@slow
+def test_failed_health_answers_count_only_after_the_stall(group, lab, request):
+    server, answer = FarEnd(group.dir, lab.nodes[0]), group.dir / "health"
+    request.addfinalizer(server.end)
+    answer.write_text("200")
+    group.add(1, health_url=server.url(f"/file{answer}"), health_timeout="300ms", check_interval="1500ms")
+    group.add(2)
+    leader = start(group)
+    wait_marked(group)
+    wait_for("a good answer", lambda: leader.status()["health_url"]["state"] == "healthy", 10)
+    with write_stall.Ddl(lab, STALL_S):
+        answer.write_text("503")
+    assert group.observer.watched and len(spans(group)) == 1
+    assert leader.status()["health_url"]["state"] == "unhealthy"
+    assert_recovers(group)
+    assert "reason=unhealthy" in leader.log_text()
+
+
+@slow
+def test_stall_timeout(group, lab):
+    start(group, stall_timeout="10s")
+    wait_marked(group)
+    with write_stall.Ddl(lab, 10 + TTL + 2):
+        time.sleep(8)
+        assert group.observer.watched
+        stopped(group, 2 + TTL)
+    assert_recovers(group)
+
+
+@slow
+def test_stall_timeout_zero(group):
+    start(group, stall_timeout="0s")
+    at_rest = pulse(group)
+    assert_stays_unmarked(group)
+    assert_stops_in_a_stall(group)
+    group.end()
+    assert pulse(group) == at_rest
+
+
+@slow
+def test_stall_timeout_is_reloaded(group, lab):
+    leader = start(group)
+    wait_marked(group)
+    reload(leader, stall_timeout="0s")
+    wait_for("an unmarked row", lambda: not is_marked(group), 5)
+    reload(leader, stall_timeout="6s")
+    wait_marked(group)
+    with write_stall.Ddl(lab, 4 * TTL) as stall:
+        reload(leader, stall_timeout="1h")
+        time.sleep(stall.left_s() - 1.75 * TTL)
+        assert group.observer.watched
+        reload(leader, stall_timeout="6s")
+        stopped(group, TTL)
+    assert_recovers(group)
+
+
+@contextlib.contextmanager
+def no_free_connection(node):
+    """The limit stays exceeded, also when a sidecar closes a connection."""
+    with contextlib.ExitStack() as stack:
+        admin, *_ = [stack.enter_context(node.connect()) for _ in range(12)]
+        limit = node.query("SELECT @@max_connections")[0][0]
+        stack.callback(admin.query, f"SET GLOBAL max_connections = {limit}")
+        admin.query("SET GLOBAL max_connections = 10")
+        with pytest.raises(pymysql.OperationalError, match="1040"):
+            node.connect()
+        yield
+
+
+@slow
+def test_max_connections_is_reached(group, lab):
+    """Applications whose commits hang open more and more connections."""
+    start(group)
+    wait_marked(group)
+    with contextlib.ExitStack() as stack, write_stall.Ddl(lab, STALL_S):
+        for node in lab.nodes:
+            stack.enter_context(no_free_connection(node))
+    assert_undisturbed(group)
+
+
+@pytest.fixture
+def second_group(group, lab):
+    (group.dir / "second").mkdir()
+    second = Group(lab, group.dir / "second", "2" + group.lease)
+    second.observer = Observer(second)
+    yield second
+    second.end()
+    second.observer.stop()
+    assert second.observer.judge() == []
+
+
+@slow
+def test_pulses_do_not_delay_another_lease(group, second_group, lab):
+    """Row locks stall only the first lease. The second one fails over meanwhile."""
+    start(group)
+    leader = start(second_group)
+    wait_marked(group)
+    wait_marked(second_group)
+    with write_stall.Ddl(lab, TTL + 2):
+        pass
+    assert_undisturbed(second_group)
+    with contextlib.ExitStack() as stack:
+        for node in lab.nodes:
+            write_stall.catch_up(lab)  # a renewal that arrives later would break the lock
+            connection = stack.enter_context(node.connect())
+            connection.begin()
+            connection.query(f"SELECT 1 FROM galera_lease.lease WHERE name = '{group.lease}' FOR UPDATE")
+        leader.kill()
+        wait_for("the failover", lambda: len(spans(second_group)) == 2, 1.5 * TTL, strict=True)
+        before = pulse(group)
+        wait_for("a pulse of the first lease", lambda: pulse(group) > before, 5)
+    assert_undisturbed(group)
+
+
+def assert_stays_unmarked(group):
+    for _ in range(15):  # more than a ttl, so it includes a new roster
+        assert not is_marked(group)
+        wait_renewals(group, 1)
+
+
+@contextlib.contextmanager
+def running_on(node, *command):
+    with subprocess.Popen([*node.inside(), *command], stdin=subprocess.DEVNULL) as process:
+        try:
+            yield
+        finally:
+            process.terminate()
+
+
+@slow
+def test_arbitrator_leaves_the_row_unmarked(group, lab):
+    """No endpoint answers for garbd, so it could be a data node with a challenger."""
+    start(group)
+    wait_marked(group)
+    node = lab.nodes[2]
+    with running_on(node, "garbd", "--group", "lab", "--address", f"gcomm://{lab.nodes[0].address}:4567",
+                    "--log", group.dir / "garbd.log", "--options",
+                    f"base_dir={group.dir};gmcast.listen_addr=tcp://{node.address}:4570;{TUNED}"):
+        wait_for("the arbitrator", lambda: node.cluster_size() == 4, 20)
+        wait_for("an unmarked row", lambda: not is_marked(group), 2 * TTL)
+        assert_stays_unmarked(group)
+        assert_stops_in_a_stall(group)
+    wait_marked(group)
+
+
+@slow
+def test_proxy_leaves_the_row_unmarked(group, lab):
+    """There are as many endpoints as nodes, but two of them lead to one node."""
+    first, second, _ = lab.nodes
+    config = group.dir / "haproxy.cfg"
+    config.write_text("listen database\n timeout connect 5s\n timeout client 1h\n timeout server 1h\n"
+                      f" bind 127.0.0.1:3307,127.0.0.1:3308\n server only {second.address}:3306\n")
+    group.add(1).endpoints = [f"unix:{first.socket}", "127.0.0.1:3307", "127.0.0.1:3308"]
+    group.add(3)
+    with running_on(first, "haproxy", "-db", "-f", config):
+        start(group)
+        assert_stays_unmarked(group)
+        proxied = second.query("SELECT 1 FROM information_schema.processlist WHERE host LIKE %s",
+                               (f"{first.address}:%",))
+        assert len(proxied) >= 2
+        assert_stops_in_a_stall(group)

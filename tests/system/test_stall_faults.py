@@ -1,0 +1,152 @@
+"""R15: faults during a write stall. The observer of the `group` fixture rules out an overlap."""
+import contextlib
+import os
+import signal
+import time
+
+import pytest
+import write_stall
+from lab import sh
+from lease_row import wait_marked, wait_renewals
+from observer import spans, stopped
+from sidecars import wait_for
+from test_stall import TTL, assert_recovers, assert_undisturbed, start
+
+pytestmark = pytest.mark.deep
+
+
+@pytest.fixture
+def leader(group):
+    member = start(group)
+    wait_marked(group)
+    return member
+
+
+@contextlib.contextmanager
+def pulsing(group, kind=write_stall.Ddl, node=None, more_s=TTL + 2):
+    """Enters when the last renewal has run out, so that only pulses keep the controller running."""
+    stall = kind(group.lab, TTL + more_s, node).start()
+    try:
+        time.sleep(TTL)
+        assert not stall.commits()
+        assert group.observer.watched, "the controller has stopped before the fault"
+        yield stall
+    finally:
+        stall.finish(prove=False)
+
+
+@contextlib.contextmanager
+def port_blocked(node, port):
+    sh(*node.inside(), "nft", "add table inet stall; "
+       "add chain inet stall in { type filter hook input priority 0; }; "
+       f"add rule inet stall in tcp dport {port} drop; add rule inet stall in tcp sport {port} drop")
+    try:
+        yield
+    finally:
+        sh(*node.inside(), "nft", "delete table inet stall")
+
+
+def test_leader_is_cut_off_with_the_blocked_node(group, leader):
+    """The cut ends the stall for the others. They take over while the leader's node still says Primary."""
+    with pulsing(group, write_stall.FlowControl, leader.node):
+        leader.node.cut()
+        stopped(group, TTL)
+        assert_recovers(group)
+        assert group.leader() is not leader
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["ddl", "apart"])
+@pytest.mark.parametrize("index", [1, 2], ids=["leader", "follower"])
+def test_host_is_cut_off(group, leader, lab, kind, index):
+    with pulsing(group, write_stall.KINDS[kind]):
+        lab.nodes[index - 1].cut()
+        stopped(group, TTL)
+    assert_recovers(group)
+
+
+@pytest.mark.full
+def test_pulses_miss_one_node(group, leader, lab):
+    """The view stays. The member on that node sees no pulse, and its claim waits for the stall's end."""
+    with contextlib.ExitStack() as stack, pulsing(group):
+        stack.enter_context(port_blocked(lab.nodes[1], 3306))
+        stopped(group, TTL)
+    assert_recovers(group)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("fault", ["kill", "kill-and-restart", "freeze", "terminate"])
+def test_leading_sidecar_fails(group, leader, fault):
+    with pulsing(group):
+        leader.signal({"freeze": signal.SIGSTOP, "terminate": signal.SIGTERM}.get(fault, signal.SIGKILL))
+        if fault == "kill-and-restart":
+            leader.process.wait()
+            leader.start()
+        stopped(group, TTL)
+    assert_recovers(group)
+
+
+@pytest.mark.full
+def test_following_sidecar_restarts(group, leader):
+    with pulsing(group, more_s=2 * TTL):
+        group.members[1].kill()
+        group.members[1].start()
+    assert_undisturbed(group)
+
+
+@pytest.mark.full
+def test_controller_crashes(group, leader):
+    with pulsing(group):
+        os.kill(spans(group)[0][1], signal.SIGKILL)
+        wait_for("the end of its role", lambda: leader.role() != "leader", TTL, strict=True)
+    assert_recovers(group)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("index", [1, 2], ids=["leader", "follower"])
+def test_node_restarts(group, leader, lab, index):
+    node = lab.nodes[index - 1]
+    with pulsing(group):
+        node.kill()
+        node.start()
+        stopped(group, TTL)
+    lab.wait_whole()
+    assert_recovers(group)
+
+
+@pytest.mark.full
+def test_node_joins(group, leader, lab):
+    """The joiner gets no pulses. The leader may stop or go on, depending on when it sees the new view."""
+    joiner = lab.nodes[2]
+    joiner.stop()
+    wait_renewals(group, 15)  # the leader takes a roster once a ttl
+    with pulsing(group, write_stall.Apart, lab.nodes[1], more_s=3 * TTL):
+        joiner.start()
+    lab.wait_whole()
+    wait_renewals(group)
+    wait_for("a controller", lambda: group.leader() and group.observer.watched, 3 * TTL)
+
+
+@pytest.mark.full
+def test_quorum_is_lost(group, leader, lab):
+    with pulsing(group):
+        for node in lab.nodes[1:]:
+            node.cut()
+        stopped(group, TTL)
+    time.sleep(TTL)
+    assert len(spans(group)) == 1
+    lab.repair()
+    assert_recovers(group)
+
+
+@pytest.mark.full
+def test_quorum_is_lost_while_all_nodes_answer(group, leader, lab):
+    """Only replication is cut. A blocked node reports that when its block ends."""
+    with contextlib.ExitStack() as stack:
+        with pulsing(group) as stall:
+            for node in lab.nodes:
+                stack.enter_context(port_blocked(node, 4567))
+            stopped(group, stall.left_s() + TTL)
+        assert len(spans(group)) == 1
+    lab.repair()
+    assert_recovers(group)

@@ -1,0 +1,110 @@
+"""R15: a controller that migrates its schema at its start, beyond promote_budget and start_timeout."""
+import os
+import signal
+
+import pytest
+import write_stall
+from farend import FarEnd
+from lease_row import wait_marked
+from observer import spans
+from sidecars import wait_for
+from test_stall import TTL, assert_undisturbed, start
+
+pytestmark = pytest.mark.deep
+BUDGET_S = 6
+MIGRATION_S = 9
+
+
+def script(path, text):
+    path.write_text("#!/bin/sh\n" + text)
+    path.chmod(0o755)
+    return str(path)
+
+
+@pytest.fixture
+def migrating(group, lab):
+    """Member m2. While its file `upgrade` exists, the promote hook migrates, and then the controller does.
+    The health URL fails until both are done. The file `steps` records the progress."""
+    write_stall.prepare(lab)
+    server, answer = FarEnd(group.dir, lab.nodes[1]), group.dir / "health"
+    member = group.add(2, promote_budget=f"{BUDGET_S}s", start_timeout=f"{BUDGET_S}s", restarts=1,
+                       health_url=server.url(f"/file{answer}"), health_timeout="300ms")
+    member.upgrade, member.steps = member.dir / "upgrade", member.dir / "steps"
+    member.steps.touch()
+    clients = [f"mariadb --no-defaults --skip-ssl -uroot --socket={node.socket}" for node in lab.nodes[1:]]
+    migrate = script(member.dir / "migrate",
+                     f"[ -e {member.upgrade} ] || exit 0\necho begin >>{member.steps}\n"
+                     f"{write_stall.migration(*clients, MIGRATION_S)}echo end >>{member.steps}\n")
+    member.hook["promote"] = script(member.dir / "promote",
+                                    f"echo 503 >{answer}\n{migrate} && exec {member.hook['promote']}\n")
+    member.command = script(member.dir / "controller",
+                            f"({migrate} && echo 200 >{answer}) &\nexec {member.command}\n")
+    yield member
+    server.end()
+
+
+def assert_migrates(group, member, starts):
+    def steps():
+        return member.steps.read_text().split()
+
+    wait_for("the first migration", steps, 15)
+    epoch = wait_for("the status", lambda: member.role() == "promoting" and member.status()["epoch"], 5)
+    wait_for("the end of the start",
+             lambda: len(steps()) >= 4 or member.role() not in ("promoting", "leader"), 3 * MIGRATION_S)
+    assert steps() == ["begin", "end"] * 2
+    wait_for("a good answer", lambda: member.status()["health_url"]["state"] == "healthy", 5)
+    assert_undisturbed(group, starts)
+    assert group.leader() is member and member.status()["epoch"] == epoch
+
+
+@pytest.mark.full
+def test_first_start(group, migrating):
+    migrating.upgrade.touch()
+    group.add(1, priority=0)
+    group.add(3, priority=0)
+    group.init().start()
+    assert_migrates(group, migrating, starts=1)
+
+
+@pytest.mark.full
+def test_restart_in_place(group, migrating):
+    group.add(1)
+    group.add(3)
+    start(group)
+    wait_marked(group)
+    wait_for("a good answer", lambda: migrating.status()["health_url"]["state"] == "healthy", 5)
+    migrating.upgrade.touch()
+    os.kill(spans(group)[0][1], signal.SIGKILL)
+    assert_migrates(group, migrating, starts=2)
+
+
+def switchover(leader):
+    wait_for("the request", lambda: leader.cli("switchover", "--to", "m2", "--no-wait").returncode == 0, 10)
+
+
+HANDOVERS = {"switchover": switchover, "shutdown": lambda leader: leader.terminate(),
+             "killed-sidecar": lambda leader: leader.kill(), "cut": lambda leader: leader.node.cut()}
+
+
+@pytest.mark.parametrize("cause", [pytest.param(cause, marks=() if cause == "cut" else pytest.mark.full)
+                                   for cause in HANDOVERS])
+def test_new_leader(group, migrating, cause):
+    migrating.upgrade.touch()
+    group.add(1)
+    group.add(3, priority=0)
+    group.members.sort(key=lambda member: member.name)
+    leader = start(group)
+    wait_marked(group)
+    HANDOVERS[cause](leader)
+    assert_migrates(group, migrating, starts=2)
+
+
+@pytest.mark.full
+def test_promote_budget_runs_again_after_the_stall(group, migrating):
+    migrating.upgrade.touch()
+    script(migrating.dir / "promote", f"{migrating.dir}/migrate\nrm {migrating.upgrade}\nexec sleep 600\n")
+    group.init().start()
+    wait_for("the promote", lambda: migrating.role() == "promoting", 10)
+    pause_s = MIGRATION_S + 1 + TTL  # the last round covers a ttl
+    wait_for("its end", lambda: migrating.role() != "promoting", pause_s + BUDGET_S + 2, strict=True)
+    assert migrating.steps.read_text().split() == ["begin", "end"]
