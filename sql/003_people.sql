@@ -206,6 +206,49 @@ BEGIN
         WHERE id = request_id;
 END$$
 
+-- How many write sets wait on this node; flow control counts as one.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost FUNCTION galera_lease.backlog() RETURNS BIGINT
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'how many write sets wait on this node'
+BEGIN
+    RETURN (SELECT COALESCE(SUM(IF(variable_name LIKE '%queue', variable_value, variable_value = 'true')), 0)
+        FROM information_schema.global_status WHERE variable_name IN
+            ('wsrep_local_recv_queue', 'wsrep_local_send_queue', 'wsrep_flow_control_active'));
+END$$
+
+-- The age of the last pulse on this node (R15). NULL: none, or the clock was set back since.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost FUNCTION galera_lease.pulse_age_ms(lease_name TEXT)
+    RETURNS BIGINT
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'the age of the last pulse; for display'
+BEGIN
+    DECLARE pulse_table VARCHAR(64) CHARACTER SET ascii DEFAULT CONCAT('pulse_', MD5(lease_name));
+    DECLARE age BIGINT;
+    SET age = (SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) / 1000 - auto_increment / 1000
+        FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = pulse_table);
+    RETURN IF(age >= -1000, GREATEST(0, age), NULL);
+END$$
+
+-- For forget_member: silence counts only while writes arrive. A busy node has short backlogs.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.refuse_in_stall(IN lease_name TEXT)
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'fails while writes are stalled; for forget_member'
+BEGIN
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT lease_name;
+    DECLARE samples, stalled INT UNSIGNED DEFAULT 0;
+    REPEAT
+        DO SLEEP(IF(stalled, 0.1, 0));
+        SELECT COUNT(*), samples + 1 INTO stalled, samples FROM galera_lease.write_stalls WHERE lease = lease_key;
+    UNTIL NOT stalled OR samples = 10 END REPEAT;
+    IF stalled THEN
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+            'galera_lease.forget_member: writes are stalled, so the member may be alive. Try again later';
+    END IF;
+END$$
+
 -- For a host that is gone for good. No leader has to act, so this is no request; the history says who did it. Whether the member
 -- lives, its heartbeat tells: clocks may differ. What it remembers must not be lost with it: the next epoch has to be higher.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.forget_member(IN lease_name TEXT, IN member_name TEXT, IN reason TEXT)
@@ -218,9 +261,11 @@ BEGIN
     DECLARE lease_epoch, member_epoch, first_beat, beat BIGINT UNSIGNED DEFAULT 0;
     DECLARE patience DECIMAL(6,1) DEFAULT 0;
     DECLARE ttl, beat_every INT UNSIGNED DEFAULT 0; -- ms
+    DECLARE step_began DATETIME(6);
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
     SET lease_key = LEFT(COALESCE(lease_name, ''), 63);
+    CALL galera_lease.refuse_in_stall(lease_key);
     SET STATEMENT wsrep_sync_wait = 1 FOR SELECT epoch, IF(state = 'free', '', holder), LEAST(ttl_ms, 60000)
         INTO lease_epoch, lease_holder, ttl FROM galera_lease.lease WHERE name = lease_key;
     -- As long as its peers wait for it: three lost heartbeats, or two and the 6.5 s without writes when a database node dies.
@@ -237,9 +282,15 @@ BEGIN
         WHEN CHAR_LENGTH(reason) > 200 OR reason REGEXP '[[:cntrl:]]' THEN 'the reason must be one line of at most 200 characters'
         END;
     WHILE mistake IS NULL AND member_role <> 'ended' AND patience > 0 AND beat = first_beat DO
+        SET step_began = UTC_TIMESTAMP(6);
         DO SLEEP(0.5);
         SET patience = patience - 0.5;
-        SELECT heartbeat INTO beat FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
+        SET STATEMENT wsrep_sync_wait = 1 FOR SELECT heartbeat INTO beat
+            FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
+        CALL galera_lease.refuse_in_stall(lease_key);
+        IF UTC_TIMESTAMP(6) > step_began + INTERVAL 3 SECOND THEN -- the causal read has waited
+            SET mistake = 'writes were stalled, so the member may be alive. Try again';
+        END IF;
     END WHILE;
     IF mistake IS NULL THEN
         -- Also under a caller's transaction, in which the reads above see one moment only.
@@ -276,23 +327,47 @@ END$$
 DELIMITER ;
 
 -- Views, for people; all times are UTC. What is seen as "not seen" goes by the wall clock of the node that answers.
+-- One row for each lease whose writes do not arrive on this node. The same rules as sidecar/db/freshness.c.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.write_stalls AS
+SELECT p.lease AS lease, CAST(IF(p.pulsing, p.renewal_ms, p.newest_ms) / 1000 AS DECIMAL(12,1)) AS age_s,
+       IF(p.pulsing, p.holder, NULL) AS leader,
+       IF(p.pulsing, CONCAT('Writes are stalled; ', p.holder, ' keeps leading.'),
+          'Writes are stalled, or this database node is behind.') AS comment
+FROM (SELECT a.*, LEAST(COALESCE(a.renewal_ms, a.heartbeat_ms), a.heartbeat_ms) AS newest_ms,
+             IF(a.state = 'held' AND a.renewal_ms > a.silence_ms / 2,
+                galera_lease.pulse_age_ms(a.lease) < LEAST(a.silence_ms, a.renewal_ms), FALSE) AS pulsing
+      FROM (SELECT l.name AS lease, l.holder AS holder, l.state AS state,
+                   IF(l.hold_until IS NULL, l.ttl_ms, LEAST(l.ttl_ms, 60000)) * 2 / 5 + 1000 AS silence_ms,
+                   TIMESTAMPDIFF(MICROSECOND, l.renewed_at, UTC_TIMESTAMP(3)) / 1000 AS renewal_ms,
+                   (SELECT TIMESTAMPDIFF(MICROSECOND, MAX(m.seen_at), UTC_TIMESTAMP(3)) / 1000
+                    FROM galera_lease.member m WHERE m.lease = l.name) AS heartbeat_ms
+            FROM galera_lease.lease l) a) p
+WHERE p.pulsing OR IF(p.newest_ms > p.silence_ms / 2, galera_lease.backlog() > 0, FALSE);
+
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.controllers AS
 SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS version, s.address AS address, s.port AS port,
        s.epoch AS epoch, s.seen_s AS seen_s, s.priority AS priority,
-       CASE WHEN s.standing = 'leader' THEN 'Acting as leader.'
+       CASE WHEN s.stall IS NOT NULL AND s.standing IN ('leader', 'unclear') THEN s.stall
+            WHEN s.standing = 'leader' THEN 'Acting as leader.'
             WHEN s.standing = 'ended' THEN CONCAT('Ended at ', s.seen_at, '.')
             WHEN s.standing = 'not seen' THEN CONCAT('Not seen since ', s.seen_at, '.', IF(s.holds, ' It holds the lease.', ''))
             ELSE CONCAT(IF(s.why_not = 'Another member holds the lease.', 'Accepting heartbeats.', s.why_not),
                         IF(s.standing = 'follower' AND s.drift <> '', CONCAT(' ', s.drift), '')) END AS comment
-FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds,
+FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS stall,
              IF(l.state <> 'free' AND l.holder = m.name, l.epoch, m.epoch_seen) AS epoch,
              CAST(GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3))) / 1000000 AS DECIMAL(12,1)) AS seen_s,
              CASE WHEN m.role = 'ended' THEN 'ended'
-                  WHEN TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) > (IF(l.hold_until IS NULL, l.ttl_ms, LEAST(l.ttl_ms, 60000)) * 2 / 5 + 1000) * 1000 THEN 'not seen'
+                  WHEN w.leader = m.name AND m.role NOT IN ('demoting', 'fenced') THEN 'leader'
+                  WHEN m.seen_at + INTERVAL COALESCE(w.age_s, 0) SECOND < l.silent_before THEN 'not seen'
+                  WHEN m.seen_at < l.silent_before THEN 'unclear'
                   WHEN m.role = 'leader' AND NOT (l.state <> 'free' AND l.holder = m.name) THEN 'unclear'
                   ELSE m.role END AS standing,
              COALESCE(galera_lease.file_drift(m.digest, h.digest), '') AS drift
-      FROM galera_lease.member m JOIN galera_lease.lease l ON l.name = m.lease
+      FROM galera_lease.member m
+      JOIN (SELECT name, state, holder, epoch, UTC_TIMESTAMP(3) - INTERVAL
+                IF(hold_until IS NULL, ttl_ms, LEAST(ttl_ms, 60000)) * 400 + 1000000 MICROSECOND AS silent_before
+            FROM galera_lease.lease) l ON l.name = m.lease
+      LEFT JOIN galera_lease.write_stalls w ON w.lease = m.lease
       LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder) s
 ORDER BY s.lease, s.name;
 

@@ -16,6 +16,7 @@ GRANT SELECT ON galera_lease.schema_version TO galera_lease_reader;
 GRANT SELECT ON galera_lease.schema_code TO galera_lease_reader;
 GRANT SELECT ON galera_lease.cluster TO galera_lease_reader;
 GRANT SELECT ON galera_lease.controllers TO galera_lease_reader;
+GRANT SELECT ON galera_lease.write_stalls TO galera_lease_reader;
 GRANT SELECT ON galera_lease.leader TO galera_lease_reader;
 GRANT SELECT ON galera_lease.requests TO galera_lease_reader;
 GRANT SELECT ON galera_lease.history TO galera_lease_reader;

@@ -15,11 +15,17 @@ display: no decision depends on them.
 *galera_lease.controllers*
 	One row for each member: lease, name, standing, version, address and port (of the controller), epoch, seen_s (seconds since
 	its last sign of life), priority, comment. Standing is *leader*, *follower*, *ended* (it said so), *not seen*, *unclear* (it says
-	that it leads, and the lease says otherwise), or what it is doing now, such as *promoting*.
+	that it leads, and the lease says otherwise; or writes do not arrive),
+	or what it is doing now, such as *promoting*.
 
 *galera_lease.leader*
 	One row for each lease: lease, leader (NULL: nobody), state, epoch, address, port, since, renewed_at, ttl_ms, hold_until,
 	hold_reason.
+
+*galera_lease.write_stalls*
+	One row for each lease whose writes do not arrive on this node: lease, age_s, leader, comment. The leader
+	is NULL unless it pulses. Without pulses the view goes by one sample of the node's queues. So it may miss
+	a stall with many applier threads, or list a lease without sidecars on a busy node.
 
 *galera_lease.requests*
 	One row for each request: id, at, lease, action, target, hold_s, who, reason, standing (*open*, *claimed*, *done*, *refused*, *unknown*),
@@ -72,7 +78,7 @@ account and its host, even if the privilege came from a role. If you call it in 
 *forget_member(*_lease_*,* _member_*,* _reason_*)*
 	Removes a permanently retired member from the list. It acts at once, without a request to the leader. It watches the heartbeat for some seconds,
 	and refuses if the member is alive. It also refuses if the member holds the lease, or remembers a higher epoch than the lease has. The reason
-	may be empty, and has at most 200 characters.
+	may be empty, and has at most 200 characters. It refuses while writes are stalled.
 
 *request_outcome(*_id_*)*
 	The row of *requests* with that id, read after everything that was committed before on any node.
@@ -128,6 +134,16 @@ request.
 	The guardian stops the controller by force. See the reason and that host's log. The member becomes a follower again once the stop is confirmed
 	and the database shows that the lease is gone. If the sidecar was dead, its next start reports the event with the original time. The reason is
 	then *sidecar-died*, or another that the guardian's hooks get (*galera-lease.conf*(5)).
+
+*stalled*
+	Writes are stalled, and this member keeps leading; the reason says so. The log and webhooks get the event
+	at once, the history after the stall. If it was not planned, run SHOW PROCESSLIST on every node.
+
+*stall-ended*
+	Writes commit again. The reason has the length of the stall.
+
+*stall-timeout*
+	The stall has lasted for _stall_timeout_, so the lease runs out. End the stall, or raise that option.
 
 *crashed*
 	The controller ended by itself or failed its checks (reason *unhealthy*), or did not start
@@ -244,6 +260,24 @@ request.
 
 *double*
 	Another live sidecar has this member's name.
+
+# PULSES
+
+In a write stall the leader pulses instead of renewing. Do not change these by hand:
+
+*pulse\_*_MD5_
+	An empty table for each lease, named after the MD5 of the lease's name. Its AUTO_INCREMENT is the pulse,
+	and differs between nodes. *galera-lease init* creates it.
+
+*lease.mark*
+	Equal to the nonce while the holder may pulse, else NULL. A CHECK then refuses the claims of earlier
+	versions (error 4025). *release_stopped* clears it.
+
+*lease.pulse_ttl_ms*
+	During a hold: how long one pulse lasts.
+
+*member.pulses_at*
+	Equal to seen_at if the last heartbeat came from a sidecar that reads pulses.
 
 # ROLES
 

@@ -70,12 +70,18 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 *disable* [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--dry-run*]
 	Undoes *enable*. The controller moves to another member. Its unit stays stopped and disabled on this host. If no other member is alive, the unit
 	is started again without the lease. The lease is then removed from the database, so that a host that is off now cannot start a second controller
-	later. This needs the administrator's account (options as for *init*).
+	later. This needs the administrator's account (options as for *init*). Silent members are first watched for
+	about a ttl. While writes are stalled, they count as alive.
 
 *list* [*--timeout* _10s_] [*--json*] [*--long*] [*--watch*] [*--interval* _TIME_]
-	Lists the members: *l* leads, *f* follows, *-* is not seen, *?* is changing. Then shows any hold and open alarms. Exits with 3 if there is no
+	Lists the members: *l* leads, *f* follows, *-* is not seen, *?* is changing or unknown.
+	Then shows any hold and open alarms. Exits with 3 if there is no
 	leader. If the cause is that writes do not reach the cluster, it says so (_obstacle_ in JSON). *--watch* repeats the list until Ctrl-C, even
 	while the database is down.
+
+	If the rows of a node are old, it reads another endpoint. It exits with 4 if none shows who leads. In JSON,
+	_write_stall_ is null, or has _age_ms_, _leader_ (null: unknown), _pulsing_ (the leader keeps leading) and
+	_text_. _blocked_by_mark_ is true if only sidecars of an earlier version are left to take a marked lease.
 
 	A crash loop (*restart_window* in *galera-lease.conf*(5)) is a warning that does not change the exit status.
 	In JSON, _crash_loop_ is null, or has the number of _crashes_, and _member_, _epoch_, _reason_ and _age_ms_
@@ -85,6 +91,9 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 	Shows the status that this host's sidecar has written: role, epoch, time left, why it does not lead, and what to do first. If no sidecar runs
 	here, shows what the database knows about this member (exit 3). Reports a sidecar that has stopped writing its status (exit 1).
 
+	In JSON, _write_stall_ is as in *list*. _stall_protection_ is "ready", "off", "needs-upgrade" (of a member
+	or the schema), "needs-nodes" (one is not reached, or refuses pulses), or null (ask the leader).
+
 *check* [*--timeout* _10s_] [*--json*] [*--hooks*]
 	Diagnoses the installation. It connects to every endpoint as the sidecar would, and inspects this host. Each item is good (OK), needs
 	attention (WARN), does not work (FAIL), or could not be checked (SKIP). It gives the cause and the remedy. The first line is a summary. The exit
@@ -93,6 +102,9 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 	It changes nothing. To test replication, it inserts and removes a row in one transaction. The shipped hooks check their own configuration files.
 	On the leader, it shows the answer of _health_url_. If there is no leader, it shows the local sidecar's reason, and the last line printed by a
 	controller of the _process_ hook. A missing leader is a warning for as long as a takeover may take, and a failure after that.
+
+	A write stall is a warning while the leader keeps leading, and a failure otherwise. If a future stall would
+	stop the controller, *check* and *enable* name the cause. That does not change the exit status.
 
 *step-down* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
 	Asks the leader to stop its controller and to let another member lead. Waits and answers like *switchover*.
@@ -134,13 +146,14 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	For emergencies: frees a lease after _you_ have stopped its controller. Use it when the sidecar is gone or cannot confirm the
 	stop. *--i-stopped-it* and *--reason* are required. If the controller is still running, two controllers will run. The command refuses while a
 	live sidecar leads. To find out, it reads the member list and watches the lease for two renewal intervals. It also refuses if its database node
-	lags and cannot show the other nodes' commits in time.
+	lags and cannot show the other nodes' commits in time, and while writes are stalled.
 
 *forget* [*--timeout* _40s_] [*--json*] [*--member* _NAME_] [*--reason* _TEXT_]
 	Removes a permanently retired member from the list and from the output of *check*. *forget* _NAME_ and *member forget* _NAME_ do the same.
 	The command watches the member for up
 	to 25 s (12 s at a ttl of 10 s), and refuses if its sidecar is alive. It also refuses if the member holds the lease, or remembers a higher epoch
 	than the lease has. The member returns to the list if its sidecar starts again.
+	The command refuses while writes are stalled.
 
 *replay* [*--json*] [*--scenario*] _FILE_
 	Feeds a trace to this program's core, and compares the results byte by byte. It reads _FILE_.1 first, if that exists. Exits with 0 if everything
@@ -270,6 +283,7 @@ A _TIME_ is a whole number and its unit, ms, s, m, h or d, or several: 1m30s.
 
 *4*
 	No database node answered, or the one that did has no quorum.
+	*list*: the rows are too old to show who leads.
 
 *5*
 	The time limit passed, or the connection broke. The request may have taken effect, or may still do so.
@@ -332,7 +346,8 @@ Upgrade of galera-lease
 	the followers one at a time (*systemctl restart galera-lease@cmon*). Wait until *list* shows each as a follower. Run *switchover* to an upgraded
 	member, and restart the old leader. Finally, run *init* once, on any host. It upgrades the schema while a member leads. Until then, the new
 	sidecars work on the old schema, and the log and *check* name what is outdated. Old sidecars also work on the new schema. So the order does not
-	matter, and one host may stay on the old version. With _controller_unit_, run *enable* on each host after
+	matter, and one host may stay on the old version. The leader survives write stalls only once all are
+	upgraded. With _controller_unit_, run *enable* on each host after
 	its restart. That renews the drop-in, and restarts nothing.
 
 From a build in /usr/local to the package

@@ -124,6 +124,8 @@ history from the database only after a request for this route, and at most every
 :  as *galera-lease list --json* has them; *page* is the address of the member's own page
 |  *hold*
 :  null, or *until* when and the *reason*
+|  *write_stall*
+:  as in *galera-lease list --json*
 |  *alarms*
 :  alarms that are open, at most 20
 |  *events*
@@ -178,6 +180,18 @@ in \_total are counters.
 :  {hook}, histogram: hooks that ended; fence: until the stop is confirmed
 |  *hook_failures_total*
 :  {hook}: promote, demote, check and precheck that failed, ran out of time or could not be run (a fence is repeated until the stop is confirmed: *fence-unconfirmed* in the log)
+|  *write_stall_seconds*
+:  for how long writes have been stalled, or this member's database node has been behind
+|  *write_stall_leader_info*
+:  {leader}: writes are stalled, and that member keeps leading; no sample otherwise
+|  *write_stalls_total*
+:  stalls in which this member extended its lease by pulses
+|  *stall_timeout_seconds*
+:  the option *stall_timeout*
+|  *stall_protected*
+:  1: this leader would keep leading through a stall; no sample on followers, or if that is turned off
+|  *pulse_unreadable*
+:  1: this member cannot read the pulse, so it cannot take over from a dead leader
 |  *crash_loop*
 :  1: the controller is in a crash loop, on any members (see *restart_window*)
 |  *last_crash_info*

@@ -72,7 +72,10 @@ groups:
       summary: "The guardian on {{ $labels.instance }} has stopped the controller of {{ $labels.lease }} by force"
       action: Run "galera-lease history --lease {{ $labels.lease }}" for the reason, then look into the log of that host.
   - alert: GaleraLeaseHookFails
-    expr: increase(galera_lease_hook_failures_total[15m]) > 2
+    expr: >-
+      increase(galera_lease_hook_failures_total[15m]) > 2
+      unless (galera_lease_hook_failures_total{hook="check"}
+        and on (lease) max_over_time(galera_lease_write_stall_leader_info[16m]))
     labels: {severity: warning}
     annotations:
       summary: "The {{ $labels.hook }} hook of {{ $labels.lease }} fails again and again on {{ $labels.instance }}"
@@ -118,6 +121,39 @@ groups:
     annotations:
       summary: "The controller's files on {{ $labels.instance }} differ from the leader's"
       action: Run "galera-lease list --lease {{ $labels.lease }}" to see which, and copy them from the leader.
+  - alert: GaleraLeasePulseUnreadable
+    expr: galera_lease_pulse_unreadable == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} cannot read the pulse of {{ $labels.lease }}, and cannot take over"
+      action: Run "galera-lease init --lease {{ $labels.lease }}". It repairs the pulse table and the rights.
+
+  # ---- write stalls
+  - alert: GaleraLeaseWritesStalled
+    expr: max by (lease, leader) (galera_lease_write_stall_leader_info)
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "Writes are stalled; {{ $labels.leader }} keeps leading {{ $labels.lease }}"
+      action: >-
+        There is no failover until the stall ends. If no schema change or backup is planned, run
+        SHOW PROCESSLIST on every database node.
+  - alert: GaleraLeaseStallTimeoutNear
+    expr: >-
+      galera_lease_write_stall_seconds > 0.75 * galera_lease_stall_timeout_seconds
+      and galera_lease_leader == 1
+    labels: {severity: critical}
+    annotations:
+      summary: "A write stall is near stall_timeout: the controller of {{ $labels.lease }} stops soon"
+      action: End the stall, or raise stall_timeout on {{ $labels.instance }} and reload its sidecar.
+  - alert: GaleraLeaseNoStallProtection
+    expr: galera_lease_stall_protected == 0
+    for: 1h
+    labels: {severity: info}
+    annotations:
+      summary: "A long schema change would stop the controller of {{ $labels.lease }}"
+      action: Run "galera-lease check --lease {{ $labels.lease }}" on {{ $labels.instance }} for the remedy.
 
   # ---- what safety rests on
   - alert: GaleraLeaseClock
@@ -148,7 +184,7 @@ groups:
 
   # ---- controller, database, and the rest
   - alert: GaleraLeaseControllerUnhealthy
-    expr: galera_lease_controller_healthy == 0
+    expr: galera_lease_controller_healthy == 0 unless on (lease) galera_lease_write_stall_leader_info
     for: 2m
     labels: {severity: warning}
     annotations:
@@ -163,7 +199,10 @@ groups:
         Run "galera-lease list --lease {{ $labels.lease }}" for the last exit status and its member. Then read
         the controller's log there.
   - alert: GaleraLeaseRenewalsFail
-    expr: sum by (lease, instance) (increase(galera_lease_renewals_total{outcome!="confirmed"}[10m])) > 5
+    expr: >-
+      sum by (lease, instance) (increase(galera_lease_renewals_total{outcome!="confirmed"}[10m])) > 5
+      unless on (lease) max_over_time(galera_lease_write_stall_leader_info[11m])
+      unless on (lease) increase(galera_lease_write_stalls_total[11m]) > 0
     labels: {severity: warning}
     annotations:
       summary: "The database often fails to confirm the lease {{ $labels.lease }} held on {{ $labels.instance }}"

@@ -78,6 +78,16 @@ int session_load(const struct cli_options *options, bool verify_hooks, struct co
 int session_open(const struct cli_options *options, const struct config *config, bool writes,
                  struct blocking **ret);
 
+/* Connects to the endpoint @index only. Prints nothing if it is unreachable. */
+int session_open_endpoint(const struct cli_options *options, const struct config *config, size_t index,
+                          struct blocking **ret);
+
+/*
+ * For verbs that act on a member's silence. Returns CLI_OK if the node's rows are current. Otherwise prints
+ * the reason and @consequence on stderr, and returns CLI_FAILED.
+ */
+int session_require_fresh(struct blocking *db, const struct config *config, const char *consequence);
+
 /* The row of the lease; @causal as in blocking_query(). CLI_OK, or an exit code after a line on stderr
  * (CLI_NO_LEADER: there is no such lease). */
 int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret);

@@ -7,7 +7,7 @@ enum cli_exit {
     CLI_FAILED = 1,      /* it was tried and did not work */
     CLI_USAGE = 2,       /* the command line or the configuration is wrong; nothing was tried */
     CLI_NO_LEADER = 3,   /* nobody leads, or there is no such lease, or no sidecar on this host */
-    CLI_UNREACHABLE = 4, /* no database node answered, or the one that did has no quorum */
+    CLI_UNREACHABLE = 4, /* no database node answered, or the one that did has no quorum or only old rows */
     CLI_TIMEOUT = 5,     /* the time limit passed; what was asked may still happen */
     CLI_DOUBLE = 6,      /* run: another live sidecar bears this member's name; the controller is stopped */
 };

@@ -8,13 +8,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "daemon/stall_status.h"
 #include "db/standing.h"
 
 #define CELL_MAX (2 * ROWS_TEXT_MAX + 128)
 
 static struct standing standing_of(const struct listing *l)
 {
-    return (struct standing){.row = l->row, .ttl_ms = l->ttl_ms};
+    return (struct standing){.row = l->row, .ttl_ms = l->ttl_ms, .freshness = l->freshness};
 }
 
 static bool holds(const struct listing *l, const struct rows_member *m)
@@ -79,6 +80,13 @@ static bool starts(const struct listing *l, const struct rows_member *m)
     const struct standing s = standing_of(l);
 
     return standing_starts(&s, m);
+}
+
+static bool mark_blocks(const struct listing *l)
+{
+    const struct standing s = standing_of(l);
+
+    return standing_mark_blocks(&s, l->members, l->count);
 }
 
 void listing_age(uint64_t ms, char *buf, size_t size)
@@ -197,6 +205,13 @@ void listing_print_notices(const struct listing *l, FILE *f)
 {
     char text[NOTICE_COLUMNS][CELL_MAX];
 
+    if (l->freshness.stale_ms > 0) {
+        listing_age(l->freshness.stale_ms, text[1], sizeof text[1]);
+        fprintf(f, "WARN  %s (last write %s ago)\n      do: " FRESHNESS_ADVICE "\n",
+                freshness_describe(&l->freshness, l->row, text[0], sizeof text[0]), text[1]);
+    }
+    if (mark_blocks(l))
+        fprintf(f, "FAIL  " STANDING_MARK_TEXT "\n      do: " STANDING_MARK_ADVICE "\n");
     if (l->obstacle)
         fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->obstacle);
     if (l->own_why)
@@ -273,12 +288,14 @@ int listing_print_json(const struct listing *l, FILE *f)
                                               "comment", text, "starting", starts(l, m)));
     }
     /* Takes the lists over, also when it fails. */
-    json_t *whole = json_pack(
-        "{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o}", "lease", l->lease, "state",
-        rows_state_name(l->row->state), "holder", l->row->state != LEASE_ROW_FREE ? l->row->holder : "",
-        "epoch", (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l), "alarms",
-        alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS, "obstacle", l->obstacle,
-        "why_not_leader", l->own_why, "action", l->own_action, "crash_loop", crash_loop_json(&l->crash_loop));
+    json_t *whole = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",
+                              "lease", l->lease, "state", rows_state_name(l->row->state), "holder",
+                              l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
+                              (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
+                              "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS,
+                              "obstacle", l->obstacle, "why_not_leader", l->own_why, "action", l->own_action,
+                              "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
+                              stall_status_json(&l->freshness, l->row), "blocked_by_mark", mark_blocks(l));
     int r = whole && json_dumpf(whole, f, JSON_INDENT(2)) == 0 ? 0 : -EIO;
 
     fprintf(f, "\n");

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "db/crash_loop.h"
+#include "db/freshness.h"
 #include "db/rows.h"
 
 struct libscols_table;
@@ -25,11 +26,12 @@ struct listing {
     const char *own_why;    /* why the local sidecar does not lead; NULL: a leader exists, or no sidecar */
     const char *own_action; /* what to do; NULL or empty: see own_why */
     struct crash_loop crash_loop;
+    struct freshness freshness;
 };
 
 #define LISTING_ALARMS 20 /* shown at most; the output says if there are more */
 
-/* l leader, f follower, - not seen lately, ? in transition. */
+/* l leader, f follower, - not seen lately, ? in transition or unknown. */
 char listing_sign(const struct listing *listing, const struct rows_member *member);
 bool listing_has_leader(const struct listing *listing);
 
@@ -51,7 +53,7 @@ uint64_t listing_epoch(const struct listing *listing, const struct rows_member *
 /* "0.4s", "12m", "5h", "3d" */
 void listing_age(uint64_t ms, char *buf, size_t size);
 
-/* What the table does not say: a crash loop, a hold, and alarms that nobody has acknowledged. */
+/* What the table does not say: a stall, a crash loop, a hold, and alarms that nobody has acknowledged. */
 void listing_print_notices(const struct listing *listing, FILE *file);
 
 /* An empty table for @file, with correct column widths for UTF-8. NULL: no memory. */

@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "db/advice.h"
+#include "db/freshness.h"
 #include "hook/hook.h"
 
 void session_find_config(struct cli_options *o)
@@ -43,14 +44,16 @@ int session_config(const struct cli_options *o, bool verify_hooks, struct config
     return session_load(o, verify_hooks, ret, &errors);
 }
 
-int session_open(const struct cli_options *o, const struct config *c, bool writes, struct blocking **ret)
+/* @only: the index of the one endpoint to try; NULL: all. */
+static int open_database(const struct cli_options *o, const struct config *c, bool writes, const size_t *only,
+                         struct blocking **ret)
 {
     static struct access_endpoint endpoints[CONFIG_ENDPOINTS_MAX];
     static struct access_tls tls;
     static char password[ACCESS_PASSWORD_MAX + 1];
     static struct blocking_error errors[CONFIG_ENDPOINTS_MAX];
-    struct blocking_config k = {.endpoints = endpoints,
-                                .endpoint_count = c->endpoint_count,
+    struct blocking_config k = {.endpoints = only ? &endpoints[*only] : endpoints,
+                                .endpoint_count = only ? 1 : c->endpoint_count,
                                 .user = c->user,
                                 .lease = c->name,
                                 .member = c->member,
@@ -84,11 +87,42 @@ int session_open(const struct cli_options *o, const struct config *c, bool write
     config_tls(c, &tls);
     int r = blocking_open(&k, ret, &error);
 
+    if (only)
+        return r == 0 ? CLI_OK : CLI_UNREACHABLE;
     if (r != BLOCKING_UNREACHABLE)
         return r == 0 ? CLI_OK : session_no_use(r, &error);
     for (size_t i = 0; i < c->endpoint_count; i++)
         session_no_use(r, &errors[i]);
     return CLI_UNREACHABLE;
+}
+
+int session_open(const struct cli_options *o, const struct config *c, bool writes, struct blocking **ret)
+{
+    return open_database(o, c, writes, NULL, ret);
+}
+
+int session_open_endpoint(const struct cli_options *o, const struct config *c, size_t index,
+                          struct blocking **ret)
+{
+    return open_database(o, c, false, &index, ret);
+}
+
+int session_require_fresh(struct blocking *db, const struct config *c, const char *consequence)
+{
+    struct blocking_error error;
+    struct lease_row row;
+    char text[FRESHNESS_TEXT_SIZE];
+    bool found = false;
+
+    if (blocking_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
+        return CLI_OK; /* the caller's next statement reports this */
+    struct freshness freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
+
+    if (freshness.stale_ms == 0)
+        return CLI_OK;
+    fprintf(stderr, "galera-lease: %s: %s. %s\n", blocking_endpoint(db),
+            freshness_describe(&freshness, &row, text, sizeof text), consequence);
+    return CLI_FAILED;
 }
 
 int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret)

@@ -391,7 +391,8 @@ static void say_reach(const struct setup *s)
 {
     if (s->endpoint_count == 1)
         printf("Each host uses its own database server only: when that server is stopped, the controller "
-               "moves to another host. To avoid this, use TLS between the hosts (--tls-ca FILE).\n");
+               "moves to another host. A long schema change stops it. To avoid this, use TLS between the "
+               "hosts (--tls-ca FILE).\n");
 }
 
 /* Two hosts were enabled at the same time, and the other one has made the account. */

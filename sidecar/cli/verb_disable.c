@@ -6,33 +6,10 @@
 #include <string.h>
 
 #include "cli/admin.h"
+#include "cli/last_member.h"
 #include "cli/service.h"
 #include "cli/units.h"
 #include "util/cleanup.h"
-
-/* False also where the database does not answer: then any host may run the controller next. */
-static bool is_last(const struct cli_options *o, const struct config *c)
-{
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    _cleanup_(freep) struct rows_member *members = NULL;
-    struct lease_row row;
-    struct blocking_error error = {0};
-    size_t count = 0;
-    bool others = false;
-
-    if (session_open(o, c, false, &db) != CLI_OK || session_lease(db, true, c->name, &row) != CLI_OK)
-        return false;
-    int r = blocking_members(db, true, c->name, &members, &count, &error);
-
-    if (r != BLOCKING_OK) {
-        session_failed("cannot read the members", r, &error);
-        return false;
-    }
-    for (size_t i = 0; i < count; i++)
-        others = others || (strcmp(members[i].member.name, c->member) != 0 &&
-                            !rows_member_silent(&members[i], c->timing.ttl_ns / LEASE_NS_PER_MS, &row));
-    return !others;
-}
 
 /* Without the row no member can take the lease, not even a host that is off now and returns later. */
 static int remove_lease(const struct cli_options *o, const struct config *c)
@@ -105,8 +82,9 @@ int verb_disable(const struct cli_options *o)
         return r;
     bool has_unit = units.set.count > 0;
     bool may_keep = has_unit && config.priority > 0;
+    size_t gone = 0;
 
-    if (may_keep && units_active(&units) && is_last(o, &config))
+    if (may_keep && units_active(&units) && last_member(o, &config, &gone))
         r = check_administrator(o, &config);
     if (r == CLI_OK)
         r = service_manage(o, "disable", "--now", service);
@@ -116,7 +94,7 @@ int verb_disable(const struct cli_options *o)
         service_spare_no_more(&config);
     /* Check again: hosts that are disabled at the same time have all seen each other alive. */
     if (has_unit)
-        return let_go(o, &config, &units, may_keep && is_last(o, &config));
+        return let_go(o, &config, &units, may_keep && last_member(o, &config, &gone));
     if (!o->dry_run)
         printf("The controller of %s is stopped here, and this host no longer competes for the lease\n",
                config.name);

@@ -12,6 +12,8 @@
 #include "cli/adopt.h"
 #include "cli/service.h"
 #include "cli/setup.h"
+#include "doctor/judge.h"
+#include "doctor/look.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
@@ -20,6 +22,7 @@
 #define LOOK_MS       100
 #define TAKES_PART_MS 5000
 #define ARGUMENTS_MAX 4096
+#define SURVEY_NS     (3 * LEASE_NS_PER_S)
 #define CGROUP_MAX    4096
 
 static int check_options(const struct cli_options *o)
@@ -245,6 +248,29 @@ static int start(const struct cli_options *o, const struct config *c, const char
     return service_manage(o, "enable", "--now", service);
 }
 
+/* Prints what `check` would report about write stalls. */
+static void warn_about_stalls(const struct config *c)
+{
+    static struct doctor_facts facts;
+    static struct findings findings;
+    char password[ACCESS_PASSWORD_MAX + 1] = "";
+    const struct look_login login = {.config = c, .password = password, .limit_ns = SURVEY_NS};
+
+    if (c->password_file[0] && access_password_read(c->password_file, password) != ACCESS_OK)
+        return;
+    facts.config = c;
+    look_nodes(&login, &facts);
+    look_database(&login, &facts);
+    explicit_bzero(password, sizeof password);
+    doctor_check_stall_setup(&facts, &findings);
+    look_deinit(&facts);
+    for (size_t i = 0; i < findings.count; i++) {
+        const struct finding *one = &findings.list[i];
+
+        printf("Note: %s%s%s\n      do: %s\n", one->where, one->where[0] ? ": " : "", one->text, one->fix);
+    }
+}
+
 static void say_next(const struct config *c, bool first)
 {
     printf("This host competes for the lease %s from now on, and after each boot. Who leads: galera-lease "
@@ -285,6 +311,8 @@ int verb_enable(const struct cli_options *given)
         r = start(&o, &config, service, &units);
     if (r == CLI_OK && !o.dry_run)
         r = wait_until_it_takes_part(&config, service);
+    if (r == CLI_OK)
+        warn_about_stalls(&config);
     if (r == CLI_OK && !o.dry_run)
         say_next(&config, first);
     return r;

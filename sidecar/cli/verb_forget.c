@@ -37,6 +37,9 @@ int verb_forget(const struct cli_options *o)
 
     if (r == CLI_OK)
         r = session_open(o, &config, true, &db);
+    if (r == CLI_OK)
+        r = session_require_fresh(db, &config,
+                                  "A live member would seem gone, so nothing was changed. Try again later");
     if (r != CLI_OK)
         return r;
     r = blocking_forget_member(db, config.name, o->member, o->reason ? o->reason : "", &error);

@@ -5,9 +5,10 @@
 #include <stdio.h>
 
 #include "cli/cli.h"
-#include "cli/listing.h"
+#include "cli/snapshot.h"
 #include "db/statement.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 
 #define SINCE_DEFAULT_NS (LEASE_NS_PER_S * 3600 * 24)
 #define CELL_MAX         (4 * ROWS_TEXT_MAX + 1) /* a character has up to four bytes */
@@ -37,7 +38,7 @@ static int read_oldest(struct blocking *db, const char *lease, char *ret, size_t
     statement_add(&s,
                   "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d",
                   lease, SHOWN_MAX);
-    int r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, true, sql, &t, &error);
+    int r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, false, sql, &t, &error);
 
     table_sanitise(ret, size, r == 0 ? table_text(t, 0, 0) : "");
     return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
@@ -62,7 +63,7 @@ static int read_history(struct blocking *db, const char *lease, uint64_t since_n
         statement_add(&s, " AND at >= '%s'", oldest);
     statement_add(&s, " ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number",
                   SHOWN_MAX + 1);
-    r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, true, sql, ret, &error);
+    r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, false, sql, ret, &error);
     return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
 }
 
@@ -123,24 +124,49 @@ static int print_json(const struct table *t)
     return r;
 }
 
+/* Prefers a node that has applied all earlier commits, but does not wait for the end of a stall. */
+static int open_current(const struct cli_options *o, const struct config *c, struct snapshot *s)
+{
+    uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
+    struct cli_options rest = *o;
+    struct blocking_error error;
+    bool found;
+    int r = snapshot_read(o, c, s);
+    uint64_t now_ns = clocks_boot_ns();
+
+    if (r != CLI_OK || s->freshness.stale_ms > 0 || now_ns >= end_ns)
+        return r;
+    rest.timeout_ns = (end_ns - now_ns) / 2;
+    blocking_prolong(s->db, rest.timeout_ns);
+    if (blocking_lease(s->db, true, c->name, &s->row, &found, &error) == BLOCKING_OK) {
+        blocking_prolong(s->db, rest.timeout_ns);
+        return CLI_OK;
+    }
+    fprintf(stderr, "galera-lease: %s did not catch up in time\n", error.endpoint);
+    snapshot_deinit(s);
+    return snapshot_read(&rest, c, s);
+}
+
 int verb_history(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
     _cleanup_(table_freep) struct table *table = NULL;
-    struct lease_row row;
+    char text[FRESHNESS_TEXT_SIZE];
     int r = session_config(o, false, &config);
 
     if (r == CLI_OK)
-        r = session_open(o, &config, false, &db);
+        r = open_current(o, &config, &snapshot);
     if (r == CLI_OK)
-        r = session_lease(db, false, config.name, &row); /* a lease that is not there has no history */
-    if (r == CLI_OK)
-        r = read_history(db, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
+        r = read_history(snapshot.db, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
     if (r != CLI_OK || !table)
         return r != CLI_OK ? r : CLI_FAILED;
     if ((o->json ? print_json(table) : print_table(table)) != 0)
         return CLI_FAILED;
+    fflush(stdout);
+    if (snapshot.freshness.stale_ms > 0)
+        fprintf(stderr, "galera-lease: %s. Newer events appear when writes arrive again\n",
+                freshness_describe(&snapshot.freshness, &snapshot.row, text, sizeof text));
     if (first_shown(table) > 0)
         fprintf(
             stderr,

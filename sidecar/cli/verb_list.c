@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/listing.h"
+#include "cli/snapshot.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 
@@ -54,49 +54,39 @@ static void ask_this_host(const struct config *config, struct listing *listing)
 /* Reads the database once and prints the list. */
 static int look(const struct cli_options *o, const struct config *config)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    _cleanup_(freep) struct rows_member *members = NULL;
+    _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
     _cleanup_(table_freep) struct table *hold = NULL, *alarms = NULL;
     struct blocking_error error = {0};
-    struct lease_row row;
-    size_t count = 0;
-    int r = session_open(o, config, false, &db);
+    int r = snapshot_read(o, config, &snapshot);
+    struct blocking *db = snapshot.db;
 
     if (r == CLI_OK)
-        r = session_lease(db, false, config->name, &row);
-    if (r != CLI_OK)
-        return r;
-    r = blocking_members(db, false, config->name, &members, &count, &error);
-    if (r != 0)
-        return session_failed("cannot read the members", r, &error);
-    r = read_notices(db, config->name, &hold, &alarms);
+        r = read_notices(db, config->name, &hold, &alarms);
     if (r != CLI_OK)
         return r;
 
-    struct listing listing = {.lease = config->name,
-                              .row = &row,
-                              .ttl_ms = config->timing.ttl_ns / LEASE_NS_PER_MS,
-                              .members = members,
-                              .count = count,
-                              .hold = hold,
-                              .alarms = alarms};
+    struct listing listing = snapshot_listing(&snapshot, config);
+    bool unknown = freshness_leader_unknown(&listing.freshness);
+    int code = listing_has_leader(&listing) ? CLI_OK : unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
 
+    listing.hold = hold;
+    listing.alarms = alarms;
     r = blocking_crash_loop(db, config->name, crash_loop_window(&config->timing, config->restart_window_ns),
                             &listing.crash_loop, &error);
     if (r != 0)
         return session_failed("cannot read the history", r, &error);
     /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
-    if (!listing_has_leader(&listing) && blocking_replicates(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
+    if (code == CLI_NO_LEADER && blocking_replicates(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
         (error.error == WORKER_ERROR_NOT_REPLICATED || error.error == WORKER_ERROR_ENGINE)) {
         listing.obstacle = error.text;
         listing.endpoint = error.endpoint;
     }
-    if (!listing_has_leader(&listing))
+    if (code == CLI_NO_LEADER)
         ask_this_host(config, &listing);
     r = o->json ? listing_print_json(&listing, stdout) : listing_print_table(&listing, o->long_list, stdout);
     if (r == 0 && !o->json)
         listing_print_notices(&listing, stdout);
-    return r < 0 ? CLI_FAILED : listing_has_leader(&listing) ? CLI_OK : CLI_NO_LEADER;
+    return r < 0 ? CLI_FAILED : code;
 }
 
 /* On a terminal each list replaces the previous list. Otherwise the lists are appended. */

@@ -8,7 +8,8 @@
 #include <time.h>
 
 #include "cli/cli.h"
-#include "cli/listing.h"
+#include "cli/snapshot.h"
+#include "daemon/stall_status.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/parse.h"
@@ -134,6 +135,27 @@ static void watchdog_line(const json_t *w)
         printf("%-12s%s\n", "watchdog:", json_is_true(json_object_get(w, "armed")) ? "armed" : "ready");
 }
 
+/* An old status file is no evidence that a member keeps leading. */
+static void stall_line(const json_t *stall, bool current)
+{
+    char clean[STATUS_TEXT_MAX], age[32];
+
+    if (!current || !json_is_object(stall))
+        return;
+    table_sanitise(clean, sizeof clean, status_file_text(stall, "text"));
+    listing_age((uint64_t)number_of(stall, "age_ms"), age, sizeof age);
+    printf("%-12s%s (last write %s ago)\n", "database:", clean, age);
+}
+
+static void protection_line(const char *protection)
+{
+    if (strcmp(protection, "ready") == 0)
+        printf("%-12s%s\n", "stalls:", "the controller keeps running in a write stall");
+    else if (protection[0])
+        printf("%-12s%s\n",
+               "stalls:", "a long write stall stops the controller: galera-lease check says why");
+}
+
 static void print_status(const json_t *s)
 {
     json_t *e;
@@ -150,6 +172,7 @@ static void print_status(const json_t *s)
         printf("%-12s%lld ms\n", "time left:", number_of(s, "time_left_ms"));
     if (number_of(s, "hold_left_ms") > 0)
         printf("%-12sfor %lld s more\n", "hold:", number_of(s, "hold_left_ms") / 1000);
+    stall_line(json_object_get(s, "write_stall"), !json_is_false(json_object_get(s, "answers")));
     line("not leader:", s, "why_not_leader", "");
     line("do:", s, "action", "");
     line("holder:", s, "holder", "nobody");
@@ -157,6 +180,7 @@ static void print_status(const json_t *s)
         printf("%-12s%s\n",
                "guardian:", json_is_true(json_object_get(s, "guardian")) ? "running" : "NOT RUNNING");
     watchdog_line(json_object_get(s, "watchdog"));
+    protection_line(status_file_text(s, "stall_protection"));
     line("drift:", s, "drift", "");
     health_line(json_object_get(s, "health_url"));
     line("contained:", s, "containment", "");
@@ -223,36 +247,23 @@ static int show_member(const struct cli_options *o, const char *member, const st
     if (m)
         listing_comment(l, m, comment, sizeof comment);
     _cleanup_(json_freep) json_t *s =
-        json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:s}", "source", "database", "lease", l->lease, "member",
-                  member, "role", m ? m->role : "unknown", "epoch",
+        json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:o}", "source", "database", "lease", l->lease,
+                  "member", member, "role", m ? m->role : "unknown", "epoch",
                   (json_int_t)(m ? listing_epoch(l, m) : l->row->version.epoch), "holder",
-                  l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader", comment);
+                  l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader", comment,
+                  "write_stall", stall_status_json(&l->freshness, l->row));
 
     return s && show(o, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
 }
 
 static int database_status(const struct cli_options *o, const struct config *c)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    _cleanup_(freep) struct rows_member *members = NULL;
-    struct blocking_error error = {0};
-    struct lease_row row;
-    size_t count = 0;
-    int r = session_open(o, c, false, &db);
+    _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
+    int r = snapshot_read(o, c, &snapshot);
 
-    if (r == CLI_OK)
-        r = session_lease(db, false, c->name, &row);
     if (r != CLI_OK)
         return r;
-    r = blocking_members(db, false, c->name, &members, &count, &error);
-    if (r != 0)
-        return session_failed("cannot read the members", r, &error);
-
-    const struct listing listing = {.lease = c->name,
-                                    .row = &row,
-                                    .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS,
-                                    .members = members,
-                                    .count = count};
+    const struct listing listing = snapshot_listing(&snapshot, c);
 
     return show_member(o, c->member, &listing);
 }

@@ -92,13 +92,16 @@ static int look(struct blocking *db, struct blocking_ask *wanted, const struct l
 }
 
 /* Writes the request. Having no leader is a result, not a failure. */
-static int ask(struct blocking *db, struct blocking_ask *wanted, const struct lease_timing *timing,
+static int ask(struct blocking *db, struct blocking_ask *wanted, const struct config *config,
                uint64_t *ret_request)
 {
     struct blocking_error error = {0};
     struct lease_row row;
-    int r = look(db, wanted, timing, &row);
+    int r = look(db, wanted, &config->timing, &row);
 
+    /* In a stall a live holder neither renews nor sends heartbeats, and causal reads may still answer. */
+    if (r == CLI_OK && wanted->action == ACTION_RELEASE)
+        r = session_require_fresh(db, config, "The release is refused. No request was written");
     if (r != CLI_OK)
         return r;
     if (row.state == LEASE_ROW_FREE && wanted->action != ACTION_ACK) {
@@ -164,7 +167,7 @@ static int steer(const struct cli_options *o, enum action action)
                                   .hold_s = o->hold_ns / LEASE_NS_PER_S,
                                   .why = o->reason ? o->reason : ""};
 
-    r = ask(db, &wanted, &config.timing, &wait.request);
+    r = ask(db, &wanted, &config, &wait.request);
     if (r != CLI_OK)
         return r;
     if (wait.successor && !o->timeout_given) { /* the controller may take its own time to end */

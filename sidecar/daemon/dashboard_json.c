@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "daemon/dashboard.h"
+#include "daemon/stall_status.h"
 #include "db/client.h"
 #include "db/standing.h"
 #include "util/cleanup.h"
@@ -24,6 +25,7 @@ struct scene {
     json_t *status;           /* as /status has it; NULL: none yet */
     struct rows_member *list; /* as last read, this member as it is now */
     size_t count;
+    struct freshness stall;
     struct standing standing;
 };
 
@@ -83,7 +85,8 @@ static void fill_self(const struct scene *s, struct rows_member *m)
 static void read_members(struct scene *s)
 {
     const struct table *t = s->d->members ? s->d->members->table : NULL;
-    bool self = false;
+    uint64_t newest_ms = UINT64_MAX;
+    bool self = false, stale = false;
 
     s->list = calloc((t ? t->rows : 0) + 1, sizeof *s->list);
     if (!s->list)
@@ -93,12 +96,17 @@ static void read_members(struct scene *s)
 
         if (!rows_member_decode(t, i, m))
             continue;
+        newest_ms = m->seen_ms < newest_ms ? m->seen_ms : newest_ms;
         if (strcmp(m->member.name, s->site->member) == 0) {
+            stale = m->seen_ms > rows_silence_ms(s->standing.ttl_ms, s->standing.row) / 2;
             fill_self(s, m);
             self = true;
         }
         s->count++;
     }
+    /* This member is alive. If its own row is old, the table is. */
+    if (stale && newest_ms > s->standing.freshness.stale_ms)
+        s->standing.freshness.stale_ms = newest_ms;
     if (!self) /* the table was never read, or this member has only begun */
         fill_self(s, &s->list[s->count++]);
 }
@@ -167,6 +175,8 @@ static const char *lease_state(const struct scene *s)
     if (handler_leads(s->v, s->now))
         return "leads";
     if (handler_hangs(s->v, s->now) || handler_database_silent(s->v, s->now))
+        return "unknown";
+    if (freshness_leader_unknown(&s->stall) && !handler_somebody_leads(s->v, s->now))
         return "unknown";
     return s->v->row.state == LEASE_ROW_FREE ? "nobody" : holder_state(s);
 }
@@ -335,6 +345,7 @@ static json_t *whole(const struct scene *s)
     json_object_set_new(root, "history_read_s", read_age(s, s->d->history));
     json_object_set_new(root, "members", members_json(s));
     json_object_set_new(root, "hold", hold_json(s));
+    json_object_set_new(root, "write_stall", stall_status_json(&s->stall, &s->v->row));
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));
     json_object_set(root, "status", s->status ? s->status : json_null());
@@ -346,7 +357,11 @@ char *dashboard_json(const struct dashboard *d, const struct handler_site *site,
 {
     struct scene s = {.d = d, .site = site, .v = v, .now = now, .status = handler_status(v, now)};
 
-    s.standing = (struct standing){.row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS};
+    if (!handler_hangs(v, now))
+        s.stall = (struct freshness){.stale_ms = v->write_stall_ns / LEASE_NS_PER_MS,
+                                     .evidence = v->pulsing ? EVIDENCE_PULSE : EVIDENCE_NONE};
+    s.standing =
+        (struct standing){.row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = s.stall};
     read_members(&s);
     json_t *root = whole(&s);
     char *text = json_dumps(root, JSON_COMPACT);

@@ -25,14 +25,13 @@ void errors_remember(struct node *n, const char *format, ...)
     n->errors.last_at = (int64_t)time(NULL);
 }
 
-/* A repeated error is logged only once per ERROR_REPEAT_NS. */
-bool errors_logged_lately(struct node *n, const char *text)
+static bool logged_within(struct node *n, const char *text, uint64_t repeat_ns)
 {
     uint64_t now = hook_now_ns();
     unsigned oldest = 0;
 
     for (unsigned i = 0; i < ERRORS_RECENT; i++) {
-        if (strcmp(n->errors.recent[i].text, text) == 0 && now - n->errors.recent[i].at_ns < ERROR_REPEAT_NS)
+        if (strcmp(n->errors.recent[i].text, text) == 0 && now - n->errors.recent[i].at_ns < repeat_ns)
             return true;
         if (n->errors.recent[i].at_ns < n->errors.recent[oldest].at_ns)
             oldest = i;
@@ -40,6 +39,22 @@ bool errors_logged_lately(struct node *n, const char *text)
     snprintf(n->errors.recent[oldest].text, sizeof n->errors.recent[oldest].text, "%s", text);
     n->errors.recent[oldest].at_ns = now;
     return false;
+}
+
+bool errors_logged_lately(struct node *n, const char *text)
+{
+    return logged_within(n, text, ERROR_REPEAT_NS);
+}
+
+/* In a stall every write times out. With pulses, the stall has its own log lines. */
+static bool worth_logging(struct node *n)
+{
+    bool timeout = stall_status_explains(n->errors.database_code);
+    bool lasts = n->clocks.fast_ns - n->stall_status.written_fast_ns > ERROR_REPEAT_NS;
+
+    if (timeout && lease_stalled(&n->lease))
+        return false;
+    return !logged_within(n, n->errors.last, timeout && lasts ? STALL_LOG_REPEAT_NS : ERROR_REPEAT_NS);
 }
 
 void errors_answer(struct node *n, const struct client_answer *a)
@@ -50,7 +65,7 @@ void errors_answer(struct node *n, const struct client_answer *a)
         return;
     n->errors.database_code = a->error;
     errors_remember(n, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
-    if (!errors_logged_lately(n, n->errors.last))
+    if (worth_logging(n))
         log_warning("database", "A database statement failed", NULL,
                     "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
                     a->endpoint ? a->endpoint : "-", a->error,
@@ -63,7 +78,7 @@ void errors_silent(struct node *n, const char *endpoint)
         return;
     n->errors.database_code = ERROR_NO_ANSWER;
     errors_remember(n, "%s: no answer in time", endpoint);
-    if (!errors_logged_lately(n, n->errors.last))
+    if (worth_logging(n))
         log_warning("database", "The endpoint is silent. Trying another one", NULL,
                     "lease=%s endpoint=%s error=0 text=\"no answer in time\"", n->config->name, endpoint);
 }

@@ -11,14 +11,25 @@
 
 static void on_hook_ready(void *userdata);
 
+static bool stalled_leader(const struct node *n)
+{
+    return n->lease.role == LEASE_LEADER && lease_stalled(&n->lease);
+}
+
+/* A check may fail throughout a stall. Only the first failure is logged. */
+static bool repeats_in_stall(const struct node *n)
+{
+    return n->hooks.kind == LEASE_HOOK_CHECK && n->hooks.check_code != 0 && stalled_leader(n);
+}
+
 static void on_hook_line(void *userdata, const char *line)
 {
     struct node *n = userdata;
     char quoted[HOOK_LINE_MAX * 2];
 
-    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
-             n->config->name, hook_kind_name(n->hooks.run.kind), hook_step(&n->hooks.run),
-             log_quote(line, quoted, sizeof quoted));
+    log_emit(repeats_in_stall(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output", "The hook printed a line",
+             NULL, "lease=%s hook=%s step=%s line=%s", n->config->name, hook_kind_name(n->hooks.run.kind),
+             hook_step(&n->hooks.run), log_quote(line, quoted, sizeof quoted));
 }
 
 static enum counters_hook counted_as(enum lease_hook hook)
@@ -83,7 +94,8 @@ static void watch_hook(struct node *n)
 static void log_outcome(struct node *n, enum hook_outcome outcome)
 {
     bool checked = n->hooks.kind == LEASE_HOOK_CHECK;
-    bool quiet = checked && (outcome == HOOK_OK || outcome == HOOK_STOPPED);
+    bool quiet = checked && (outcome == HOOK_OK || outcome == HOOK_STOPPED || repeats_in_stall(n) ||
+                             (outcome == HOOK_TIMED_OUT && stalled_leader(n)));
 
     log_emit(quiet                ? LOG_LEVEL_DEBUG
              : outcome == HOOK_OK ? LOG_LEVEL_INFO

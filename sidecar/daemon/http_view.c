@@ -90,6 +90,21 @@ static void fill_leadership(const struct node *n, struct view *v)
     v->health = monitors_health(n);
 }
 
+static void fill_stall(const struct node *n, struct view *v)
+{
+    const struct lease *l = &n->lease;
+    const struct freshness freshness = stall_status_freshness(n);
+    uint64_t valid_ns = lease_timing_valid_ns(l->config.timing.ttl_ns);
+
+    v->write_stall_ns = freshness.stale_ms * LEASE_NS_PER_MS;
+    v->pulsing = freshness.evidence == EVIDENCE_PULSE;
+    v->pulse_unreadable = !l->holding && l->row_known && l->row.marked && l->row.pulse == 0;
+    v->stall_timeout_ns = l->config.stall_timeout_ns;
+    v->stall_cover = lease_stall_cover(l);
+    if (l->stall.deadline_ns > v->heard_fast_ns + valid_ns) /* a good round is an answer, too */
+        v->heard_fast_ns = l->stall.deadline_ns - valid_ns;
+}
+
 static void set_place(struct view *v, const char *address, uint64_t port)
 {
     snprintf(v->leader_address, sizeof v->leader_address, "%s", address);
@@ -103,9 +118,9 @@ static void fill_holder(const struct node *n, struct view *v)
 
     v->row = l->row;
     v->row_held = l->row_known && l->row.state == LEASE_ROW_HELD;
-    v->row_since_slow_ns = l->row_since_slow_ns;
+    v->row_since_slow_ns = stall_status_holder_seen_ns(n);
     v->row_ttl_ns = l->row_ttl_ns;
-    v->holder_leads = place && place->leads && strcmp(l->row.holder, n->config->member) != 0;
+    v->holder_leads = place && (place->leads || v->pulsing) && strcmp(l->row.holder, n->config->member) != 0;
     set_place(v, place ? place->address : "", place ? place->port : 0);
     if (v->leads)
         set_place(v, n->config->address, n->config->controller_port);
@@ -121,6 +136,7 @@ void http_view_step(struct node *n)
     v->timing = n->lease.config.timing;
     v->heard_fast_ns = n->http_view.heard_fast_ns;
     fill_leadership(n, v);
+    fill_stall(n, v);
     fill_holder(n, v);
     v->counters = n->counters;
     board_post(n->http_view.board, v);

@@ -88,6 +88,7 @@ void node_feed(struct node *n, struct lease_event *event)
     monitors_stepped(n);
     members_stepped(n);
     unit_watch_stepped(n);
+    stall_status_stepped(n);
     set_wake(n);
 }
 
@@ -239,6 +240,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     }
     if (a->kind == CLIENT_MEMBERS || a->kind == CLIENT_HISTORY)
         dashboard_answer(n, a);
+    stall_status_answer(n, a);
 }
 
 static void on_client(void *userdata)

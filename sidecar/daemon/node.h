@@ -23,6 +23,7 @@
 #include "daemon/reload.h"
 #include "daemon/report.h"
 #include "daemon/requests.h"
+#include "daemon/stall_status.h"
 #include "daemon/status.h"
 #include "daemon/tracing.h"
 #include "daemon/unit_watch.h"
@@ -80,6 +81,7 @@ struct node {
     struct history history;
     struct crashes crashes;
     struct status status;
+    struct stall_status stall_status;
     struct errors errors;
     struct warnings warnings;
     struct notifications notifications;

@@ -71,10 +71,15 @@ static struct meaning meaning_of(enum lease_note note)
                                 "stopped, and another member may lead",
                                 "See event=controller-output and event=health. If it only needs more time, "
                                 "raise start_timeout and reload"};
-    case LEASE_NOTE_STALLED: return (struct meaning){"Writes are stalled; this member keeps leading", NULL};
+    case LEASE_NOTE_STALLED:
+        return (struct meaning){
+            "Writes are stalled; this member keeps leading",
+            "If no schema change or backup is planned, run SHOW PROCESSLIST on every node"};
     case LEASE_NOTE_STALL_ENDED: return (struct meaning){"Writes commit again", NULL};
     case LEASE_NOTE_STALL_TIMEOUT:
-        return (struct meaning){"Writes have been stalled for stall_timeout. The lease runs out", NULL};
+        return (struct meaning){
+            "Writes have been stalled for stall_timeout. The controller is stopped when the lease runs out",
+            "End the stall. For longer schema changes, raise stall_timeout and reload"};
     case LEASE_NOTE_STARTED: return (struct meaning){"The controller is healthy", NULL};
     case LEASE_NOTE_ACQUIRED: return (struct meaning){"This member has acquired the lease", NULL};
     case LEASE_NOTE_RELEASED: return (struct meaning){"This member has released the lease", NULL};
@@ -158,6 +163,12 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
 
         name_hosts(n, here, sizeof here, &there);
         snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), here, there);
+    } else if (c->note.note == LEASE_NOTE_STALLED) {
+        snprintf(buf, size, "writes are stalled; %s keeps %s", n->config->member,
+                 n->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
+    } else if (c->note.note == LEASE_NOTE_STALL_ENDED || c->note.note == LEASE_NOTE_STALL_TIMEOUT) {
+        snprintf(buf, size, "after %" PRIu64 " s",
+                 (n->lease.now.fast_ns - n->stall_status.began_fast_ns) / LEASE_NS_PER_S);
     } else {
         snprintf(buf, size, "%s", lease_reason_name(reason));
     }

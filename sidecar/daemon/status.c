@@ -32,6 +32,16 @@ static bool hook_is_odd(const struct node *n)
     return n->hooks.check_code != 0 && n->lease.stop == LEASE_STOP_FENCE;
 }
 
+/* The row is unchanged, but the holder has given another sign of life. */
+static bool holder_seen(const struct node *n)
+{
+    const struct lease *l = &n->lease;
+    uint64_t seen_ns = stall_status_holder_seen_ns(n);
+
+    return lease_stalled(l) || (seen_ns > l->row_since_slow_ns &&
+                                l->now.slow_ns - seen_ns <= 2 * lease_timing_heartbeat_ns(&l->config.timing));
+}
+
 /*
  * Adds details to the reason from the core: why this member is unfit, or how long a silent holder keeps the
  * lease. If endpoints answer but none is usable, only that is reported.
@@ -44,7 +54,8 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
     if (kept && n->lease.role != LEASE_LEADER && strcmp(why, LEASE_WHY_HELD) != 0)
         return kept;
 
-    if (strcmp(why, LEASE_WHY_HELD) == 0 && lease_waiting(&n->lease, &stood_ns, &left_ns)) {
+    if (strcmp(why, LEASE_WHY_HELD) == 0 && !holder_seen(n) &&
+        lease_waiting(&n->lease, &stood_ns, &left_ns)) {
         snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(why) - 1, why,
                  (double)stood_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
         return buf;
@@ -138,7 +149,8 @@ static void tell_service(struct node *n, const char *why)
     char text[sizeof n->status.service_text];
 
     if (l->role == LEASE_LEADER)
-        snprintf(text, sizeof text, "STATUS=leader, epoch %" PRIu64, l->own.epoch);
+        snprintf(text, sizeof text, "STATUS=leader, epoch %" PRIu64 "%s", l->own.epoch,
+                 lease_stalled(l) ? "; writes are stalled" : "");
     else
         snprintf(text, sizeof text, "STATUS=%s%s%s", lease_role_name(l->role), why[0] ? ": " : "", why);
     if (strcmp(text, n->status.service_text) == 0)
@@ -189,6 +201,7 @@ void status_write(struct node *n)
         "containment", n->cgroups.base[0] ? "cgroup" : "session", "receivers",
         notifications_status(&n->notifications), "reload", reload_status(n->reload));
     json_t *health = monitors_health_status(n);
+    const struct freshness freshness = stall_status_freshness(n);
 
     if (!status)
         return;
@@ -198,6 +211,8 @@ void status_write(struct node *n)
     json_object_set_new(status, "last_error_at", json_integer(n->errors.last_at));
     json_object_set_new(status, "drift", json_string(n->monitors.drifted));
     json_object_set_new(status, "units", json_string(n->config->controller_unit));
+    json_object_set_new(status, "write_stall", stall_status_json(&freshness, &l->row));
+    json_object_set_new(status, "stall_protection", json_pack("s?", stall_status_protection(n)));
     if (health)
         json_object_set_new(status, "health_url", health);
     if (l->adoption != LEASE_ADOPTION_NONE)

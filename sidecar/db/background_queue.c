@@ -127,6 +127,7 @@ static void keep_place(struct background_queue *background, size_t index, const 
 
     memcpy(place->address, member->address, sizeof(place->address));
     place->port = member->port;
+    place->seen_ms = member->seen_ms;
     place->leads = strcmp(member->role, "leader") == 0;
     memcpy(place->seen_at, member->seen_at, sizeof(place->seen_at));
 }

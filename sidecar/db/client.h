@@ -258,6 +258,7 @@ void client_status(const struct client *client, struct client_status *ret_status
 
 /* One member, as last read from the member table. */
 struct client_place {
+    uint64_t seen_ms; /* the age of its heartbeat when it was read */
     char address[ROWS_ADDRESS_MAX + 1];
     uint16_t port;
     bool leads;                      /* it reports the role leader */

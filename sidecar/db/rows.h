@@ -54,6 +54,7 @@ struct rows_request {
  * @ttl_ms: the configured ttl; 0: unknown. The row's ttl is used if shorter (a hold makes it longer).
  */
 bool rows_member_silent(const struct rows_member *member, uint64_t ttl_ms, const struct lease_row *row);
+uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row); /* the age at which it is silent */
 
 /* Decoders. On false the output is unchanged. The column order is as in statement.h. */
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row);

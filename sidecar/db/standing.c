@@ -8,8 +8,34 @@ bool standing_holds(const struct standing *s, const struct rows_member *m)
     return s->row->state != LEASE_ROW_FREE && strcmp(s->row->holder, m->member.name) == 0;
 }
 
+static bool has_role(const struct rows_member *m, const char *role)
+{
+    return strcmp(m->role, role) == 0;
+}
+
+/* A stall can begin before the holder's first heartbeat as leader. */
+static bool leads_by_evidence(const struct standing *s, const struct rows_member *m)
+{
+    if (!standing_holds(s, m) || s->freshness.evidence == EVIDENCE_NONE)
+        return false;
+    if (s->freshness.evidence == EVIDENCE_RENEWAL)
+        return has_role(m, "leader");
+    return !has_role(m, "demoting") && !has_role(m, "fenced") && !has_role(m, "ended");
+}
+
+/* The member seems silent, but it was not when writes stopped arriving. */
+static bool heartbeat_stalled(const struct standing *s, const struct rows_member *m)
+{
+    return !has_role(m, "ended") && rows_member_silent(m, s->ttl_ms, s->row) &&
+           m->seen_ms <= s->freshness.stale_ms + rows_silence_ms(s->ttl_ms, s->row);
+}
+
 char standing_sign(const struct standing *s, const struct rows_member *m)
 {
+    if (leads_by_evidence(s, m))
+        return 'l';
+    if (heartbeat_stalled(s, m))
+        return '?';
     if (rows_member_silent(m, s->ttl_ms, s->row))
         return '-';
     if (strcmp(m->role, "leader") == 0 && standing_holds(s, m))
@@ -39,8 +65,30 @@ void standing_comment(const struct standing *s, const struct rows_member *m, cha
                  strcmp(m->why_not, LEASE_WHY_HELD) == 0 ? "Accepting heartbeats." : m->why_not,
                  m->drift[0] ? " " : "", m->drift);
         break;
-    default: snprintf(buf, size, "%s: %s", m->role, m->why_not);
+    default:
+        if (heartbeat_stalled(s, m))
+            snprintf(buf, size, "Was %s when writes stopped arriving.", m->role);
+        else
+            snprintf(buf, size, "%s: %s", m->role, m->why_not);
     }
+}
+
+bool standing_mark_blocks(const struct standing *s, const struct rows_member *members, size_t count)
+{
+    bool old_alive = false;
+
+    if (!s->row->marked || s->freshness.stale_ms > 0 || s->freshness.evidence != EVIDENCE_NONE)
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        const struct rows_member *m = &members[i];
+
+        if (standing_sign(s, m) == '-')
+            continue;
+        if (m->member.reads_pulse && (m->member.priority > 0 || standing_holds(s, m)))
+            return false;
+        old_alive = old_alive || !m->member.reads_pulse;
+    }
+    return old_alive;
 }
 
 uint64_t standing_epoch(const struct standing *s, const struct rows_member *m)

@@ -10,6 +10,7 @@
 #include "config/config.h"
 #include "systemd/shape.h"
 #include "db/crash_loop.h"
+#include "db/freshness.h"
 #include "db/rows.h"
 #include "db/schema_survey.h"
 #include "db/worker.h"
@@ -53,6 +54,10 @@ struct doctor_node {
     size_t sample_count;
     struct doctor_sample samples[2];
     struct doctor_view view;
+    struct freshness freshness;
+    bool pulse_refused;
+    unsigned pulse_error; /* 0: the survey has answered no */
+    char pulse_error_text[DOCTOR_TEXT_MAX];
     /*
      * Why no member can lead through this node although it answers: a lease write is not replicated, is
      * refused or gets no answer (2013), or the node is in another cluster. 0: no such problem, or not tested.
@@ -61,7 +66,7 @@ struct doctor_node {
     char kept_text[DOCTOR_TEXT_MAX];
 };
 
-/* Read once, through the first usable endpoint. */
+/* Read through one usable endpoint: the first whose rows are current, if there is one. */
 struct doctor_database {
     bool looked;
     const char *endpoint;
@@ -69,6 +74,8 @@ struct doctor_database {
     unsigned lease_error; /* error of the lease query; 0: none */
     char lease_error_text[DOCTOR_TEXT_MAX];
     struct lease_row row;
+    bool pulse_readable;
+    struct freshness freshness;
     struct rows_member *members; /* malloc'ed */
     size_t member_count;
     bool *http_away;      /* malloc'ed, per member: its HTTP port is unreachable */

@@ -3,6 +3,9 @@
 #include "doctor/facts.h"
 #include "doctor/findings.h"
 
+/* A member whose only node gives or gets a state transfer can be silent for long. */
+#define DOCTOR_FORGET_AFTER_MS (UINT64_C(3600) * 1000)
+
 void judge_endpoints(const struct doctor_facts *facts, struct findings *f);
 void judge_replication(const struct doctor_facts *facts, struct findings *f);
 void judge_cluster(const struct doctor_facts *facts, struct findings *f);
@@ -13,6 +16,15 @@ void judge_schema(const struct doctor_facts *facts, struct findings *f);
 void judge_grants(const struct doctor_facts *facts, struct findings *f);
 void judge_members(const struct doctor_facts *facts, struct findings *f);
 void judge_host(const struct doctor_facts *facts, struct findings *f);
+
+/* A write stall or a lagging node, now; or a mark that prevents a takeover. */
+void doctor_check_stall(const struct doctor_facts *facts, struct findings *f);
+
+/* Would the leader keep leading through a write stall? */
+void doctor_check_stall_protection(const struct doctor_facts *facts, struct findings *f);
+
+/* The part of it that does not depend on the current leader. Returns the number of warnings. */
+size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct findings *f);
 
 /* All of the above. */
 void judge_all(const struct doctor_facts *facts, struct findings *f);

@@ -206,7 +206,7 @@ void judge_replication(const struct doctor_facts *facts, struct findings *f)
         any = any || (doctor_usable(facts, &facts->nodes[i]) && !filtered(&facts->nodes[i]) &&
                       !refused(&facts->nodes[i]));
     for (size_t i = 0; i < facts->node_count; i++)
-        if (refused(&facts->nodes[i]))
+        if (refused(&facts->nodes[i]) && facts->database.freshness.evidence != EVIDENCE_PULSE)
             judge_refused(&facts->nodes[i], any, f);
     for (size_t i = 0; i < facts->node_count; i++)
         if (filtered(&facts->nodes[i]))

@@ -170,7 +170,10 @@ static void judge_health(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
-    if (h->sidecar && h->answers && h->unhealthy[0])
+    if (h->unhealthy[0] && facts->database.freshness.evidence == EVIDENCE_PULSE)
+        findings_add(f, FINDING_SKIP, "health_url", facts->config->health_url, NULL,
+                     "its failure does not count while writes are stalled: %s", h->unhealthy);
+    else if (h->sidecar && h->answers && h->unhealthy[0])
         findings_add(f, h->starting ? FINDING_WARN : FINDING_FAIL, "health_url", facts->config->health_url,
                      "check the controller's own log; if the controller is healthy, fix health_url, "
                      "health_text or health_ca",
@@ -190,6 +193,7 @@ void judge_host(const struct doctor_facts *facts, struct findings *f)
 
 void judge_all(const struct doctor_facts *facts, struct findings *f)
 {
+    doctor_check_stall(facts, f); /* first, so that the summary names it */
     judge_endpoints(facts, f);
     judge_replication(facts, f);
     judge_cluster(facts, f);
@@ -200,4 +204,5 @@ void judge_all(const struct doctor_facts *facts, struct findings *f)
     judge_grants(facts, f);
     judge_members(facts, f);
     judge_host(facts, f);
+    doctor_check_stall_protection(facts, f);
 }

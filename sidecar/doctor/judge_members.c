@@ -3,7 +3,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/standing.h"
 #include "doctor/judge.h"
+
+static char sign_of(const struct doctor_facts *facts, const struct rows_member *m)
+{
+    const struct standing standing = {.row = &facts->database.row,
+                                      .ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS,
+                                      .freshness = facts->database.freshness};
+
+    return standing_sign(&standing, m);
+}
 
 static bool seen(const struct doctor_facts *facts, const struct rows_member *m)
 {
@@ -30,6 +40,18 @@ static void judge_own_name(const struct doctor_facts *facts, const struct rows_m
                      (double)m->seen_ms / 1e3);
 }
 
+static bool may_be_gone(const struct doctor_facts *facts, const struct rows_member *m)
+{
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct doctor_node *n = &facts->nodes[i];
+
+        if (n->freshness.stale_ms > 0 || (n->said.galera && !n->said.synced))
+            return false;
+    }
+    return m->seen_ms > DOCTOR_FORGET_AFTER_MS &&
+           !(facts->host.sidecar && strcmp(m->member.name, facts->config->member) == 0);
+}
+
 static void judge_member(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
@@ -41,8 +63,13 @@ static void judge_member(const struct doctor_facts *facts, const struct rows_mem
         fix, sizeof fix,
         "start its sidecar, or check that host; if it will not come back: galera-lease forget --member %s",
         m->member.name);
-    if (strcmp(m->role, "ended") != 0 && !seen(facts, m))
-        findings_add(f, FINDING_WARN, "members", m->member.name, fix, "not seen since %s (UTC)", m->seen_at);
+    if (strcmp(m->role, "ended") != 0 && sign_of(facts, m) == '-')
+        findings_add(f, FINDING_WARN, "members", m->member.name,
+                     may_be_gone(facts, m)
+                         ? fix
+                         : "start its sidecar, or check that host. If the sidecar runs, its database node "
+                           "may be a donor or behind: galera-lease status there",
+                     "not seen since %s (UTC)", m->seen_at);
     if (d->http_away && d->http_away[m - d->members] && seen(facts, m))
         findings_add(f, FINDING_WARN, "http", m->member.name,
                      "let this host reach that port, or check http_listen there (a loopback address works "
@@ -127,12 +154,14 @@ void judge_members(const struct doctor_facts *facts, struct findings *f)
 
         judge_member(facts, m, f);
         live += seen(facts, m);
-        if (((seen(facts, m) && strcmp(m->role, "leader") == 0) || leads_here(facts, m)) &&
-            d->row.state != LEASE_ROW_FREE && strcmp(d->row.holder, m->member.name) == 0)
+        if ((sign_of(facts, m) == 'l' || leads_here(facts, m)) && d->row.state != LEASE_ROW_FREE &&
+            strcmp(d->row.holder, m->member.name) == 0)
             leader = m;
         else
             able += seen(facts, m) && m->member.priority > 0;
     }
+    if (d->freshness.stale_ms > 0)
+        return; /* old rows do not show who is alive: doctor_check_stall() reports that */
     if (leader)
         findings_add(f, FINDING_OK, "members", NULL, NULL,
                      "%s leads with epoch %" PRIu64 "; %zu member(s) alive", leader->member.name,

@@ -17,7 +17,7 @@ struct look_login {
 /* Queries all endpoints in parallel, so a silent endpoint does not delay the others. */
 void look_nodes(const struct look_login *login, struct doctor_facts *facts);
 
-/* Reads the contents of the database through the first usable endpoint. */
+/* Reads the contents of the database through one usable endpoint. */
 void look_database(const struct look_login *login, struct doctor_facts *facts);
 
 /*

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "db/cluster.h"
+#include "db/pulse.h"
 #include "db/statement.h"
 #include "db/blocking.h"
 #include "doctor/look.h"
@@ -11,12 +12,20 @@
 
 #define ERROR_NO_ANSWER 2013 /* the connector's code for a lost connection */
 
-static const struct doctor_node *first_usable(const struct doctor_facts *facts)
+static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 {
-    for (size_t i = 0; i < facts->node_count; i++)
-        if (doctor_usable(facts, &facts->nodes[i]))
-            return &facts->nodes[i];
-    return NULL;
+    const struct doctor_node *stale = NULL;
+
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct doctor_node *n = &facts->nodes[i];
+
+        if (!doctor_usable(facts, n))
+            continue;
+        if (n->freshness.stale_ms == 0)
+            return n;
+        stale = stale ? stale : n;
+    }
+    return stale;
 }
 
 static void ask_tables(struct blocking *db, struct doctor_database *d)
@@ -77,12 +86,25 @@ static void ask_notices(struct blocking *db, const char *lease, struct doctor_da
     d->held_longer = table_u64(t, 0, 1, &held) && held > 0;
 }
 
-static void ask_lease(struct blocking *db, const char *lease, struct doctor_database *d)
+static bool pulse_readable(struct blocking *db, const char *lease)
 {
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error;
+    char sql[512];
+
+    snprintf(sql, sizeof sql, "SELECT " PULSE_READ, lease);
+    return blocking_query(db, false, sql, &t, &error) == BLOCKING_OK && table_cell(t, 0, 0);
+}
+
+static void ask_lease(struct blocking *db, const struct config *c, struct doctor_database *d)
+{
+    const char *lease = c->name;
     struct blocking_error error = {0};
     int r = blocking_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
     if (r == BLOCKING_OK && d->lease_found) {
+        d->pulse_readable = pulse_readable(db, lease);
+        d->freshness = freshness_read(db, lease, &d->row, c->timing.ttl_ns / LEASE_NS_PER_MS);
         blocking_members(db, false, lease, &d->members, &d->member_count, &error);
     } else if (r != BLOCKING_OK) {
         d->lease_error = error.error               ? error.error
@@ -97,7 +119,7 @@ static void ask_lease(struct blocking *db, const char *lease, struct doctor_data
 
 void look_database(const struct look_login *l, struct doctor_facts *facts)
 {
-    const struct doctor_node *n = first_usable(facts);
+    const struct doctor_node *n = choose_node(facts);
     struct doctor_database *d = &facts->database;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct access_endpoint endpoint;
@@ -124,7 +146,7 @@ void look_database(const struct look_login *l, struct doctor_facts *facts)
     ask_notices(db, l->config->name, d);
     cluster_accepted(db, accepted);
     d->accepted = accepted[0] != '\0';
-    ask_lease(db, l->config->name, d);
+    ask_lease(db, l->config, d);
     blocking_crash_loop(db, l->config->name,
                         crash_loop_window(&l->config->timing, l->config->restart_window_ns), &d->crash_loop,
                         &error);

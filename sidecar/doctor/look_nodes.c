@@ -9,6 +9,7 @@
 
 #include "db/blocking.h"
 #include "db/advice.h"
+#include "db/pulse.h"
 #include "doctor/look.h"
 #include "util/cleanup.h"
 #include "util/thread.h"
@@ -191,6 +192,34 @@ static pthread_mutex_t *server_lock(struct server_turn *turn, uint64_t instance)
     }
 }
 
+/* The leader's survey. It changes nothing. */
+static void test_pulse(struct blocking *db, const char *lease, struct doctor_node *n)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    char sql[WORKER_SQL_MAX];
+
+    if (pulse_statement(sql, sizeof sql, lease, NULL) < 0)
+        return;
+    blocking_query(db, false, sql, &t, &error);
+    n->pulse_refused = !pulse_decode(t).ok;
+    n->pulse_error = error.error;
+    snprintf(n->pulse_error_text, sizeof n->pulse_error_text, "%s", error.text);
+}
+
+static void read_stall_facts(struct blocking *db, const struct config *c, struct doctor_node *n)
+{
+    struct blocking_error error;
+    struct lease_row row;
+    bool found = false;
+
+    if (blocking_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
+        return;
+    n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
+    if (c->stall_timeout_ns != 0)
+        test_pulse(db, c->name, n);
+}
+
 static void ask_node(void *userdata)
 {
     struct asking *a = userdata;
@@ -227,7 +256,11 @@ static void ask_node(void *userdata)
     struct doctor_view second = ask_view(db);
 
     n->view = between(&first, &second);
+    if (n->said.primary)
+        read_stall_facts(db, a->login->config, n);
     db = blocking_close(db); /* one connection at a time */
+    if (n->freshness.stale_ms > 0)
+        return; /* the test write would only hang */
     pthread_mutex_t *lock = server_lock(a->turns, n->said.instance);
 
     pthread_mutex_lock(lock);

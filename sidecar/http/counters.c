@@ -37,6 +37,7 @@ void counters_silent(struct counters *c)
 void counters_note(struct counters *c, enum lease_note note, enum lease_role role, bool alarm)
 {
     c->alarms[note] += alarm;
+    c->write_stalls += note == LEASE_NOTE_STALLED;
     if (note == LEASE_NOTE_ACQUIRED)
         c->elections++;
     if (note == LEASE_NOTE_ROLE && role < LEASE_ROLES)

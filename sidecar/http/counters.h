@@ -33,6 +33,7 @@ struct counters {
     struct histogram renewal;             /* durations of confirmed renewals */
     uint64_t elections;                   /* won */
     uint64_t roles[LEASE_ROLES];          /* how often each was entered */
+    uint64_t write_stalls;                /* in which this member kept leading */
     uint64_t alarms[LEASE_NOTE_LAST + 1]; /* raised here */
     struct {
         struct histogram duration;

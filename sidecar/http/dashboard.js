@@ -44,6 +44,7 @@ function lasts(s) {
   if (s < 172800) return `${Math.floor(s / 3600)} h`;
   return `${Math.floor(s / 86400)} days`;
 }
+const capital = (text) => text.replace(/^./, (c) => c.toUpperCase());
 const ago = (s) => (s < 2 ? "now" : `${lasts(s)} ago`);
 const seconds = (at) => Date.parse(at.replace(" ", "T") + "Z") / 1000; // all times are UTC
 const between = (from, to) => lasts(Math.max(0, seconds(to) - seconds(from)));
@@ -59,7 +60,8 @@ function verdict(s) {
   const facts = [s.since && `since ${when(s.since, s.now)} (${between(s.since, s.now)})`, `epoch ${s.epoch}`].filter(Boolean).join(", ");
   switch (s.state) {
     case "leads":
-      return [leader?.starting ? "warn" : "good", `${s.holder} leads`, [
+      return [leader?.starting || s.write_stall ? "warn" : "good",
+        s.write_stall ? capital(s.write_stall.text) : `${s.holder} leads`, [
         facts, leader?.starting ? ". Its controller is starting." : ".",
         s.redirect ? " " : null, s.redirect ? ["a", { href: "redirect" }, "Open its user interface"] : null]];
     case "starting": return ["warn", `${s.holder} is about to lead`, ["It has the lease, and starts its controller."]];
@@ -68,7 +70,7 @@ function verdict(s) {
     case "nobody": return ["bad", "Nobody leads", ["The controller runs nowhere. ", check]];
     default: return ["bad", "This sidecar cannot tell who leads", [
       s.unwell === "the database does not answer" && s.database_heard_s !== null ? `The database has not answered for ${lasts(s.database_heard_s)}. `
-        : s.unwell.replace(/^./, (c) => c.toUpperCase()) + ". ",
+        : capital(s.unwell || s.write_stall.text) + ". ",
       s.holder ? `The last that it knows: ${s.holder} had the lease. ` : null, "Look at the page of another member."]];
   }
 }
@@ -87,6 +89,11 @@ function notices(s) {
     list.push(["p", { class: "notice bad" }, ["strong", {}, `Alarm: ${a.what}`], ["span", {}, ` on ${a.member}, ${when(a.at, s.now)}${a.reason === a.what || a.reason === "none" ? "" : `: ${a.reason}`}. ${ALARMS[a.what] || ""}`]]);
   if (s.alarms.length)
     list.push(["p", { class: "notice bad" }, ["span", {}, "When you have looked into it: "], command(`galera-lease alarm ack --lease ${s.lease} --reason "..."`)]);
+  if (s.write_stall)
+    list.push(["p", { class: "notice warn" },
+      ["strong", {}, `No write has arrived for ${lasts(s.write_stall.age_ms / 1000)}.`],
+      ["span", {}, " If no schema change or backup is planned, run this on every database node: "],
+      command("SHOW PROCESSLIST")]);
   if (s.hold)
     list.push(["p", { class: "notice warn" }, ["strong", {}, `On hold until ${when(s.hold.until, s.now)}: no failover before.`],
       ["span", {}, s.hold.reason ? ` ${s.hold.reason}. ` : " ", "To end it: "], command(`galera-lease unhold --lease ${s.lease}`)]);
@@ -121,7 +128,8 @@ function members(s) {
   patch($("members"), sorted.map((m) => member(s, m)));
   const ready = s.members.filter((m) => m.state === "f" && m.priority > 0).length;
   const old = s.members_read_s === null ? "The database has not told this sidecar of the others yet."
-    : s.state === "unknown" ? `As the database said ${lasts(s.members_read_s)} ago.` : "";
+    : s.state === "unknown" ? `As the database said ${lasts(s.members_read_s)} ago.`
+      : s.write_stall ? "Heartbeats and takeovers wait for the end of the stall." : "";
   patch($("members-note"), [old || `${s.members.length} in all; ${s.hold ? "none takes over during the hold" : `${ready} could take over`}.`]);
 }
 

@@ -84,6 +84,8 @@ json_t *handler_status(const struct view *v, const struct handler_now *now)
                         json_integer(now->wall_s - json_integer_value(json_object_get(s, "written"))));
     json_object_set_new(s, "answers", json_boolean(!handler_hangs(v, now)));
     json_object_set_new(s, "time_left_ms", json_integer((json_int_t)(left_ns / LEASE_NS_PER_MS)));
+    if (handler_hangs(v, now) && v->write_stall_ns > 0)
+        json_object_set_new(s, "write_stall", json_null());
     return s;
 }
 
@@ -137,6 +139,8 @@ static void redirect(const struct handler_site *site, const struct view *v, cons
     if (!handler_leads(v, now)) {
         const char *why = handler_unwell(v, now);
 
+        if (!why && v->write_stall_ns > 0 && !handler_somebody_leads(v, now))
+            why = "writes are stalled, or the database node is behind; it is unknown who leads";
         if (why || !handler_somebody_leads(v, now)) {
             say(r, 503, why ? why : "nobody leads right now");
             return;

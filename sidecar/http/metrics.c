@@ -169,6 +169,26 @@ static void renewals(struct metrics *m, const struct view *v)
         labelled(m, "role", lease_role_name((enum lease_role)i), c->roles[i]);
 }
 
+static void write_stalls(struct metrics *m, const struct view *v, const struct handler_now *now)
+{
+    bool current = !handler_hangs(v, now);
+
+    duration(m, "write_stall_seconds", current ? v->write_stall_ns : 0,
+             "For how long writes have been stalled, or the database node has been behind.");
+    family(m, "write_stall_leader_info", "gauge", "Writes are stalled, and this leader keeps leading.");
+    if (current && v->pulsing)
+        labelled(m, "leader", v->row.holder, 1);
+    number(m, "write_stalls_total", "counter", v->counters.write_stalls,
+           "Write stalls in which this member extended its lease by pulses.");
+    duration(m, "stall_timeout_seconds", v->stall_timeout_ns,
+             "How long a leader keeps leading in a write stall.");
+    family(m, "stall_protected", "gauge", "1: this leader would keep leading through a write stall.");
+    if (handler_leads(v, now) && v->stall_cover != LEASE_COVER_OFF)
+        labelled(m, NULL, NULL, v->stall_cover == LEASE_COVER_READY);
+    number(m, "pulse_unreadable", "gauge", v->pulse_unreadable,
+           "1: this member cannot read the pulse, so it cannot take over from a dead leader.");
+}
+
 /* Alarms are counters, because a scrape could miss a short alarm in a gauge. */
 static void alarms(struct metrics *m, const struct view *v)
 {
@@ -276,6 +296,7 @@ void metrics_render(const struct handler_site *site, const struct view *v, const
            "1: another build was installed; the old one runs until the sidecar is restarted.");
     lease(&m, v, now);
     renewals(&m, v);
+    write_stalls(&m, v, now);
     alarms(&m, v);
     hooks(&m, v);
     controller(&m, v);

@@ -39,12 +39,20 @@ struct view {
     uint64_t heard_fast_ns; /* when the database last answered; 0: never */
 
     /* the lease row as last read, and where its holder is, as the member table says */
-    uint64_t row_read_fast_ns, row_since_slow_ns, row_ttl_ns;
+    uint64_t row_read_fast_ns, row_ttl_ns;
+    uint64_t row_since_slow_ns;         /* the holder's last sign of life */
     bool row_held;                      /* held, and not being handed over */
     bool holder_leads;                  /* the holder reports the role leader */
     struct lease_row row;               /* the whole row, for display */
     char leader_address[VIEW_TEXT_MAX]; /* the holder's address; our own if we lead */
     uint16_t leader_port;
+
+    /* write stalls (R15); valid only while the loop does not hang */
+    uint64_t write_stall_ns; /* for how long writes have not arrived; 0: they do */
+    bool pulsing;            /* ... and the holder keeps leading */
+    bool pulse_unreadable;   /* the row is marked, so this member cannot take it */
+    uint64_t stall_timeout_ns;
+    enum lease_stall_cover stall_cover;
 
     /* for metrics: not every step brings these up to date */
     struct counters counters;

@@ -72,7 +72,8 @@ def untold(events, log):
     """Returns the first event that is missing or out of order in the log, or None."""
     rest = iter(log)
     for what, reason in events:
-        if not any(w == what and reason.startswith(r) for w, r in rest):
+        described = what.startswith("stall")  # their reason in the history is a text
+        if not any(w == what and (described or reason.startswith(r)) for w, r in rest):
             return f"{what} ({reason})"
     return None
 

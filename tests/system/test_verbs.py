@@ -218,7 +218,7 @@ def test_release_through_a_node_that_lags(group, lab, catches_up):
     other.node.provide("gcs.fc_limit=1000")  # else it would hold the leader up, too
     try:
         with applier_held(lab, 2):
-            wait_for("its silence there", lambda: "Not seen" in other.cli("list", "--long").stdout, 15)
+            wait_for("its silence there", lambda: "Was leader" in other.cli("list", "--long").stdout, 15)
             asking = subprocess.Popen([BINARY, "release", "--i-stopped-it", "--reason", "it looks gone", "--config", other.config,
                                        "--timeout", "20s" if catches_up else "3s"],
                                       stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

@@ -6,6 +6,8 @@ test('core', executable('test_core', files('core/main.c', 'core/world.c', 'core/
 test('db', executable('test_db', 'test_db.c', dependencies: [db_dep, dep_cmocka]), suite: 'unit')
 test('backoff', executable('test_backoff', 'test_backoff.c', dependencies: [db_dep, dep_cmocka]),
   suite: 'unit')
+test('freshness', executable('test_freshness', 'test_freshness.c', dependencies: [db_dep, dep_cmocka]),
+  suite: 'unit')
 test('schema', executable('test_schema', 'test_schema.c', dependencies: [db_dep, dep_cmocka]), suite: 'unit')
 test('db_live', executable('test_db_live', files('db_live/main.c', 'db_live/kit.c', 'db_live/schema.c', 'db_live/rows.c',
   'db_live/pulse.c',
@@ -54,7 +56,8 @@ test('guardian', executable('test_guardian', files('guardian/main.c', 'guardian/
 test('cli', executable('test_cli', files('cli/main.c', 'cli/kit.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c'),
   dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
 test('setup', executable('test_setup', 'test_setup.c', dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
-test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 'doctor/verdicts.c', 'doctor/provider.c'),
+test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 'doctor/verdicts.c',
+  'doctor/provider.c', 'doctor/stall.c'),
   dependencies: [doctor_dep, dep_cmocka]), suite: 'unit')
 # the program as people start it; pytest, because such tables read better in Python.
 foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_text', 'hook_conf', 'print_config', 'reload', 'replay', 'saved_files', 'start']

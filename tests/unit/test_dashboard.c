@@ -240,9 +240,44 @@ static void test_odd_answers(void **state)
     assert_int_equal(json_array_size(json_object_get(shown, "members")), 1);
 }
 
+static void test_stall_needs_pulses_for_a_leader(void **state)
+{
+    (void)state;
+    member_table.rows = 0;
+    add_member("m1", "leader", "", "61000");
+    view.write_stall_ns = 60 * S;
+    view.pulsing = true;
+    assert_state("leads");
+    assert_string_equal(text_of(json_object_get(shown, "write_stall"), "text"),
+                        "writes are stalled; m1 keeps leading");
+    assert_string_equal(text_of(entry("members", 0), "state"), "l");
+
+    now.clocks.fast_ns += 2 * HANDLER_LOOP_NS;
+    assert_state("unknown");
+    assert_true(json_is_null(json_object_get(shown, "write_stall")));
+
+    now.clocks = view.at;
+    view.pulsing = false;
+    view.row_since_slow_ns -= 60 * S;
+    assert_state("unknown");
+    assert_string_equal(text_of(entry("members", 0), "state"), "?");
+}
+
+static void test_old_member_table_makes_no_member_silent(void **state)
+{
+    (void)state;
+    member_table.rows = 0;
+    add_member("m1", "leader", "", "61000");
+    add_member("m2", "follower", "", "60000");
+    assert_state("leads");
+    assert_string_equal(text_of(entry("members", 0), "state"), "?");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_stall_needs_pulses_for_a_leader, make, forget),
+        cmocka_unit_test_setup_teardown(test_old_member_table_makes_no_member_silent, make, forget),
         cmocka_unit_test_setup_teardown(test_who_leads, make, forget),
         cmocka_unit_test_setup_teardown(test_self, make, forget),
         cmocka_unit_test_setup_teardown(test_events, make, forget),

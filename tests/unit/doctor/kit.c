@@ -122,6 +122,7 @@ static void healthy_database(void)
                                           .members = members,
                                           .member_count = 3,
                                           .accepted = true,
+                                          .pulse_readable = true,
                                           .schema = {.known = true},
                                           .tables_asked = true,
                                           .table_count = 7,
@@ -136,8 +137,9 @@ static void healthy_database(void)
     for (size_t i = 0; i < sizeof grants / sizeof grants[0]; i++)
         grant(grants[i]);
     for (size_t i = 0; i < 3; i++) {
-        members[i] = (struct rows_member){
-            .member = {.priority = 100}, .seen_ms = 900, .seen_at = "2026-01-02 03:04:05"};
+        members[i] = (struct rows_member){.member = {.priority = 100, .reads_pulse = true},
+                                          .seen_ms = 900,
+                                          .seen_at = "2026-01-02 03:04:05"};
         snprintf(members[i].member.name, sizeof members[i].member.name, "node%zu", i + 1);
         snprintf(members[i].address, sizeof members[i].address, "10.0.0.%zu", i + 1);
         strcpy(members[i].role, i == 0 ? "leader" : "follower");
@@ -148,6 +150,8 @@ void healthy(void)
 {
     memset(&config, 0, sizeof config);
     lease_timing_defaults(20 * LEASE_NS_PER_S, &config.timing);
+    config.stall_timeout_ns = 3600 * LEASE_NS_PER_S;
+    config.priority = 100;
     strcpy(config.name, "cmon");
     strcpy(config.member, "node1");
     strcpy(config.address, "10.0.0.1");

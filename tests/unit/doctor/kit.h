@@ -33,5 +33,6 @@ void print_all(void);
 /* One function per test file. Each returns the number of failed tests. */
 int doctor_verdicts(void);
 int doctor_provider(void);
+int doctor_stall(void);
 
 #endif

@@ -1,0 +1,91 @@
+#include "cli/snapshot.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "doctor/status_file.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+
+static uint64_t time_left_ns(uint64_t end_ns)
+{
+    uint64_t now_ns = clocks_boot_ns();
+
+    return end_ns > now_ns ? end_ns - now_ns : 0;
+}
+
+/* The members come last: if a stall ends in between, they are newer than the freshness says, not older. */
+static int read_members(const struct config *c, struct snapshot *s, struct blocking_error *ret_error)
+{
+    s->freshness = freshness_read(s->db, c->name, &s->row, c->timing.ttl_ns / LEASE_NS_PER_MS);
+    return blocking_members(s->db, false, c->name, &s->members, &s->count, ret_error);
+}
+
+/* Replaces @best if that endpoint can tell who leads. */
+static void try_endpoint(const struct cli_options *o, const struct config *c, size_t index,
+                         struct snapshot *best)
+{
+    _cleanup_(snapshot_deinit) struct snapshot s = {0};
+    struct blocking_error error;
+    bool found = false;
+
+    if (session_open_endpoint(o, c, index, &s.db) != CLI_OK ||
+        blocking_lease(s.db, false, c->name, &s.row, &found, &error) != BLOCKING_OK || !found ||
+        read_members(c, &s, &error) != BLOCKING_OK || freshness_leader_unknown(&s.freshness))
+        return;
+    snapshot_deinit(best);
+    *best = s;
+    s = (struct snapshot){0};
+}
+
+static bool leads_here(const struct config *c, const struct lease_row *row)
+{
+    long long age_s;
+    bool answers = false;
+    json_auto_t *status = status_file_read(c, &age_s, &answers);
+
+    return answers && strcmp(status_file_text(status, "role"), "leader") == 0 &&
+           row->state == LEASE_ROW_HELD && strcmp(row->holder, c->member) == 0;
+}
+
+int snapshot_read(const struct cli_options *o, const struct config *c, struct snapshot *s)
+{
+    uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
+    struct cli_options share = *o;
+    struct blocking_error error = {0};
+    int r = session_open(o, c, false, &s->db);
+
+    if (r == CLI_OK)
+        r = session_lease(s->db, false, c->name, &s->row);
+    if (r != CLI_OK)
+        return r;
+    r = read_members(c, s, &error);
+    if (r != BLOCKING_OK)
+        return session_failed("cannot read the members", r, &error);
+
+    share.timeout_ns = time_left_ns(end_ns) / 2 / c->endpoint_count;
+    for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&s->freshness); i++)
+        if (strcmp(c->endpoints[i], blocking_endpoint(s->db)) != 0)
+            try_endpoint(&share, c, i, s);
+    blocking_prolong(s->db, time_left_ns(end_ns));
+    if (freshness_leader_unknown(&s->freshness) && leads_here(c, &s->row))
+        s->freshness.evidence = EVIDENCE_LOCAL;
+    return CLI_OK;
+}
+
+void snapshot_deinit(struct snapshot *s)
+{
+    blocking_close(s->db);
+    free(s->members);
+    *s = (struct snapshot){0};
+}
+
+struct listing snapshot_listing(const struct snapshot *s, const struct config *c)
+{
+    return (struct listing){.lease = c->name,
+                            .row = &s->row,
+                            .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS,
+                            .members = s->members,
+                            .count = s->count,
+                            .freshness = s->freshness};
+}

@@ -1,0 +1,145 @@
+#include "daemon/stall_status.h"
+
+#include <inttypes.h>
+#include <mysqld_error.h>
+#include <string.h>
+
+#include "daemon/node.h"
+#include "db/answer.h"
+#include "db/worker.h"
+#include "util/log.h"
+
+bool stall_status_explains(unsigned error)
+{
+    return error == ERROR_NO_ANSWER || error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT;
+}
+
+/* A read may show a heartbeat long after it was written, and wall clocks may differ: take the older time. */
+static uint64_t holder_beat_ns(const struct node *n)
+{
+    const struct lease *l = &n->lease;
+    const struct client_place *place = client_place(n->client, l->row.holder);
+
+    if (!place || !place->leads || place->seen_ms >= l->now.slow_ns / LEASE_NS_PER_MS)
+        return 0;
+    uint64_t written_ns = l->now.slow_ns - place->seen_ms * LEASE_NS_PER_MS;
+
+    for (uint32_t i = 0; i < l->peer_count; i++)
+        if (strcmp(l->peers[i].member.name, l->row.holder) == 0)
+            return l->peers[i].moved_slow_ns < written_ns ? l->peers[i].moved_slow_ns : written_ns;
+    return 0;
+}
+
+void stall_status_answer(struct node *n, const struct client_answer *a)
+{
+    struct stall_status *s = &n->stall_status;
+    bool writes = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
+
+    if (s->written_fast_ns == 0 || (writes && !stall_status_explains(a->error))) {
+        clocks_sample(&n->clocks);
+        s->written_fast_ns = n->clocks.fast_ns;
+    }
+    if (a->kind == CLIENT_MEMBERS && a->answer == LEASE_ANSWER_ROW) {
+        s->holder_beat_slow_ns = holder_beat_ns(n);
+        http_view_step(n);
+    }
+}
+
+uint64_t stall_status_holder_seen_ns(const struct node *n)
+{
+    const struct lease *l = &n->lease;
+    uint64_t beat_ns = n->stall_status.holder_beat_slow_ns;
+    uint64_t seen_ns =
+        l->pulse.seen_slow_ns > l->row_since_slow_ns ? l->pulse.seen_slow_ns : l->row_since_slow_ns;
+
+    /* A much later heartbeat shows that we read the lease on a node that is behind. */
+    return beat_ns > seen_ns + l->config.timing.renew_ns + l->config.timing.ttl_ns / 10 ? beat_ns : seen_ns;
+}
+
+/* A holder also pulses while it stops its controller. */
+static bool keeps_leading(const struct lease *l)
+{
+    if (!lease_stalled(l))
+        return false;
+    return l->holding ? l->role == LEASE_LEADER || l->role == LEASE_PROMOTING
+                      : l->row.state == LEASE_ROW_HELD;
+}
+
+struct freshness stall_status_freshness(const struct node *n)
+{
+    const struct lease *l = &n->lease;
+    const struct lease_timing *t = &l->config.timing;
+    uint64_t overdue_ns = 2 * lease_timing_heartbeat_ns(t), written_ns = n->stall_status.written_fast_ns;
+
+    if (keeps_leading(l))
+        return (struct freshness){.stale_ms = lease_stall_ns(l) / LEASE_NS_PER_MS,
+                                  .evidence = EVIDENCE_PULSE};
+
+    /* Reads answer, but neither our writes nor the holder's arrive. */
+    uint64_t unseen_ns = l->now.slow_ns - stall_status_holder_seen_ns(n);
+    bool reads = l->row_known && l->now.fast_ns - l->row_read_fast_ns < t->ttl_ns;
+
+    if (!l->holding && reads && written_ns != 0 && l->row_read_fast_ns > written_ns + overdue_ns &&
+        unseen_ns > overdue_ns)
+        return (struct freshness){.stale_ms = (l->now.fast_ns - written_ns) / LEASE_NS_PER_MS};
+    return (struct freshness){0};
+}
+
+/* The holder's first and last line come from the core's notes. */
+static void log_stall(struct node *n)
+{
+    struct stall_status *s = &n->stall_status;
+    const struct lease *l = &n->lease;
+    bool first = s->logged_fast_ns == 0;
+
+    if (!first && l->now.fast_ns - s->logged_fast_ns < STALL_LOG_REPEAT_NS)
+        return;
+    s->logged_fast_ns = l->now.fast_ns;
+    if (!first || !l->holding)
+        log_warning("write-stall", "Writes are stalled; the leader keeps leading", NULL,
+                    "lease=%s leader=%s stalled_s=%" PRIu64, n->config->name, l->row.holder,
+                    lease_stall_ns(l) / LEASE_NS_PER_S);
+}
+
+void stall_status_stepped(struct node *n)
+{
+    struct stall_status *s = &n->stall_status;
+    const struct lease *l = &n->lease;
+    bool pulsing = keeps_leading(l);
+    bool renewed = l->holding ? l->stall.since_fast_ns == 0 : l->pulse.seen_slow_ns == 0;
+
+    if (l->stall.since_fast_ns != 0)
+        s->began_fast_ns = l->stall.since_fast_ns;
+    if (pulsing) {
+        log_stall(n);
+    } else if (renewed) {
+        s->logged_fast_ns = 0;
+    }
+    if (pulsing != s->pulsing && !l->exited) {
+        s->pulsing = pulsing;
+        status_write(n);
+    }
+}
+
+const char *stall_status_protection(const struct node *n)
+{
+    switch (lease_stall_cover(&n->lease)) {
+    case LEASE_COVER_READY: return "ready";
+    case LEASE_COVER_OFF: return "off";
+    case LEASE_COVER_MEMBERS: return "needs-upgrade";
+    case LEASE_COVER_ROSTER: return "needs-nodes";
+    case LEASE_COVER_NOT_HOLDER: break;
+    }
+    return NULL;
+}
+
+json_t *stall_status_json(const struct freshness *f, const struct lease_row *row)
+{
+    char text[FRESHNESS_TEXT_SIZE];
+
+    if (f->stale_ms == 0)
+        return json_null();
+    return json_pack("{s:I, s:s?, s:b, s:s}", "age_ms", (json_int_t)f->stale_ms, "leader",
+                     f->evidence != EVIDENCE_NONE ? row->holder : NULL, "pulsing",
+                     f->evidence == EVIDENCE_PULSE, "text", freshness_describe(f, row, text, sizeof text));
+}

@@ -1,0 +1,35 @@
+#pragma once
+/* What this sidecar knows about a write stall, for its status, HTTP and the log. It decides nothing. */
+#include <jansson.h>
+
+#include "db/freshness.h"
+
+struct client_answer;
+struct node;
+
+#define STALL_LOG_REPEAT_NS (600 * LEASE_NS_PER_S)
+
+struct stall_status {
+    uint64_t written_fast_ns;     /* when a write last ended without waiting for the cluster */
+    uint64_t holder_beat_slow_ns; /* the holder's last heartbeat as leader; 0: none */
+    uint64_t began_fast_ns;       /* of the last stall that we led through */
+    uint64_t logged_fast_ns;      /* 0: the log has no open stall */
+    bool pulsing;                 /* as the status file has it */
+};
+
+void stall_status_answer(struct node *node, const struct client_answer *answer); /* after the core has it */
+void stall_status_stepped(struct node *node);
+
+struct freshness stall_status_freshness(const struct node *node);
+
+/* The holder's last sign of life, on the slow clock: a renewal, a pulse or a heartbeat. */
+uint64_t stall_status_holder_seen_ns(const struct node *node);
+
+/* Does a write stall cause this database error? */
+bool stall_status_explains(unsigned error);
+
+/* The field stall_protection of `status`; NULL: only the holder knows. */
+const char *stall_status_protection(const struct node *node);
+
+/* The field write_stall of `list` and `status`; null if the rows are current. Pure. */
+json_t *stall_status_json(const struct freshness *freshness, const struct lease_row *row);

@@ -1,0 +1,144 @@
+/*
+ * Would the leader keep leading through a write stall (R15)? If not, the lease still works as it does without
+ * pulses. So these warnings do not change the exit code: an upgrade must not alarm monitoring.
+ */
+#include <inttypes.h>
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "doctor/judge.h"
+
+#define INIT "run galera-lease init with this configuration"
+
+/* Returns 1, for counting. */
+static size_t warn(struct findings *f, const char *where, const char *cause, const char *remedy)
+{
+    char fix[FINDINGS_TEXT_MAX];
+
+    snprintf(fix, sizeof fix,
+             "%s. Until then, before each long schema change: galera-lease hold --for TIME --reason TEXT",
+             remedy);
+    findings_add(f, FINDING_LATER, "stall", where, fix, "a long write stall stops the controller: %s", cause);
+    return 1;
+}
+
+static size_t check_members(const struct doctor_database *d, struct findings *f)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < d->member_count; i++) {
+        const struct rows_member *m = &d->members[i];
+        char remedy[DOCTOR_TEXT_MAX] = "upgrade galera-lease there, and restart its sidecar";
+
+        if (m->member.reads_pulse)
+            continue;
+        if (strcmp(m->role, "ended") == 0 || m->seen_ms > d->freshness.stale_ms + DOCTOR_FORGET_AFTER_MS)
+            snprintf(
+                remedy, sizeof remedy,
+                "start an upgraded sidecar there; if it will not come back: galera-lease forget --member %s",
+                m->member.name);
+        count += warn(f, m->member.name, "this member's last heartbeat is from an earlier version or schema",
+                      remedy);
+    }
+    return count;
+}
+
+static size_t check_pulse(const struct doctor_node *n, struct findings *f)
+{
+    char cause[2 * DOCTOR_TEXT_MAX];
+
+    if (!n->pulse_refused)
+        return 0;
+    if (!n->said.writable)
+        return warn(f, n->endpoint, "read_only is on, so this node refuses pulses",
+                    "SET GLOBAL read_only = 0");
+    if (n->pulse_error == 0)
+        return warn(f, n->endpoint, "check_constraint_checks is off, so this node refuses pulses",
+                    "SET GLOBAL check_constraint_checks = 1");
+    snprintf(cause, sizeof cause, "this node refuses pulses: %s (error %u)", n->pulse_error_text,
+             n->pulse_error);
+    bool missing = n->pulse_error == ER_TABLEACCESS_DENIED_ERROR || n->pulse_error == ER_NO_SUCH_TABLE ||
+                   n->pulse_error == ER_BAD_FIELD_ERROR;
+
+    return warn(f, n->endpoint, cause,
+                missing ? INIT : "wait for the end of its backup or state transfer, or fix that error");
+}
+
+static bool in_cluster(const struct doctor_node *n)
+{
+    return n->reached && n->said.galera && n->said.primary;
+}
+
+static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
+{
+    size_t answers = 0, nodes = 0;
+    uint64_t size = 0;
+    char cause[DOCTOR_TEXT_MAX];
+
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct doctor_node *n = &facts->nodes[i];
+        bool repeated = false;
+
+        if (!in_cluster(n))
+            continue;
+        for (size_t j = 0; j < i; j++)
+            repeated = repeated ||
+                       (in_cluster(&facts->nodes[j]) && facts->nodes[j].said.instance == n->said.instance);
+        answers++;
+        nodes += !repeated;
+        size = n->view.size > size ? n->view.size : size;
+    }
+    if (nodes >= size)
+        return 0;
+    snprintf(cause, sizeof cause, "this host reaches %zu of the cluster's %" PRIu64 " nodes", nodes, size);
+    if (answers < facts->node_count && facts->node_count - answers + nodes >= size)
+        return warn(f, NULL, cause, "make all endpoints reachable from this host");
+    if (facts->node_count == 1 && strncmp(facts->nodes[0].endpoint, "unix:", 5) == 0)
+        return warn(f, NULL, cause,
+                    "the local socket is not enough: list every node in endpoints, set tls_ca, run "
+                    "galera-lease init with --account-host, and restart the sidecar");
+    return warn(f, NULL, cause,
+                "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
+                "arbitrator (garbd) takes no pulses: replace it with a database node");
+}
+
+static bool wanted(const struct doctor_facts *facts)
+{
+    return !facts->config->standalone && facts->config->stall_timeout_ns != 0 && facts->database.lease_found;
+}
+
+size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+
+    if (!wanted(facts))
+        return 0;
+    size_t count = facts->config->priority > 0 ? check_roster(facts, f) : 0;
+
+    if (d->schema.behind || !d->schema.known)
+        return count + warn(f, NULL, "the schema is from an earlier version", INIT);
+    if (!d->pulse_readable)
+        return count + warn(f, NULL, "the pulse table of this lease is missing or unreadable", INIT);
+    for (size_t i = 0; i < facts->node_count; i++)
+        count += check_pulse(&facts->nodes[i], f);
+    return count + check_members(d, f);
+}
+
+void doctor_check_stall_protection(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+
+    if (!facts->config->standalone && facts->config->stall_timeout_ns == 0)
+        findings_add(f, FINDING_SKIP, "stall", NULL, NULL,
+                     "stall_timeout is 0: run galera-lease hold before each long schema change");
+    if (!wanted(facts) || doctor_check_stall_setup(facts, f) > 0 || d->freshness.evidence != EVIDENCE_RENEWAL)
+        return;
+    if (d->row.marked)
+        findings_add(f, FINDING_OK, "stall", NULL, NULL, "%s would keep leading through a write stall",
+                     d->row.holder);
+    else
+        warn(f, d->row.holder, "the leader is not ready to pulse",
+             "after a change, wait one ttl. Then run galera-lease check on the leader's host. If that finds "
+             "no cause, run galera-lease init, and restart the leader's sidecar");
+}

@@ -1,0 +1,188 @@
+"""What the verbs, HTTP and the SQL views report while writes are stalled, or a node is behind."""
+import contextlib
+import hashlib
+import json
+import time
+
+import pymysql
+import pytest
+import webclient
+import write_stall
+from sidecars import wait_for
+
+SILENT_S = 3.4  # with a ttl of 6 s, a heartbeat of this age counts as missing
+OK, FAILED, UNKNOWN = 0, 1, 4
+HTTP_PORT = 8008
+
+
+def start(group, local_only=False):
+    """Three members; m1 leads."""
+    for index, node in enumerate(group.lab.nodes, 1):
+        member = group.add(index, http_listen=f"{node.address}:{HTTP_PORT}", controller_port=9501)
+        nodes = [node] + [n for n in group.lab.nodes if n is not node and not local_only]
+        member.endpoints = [f"unix:{n.socket}" for n in nodes]
+    group.init().members[0].start()
+    group.wait_leader(20)
+    for member in group.members[1:]:
+        member.start()
+    wait_for("three heartbeats", lambda: signs(group.members[0]) == "lff", 10)
+    return group.members
+
+
+def run_json(member, verb):
+    done = member.cli(verb, "--json", inside=True)
+    assert done.stdout, done.stderr
+    return done.returncode, json.loads(done.stdout)
+
+
+def signs(member):
+    return "".join(m["state"] for m in run_json(member, "list")[1]["members"])
+
+
+def get(member, path):
+    return webclient.ask(member.node, (member.node.address, HTTP_PORT), path)
+
+
+def standings(member):
+    return [row[0] for row in member.node.query(
+        "SELECT standing FROM galera_lease.controllers WHERE lease = %s", (member.group.lease,))]
+
+
+def check(member):
+    """The output of check. It must not take a live member for gone."""
+    text = member.cli("check", inside=True).stdout
+    assert text and "nobody leads" not in text and "forget" not in text, text
+    return text
+
+
+@contextlib.contextmanager
+def donor(node):
+    """The node is desynced and applies nothing, as during an rsync state transfer."""
+    with write_stall.connect(node) as connection:
+        connection.query("FLUSH TABLES WITH READ LOCK")
+        yield
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("local_only", [False, True])
+def test_donor_hides_no_leader(group, local_only):
+    m1, m2, _ = start(group, local_only)
+    with donor(m2.node):
+        end = time.monotonic() + 12  # two ttl: m2 also tries to claim
+        while time.monotonic() < end:
+            assert m2.cli("list").returncode in ((OK, UNKNOWN) if local_only else (OK,))
+            assert json.loads(get(m2, "/status.json").body)["state"] in ("leads", "unknown")
+            assert "nobody" not in get(m2, "/redirect").body
+            assert "not seen" not in standings(m2)
+            time.sleep(0.3)
+        code, listed = run_json(m2, "list")
+        if local_only:
+            assert (code, signs(m2), listed["write_stall"]["leader"]) == (UNKNOWN, "???", None)
+        else:
+            assert listed["write_stall"] is None
+            assert get(m2, "/redirect").status == 307
+        assert "this node is behind" in check(m2)
+        check(m1)
+        assert "leading" in m2.cli("history").stdout
+    assert group.leader() is m1
+
+
+@pytest.mark.deep
+def test_stall_makes_no_member_gone(group):
+    """With one endpoint there are no pulses."""
+    m1, m2, _ = start(group, local_only=True)
+    with write_stall.FlowControl(group.lab, 14):
+        time.sleep(SILENT_S)
+        done = m2.cli("forget", "--member", "m3")
+        assert done.returncode == FAILED and "nothing was changed" in done.stderr, done.stderr
+        with pytest.raises(pymysql.MySQLError, match="may be alive"):
+            m2.node.query("CALL galera_lease.forget_member(%s, 'm3', '')", (group.lease,))
+        assert "FAIL  stall: writes are stalled" in check(m2)
+        done = m2.cli("list")
+        assert done.returncode == UNKNOWN and "unknown whether m1 still leads" in done.stdout, done.stdout
+        assert standings(m2) == ["unclear"] * 3
+
+
+def start_protected(group):
+    members = start(group)
+    wait_for("protection", lambda: members[0].status()["stall_protection"] == "ready", 15)
+    return members
+
+
+@pytest.mark.parametrize("kind", ["ddl", pytest.param("flow-control", marks=pytest.mark.deep)])
+def test_every_report_names_the_leader_in_a_stall(group, kind):
+    m1, m2, _ = start_protected(group)
+    sentence = "writes are stalled; m1 keeps leading"
+    with write_stall.KINDS[kind](group.lab, 16) as stall:
+        wait_for("the follower's status", lambda: sentence in m2.cli("status").stdout, 6)
+        time.sleep(max(0, stall.left_s() - 9))  # more than a ttl has passed
+        logged = len(m1.log_text()), len(m2.log_text())
+        for member in (m1, m2):
+            for verb in ("list", "status", "history"):
+                done = member.cli(verb)
+                assert done.returncode == OK and sentence in done.stdout + done.stderr, done
+            summary = check(member).splitlines()[0]
+            assert summary.startswith("LEASE WARN") and sentence in summary, summary
+            page = json.loads(get(member, "/status.json").body)
+            assert (page["state"], page["write_stall"]["text"]) == ("leads", sentence)
+            assert 'leader="m1"} 1' in get(member, "/metrics").body
+            assert get(member, "/health").status == 200
+            assert get(member, "/leader").status == (200 if member is m1 else 503)
+            assert m1.node.address in get(member, "/redirect").headers["Location"]
+            assert standings(member) == ["leader", "unclear", "unclear"]
+        time.sleep(max(0, stall.left_s() - 1))
+        assert (m1.log_text()[logged[0]:], m2.log_text()[logged[1]:]) == ("", "")
+    wait_for("the history", lambda: "stall-ended" in m2.cli("history").stdout, 15)
+    assert sentence in m2.cli("history").stdout
+    wait_for("no stall", lambda: all(m.status()["write_stall"] is None for m in group.members), 5)
+
+
+@pytest.mark.deep
+def test_dead_leader_does_not_keep_leading(group):
+    m1, m2, _ = start_protected(group)
+
+    def reports():
+        return [m2.cli("list").stdout, m2.cli("status").stdout, get(m2, "/status.json").body,
+                str(m2.node.query("SELECT * FROM galera_lease.write_stalls WHERE lease = %s", group.lease))]
+
+    with write_stall.Ddl(group.lab, 14):
+        wait_for("pulses", lambda: all("keeps leading" in text for text in reports()), 6)
+        m1.kill()
+        time.sleep(SILENT_S + 1)
+        assert [text for text in reports() if "keeps leading" in text] == []
+        assert m2.cli("list").returncode == UNKNOWN
+
+
+@pytest.mark.full
+def test_release_refuses_a_leader_that_pulses(group):
+    """Row locks stop the leader's writes, while causal reads answer."""
+    m1, m2, _ = start_protected(group)
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(write_stall.connect(node)) for node in group.lab.nodes]
+        for connection in connections:  # the leader's node first: its next write would abort the others
+            connection.begin()
+            for row in ("lease WHERE name", "member WHERE name = 'm1' AND lease"):
+                connection.query(f"SELECT 1 FROM galera_lease.{row} = '{group.lease}' LOCK IN SHARE MODE")
+            time.sleep(0.1)
+        time.sleep(SILENT_S + 0.5)
+        done = m2.cli("release", "--i-stopped-it", "--reason", "test")
+        assert done.returncode == FAILED and "m1 keeps leading" in done.stderr, done.stderr
+    assert group.leader() is m1
+
+
+@pytest.mark.deep
+def test_check_names_what_prevents_pulses(group):
+    m1, m2, m3 = start_protected(group)
+    assert "OK    stall: m1 would keep leading" in check(m2)
+    for variable, wrong in (("read_only", 1), ("check_constraint_checks", 0)):
+        m3.node.query(f"SET GLOBAL {variable} = {wrong}")
+        try:
+            assert f"SET GLOBAL {variable} = {1 - wrong}. Until then" in check(m2)
+        finally:
+            m3.node.query(f"SET GLOBAL {variable} = {1 - wrong}")
+    m1.node.query(f"DROP TABLE galera_lease.pulse_{hashlib.md5(group.lease.encode()).hexdigest()}")
+    wait_for("no mark", lambda: m1.status()["stall_protection"] != "ready", 15)
+    done = m2.cli("check", inside=True)
+    assert done.returncode == OK and "the pulse table of this lease is missing" in done.stdout, done.stdout
+    group.init()
+    wait_for("the remedy", lambda: "m1 would keep leading" in check(m2), 20)
