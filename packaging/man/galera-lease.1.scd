@@ -437,7 +437,7 @@ galera-lease switchover --config cmon.conf --to node2 --reason "new kernel on no
 /run/galera-lease/NAME/
 	The verb *status* reads status.json. controller.log has the output of a controller of the _process_ hook. If an assertion fails in the core,
 	assert.trace has the last decisions, for *replay* and for a bug report. Do not touch the internal files: incarnation, promoting, fenced,
-	controller.0 (and further numbers), controller.exit, controller.env, process.\*, unit.\*,
+	controller.0 (and further numbers), controller.exit, controller.env, process.\*, unit.\*, backoff.\*,
 	only-galera-lease-starts-it, started-by-galera-lease, floating-ip.added and event-scheduler.started. A full file
 	system does not affect the lease, but status.json becomes stale. The log (event=status), *status* (exit code 1) and *check* report that.
 

@@ -261,6 +261,11 @@ check* exits with 1, and *galera-lease list* shows it. _events = ("alarm", "unst
 	the first. It sometimes needs another for a short time. If many members list the same node second, its max_connections must allow one spare for
 	each. It is better to give each host a different order.
 
+	While writes are stalled, a member holds at most eight server threads on a node. That includes abandoned
+	commits, and one command at a time with this configuration. A statement that would add a waiting thread
+	is not sent (error 65020). The limit relies on SHOW PROCESSLIST, and is off if that lists over 1024
+	threads. So do not give the account the PROCESS privilege.
+
 	A sidecar sets the character set, _sql_mode_, transaction mode and limits of its own sessions. These override the server, the account
 	and _init_connect_. *galera-lease check* reports what a session cannot change: hourly limits of the account (such
 	as _MAX_UPDATES_PER_HOUR_), _read_only_, _require_secure_transport_ with *tls* = false, and an expired password.
@@ -293,6 +298,16 @@ check* exits with 1, and *galera-lease list* shows it. _events = ("alarm", "unst
 *tls_ca* (default "")
 	CA certificates for the database servers, as PEM. Required for endpoints on other hosts, unless *tls* is false. The server's certificate must be
 	issued for the host as it is written in *endpoints*.
+
+	A server blocks all clients of a host after _max_connect_errors_ (100) failed handshakes in a row (error
+	1129). *mariadb-admin flush-hosts* on that server ends the block. To delay it, the pause after a failed
+	handshake doubles from 0.25 s to 1 h. Each lease then makes about 40 tries on the first day, and 24 a day
+	after that. After a refused login, the sidecar pauses for up to 8 s. A server that is down causes no pause.
+
+	A reload tries again at once. So does a change of a TLS file or, for logins, of *password_file*.
+	Commands such as *check* share the pause after a handshake, and repeat the last error meanwhile. They
+	record their own failures only if they can write in *run_dir*. If monitoring runs as another user, give
+	its configuration an existing *run_dir* that this user owns.
 
 *tls_cert* (default "")
 	This host's own certificate, for servers that ask for one.

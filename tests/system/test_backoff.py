@@ -43,7 +43,7 @@ def connected(member):
     return member.node.query("SELECT 1 FROM galera_lease.member WHERE lease = %s", (member.group.lease,))
 
 
-@pytest.mark.parametrize("cure", ["reload", "new-ca"])
+@pytest.mark.parametrize("cure", ["reload", pytest.param("new-ca", marks=pytest.mark.full)])
 def test_a_stale_ca(group, member, server, cure):
     authority = Authority(group.dir / "new")
     server.certify(authority=authority)
@@ -73,6 +73,7 @@ def test_a_stale_ca(group, member, server, cure):
     group.wait_leader(10)
 
 
+@pytest.mark.full
 def test_a_wrong_password(group, member, server):
     file = group.dir / "password"
     right = file.read_text()
@@ -87,6 +88,7 @@ def test_a_wrong_password(group, member, server):
     group.wait_leader(10)
 
 
+@pytest.mark.full
 def test_a_server_that_was_down(group, member, server):
     server.stop()
     member.start()

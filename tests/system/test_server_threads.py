@@ -147,7 +147,7 @@ def test_commands_leave_one_thread(group, lab):
     init(group)
     with write_stall.Ddl(lab, 8):
         monitor(member, 4)
-        assert len(connection_ids(lab, "info LIKE '%/*%'")) == 1
+        assert len(connection_ids(lab, "info NOT LIKE 'SHOW%'")) == 1
 
 
 @pytest.mark.parametrize("shape", ["socket", full("twice")])
