@@ -51,6 +51,12 @@ static void add_host(struct host *h)
     add_version(&h->statement.expected);
     add_version(&h->statement.row.version);
     add_epoch(&h->statement.row.epoch_table);
+    add_pulse(&h->statement.row.pulse);
+    if (probe_unexecuted(h) == 0) {
+        h->probe.pulse = false;
+        h->probe.nonce = (struct lease_nonce){{0}};
+    }
+    add_nonce(&h->probe.nonce);
     add_file(&h->file, h->fast_ns);
     add_file(&h->save.record, h->fast_ns);
     clean_page(h);
@@ -84,6 +90,7 @@ static void put_row(const struct lease_row *r)
 {
     put_version(&r->version);
     put(r->epoch_table << 32 | (uint64_t)r->ttl_ms << 8 | r->state);
+    put(r->pulse << 1 | r->marked);
     put((uint64_t)(uint8_t)r->holder[1] << 8 | (uint8_t)r->target[1]); /* m1, m2, m3 */
 }
 
@@ -98,7 +105,9 @@ static void put_host(const struct host *h, bool wakes)
     const struct statement *s = &h->statement;
     const struct guardian *g = &h->guardian;
 
-    put(wakes | (unsigned)h->unattended << 1);
+    put(wakes | (unsigned)h->unattended << 1 | s->slow << 2 | h->hook.migrates << 3 | h->probe.pulse << 4 |
+        h->node << 5 | h->cut << 8 | h->probe.nonce.bytes[0] << 16);
+    put_bytes(h->probe.parts, sizeof h->probe.parts);
     put(h->alive | h->paused << 1 | h->silent << 2 | h->hurry << 3 | h->save.pending << 4 |
         h->hook.active << 5 | h->hook.slow << 6 | h->hook.kind << 7 | (unsigned)h->promote.state << 11 |
         h->promote.began << 13 | h->controller.alive << 14 | h->controller.ours << 15 | g->alive << 16 |
@@ -138,12 +147,24 @@ static void forget_in_world(struct world *w)
     }
 }
 
+static void put_cluster(const struct cluster *c)
+{
+    put(c->view.id << 1 | c->stalled);
+    for (unsigned n = 0; n < NODES_MAX; n++) {
+        const struct cluster_node *node = &c->nodes[n];
+
+        put(node->pulse << 24 | node->view.size << 16 | node->view.id << 8 | node->state);
+        put_row(&node->row);
+    }
+}
+
 static void put_world(const struct world *w, const bool wakes[HOSTS_MAX])
 {
     put_row(&w->head);
     put_row(&w->before);
     put(w->instance << 48 | w->lost_epoch << 32 | w->highest_started << 16 | w->highest_promoted);
-    put(w->left_in_all);
+    put_cluster(&w->cluster);
+    put(w->row_age << 8 | w->left_in_all);
     put_bytes(w->left, sizeof w->left);
     for (unsigned i = 0; i < LATE_MAX; i++) {
         const struct late_write *l = &w->late[i];
@@ -192,6 +213,11 @@ struct fingerprint world_fingerprint(const struct world *original)
     add_epoch(&w.highest_started);
     add_epoch(&w.highest_promoted);
     add_epoch(&w.lost_epoch);
+    for (unsigned n = 0; n < NODES_MAX; n++) {
+        add_version(&w.cluster.nodes[n].row.version);
+        add_epoch(&w.cluster.nodes[n].row.epoch_table);
+        add_pulse(&w.cluster.nodes[n].pulse);
+    }
     for (unsigned i = 0; i < LATE_MAX; i++)
         if (w.late[i].used) {
             add_version(&w.late[i].expected);

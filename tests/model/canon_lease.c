@@ -82,6 +82,9 @@ static void stall_times(struct lease *l, uint64_t fast)
     l->stall.confirmed_fast_ns = s.confirmed_fast_ns << 1 | unconfirmed;
     l->stall.next_fast_ns = s.next_fast_ns;
     l->stall.deadline_ns = s.deadline_ns;
+    due(&s.grace_fast_ns, fast);
+    if (l->role == LEASE_PROMOTING || design->checks || design->restarts != 0)
+        l->stall.grace_fast_ns = s.grace_fast_ns;
     age(&l->survey.sent_fast_ns, fast, ttl);
     age(&l->probe.sent_fast_ns, fast, ttl);
 }

@@ -8,7 +8,8 @@ struct verdict verdict;
 
 const char *rule_name(enum rule rule)
 {
-    static const char *const names[RULES] = {"S1", "S2", "S4", "S5", "R3", "R9", "L1", "STUCK", "CORE"};
+    static const char *const names[RULES] = {"S1", "S2", "S4",    "S5",    "R3",  "R9",
+                                             "L1", "L2", "REACH", "STUCK", "CORE"};
 
     return names[rule];
 }
@@ -143,12 +144,23 @@ static void check_hook(struct world *w, unsigned i, const struct lease_command *
     h->demoted_slowly = long_one;
 }
 
+/* L2: where every fault must be survived, a leader stops only on request. */
+static void check_role(unsigned i, const struct lease_command *c)
+{
+    bool led = c->note.from == LEASE_LEADER || c->note.from == LEASE_PROMOTING;
+
+    if (design->survives && led && c->note.role != LEASE_LEADER && c->note.reason != LEASE_REASON_STEP_DOWN)
+        check_fail(RULE_L2, i, "%s stops leading (%s)", host_name(i), lease_reason_name(c->note.reason));
+}
+
 void check_command(struct world *w, unsigned i, const struct lease_command *c)
 {
     if (c->type == LEASE_COMMAND_WRITE)
         check_write(w, i, c);
     else if (c->type == LEASE_COMMAND_HOOK)
         check_hook(w, i, c);
+    else if (c->type == LEASE_COMMAND_NOTE && c->note.note == LEASE_NOTE_ROLE)
+        check_role(i, c);
 }
 
 /* True if a member leads, as L1 requires. */
@@ -157,5 +169,17 @@ bool check_led(const struct world *w)
     for (unsigned i = 0; i < design->hosts; i++)
         if (w->hosts[i].alive && w->leases[i].role == LEASE_LEADER && w->hosts[i].controller.alive)
             return true;
+    return false;
+}
+
+/* True if a controller runs, and its guardian lets it, although the last write has run out (R15). */
+bool check_led_by_pulses(const struct world *w)
+{
+    for (unsigned i = 0; i < design->hosts && w->row_age == ttl_ticks(); i++) {
+        const struct host *h = &w->hosts[i];
+
+        if (h->controller.alive && page_deadline_ns(h->page.word) > h->fast_ns)
+            return true;
+    }
     return false;
 }

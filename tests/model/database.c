@@ -11,12 +11,19 @@ static bool same(const struct lease_version *a, const struct lease_version *b)
     return memcmp(a, b, sizeof *a) == 0;
 }
 
+/* The table's CHECK: a released sidecar leaves the mark as it is, so it cannot take a marked row (R15). */
+static bool violates_check(const struct world *w, unsigned i)
+{
+    return is_released(i) && w->head.marked;
+}
+
 static void commit(struct world *w, const struct lease_row *wanted)
 {
     uint64_t epoch = w->head.epoch_table;
 
     w->before = w->head;
     w->head = *wanted;
+    w->row_age = 0;
     /* R14: a running controller counts for S1 and S4 from the commit of its claim. */
     if (design->adopts && w->hosts[0].controller.alive && strcmp(wanted->holder, host_name(0)) == 0)
         w->hosts[0].controller.ours = true;
@@ -52,7 +59,7 @@ static void goes_on(struct world *w, unsigned i)
 {
     const struct statement *s = &w->hosts[i].statement;
 
-    if (!same(&s->expected, &w->head.version))
+    if (!same(&s->expected, &w->head.version) || violates_check(w, i))
         return;
     for (unsigned k = 0; k < LATE_MAX; k++)
         if (!w->late[k].used) {
@@ -75,15 +82,23 @@ void statement_given_up(struct world *w, unsigned i)
     memset(s, 0, sizeof *s);
 }
 
-static void execute(struct world *w, struct statement *s)
+static void execute(struct world *w, unsigned i)
 {
+    struct host *h = &w->hosts[i];
+    struct statement *s = &h->statement;
+
+    if ((s->is_write || s->causal) && w->cluster.nodes[h->node].state == NODE_LEFT)
+        h->node = 0;
     s->answer = LEASE_ANSWER_ROW;
-    if (!s->is_write)
-        s->row = w->head;
-    else if (same(&s->expected, &w->head.version))
-        commit(w, &s->row);
-    else
+    if (!s->is_write) {
+        s->row = cluster_row(w, h->node);
+    } else if (!same(&s->expected, &w->head.version)) {
         s->answer = LEASE_ANSWER_MISMATCH;
+    } else if (violates_check(w, i)) {
+        s->answer = LEASE_ANSWER_REFUSED;
+    } else {
+        commit(w, &s->row);
+    }
 }
 
 static void deliver(struct world *w, unsigned i)
@@ -98,10 +113,14 @@ static void deliver(struct world *w, unsigned i)
     } else {
         e.read.op = s->op;
         e.read.answer = s->answer;
-        e.read.instance = w->instance;
+        e.read.instance = cluster_instance(w, h->node);
         e.read.instance_up_ns = w->instance == 1 ? UINT64_C(24) * 3600 * LEASE_NS_PER_S : 0;
         if (s->answer == LEASE_ANSWER_ROW)
             e.read.row = s->row;
+        if (is_released(i)) {
+            e.read.row.marked = false;
+            e.read.row.pulse = 0;
+        }
     }
     check_event(w, i, &e);
     memset(s, 0, sizeof *s);
@@ -116,7 +135,7 @@ static bool answers_come(const struct host *h)
 static void executed(struct world *w, unsigned i)
 {
     w->hosts[i].statement.state = STATEMENT_ANSWERED;
-    if (answers_come(&w->hosts[i]))
+    if (answers_come(&w->hosts[i]) && !cluster_delays(w, i))
         deliver(w, i);
 }
 
@@ -148,7 +167,7 @@ static bool unknown(struct world *w, unsigned i, unsigned variant)
     if (!s->is_write || variant > 2)
         return false;
     if (variant == 0)
-        execute(w, s);
+        execute(w, i);
     else if (variant == 2)
         goes_on(w, i);
     s->answer = LEASE_ANSWER_UNKNOWN;
@@ -179,10 +198,24 @@ static bool silence(struct world *w, unsigned i, unsigned variant)
         unknown(w, i, variant);
         executed(w, i);
     } else {
-        execute(w, &h->statement);
+        execute(w, i);
         h->statement.state = STATEMENT_ANSWERED;
     }
     h->silent = true;
+    return true;
+}
+
+/* Only while pulses are held up: otherwise no watch comes near its end. */
+static bool delay_read(struct world *w, unsigned i)
+{
+    struct statement *s = &w->hosts[i].statement;
+
+    if (s->is_write || w->leases[i].role != LEASE_FOLLOWER || w->hosts[0].cut == 0 ||
+        !spend(w, FAULT_SLOW_READ))
+        return false;
+    execute(w, i);
+    s->state = STATEMENT_ANSWERED;
+    s->slow = true;
     return true;
 }
 
@@ -191,8 +224,10 @@ static bool fault_in_statement(struct world *w, struct action a, enum fault faul
     struct statement *s = &w->hosts[a.host].statement;
     bool done = false;
 
-    if (s->state != STATEMENT_SENT || w->left[fault] == 0)
+    if (s->state != STATEMENT_SENT || w->left[fault] == 0 || cluster_delays(w, a.host))
         return false;
+    if (fault == FAULT_SLOW_READ)
+        return a.variant == 0 && delay_read(w, a.host);
     if (fault == FAULT_SILENCE)
         return silence(w, a.host, a.variant);
     if (fault == FAULT_UNKNOWN) {
@@ -233,7 +268,7 @@ static bool loss(struct world *w)
 
 static bool late(struct world *w, struct action a)
 {
-    if (a.host >= LATE_MAX || a.variant != 0 || !w->late[a.host].used)
+    if (a.host >= LATE_MAX || a.variant != 0 || !w->late[a.host].used || w->cluster.stalled)
         return false;
     struct lease_row wanted = w->late[a.host].wanted;
 
@@ -254,8 +289,10 @@ bool database_act(struct world *w, struct action a)
 
     struct host *h = &w->hosts[a.host];
 
+    if (cluster_delays(w, a.host))
+        return false;
     if (a.move == MOVE_EXECUTE && h->statement.state == STATEMENT_SENT && !h->silent) {
-        execute(w, &h->statement);
+        execute(w, a.host);
         executed(w, a.host);
         return true;
     }

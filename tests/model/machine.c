@@ -258,12 +258,17 @@ static enum lease_hook_result truth(const struct host *h)
     return h->controller.alive ? LEASE_HOOK_DONE : LEASE_HOOK_STOPPED;
 }
 
+static bool waits_for_stall(const struct world *w, unsigned i)
+{
+    return w->hosts[i].hook.migrates && w->cluster.stalled;
+}
+
 static bool hook_ends(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
     enum lease_hook_result result = LEASE_HOOK_DONE;
 
-    if (!h->hook.active)
+    if (!h->hook.active || waits_for_stall(w, i))
         return false;
     if (h->hook.kind == LEASE_HOOK_PROMOTE) {
         if (h->promote.state == PROMOTE_LAUNCHED)
@@ -298,6 +303,19 @@ static bool fault_in_promote(struct world *w, struct action a)
     if (a.variant == 2 && runs)
         begin(w, a.host);
     ended(w, a.host, LEASE_HOOK_FAILED);
+    return true;
+}
+
+static bool migrate(struct world *w, unsigned i)
+{
+    struct host *h = &w->hosts[i];
+
+    if (!h->hook.active || h->promote.state != PROMOTE_LAUNCHED || !spend(w, FAULT_MIGRATION))
+        return false;
+    if (launch(w, i)) {
+        begin(w, i);
+        h->hook.migrates = w->cluster.stalled = true;
+    }
     return true;
 }
 
@@ -366,7 +384,7 @@ bool machine_allows_tick(struct world *w, unsigned i)
     const struct host *h = &w->hosts[i];
 
     return guard_can_wait(h, h->fast_ns + design->fast[i] * (TICK_NS / 1000)) &&
-           (!h->hook.active || h->hook.slow || h->paused || takes_its_time(w, i));
+           (!h->hook.active || h->hook.slow || h->paused || takes_its_time(w, i) || waits_for_stall(w, i));
 }
 
 bool machine_act(struct world *w, struct action a)
@@ -399,6 +417,7 @@ bool machine_act(struct world *w, struct action a)
             return false;
         begin(w, a.host);
         return true;
+    case MOVE_FAULT + FAULT_MIGRATION: return migrate(w, a.host);
     case MOVE_FAULT + FAULT_ROGUE: return rogue_begins(w, a.host);
     case MOVE_FAULT + FAULT_GUARDIAN: return guardian_dies(w, a.host);
     default: return false;

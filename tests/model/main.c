@@ -62,6 +62,8 @@ static int run(const char *program, const struct design *d, const char *states, 
            " MiB, %.1f s: %s\n",
            r.cut_short ? "FAIL" : "ok  ", d->name, r.states, r.moves, r.depth, r.ticks, r.memory >> 20,
            seconds() - began, d->aims);
+    if (d->nodes != 0)
+        printf("  in %" PRIu64 " states a member leads beyond its written deadline\n", r.led_by_pulses);
     if (r.cut_short) {
         printf("  the memory was used up: nothing is proven\n");
         return 1;

@@ -45,6 +45,7 @@ void member_gone(struct world *w, unsigned i)
         if (w->late[k].used && w->late[k].host == i)
             w->late[k].orphan = true;
     memset(&h->save, 0, sizeof h->save);
+    memset(&h->probe, 0, sizeof h->probe);
     memset(&h->hook, 0, sizeof h->hook);
     h->guardian.gone = h->guardian.news = false;
     h->guardian.parent_dead = h->guardian.alive;
@@ -60,7 +61,7 @@ static void perform(struct world *w, unsigned i, struct queue *q, const struct l
     switch (c->type) {
     case LEASE_COMMAND_READ:
     case LEASE_COMMAND_WRITE: statement_send(w, i, c); break;
-    case LEASE_COMMAND_PROBE: break;
+    case LEASE_COMMAND_PROBE: probe_send(w, i, c); break;
     case LEASE_COMMAND_CANCEL: statement_given_up(w, i); break;
     case LEASE_COMMAND_HOOK: hook_begin(w, i, c); break;
     case LEASE_COMMAND_HOOK_KILL:
@@ -137,6 +138,17 @@ static void start_guardian(struct world *w, unsigned i)
     member_feed(w, i, &e);
 }
 
+/* Only "do all members read pulses?" is kept of the table: world_copy() skips the peers. */
+static void feed_members(struct world *w, unsigned i, bool with_released)
+{
+    static const struct lease_member released = {.name = "m2"};
+    struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
+                            .members = {.list = &released, .count = with_released}};
+
+    member_feed(w, i, &e);
+    w->leases[i].peer_count = 0;
+}
+
 void member_start(struct world *w, unsigned i, bool adopt)
 {
     static const uint64_t budget = TICK_NS, every = TICK_NS / 10 * 9;
@@ -145,7 +157,7 @@ void member_start(struct world *w, unsigned i, bool adopt)
     static const uint64_t renew = TICK_NS / 10 * 4;
     struct host *h = &w->hosts[i];
     struct lease_event e = {.type = LEASE_EVENT_START, .start = {.adopt = adopt}};
-    struct lease_config config = {.timing = {.ttl_ns = TTL_TICKS * TICK_NS,
+    struct lease_config config = {.timing = {.ttl_ns = ttl_ticks() * TICK_NS,
                                              .renew_ns = renew,
                                              .demote_budget_ns = budget,
                                              .kill_budget_ns = budget,
@@ -160,6 +172,10 @@ void member_start(struct world *w, unsigned i, bool adopt)
                                   .restart_window_ns = TTL_TICKS * TICK_NS,
                                   .stop_timeout_ns = design->stop_ticks * TICK_NS};
 
+    if (design->nodes != 0 && !is_released(i)) {
+        config.stall_timeout_ns = 3600 * TICK_NS;
+        config.endpoint_count = design->nodes + design->budget[FAULT_JOIN];
+    }
     h->alive = true;
     h->hurry = false;
     memset(&h->hook, 0, sizeof h->hook);
@@ -176,6 +192,8 @@ void member_start(struct world *w, unsigned i, bool adopt)
     check_event(w, i, &e);
     member_feed(w, i, &e);
     start_guardian(w, i);
+    if (config.endpoint_count != 0)
+        feed_members(w, i, false);
 }
 
 static void saved(struct world *w, unsigned i, bool ok)
@@ -298,6 +316,11 @@ bool member_act(struct world *w, struct action a)
         if (!able || !member_due(w, i))
             return false;
         member_feed(w, i, &(struct lease_event){.type = LEASE_EVENT_TICK});
+        return true;
+    case MOVE_MEMBERS:
+        if (!able || !design->released || w->ticks == 0 || !w->leases[i].peers_read_pulse)
+            return false;
+        feed_members(w, i, true);
         return true;
     case MOVE_THAW:
         if (!h->paused)

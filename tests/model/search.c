@@ -154,10 +154,11 @@ static bool arrived(uint32_t number, struct action a, unsigned into, struct sear
 static bool expand(uint32_t number, unsigned into, struct search_result *ret)
 {
     world_copy(&next, &here);
+    ret->led_by_pulses += check_led_by_pulses(&here);
     if (check_led(&here))
         seen.nodes[number].calm = LED;
     for (unsigned move = 0; move < MOVES; move++) {
-        unsigned variants = move < MOVE_FAULT ? 1 : here.left[move - MOVE_FAULT] > 0 ? VARIANTS : 0;
+        unsigned variants = world_variants(&here, move);
 
         for (unsigned host = 0; host < design->hosts; host++)
             for (unsigned variant = 0; variant < variants; variant++) {
@@ -272,6 +273,8 @@ void search(const struct world *first, uint64_t bytes_max, bool verbose, struct 
         bad = find_leaderless();
         if (bad != NOBODY)
             check_fail(RULE_L1, 0, "no fault comes any more, and nobody ever leads");
+        else if (design->nodes != 0 && ret->led_by_pulses == 0)
+            check_fail(RULE_REACH, 0, "no member ever leads beyond its written deadline");
     }
     ret->states = seen.count;
     ret->memory = memory;

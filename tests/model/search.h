@@ -4,6 +4,7 @@
 
 struct search_result {
     uint64_t states, moves, ticks, memory;
+    uint64_t led_by_pulses; /* states */
     unsigned depth;
     bool each_level;    /* prints progress to stderr */
     bool cut_short;     /* the memory was used up: nothing is proven */

@@ -133,11 +133,31 @@ static void stuck(struct world *w, bool broken)
     look_at_all(w);
 }
 
+static void l2(struct world *w, bool broken)
+{
+    struct lease_command c = {
+        .type = LEASE_COMMAND_NOTE,
+        .note = {.note = LEASE_NOTE_ROLE, .from = LEASE_LEADER, .role = LEASE_DEMOTING}};
+
+    c.note.reason = broken ? LEASE_REASON_DEADLINE : LEASE_REASON_STEP_DOWN;
+    check_command(w, 0, &c);
+}
+
+static void reach(struct world *w, bool broken)
+{
+    if (broken)
+        w->leases[0].config.stall_timeout_ns = 0;
+    w->cluster.stalled = true;
+    look_at_all(w);
+}
+
 unsigned selftest(void)
 {
     static const struct design both = {
-        .name = "both", .hosts = 2, .fast = {1000, 1000}, .slow = {1000, 1000}};
+        .name = "both", .hosts = 2, .survives = true, .fast = {1000, 1000}, .slow = {1000, 1000}};
     static const struct design alone = {.name = "alone", .hosts = 1, .fast = {1000}, .slow = {1000}};
+    static const struct design led = {
+        .name = "led", .hosts = 1, .nodes = 1, .led = true, .fast = {1000}, .slow = {1000}};
     static const struct {
         enum rule rule;
         const char *what;
@@ -153,6 +173,8 @@ unsigned selftest(void)
         {RULE_R3, "a second nonce", r3, &both},
         {RULE_R9, "an epoch that was not shown", r9, &both},
         {RULE_L1, "nobody ever leads", l1, &alone},
+        {RULE_L2, "a leader stops", l2, &both},
+        {RULE_REACH, "no pulse extends a lease", reach, &led},
         {RULE_STUCK, "nothing can happen", stuck, &alone},
         {RULE_CORE, "an assertion", core, &both},
     };

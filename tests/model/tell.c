@@ -22,6 +22,11 @@ static const char *const moves[MOVE_FAULT] = {
     [MOVE_DELIVER] = "the answer comes",
     [MOVE_WAKE] = "wakes",
     [MOVE_HEAL] = "the database answers again",
+    [MOVE_PROBE] = "its probe is answered",
+    [MOVE_UNSTALL] = "the stall ends",
+    [MOVE_UNBLOCK] = "the applier catches up",
+    [MOVE_RECONNECT] = "its probes arrive again",
+    [MOVE_MEMBERS] = "sees the released sidecar in the member table",
     [MOVE_THAW] = "the sidecar goes on",
     [MOVE_START] = "the sidecar starts",
     [MOVE_RESET] = "the watchdog resets the host",
@@ -51,6 +56,14 @@ static const char *const faults[FAULTS] = {
     [FAULT_STEP_DOWN] = "an operator asks for a step-down",
     [FAULT_SWITCHOVER] = "an operator asks for a switchover to the next",
     [FAULT_STOP] = "SIGTERM",
+    [FAULT_STALL] = "FAULT: writes stall",
+    [FAULT_MIGRATION] = "FAULT: the controller starts, and stalls all writes",
+    [FAULT_BLOCK] = "FAULT: the applier is blocked",
+    [FAULT_LEAVE] = "FAULT: a node leaves",
+    [FAULT_JOIN] = "FAULT: a node joins, and this member moves to it",
+    [FAULT_CUT] = "FAULT: its probes are held up",
+    [FAULT_SLOW_PULSE] = "FAULT: the answer to its pulse is delayed",
+    [FAULT_SLOW_READ] = "FAULT: the answer to its read is delayed",
 };
 
 /* What the variants of a fault are. */
@@ -65,8 +78,15 @@ static const char *variant_name(struct action a)
     static const char *const of_demote[] = {" hangs", " fails", " claims to have stopped it"};
     static const char *const of_check[] = {" hangs", " fails"};
     static const char *const of_death[] = {", and its sidecar hears of it", ", and nobody hears of it"};
+    static const char *const of_node[NODES_MAX] = {" (node 0)", " (node 1)", " (node 2)"};
 
     switch ((unsigned)a.move) {
+    case MOVE_PROBE:
+    case MOVE_UNBLOCK:
+    case MOVE_FAULT + FAULT_BLOCK:
+    case MOVE_FAULT + FAULT_LEAVE:
+    case MOVE_FAULT + FAULT_CUT:
+    case MOVE_FAULT + FAULT_SLOW_PULSE: return of_node[a.variant % NODES_MAX];
     case MOVE_FAULT + FAULT_UNKNOWN: return of_unknown[a.variant % 3];
     case MOVE_FAULT + FAULT_SILENCE: return of_silence[a.variant % 4];
     case MOVE_FAULT + FAULT_PROMOTE: return of_promote[a.variant % 4];
@@ -79,7 +99,9 @@ static const char *variant_name(struct action a)
 
 static void tell_action(const struct world *w, struct action a)
 {
-    bool at_host = a.move != MOVE_TICK && a.move != MOVE_LATE_COMMIT && a.move != MOVE_FAULT + FAULT_LOSS;
+    bool at_host = a.move != MOVE_TICK && a.move != MOVE_LATE_COMMIT && a.move != MOVE_FAULT + FAULT_LOSS &&
+                   a.move != MOVE_UNSTALL && a.move != MOVE_UNBLOCK && a.move != MOVE_FAULT + FAULT_STALL &&
+                   a.move != MOVE_FAULT + FAULT_BLOCK && a.move != MOVE_FAULT + FAULT_LEAVE;
 
     printf("%3" PRIu64 "  %-3s %s%s\n", w->ticks, at_host ? host_name(a.host) : "",
            a.move < MOVE_FAULT ? moves[a.move] : faults[a.move - MOVE_FAULT], variant_name(a));
@@ -105,24 +127,18 @@ void tell_command(const struct lease_command *c)
 /* Takes the first possible move, as the L1 check does. */
 static bool calm_move(struct world *w)
 {
-    for (unsigned move = 0; move < MOVE_FAULT; move++)
-        for (unsigned host = 0; host < design->hosts; host++) {
-            struct action a = {.move = (uint8_t)move, .host = (uint8_t)host};
-            static struct world before;
+    static struct world trial;
+    struct action a;
 
-            world_copy(&before, w);
-            telling = false;
-            bool can = world_act(w, a);
+    world_copy(&trial, w);
+    telling = false;
+    bool possible = world_act_calmly(&trial, &a);
 
-            telling = true;
-            if (!can)
-                continue;
-            world_copy(w, &before);
-            tell_action(w, a);
-            world_act(w, a);
-            return true;
-        }
-    return false;
+    telling = true;
+    if (!possible)
+        return false;
+    tell_action(w, a);
+    return world_act(w, a);
 }
 
 void tell(const struct action *way, size_t count, const char *program)

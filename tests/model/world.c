@@ -3,12 +3,24 @@
 
 #include "assert_trap.h"
 
+#define ELECTION_MOVES 100
+
+/* Calm moves try m1 first, so it wins. */
+static void elect(struct world *w)
+{
+    struct action a;
+
+    for (unsigned i = 0; i < ELECTION_MOVES && (w->ticks == 0 || !check_led(w)); i++)
+        world_act_calmly(w, &a);
+}
+
 void world_init(struct world *w)
 {
     memset(w, 0, sizeof *w);
-    w->head.ttl_ms = TTL_TICKS * (uint32_t)(TICK_NS / LEASE_NS_PER_MS);
+    w->head.ttl_ms = ttl_ticks() * (uint32_t)(TICK_NS / LEASE_NS_PER_MS);
     w->before = w->head;
     w->instance = 1;
+    cluster_init(w);
     memcpy(w->left, design->budget, sizeof w->left);
     w->left_in_all = design->in_all;
     for (unsigned i = 0; i < design->hosts; i++)
@@ -16,6 +28,9 @@ void world_init(struct world *w)
     w->hosts[0].controller.alive = design->adopts;
     for (unsigned i = 0; i < design->hosts; i++)
         member_start(w, i, design->adopts && i == 0);
+    if (design->led)
+        elect(w);
+    w->cluster.stalled = design->stalled;
 }
 
 /* Skips the peers: the model has none, and they are the largest part of struct lease. */
@@ -42,9 +57,9 @@ static bool settled(struct world *w, unsigned i)
     const struct host *h = &w->hosts[i];
     bool hears = h->alive && !h->paused;
 
-    if (h->hurry || (hears && member_due(w, i)))
+    if (h->hurry || (hears && member_due(w, i)) || (probe_unexecuted(h) & ~(unsigned)h->cut) != 0)
         return false;
-    if (!h->silent &&
+    if (!h->silent && !h->statement.slow && !cluster_delays(w, i) &&
         (h->statement.state == STATEMENT_SENT || (hears && h->statement.state != STATEMENT_NONE)))
         return false;
     if (hears && (h->save.pending || h->guardian.news || h->guardian.gone))
@@ -54,6 +69,8 @@ static bool settled(struct world *w, unsigned i)
 
 static bool tick(struct world *w)
 {
+    if (!cluster_allows_tick(w))
+        return false;
     for (unsigned i = 0; i < design->hosts; i++)
         if (!settled(w, i))
             return false;
@@ -63,6 +80,8 @@ static bool tick(struct world *w)
         w->hosts[i].slow_ns += design->slow[i] * (TICK_NS / 1000);
     }
     w->ticks++;
+    if (design->nodes != 0 && w->row_age < ttl_ticks())
+        w->row_age++;
     return true;
 }
 
@@ -76,6 +95,7 @@ static bool act(struct world *w, struct action a)
     case MOVE_BEGIN:
     case MOVE_FAULT + FAULT_GUARDIAN:
     case MOVE_FAULT + FAULT_PROMOTE:
+    case MOVE_FAULT + FAULT_MIGRATION:
     case MOVE_FAULT + FAULT_DEMOTE:
     case MOVE_FAULT + FAULT_CHECK:
     case MOVE_FAULT + FAULT_DIES:
@@ -88,7 +108,18 @@ static bool act(struct world *w, struct action a)
     case MOVE_FAULT + FAULT_LAG:
     case MOVE_FAULT + FAULT_LOSS:
     case MOVE_FAULT + FAULT_SILENCE:
+    case MOVE_FAULT + FAULT_SLOW_READ:
     case MOVE_HEAL: return database_act(w, a);
+    case MOVE_PROBE:
+    case MOVE_UNSTALL:
+    case MOVE_UNBLOCK:
+    case MOVE_RECONNECT:
+    case MOVE_FAULT + FAULT_STALL:
+    case MOVE_FAULT + FAULT_BLOCK:
+    case MOVE_FAULT + FAULT_LEAVE:
+    case MOVE_FAULT + FAULT_JOIN:
+    case MOVE_FAULT + FAULT_CUT:
+    case MOVE_FAULT + FAULT_SLOW_PULSE: return cluster_act(w, a);
     case MOVE_TICK: return a.host == 0 && a.variant == 0 && tick(w);
     default: return member_act(w, a);
     }
@@ -110,4 +141,27 @@ bool world_act(struct world *w, struct action a)
     if (!verdict.failed)
         verdict.host = before;
     return done;
+}
+
+unsigned world_variants(const struct world *w, unsigned move)
+{
+    if (move >= MOVE_FAULT)
+        return w->left[move - MOVE_FAULT] > 0 ? VARIANTS : 0;
+    if (move == MOVE_PROBE || move == MOVE_UNBLOCK)
+        return design->nodes + design->budget[FAULT_JOIN];
+    if (move == MOVE_UNSTALL || move == MOVE_RECONNECT || move == MOVE_MEMBERS)
+        return design->nodes != 0;
+    return 1;
+}
+
+bool world_act_calmly(struct world *w, struct action *ret_action)
+{
+    for (unsigned move = 0; move < MOVE_FAULT; move++)
+        for (unsigned host = 0; host < design->hosts; host++)
+            for (unsigned variant = 0; variant < world_variants(w, move); variant++) {
+                *ret_action = (struct action){(uint8_t)move, (uint8_t)host, (uint8_t)variant};
+                if (world_act(w, *ret_action))
+                    return true;
+            }
+    return false;
 }

@@ -19,9 +19,12 @@
  *   one is still under way (LATE_MAX). In all other worlds a lost answer is followed by one that comes;
  * - three members meet no fault (calm3): with faults, the search ends only for two members;
  * - S3 is not checked: the world has no controller transactions;
+ * - R15 is on only in the worlds stall*, and some of them have a longer ttl. They have no stall_timeout, no
+ *   restart of a server, no proxy and no arbitrator;
+ * - a loss takes back one write;
  * - no ttl changes and there are no holds, so R12 and the shorter ttl of R1 are not here.
  *
- * Left out, and looked at elsewhere: parts of a tick; nodes that come and go, quorum, certification beyond
+ * Left out, and looked at elsewhere: parts of a tick; quorum, certification beyond
  * "the first one wins" (sim, system); the member table, and so ranks, names and what others remember (sim,
  * scenario); holds; rows edited by hand; the guard of a controller's own writes (system); a guardian that
  * dies while it fences; when the watchdog is fed (unit, sim): here it resets the host at any tick before the
@@ -36,6 +39,7 @@
 #include "core/lease.h"
 
 #define HOSTS_MAX 3
+#define NODES_MAX 3
 #define LATE_MAX  1
 #define TICK_NS   LEASE_NS_PER_S
 #define TTL_TICKS 5
@@ -66,6 +70,14 @@ enum fault {
     FAULT_STEP_DOWN,  /* an operator asks */
     FAULT_SWITCHOVER, /* ... and names the next host */
     FAULT_STOP,       /* SIGTERM */
+    FAULT_STALL,      /* no write commits and no causal read returns, for any time */
+    FAULT_MIGRATION,  /* ... because of a starting controller, whose promote hook waits as long */
+    FAULT_BLOCK,      /* the applier of a node is blocked for any time: [node] */
+    FAULT_LEAVE,      /* a node leaves the cluster, and does not notice: [node] */
+    FAULT_JOIN,       /* a node joins, and a follower moves to it; at most once */
+    FAULT_CUT,        /* a host's probes to a node are held up for any time: [node] */
+    FAULT_SLOW_PULSE, /* a node pulses, and its answer takes any time: [node] */
+    FAULT_SLOW_READ,  /* the answer to a follower's read takes any time */
     FAULTS
 };
 
@@ -81,8 +93,13 @@ enum move {
     MOVE_BEGIN,   /* what a hanging promote hook began is running */
     MOVE_EXECUTE, /* the database executes a statement; its answer comes at once, unless that is hindered */
     MOVE_DELIVER,
+    MOVE_PROBE, /* a node answers a probe: [node] */
     MOVE_WAKE,
     MOVE_HEAL, /* the database answers again */
+    MOVE_UNSTALL,
+    MOVE_UNBLOCK, /* [node] */
+    MOVE_RECONNECT,
+    MOVE_MEMBERS, /* a sidecar sees the released one in the member table */
     MOVE_THAW,
     MOVE_START,       /* of a sidecar */
     MOVE_RESET,       /* the watchdog resets the host */
@@ -102,11 +119,44 @@ enum statement_state { STATEMENT_NONE, STATEMENT_SENT, STATEMENT_ANSWERED };
 struct statement {
     enum statement_state state;
     uint32_t op;
-    bool is_write, causal, own_node;
+    bool is_write, causal, own_node, slow;
     enum lease_write kind;
     enum lease_answer answer;
     struct lease_version expected;
     struct lease_row row; /* wanted, or read */
+};
+
+struct view {
+    uint8_t id, size;
+};
+
+struct probe_part {
+    uint8_t state; /* enum statement_state */
+    bool ok;
+    uint8_t instance;
+    struct view view;
+};
+
+struct probe {
+    uint32_t id;
+    bool pulse;
+    struct lease_nonce nonce;
+    struct probe_part parts[NODES_MAX];
+};
+
+enum node_state { NODE_ABSENT, NODE_SYNCED, NODE_BLOCKED, NODE_LEFT };
+
+struct cluster_node {
+    enum node_state state;
+    struct view view;     /* while it is blocked or has left */
+    struct lease_row row; /* likewise */
+    uint64_t pulse;
+};
+
+struct cluster {
+    bool stalled;
+    struct view view;
+    struct cluster_node nodes[NODES_MAX];
 };
 
 struct late_write {
@@ -119,6 +169,7 @@ struct late_write {
 
 struct hook {
     bool active, slow; /* slow: may end at any time */
+    bool migrates;     /* ends with the stall */
     int kind;
     uint32_t id;
 };
@@ -162,7 +213,10 @@ struct host {
     uint64_t instant_ns;               /* ... and this much into it */
     bool alive, paused, silent, hurry; /* hurry: starts again before time goes on */
     bool unattended;                   /* only its watchdog is left */
+    uint8_t node;                      /* that its statements use */
+    uint8_t cut;                       /* one bit for each node */
     struct statement statement;
+    struct probe probe;
     struct {
         bool pending;
         uint32_t id;
@@ -185,6 +239,8 @@ struct world {
     struct lease_row head, before; /* the row, and as it was one write ago */
     uint64_t instance, lost_epoch, highest_started, highest_promoted;
     struct late_write late[LATE_MAX];
+    struct cluster cluster;
+    unsigned row_age; /* ticks since the last commit, up to a ttl; 0 without nodes */
     uint8_t left[FAULTS], left_in_all;
     struct host hosts[HOSTS_MAX];
     /* not part of it */
@@ -203,13 +259,42 @@ struct design {
     unsigned stop_ticks;                       /* ... which for planned stops is this, if more than D */
     bool adopts;                               /* m1 begins with a running controller (R14) */
     bool checks;                               /* interval checks, every tick */
+    unsigned nodes;                            /* at the start; 0: R15 is off */
+    unsigned extra_ticks;                      /* added to the ttl */
+    bool led;                                  /* the search begins when m1 leads */
+    bool stalled;                              /* ... in a stall; all faults end when m1 has stopped */
+    bool released;                             /* m2 is a sidecar from before R15 */
+    bool survives;                             /* no fault may stop a leader (L2) */
     uint16_t fast[HOSTS_MAX], slow[HOSTS_MAX]; /* what a tick is on each host's clocks, in thousandths */
 };
 extern const struct design designs[];
 extern const unsigned design_count;
 extern const struct design *design; /* the selected world */
 
-enum rule { RULE_S1, RULE_S2, RULE_S4, RULE_S5, RULE_R3, RULE_R9, RULE_L1, RULE_STUCK, RULE_CORE, RULES };
+static inline unsigned ttl_ticks(void)
+{
+    return TTL_TICKS + design->extra_ticks;
+}
+
+static inline bool is_released(unsigned host)
+{
+    return design->released && host == 1;
+}
+
+enum rule {
+    RULE_S1,
+    RULE_S2,
+    RULE_S4,
+    RULE_S5,
+    RULE_R3,
+    RULE_R9,
+    RULE_L1,
+    RULE_L2,
+    RULE_REACH,
+    RULE_STUCK,
+    RULE_CORE,
+    RULES
+};
 
 struct verdict {
     bool failed;
@@ -227,12 +312,16 @@ void check_start(struct world *w, unsigned host);
 void check_command(struct world *w, unsigned host, const struct lease_command *c);
 void check_event(struct world *w, unsigned host, const struct lease_event *e);
 bool check_led(const struct world *w);
+bool check_led_by_pulses(const struct world *w);
 
 /* world.c */
 void world_init(struct world *w);
 void world_copy(struct world *to, const struct world *from);
 /* Performs the action and returns true. If it is not possible now, changes nothing and returns false. */
 bool world_act(struct world *w, struct action a);
+unsigned world_variants(const struct world *w, unsigned move); /* that are worth trying */
+/* Performs the first possible move that is no fault. False: there is none. */
+bool world_act_calmly(struct world *w, struct action *ret_action);
 bool spend(struct world *w, enum fault fault);
 
 /* member.c: the sidecar around the core */
@@ -246,6 +335,16 @@ bool member_act(struct world *w, struct action a);
 void statement_send(struct world *w, unsigned host, const struct lease_command *c);
 void statement_given_up(struct world *w, unsigned host);
 bool database_act(struct world *w, struct action a);
+
+/* cluster.c */
+void cluster_init(struct world *w);
+uint64_t cluster_instance(const struct world *w, unsigned node);
+struct lease_row cluster_row(const struct world *w, unsigned node);
+bool cluster_delays(const struct world *w, unsigned host); /* its statement must wait */
+void probe_send(struct world *w, unsigned host, const struct lease_command *c);
+unsigned probe_unexecuted(const struct host *h); /* one bit for each node */
+bool cluster_allows_tick(const struct world *w);
+bool cluster_act(struct world *w, struct action a);
 
 /* machine.c: guardian, hooks, controller */
 void page_words_clear(struct world *w, unsigned host);
