@@ -33,9 +33,10 @@ static void try_endpoint(const struct cli_options *o, const struct config *c, si
         blocking_lease(s.db, false, c->name, &s.row, &found, &error) != BLOCKING_OK || !found ||
         read_members(c, &s, &error) != BLOCKING_OK || freshness_leader_unknown(&s.freshness))
         return;
-    snapshot_deinit(best);
+    const struct snapshot replaced = *best;
+
     *best = s;
-    s = (struct snapshot){0};
+    s = replaced; /* the cleanup frees it */
 }
 
 static bool leads_here(const struct config *c, const struct lease_row *row)

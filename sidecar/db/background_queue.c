@@ -1,6 +1,7 @@
 #include "db/background_queue.h"
 
 #include <errno.h>
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -236,6 +237,11 @@ void background_queue_result(struct background_queue *background, struct worker_
         background->route->connections[CLIENT_BACKGROUND].endpoint = route_next(background->route, endpoint);
         background->wait = true; /* all endpoints may be down: avoid a reconnect loop */
     } else if (result->error == WORKER_ERROR_STALLED) {
+        route_stall_move(background->route, CLIENT_BACKGROUND);
+    } else if (result->error == ER_LOCK_WAIT_TIMEOUT && background->sent &&
+               background->queue[0].kind == CLIENT_HEARTBEAT) {
+        /* A donor or a backup locks the whole node. If we stayed, this member would seem gone. */
+        route_stall_suspect(background->route, endpoint);
         route_stall_move(background->route, CLIENT_BACKGROUND);
     }
     if (background->sent)

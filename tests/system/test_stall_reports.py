@@ -15,10 +15,10 @@ OK, FAILED, UNKNOWN = 0, 1, 4
 HTTP_PORT = 8008
 
 
-def start(group, local_only=False):
+def start(group, local_only=False, ttl="6s"):
     """Three members; m1 leads."""
     for index, node in enumerate(group.lab.nodes, 1):
-        member = group.add(index, http_listen=f"{node.address}:{HTTP_PORT}", controller_port=9501)
+        member = group.add(index, http_listen=f"{node.address}:{HTTP_PORT}", controller_port=9501, ttl=ttl)
         nodes = [node] + [n for n in group.lab.nodes if n is not node and not local_only]
         member.endpoints = [f"unix:{n.socket}" for n in nodes]
     group.init().members[0].start()
@@ -85,6 +85,20 @@ def test_donor_hides_no_leader(group, local_only):
         check(m1)
         assert "leading" in m2.cli("history").stdout
     assert group.leader() is m1
+
+
+@pytest.mark.full
+def test_heartbeats_leave_a_donor(group):
+    """With this ttl, the donor refuses a heartbeat before the sidecar gives up on it."""
+    m1, m2, m3 = start(group, ttl="20s")
+    m3.terminate()
+    m3.endpoints = [f"unix:{path}" for path in (m3.dir / "down.sock", m2.node.socket, m1.node.socket)]
+    m3.start()  # as on a joiner: its own node is down, and the next one is the donor
+    wait_for("its return", lambda: signs(m1) == "lff", 20)
+    with donor(m2.node):
+        for _ in range(24):  # a member is silent after 9 s
+            time.sleep(0.5)
+            assert signs(m1) == "lff"
 
 
 @pytest.mark.deep
