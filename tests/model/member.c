@@ -288,6 +288,17 @@ static bool killed(struct world *w, unsigned i, enum fault fault)
     return true;
 }
 
+/* Not in the first tick, so that the election marks the row. */
+static bool discover_released(struct world *w, unsigned i)
+{
+    const struct host *h = &w->hosts[i];
+
+    if (!design->released || w->ticks == 0 || !h->alive || h->paused || !w->leases[i].peers_read_pulse)
+        return false;
+    feed_members(w, i, true);
+    return true;
+}
+
 bool member_act(struct world *w, struct action a)
 {
     unsigned i = a.host;
@@ -317,11 +328,7 @@ bool member_act(struct world *w, struct action a)
             return false;
         member_feed(w, i, &(struct lease_event){.type = LEASE_EVENT_TICK});
         return true;
-    case MOVE_MEMBERS:
-        if (!able || !design->released || w->ticks == 0 || !w->leases[i].peers_read_pulse)
-            return false;
-        feed_members(w, i, true);
-        return true;
+    case MOVE_MEMBERS: return discover_released(w, i);
     case MOVE_THAW:
         if (!h->paused)
             return false;
