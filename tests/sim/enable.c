@@ -38,14 +38,12 @@ void enable_host(struct world *w, struct host *h, bool with_controller)
     schedule(w, 0, EV_SIDECAR_UP, h->index, 0, 0, 0);
 }
 
-/* A claim takes milliseconds, so random faults would miss it. */
 void enable_claim_sent(struct world *w, struct host *h, const struct lease_row *wanted)
 {
     if (!h->controller.alive || !h->controller.offered)
         return;
     h->controller.claim = wanted->version.nonce;
-    if (chance(w, 70))
-        schedule(w, random_below(w, 4 * w->options.network_ns), EV_FAULT, 0, 0, 0, true);
+    aim_at(w, h, 70);
 }
 
 void enable_claim_committed(struct world *w, const struct lease_row *row)

@@ -31,6 +31,7 @@ static const char *const names[FAULTS] = {
     [FAULT_CLOCK] = "clock rates changed",
     [FAULT_WALL_CLOCK] = "wall clock jumped",
     [FAULT_HOOKS] = "hooks slow, failing or hung",
+    [FAULT_CHECK_BROKEN] = "every check fails",
     [FAULT_DISK] = "disk slow or failing",
     [FAULT_LINK] = "link cut, one way",
     [FAULT_CUT_OFF] = "member cut off",
@@ -46,6 +47,7 @@ static const char *const names[FAULTS] = {
     [FAULT_WRITES_STAY] = "writes stay on their node",
     [FAULT_CLUSTER_CRASH] = "cluster crashed, commits lost",
     [FAULT_STALE_BOOTSTRAP] = "bootstrap from a stale node",
+    [FAULT_REWIND] = "commits lost that a member missed",
     [FAULT_SECRET_LOSS] = "commits lost unseen",
     [FAULT_EDIT_TTL] = "ttl edited",
     [FAULT_EDIT_EPOCH] = "epoch lowered",
@@ -74,17 +76,6 @@ static uint64_t length(struct world *w)
     uint64_t ttl = w->options.timing.ttl_ns;
 
     return chance(w, 50) ? random_below(w, ttl) : random_below(w, 3 * ttl);
-}
-
-/* Prefers a host with a running controller, because most faults test more there. */
-static struct host *victim(struct world *w)
-{
-    struct host *h = &w->hosts[random_below(w, w->options.members)];
-
-    for (unsigned i = 0; i < w->options.members && chance(w, 60); i++)
-        if (w->hosts[i].controller.alive)
-            return &w->hosts[i];
-    return h;
 }
 
 static bool armed(const struct host *h)
@@ -313,7 +304,7 @@ static bool hurt_hooks(struct world *w, struct host *h)
 
 bool fault_hurt(struct world *w, enum fault fault)
 {
-    struct host *h = victim(w);
+    struct host *h = aim_victim(w);
 
     switch ((unsigned)fault) {
     case FAULT_SIDECAR_KILL:
@@ -353,6 +344,11 @@ bool fault_hurt(struct world *w, enum fault fault)
     case FAULT_CLOCK: clock_disturb(w, h); return true;
     case FAULT_WALL_CLOCK: return true; /* no decision reads it: nothing here does either */
     case FAULT_HOOKS: return hurt_hooks(w, h);
+    case FAULT_CHECK_BROKEN:
+        h->mode[2] = HOOKS_BROKEN;
+        undo_later(w, 2 * length(w), FAULT_HOOKS, h->index, 0);
+        return true;
+    case FAULT_REWIND: return aim_rewind(w);
     case FAULT_DISK:
         h->disk_bad_until = w->now + length(w);
         h->disk_fails = chance(w, 50);
@@ -379,7 +375,7 @@ void fault_undo(struct world *w, const struct event *e)
         fault_undo_in_database(w, e);
 }
 
-void fault_event(struct world *w, bool extra)
+void fault_event(struct world *w, struct host *target)
 {
     const uint8_t *weight = w->options.profile->weight;
     unsigned total = 0;
@@ -387,6 +383,7 @@ void fault_event(struct world *w, bool extra)
 
     if (w->healed)
         return;
+    w->target = target;
     for (unsigned i = 0; i < FAULTS; i++)
         total += weight[i];
     for (unsigned attempt = 0; attempt < 10; attempt++) {
@@ -404,7 +401,7 @@ void fault_event(struct world *w, bool extra)
         w->faults_done++;
         break;
     }
-    if (extra)
+    if (target)
         return;
     schedule(w, chance(w, 25) ? random_below(w, gap / 20) : random_between(w, gap / 3, gap * 5 / 3), EV_FAULT,
              0, 0, 0, 0);

@@ -18,6 +18,8 @@ static enum hook_mode mood(struct world *w, const struct host *h, int kind)
         return HOOKS_HANG; /* so that all is left to the fence */
     enum hook_mode m = h->mode[kind == LEASE_HOOK_PROMOTE ? 0 : kind == LEASE_HOOK_DEMOTE ? 1 : 2];
 
+    if (m == HOOKS_BROKEN)
+        return HOOKS_FAIL;
     return chance(w, 30) ? HOOKS_WELL : m;
 }
 

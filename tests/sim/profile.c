@@ -9,13 +9,13 @@
     [FAULT_SIDECAR_KILL] = 3, [FAULT_SIDECAR_PAUSE] = 3, [FAULT_BOTH_PAUSE] = 2, [FAULT_HOST_FREEZE] = 2,    \
     [FAULT_HOST_SUSPEND] = 2, [FAULT_HOST_CRASH] = 2, [FAULT_DISK_LOST] = 1, [FAULT_GUARDIAN_KILL] = 3,      \
     [FAULT_BOTH_RESTART] = 2, [FAULT_CONTROLLER_DIES] = 3, [FAULT_ROGUE] = 1, [FAULT_HOOKS] = 4,             \
-    [FAULT_DISK] = 2, [FAULT_STOP] = 2
+    [FAULT_CHECK_BROKEN] = 1, [FAULT_DISK] = 2, [FAULT_STOP] = 2
 #define CLOCK_FAULTS   [FAULT_CLOCK] = 3, [FAULT_WALL_CLOCK] = 1
 #define NETWORK_FAULTS [FAULT_LINK] = 3, [FAULT_CUT_OFF] = 3, [FAULT_ANSWERS] = 3, [FAULT_REFUSALS] = 2
 #define NODE_FAULTS                                                                                          \
     [FAULT_NODE_KILL] = 3, [FAULT_NODE_STOP] = 2, [FAULT_NODE_FREEZE] = 2, [FAULT_PARTITION] = 3,            \
     [FAULT_STALL] = 2, [FAULT_LAG] = 3
-#define LOSS_FAULTS   [FAULT_CLUSTER_CRASH] = 2, [FAULT_STALE_BOOTSTRAP] = 1
+#define LOSS_FAULTS   [FAULT_CLUSTER_CRASH] = 2, [FAULT_STALE_BOOTSTRAP] = 1, [FAULT_REWIND] = 3
 #define EDIT_FAULTS   [FAULT_EDIT_TTL] = 1, [FAULT_EDIT_EPOCH] = 1, [FAULT_ROW_DELETED] = 1
 #define PEOPLE_FAULTS [FAULT_STEP_DOWN] = 2, [FAULT_SWITCHOVER] = 2, [FAULT_HOLD] = 1, [FAULT_UNHOLD] = 1
 
@@ -52,7 +52,7 @@ const struct profile profiles[] = {
     {.name = "loss",
      .aims = "R4, R8: acknowledged commits are lost",
      .weight = {[FAULT_CLUSTER_CRASH] = 6,
-                [FAULT_STALE_BOOTSTRAP] = 3,
+                [FAULT_STALE_BOOTSTRAP] = 3, [FAULT_REWIND] = 6,
                 [FAULT_SIDECAR_PAUSE] = 3,
                 [FAULT_CUT_OFF] = 3,
                 [FAULT_STEP_DOWN] = 3,
@@ -128,6 +128,12 @@ const struct profile profiles[] = {
                 [FAULT_NODE_FREEZE] = 2},
      .members_min = 2,
      .long_stops = true},
+    {.name = "rewind",
+     .aims = "R3, R4: a member is cut off in the middle of a step, and a crash loses all that it has missed",
+     .weight = {[FAULT_REWIND] = 20, [FAULT_CUT_OFF] = 10, [FAULT_STEP_DOWN] = 2, [FAULT_CHECK_BROKEN] = 3,
+                [FAULT_CONTROLLER_DIES] = 2, [FAULT_SIDECAR_PAUSE] = 1, [FAULT_SIDECAR_KILL] = 1},
+     .members_min = 2,
+     .aim_percent = 35},
     /* asked for by name */
     {.name = "namesakes",
      .aims = "R10: two members with one name",
@@ -220,8 +226,8 @@ const struct profile profiles[] = {
      .members_min = 2},
 };
 const unsigned profile_count = sizeof profiles / sizeof profiles[0];
-const unsigned profile_swarm = 12;
-const unsigned profile_controls = 17; /* the first of them */
+const unsigned profile_swarm = 13;
+const unsigned profile_controls = 18; /* the first of them */
 
 const struct profile *profile_find(const char *name)
 {
@@ -324,6 +330,9 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     }
     o->stop_timeout_ns = draw(&r, 5, 90) * S;
     o->stop_ns = draw(&r, 0, 1) == 0 || p->long_stops ? o->stop_timeout_ns + o->stop_timeout_ns / 10 : 0;
+    o->aim_percent = p->aim_percent;
+    if (draw(&r, 0, 1) == 0 && p->aim_percent == 0 && !p->reigns_last)
+        o->aim_percent = 10;
 }
 
 void options_print(const struct options *o)

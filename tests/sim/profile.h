@@ -11,6 +11,7 @@ struct profile {
     bool reigns_last;      /* L2 is promised */
     uint32_t drift_ppm_low, drift_ppm_high;
     unsigned members_min, members_max;
+    unsigned aim_percent; /* see struct options; 0: the seed chooses */
     bool namesakes;
     bool long_stops;  /* every planned stop takes the controller's own time */
     bool hidden;      /* every controller leaves its session and cgroup */

@@ -121,6 +121,8 @@ static void told(struct world *w, struct host *h, const struct lease_command *c)
     trace(w, host_name(h->index), "role %s -> %s: %s, epoch %" PRIu64, lease_role_name(c->note.from),
           lease_role_name(c->note.role), lease_reason_name(c->note.reason), c->note.epoch);
     check_role(w, h, c->note.from, c->note.role, c->note.reason);
+    if (c->note.role != LEASE_ACQUIRING && c->note.role != LEASE_FOLLOWER)
+        aim_at(w, h, w->options.aim_percent);
     background_queue_beat(w, h);
 }
 
@@ -135,6 +137,8 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
               lease_write_name(c->write.kind), c->write.wanted.version.epoch, c->write.wanted.version.counter,
               c->write.wanted.ttl_ms);
         check_write(w, h, c);
+        if (s->lease.role == LEASE_ACQUIRING || c->write.kind == LEASE_WRITE_RELEASE)
+            aim_at(w, h, w->options.aim_percent);
         if (c->write.kind == LEASE_WRITE_ACQUIRE)
             enable_claim_sent(w, h, &c->write.wanted);
         stmt_client(w, h, c);
@@ -161,7 +165,6 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
     case LEASE_COMMAND_NOTE: told(w, h, c); break;
     case LEASE_COMMAND_EXIT: ended(w, h); break;
     }
-    (void)s;
 }
 
 static void tell_event(struct world *w, const struct host *h, const struct lease_event *e)

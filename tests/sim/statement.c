@@ -240,6 +240,12 @@ static bool reached(struct world *w, unsigned id)
     return true;
 }
 
+static void note_row(struct world *w, const struct statement *s, uint64_t index)
+{
+    w->hosts[s->host].last_row = index;
+    w->hosts[s->host].last_row_at = w->now;
+}
+
 static void read_row(struct world *w, unsigned id, const struct write_set *view)
 {
     struct statement *s = &w->db.stmts[id];
@@ -248,6 +254,7 @@ static void read_row(struct world *w, unsigned id, const struct write_set *view)
         later(w, id, EV_STMT, 5 * MS);
         return;
     }
+    note_row(w, s, w->db.nodes[s->node].applied);
     s->instance = w->hosts[s->host].sidecar.connected[s->node];
     s->up_ns = age_by_now(w, &w->hosts[s->host], s->node);
     s->row = db_row(w, s->node, view);
@@ -320,6 +327,9 @@ static void commit(struct world *w, unsigned id)
     db_append(w, &s->row, true, takes);
     w->db.nodes[s->node].applied = w->db.head;
     s->left_node = true;
+    note_row(w, s, w->db.head);
+    if (takes)
+        aim_at(w, h, w->options.aim_percent);
     trace(w, "db", "committed: %s of %s, epoch %" PRIu64 " counter %" PRIu64, lease_write_name(s->kind),
           host_name(s->host), s->row.version.epoch, s->row.version.counter);
     answer(w, id, LEASE_ANSWER_ROW);

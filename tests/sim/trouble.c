@@ -15,16 +15,6 @@ static uint64_t length(struct world *w)
     return chance(w, 60) ? random_below(w, ttl) : random_below(w, 3 * ttl);
 }
 
-static unsigned leader(struct world *w)
-{
-    unsigned any = (unsigned)random_below(w, w->options.members);
-
-    for (unsigned i = 0; i < w->options.members && chance(w, 70); i++)
-        if (w->hosts[i].controller.alive)
-            return i;
-    return any;
-}
-
 static bool one_is_missing(const struct world *w)
 {
     for (unsigned i = 0; i < w->db.count; i++)
@@ -79,7 +69,7 @@ static bool partition(struct world *w)
 }
 
 /* All at once; what was not yet on the disks is gone. */
-static void crash_cluster(struct world *w, uint64_t lost, bool stale)
+void fault_crash_cluster(struct world *w, uint64_t lost, bool stale)
 {
     struct database *db = &w->db;
     uint64_t oldest = db->head;
@@ -95,6 +85,7 @@ static void crash_cluster(struct world *w, uint64_t lost, bool stale)
         if (db->nodes[i].state != NODE_DOWN)
             db_node_down(w, i, false);
     db_lose(w, lost);
+    db->stall_until = w->now; /* no survivor waits for the dead */
     uint64_t back = random_between(w, S, 4 * S);
 
     for (unsigned i = 0; i < db->count; i++)
@@ -118,7 +109,7 @@ static bool lose_commits(struct world *w, enum fault fault)
         db_lose(w, back);
         return true;
     }
-    crash_cluster(w, lost, fault == FAULT_STALE_BOOTSTRAP);
+    fault_crash_cluster(w, lost, fault == FAULT_STALE_BOOTSTRAP);
     return true;
 }
 
@@ -151,7 +142,7 @@ static void cut_off(struct world *w, unsigned host)
 
 static bool hurt_network(struct world *w, enum fault fault)
 {
-    unsigned host = leader(w), node = (unsigned)random_below(w, w->db.count);
+    unsigned host = aim_victim(w)->index, node = (unsigned)random_below(w, w->db.count);
 
     if (fault == FAULT_LINK) {
         unsigned way = (unsigned)random_between(w, 1, 3);

@@ -251,7 +251,7 @@ static void dispatch(struct world *w, const struct event *e)
             db_members_changed(w, 300 * MS);
         }
         break;
-    case EV_FAULT: fault_event(w, e->arg); break;
+    case EV_FAULT: fault_event(w, e->arg ? &w->hosts[e->a] : NULL); break;
     case EV_UNDO: fault_undo(w, e); break;
     case EV_REQUEST: request_event(w, e); break;
     case EV_HEAL: heal(w); break;

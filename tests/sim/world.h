@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "core/lease.h"
+#include "fault.h"
 #include "guardian/page.h"
 #include "role_coverage.h"
 #include "util/clocks.h"
@@ -25,57 +26,6 @@
 #define MS          LEASE_NS_PER_MS
 #define S           LEASE_NS_PER_S
 #define US          UINT64_C(1000)
-
-enum fault {
-    FAULT_SIDECAR_KILL,
-    FAULT_SIDECAR_PAUSE,
-    FAULT_BOTH_PAUSE,
-    FAULT_BOTH_RESTART,
-    FAULT_BOTH_KILL,
-    FAULT_HOST_FREEZE,
-    FAULT_HOST_SUSPEND,
-    FAULT_HOST_HYPERVISOR,
-    FAULT_HOST_CRASH,
-    FAULT_DISK_LOST,
-    FAULT_CLONE,
-    FAULT_DISK_COPY,
-    FAULT_GUARDIAN_KILL,
-    FAULT_CONTROLLER_DIES,
-    FAULT_MAIN_DIES,
-    FAULT_CONTROLLER_STUCK,
-    FAULT_SUPERVISORS_KILL,
-    FAULT_ROGUE,
-    FAULT_CLOCK,
-    FAULT_WALL_CLOCK,
-    FAULT_HOOKS,
-    FAULT_DISK,
-    FAULT_LINK,
-    FAULT_CUT_OFF,
-    FAULT_ANSWERS,
-    FAULT_LATE_ANSWERS,
-    FAULT_REFUSALS,
-    FAULT_NODE_KILL,
-    FAULT_NODE_STOP,
-    FAULT_NODE_FREEZE,
-    FAULT_PARTITION,
-    FAULT_STALL,
-    FAULT_LAG,
-    FAULT_WRITES_STAY,
-    FAULT_CLUSTER_CRASH,
-    FAULT_STALE_BOOTSTRAP,
-    FAULT_SECRET_LOSS,
-    FAULT_EDIT_TTL,
-    FAULT_EDIT_EPOCH,
-    FAULT_ROW_DELETED,
-    FAULT_STEP_DOWN,
-    FAULT_SWITCHOVER,
-    FAULT_HOLD,
-    FAULT_UNHOLD,
-    FAULT_HOLD_RESET,
-    FAULT_STOP,
-    FAULT_ENABLE,
-    FAULTS
-};
 
 enum event_kind {
     EV_TIMER,      /* host, timer */
@@ -105,7 +55,7 @@ enum event_kind {
     EV_VIEW, /* the cluster has agreed on its members */
     EV_NODE_UP,
     EV_NODE_THAW,
-    EV_FAULT, /* arg: an extra one, which schedules no successor */
+    EV_FAULT, /* arg: it is aimed at the host, and schedules no successor */
     EV_UNDO,  /* a fault of some length is over */
     EV_REQUEST,
     EV_HEAL,
@@ -151,7 +101,7 @@ struct state_file {
 };
 
 enum slot { SLOT_SIDECAR, SLOT_GUARDIAN, SLOTS };
-enum hook_mode { HOOKS_WELL, HOOKS_SLOW, HOOKS_FAIL, HOOKS_HANG, HOOKS_LIE };
+enum hook_mode { HOOKS_WELL, HOOKS_SLOW, HOOKS_FAIL, HOOKS_HANG, HOOKS_LIE, HOOKS_BROKEN };
 
 /* A running hook, as its parent process sees it. */
 struct sim_hook {
@@ -243,6 +193,7 @@ struct host {
     bool disk_fails;
     bool no_restart;
     bool adoption_requested;
+    uint64_t last_row, last_row_at; /* the write set that it last wrote or read, and when */
     uint64_t twin_random;       /* the kernel of a clone draws the same numbers as its original's ... */
     uint64_t twin_random_until; /* ... until it mixes in something new */
     uint64_t disturbed_until;   /* guardian and host are not delayed again before this time */
@@ -329,6 +280,7 @@ struct options {
     uint64_t network_ns, hook_ns;
     uint64_t answer_ns, start_timeout_ns; /* a controller's longest time until healthy; the limit for that */
     uint64_t chaos_ns, fault_gap_ns;
+    unsigned aim_percent; /* of the claims, releases and changes of role draw a fault */
 };
 
 struct world {
@@ -347,6 +299,7 @@ struct world {
     uint64_t refuse_until;
     uint64_t next_id, starts, request_id;
     unsigned faults_done;
+    struct host *target; /* of the fault that is being made; NULL: any */
     struct check *check;
     struct lease_commands commands;
 };
@@ -466,7 +419,8 @@ bool controller_acts(const struct host *h, uint64_t now);
 void controller_writes(struct world *w, const struct event *e);
 
 /* faults.c, trouble.c, heal.c */
-void fault_event(struct world *w, bool extra);
+void fault_event(struct world *w, struct host *target);
+void fault_crash_cluster(struct world *w, uint64_t lost, bool stale);
 bool fault_hurt(struct world *w, enum fault fault);
 void fault_undo(struct world *w, const struct event *e);
 bool fault_in_database(struct world *w, enum fault fault);
@@ -479,6 +433,11 @@ void request_event(struct world *w, const struct event *e);
 bool fault_request(struct world *w, enum fault fault);
 void heal(struct world *w);
 const char *fault_name(enum fault fault);
+
+/* aim.c */
+void aim_at(struct world *w, const struct host *h, unsigned percent);
+struct host *aim_victim(struct world *w);
+bool aim_rewind(struct world *w);
 
 /* enable.c */
 bool enable_prepare(struct world *w, const struct host *h);
