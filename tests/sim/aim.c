@@ -47,8 +47,8 @@ static uint64_t commits_missed(const struct world *w, const struct host *h)
 }
 
 /*
- * The cluster crashes, and loses exactly what one member has missed. That member returns, and finds the row as
- * it left it. The leader is mostly cut off, so it does not notice the loss.
+ * The cluster crashes, and loses exactly what one member has missed. That member returns, and finds the row
+ * as it left it. The leader is mostly cut off, so it does not notice the loss.
  */
 bool aim_rewind(struct world *w)
 {

@@ -23,6 +23,7 @@ static void heartbeat(struct world *w, const struct host *h)
     memmove(&m[1], &m[0], (VERSIONS - 1) * sizeof *m);
     m[0] = (struct member_version){.at = w->now,
                                    .there = true,
+                                   .reads_pulse = !h->sidecar.released,
                                    .incarnation = l->exited ? nobody : h->sidecar.incarnation,
                                    .heartbeat = h->sidecar.heartbeat,
                                    .epoch_seen = l->epoch_seen,
@@ -33,7 +34,8 @@ void background_queue_arrives(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     const struct node *n = &w->db.nodes[e->b];
-    bool works = w->to_node[e->a][e->b] && n->state == NODE_UP && n->primary;
+    bool works = w->to_node[e->a][e->b] && n->state == NODE_UP && n->primary && n->member &&
+                 w->now >= n->blocked_until && w->now >= w->db.paused_until;
 
     if (h->sidecar.gen != e->gen)
         return;
@@ -85,6 +87,7 @@ void background_queue_answered(struct world *w, const struct event *e)
         out->heartbeat = m->heartbeat;
         out->epoch_seen = m->epoch_seen;
         out->priority = m->priority;
+        out->reads_pulse = m->reads_pulse;
         out->drifted = false;
     }
     memset(&event, 0, sizeof event);

@@ -6,7 +6,7 @@
 
 #include "assert_trap.h"
 
-static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1", "L2", "CORE"};
+static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1", "L2", "L3", "L4", "L5", "CORE"};
 
 const char *rule_name(enum rule rule)
 {
@@ -66,6 +66,7 @@ void check_cloned(struct world *w, const struct host *from, const struct host *t
     if (to->sidecar.lease.op.id != 0)
         noticed += lease_timing_endpoint_limit_ns(t);
     c->cloned = true;
+    c->pulses_until[to->index] = c->pulses_until[from->index];
     c->twins_until = w->now + noticed;
     c->witness[to->index] = c->witness[from->index];
     c->witnessed[to->index] = c->witnessed[from->index];
@@ -91,6 +92,10 @@ void check_told(struct world *w, struct host *h, const struct lease_event *e)
     } else if (e->type == LEASE_EVENT_MEMBERS) {
         for (size_t i = 0; i < e->members.count; i++)
             told(witness, e->members.list[i].epoch_seen);
+    } else if (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_ANSWER_ROW) {
+        w->check->pulses_until[h->index] = w->now + w->options.stall_timeout_ns / 49 * 50;
+    } else if (e->type == LEASE_EVENT_WRITE && e->write.denied && w->now < w->check->pulses_until[h->index]) {
+        w->check->pulses_until[h->index] = w->now;
     }
 }
 
@@ -151,6 +156,8 @@ static void check_promote(struct world *w, struct host *h, const struct lease_co
 {
     struct check *k = w->check;
 
+    check_failover(w);
+    k->leader_lost_at = 0;
     k->demoted_by[h->index] = 0; /* a failed adoption may have been stopped under the same epoch */
     if (h->controller.alive && h->controller.offered)
         check_fail(k, RULE_S5, (int)h->index,
@@ -210,7 +217,9 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
     }
     if (to == LEASE_LEADER && w->healed && c->led_at == 0)
         c->led_at = w->now;
-    if (from == LEASE_LEADER && w->options.profile && w->options.profile->reigns_last && !asked_for(reason))
+    bool stops = from == LEASE_LEADER || (from == LEASE_PROMOTING && to != LEASE_LEADER);
+
+    if (stops && w->options.profile && w->options.profile->reigns_last && !asked_for(reason))
         check_fail(c, RULE_L2, (int)h->index, "%s stops leading (%s), and nothing that happened is a cause",
                    host_name(h->index), lease_reason_name(reason));
 }
@@ -264,6 +273,38 @@ void check_failed_stops(struct world *w)
 {
     if (w->check->failed)
         w->ended = true;
+}
+
+/* ------------------------------------------------------------------ L3, L4, L5 */
+
+void check_stall_timeout(struct world *w, const struct host *h)
+{
+    uint64_t until = w->check->pulses_until[h->index];
+
+    if (w->now > until)
+        check_fail(w->check, RULE_L3, (int)h->index, "%s cannot write, and pulses %.1f s too long",
+                   host_name(h->index), (double)(w->now - until) / 1e9);
+}
+
+/*
+ * Counts from the loss, or from a renewal that commits after it. The limit is a ttl with 3 % for clocks, two
+ * polls, the wait for a roster, and a second for ranks and a returning node.
+ */
+void check_failover(struct world *w)
+{
+    const struct lease_timing *t = &w->options.timing;
+    uint64_t lost_at = w->check->leader_lost_at;
+
+    if (lost_at != 0 && w->now - lost_at > t->ttl_ns / 100 * 103 + 2 * t->poll_ns + t->ttl_ns / 20 + S)
+        check_fail(w->check, RULE_L4, first_in_line(w), "the lost leader is not replaced after %.1f s",
+                   (double)(w->now - lost_at) / 1e9);
+}
+
+void check_regression_alarm(struct world *w, const struct host *h)
+{
+    if (!w->db.went_back && !w->check->cloned)
+        check_fail(w->check, RULE_L5, (int)h->index, "%s reports a regression, but the row never went back",
+                   host_name(h->index));
 }
 
 /* ------------------------------------------------------------------ the core's own assertions */

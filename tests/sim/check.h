@@ -9,12 +9,28 @@
  *   S5  no hook twice for one start
  *   L1  after healing somebody leads in time
  *   L2  no leader change without a cause; a twin is never seen where there is none
+ *   L3  a leader that cannot write ends its pulses after stall_timeout, or at once if its writes are denied
+ *   L4  a lost leader is replaced after one ttl
+ *   L5  no regression alarm unless the row went back
  *   CORE an assertion inside the core
  */
 #include "profile.h"
 #include "world.h"
 
-enum rule { RULE_S1, RULE_S2, RULE_S3, RULE_S4, RULE_S5, RULE_L1, RULE_L2, RULE_CORE, RULES };
+enum rule {
+    RULE_S1,
+    RULE_S2,
+    RULE_S3,
+    RULE_S4,
+    RULE_S5,
+    RULE_L1,
+    RULE_L2,
+    RULE_L3,
+    RULE_L4,
+    RULE_L5,
+    RULE_CORE,
+    RULES
+};
 #define PROMOTED_MAX 64
 #define RULE(r)      (1u << RULE_##r)
 
@@ -37,7 +53,9 @@ struct check {
     bool cloned;          /* there has been a clone */
     uint64_t twins_until; /* two clones may act until then: they have not noticed each other yet */
     uint64_t healed_at, bound_ns, led_at;
-    bool expected_change; /* an operator or a fault may change the leader */
+    bool expected_change;             /* an operator or a fault may change the leader */
+    uint64_t pulses_until[HOSTS_MAX]; /* no round may extend its lease after this */
+    uint64_t leader_lost_at;          /* 0: no failover is timed */
     uint64_t demoted_epoch[HOSTS_MAX];
     uint32_t demoted_by[HOSTS_MAX];
     uint64_t demoted_within[HOSTS_MAX];
@@ -59,6 +77,9 @@ void check_cloned(struct world *w, const struct host *from, const struct host *t
 void check_role(struct world *w, struct host *h, enum lease_role from, enum lease_role to,
                 enum lease_reason reason);
 void check_guarded_commit(struct world *w, const struct statement *s);
+void check_stall_timeout(struct world *w, const struct host *h);
+void check_failover(struct world *w);
+void check_regression_alarm(struct world *w, const struct host *h);
 void check_healed(struct world *w, uint64_t bound_ns);
 void check_liveness(struct world *w);
 void check_failed_stops(struct world *w);

@@ -2,7 +2,8 @@
  * A Galera cluster: write sets in one total order, nodes that apply them late, and who is Primary.
  *
  * A node sees what it has applied. A change of members stops all commits until the survivors agree (6 s at
- * the defaults); those cut off believe in their old view for that long, then refuse everything.
+ * the defaults); those cut off believe in their old view for that long, then refuse everything. Views are
+ * part of the total order, so a blocked node shows its old view, even after it has left.
  */
 #include "world.h"
 
@@ -20,13 +21,16 @@ void db_init(struct world *w)
 
     db->count = w->options.nodes;
     db->primary_set = (1u << db->count) - 1;
+    db->arbitrator = w->options.arbitrator;
+    first->cluster = (struct cluster_view){.id = 1, .size = db->count + db->arbitrator};
     first->exists = true;
     first->row.ttl_ms = (uint32_t)(w->options.timing.ttl_ns / MS);
     for (unsigned i = 0; i < db->count; i++) {
         struct node *n = &db->nodes[i];
 
         n->state = NODE_UP;
-        n->primary = true;
+        n->member = n->primary = true;
+        n->pulse = 1;
         n->instance = ++w->next_id;
         n->lag_ns = random_below(w, 3 * MS);
     }
@@ -47,8 +51,7 @@ const struct write_set *db_view(struct world *w, unsigned node)
 
     if (db->head - n->applied >= HISTORY_MAX)
         n->applied = db->head - HISTORY_MAX + 1;
-    bool fed =
-        n->primary && n->state == NODE_UP && (db->primary_set & 1u << node) && w->now >= n->blocked_until;
+    bool fed = n->member && n->joins_at == 0 && n->state == NODE_UP && w->now >= n->blocked_until;
 
     while (fed && n->applied < db->head && entry(db, n->applied + 1)->at + n->lag_ns <= w->now)
         n->applied++;
@@ -67,20 +70,34 @@ void db_keep(struct world *w, unsigned node, const struct lease_row *row)
           row->version.counter, node);
     n->own = *row;
     n->own.epoch_table = row->version.epoch > epoch_table ? row->version.epoch : epoch_table;
-    n->own_until = n->applied + 1;
+    n->own_until = db_view(w, node)->commit + 1;
+    w->db.went_back = true;
 }
 
 struct lease_row db_row(struct world *w, unsigned node, const struct write_set *view)
 {
     const struct node *n = &w->db.nodes[node];
 
-    return n->own_until == n->applied + 1 ? n->own : view->row;
+    return n->own_until == view->commit + 1 ? n->own : view->row;
+}
+
+/* How long a commit or a causal read on @node waits before it tries again; 0: it need not wait. */
+uint64_t db_wait_ns(const struct world *w, unsigned node)
+{
+    uint64_t until = w->db.stall_until > w->db.paused_until ? w->db.stall_until : w->db.paused_until;
+    uint64_t most = w->options.timing.ttl_ns / 10; /* a stall may end early */
+
+    if (w->db.nodes[node].blocked_until > until)
+        until = w->db.nodes[node].blocked_until;
+    if (until <= w->now)
+        return 0;
+    return until - w->now < most ? until - w->now : most;
 }
 
 bool db_caught_up(struct world *w, unsigned node)
 {
     db_view(w, node);
-    return w->db.nodes[node].applied == w->db.head;
+    return w->db.nodes[node].member && w->db.nodes[node].applied == w->db.head;
 }
 
 void db_append(struct world *w, const struct lease_row *row, bool exists, bool takes)
@@ -90,6 +107,8 @@ void db_append(struct world *w, const struct lease_row *row, bool exists, bool t
     struct write_set *e = entry(db, ++db->head);
 
     *e = (struct write_set){.at = w->now, .exists = exists, .row = *row, .takes = takes};
+    e->commit = db->head;
+    e->cluster = before.cluster;
     /* The trigger on the lease row: the epoch table only rises. */
     e->row.epoch_table = before.row.epoch_table;
     if (exists && row->version.epoch > e->row.epoch_table)
@@ -139,6 +158,8 @@ void db_lose(struct world *w, uint64_t entries)
 {
     struct database *db = &w->db;
 
+    if (w->options.mixed_ttl)
+        return;
     if (entries > db->head)
         entries = db->head;
     if (entries > HISTORY_MAX / 2)
@@ -153,15 +174,20 @@ void db_lose(struct world *w, uint64_t entries)
     uint64_t from = entry(db, db->head - entries)->at;
     uint64_t highest = db_head(w)->highest;
 
+    db->went_back |= db_head(w)->commit > db->head - entries;
     db->head -= entries;
     tally.lost_commits += entries;
     if (db_head(w)->highest < highest && highest > db->lost_epoch)
         db->lost_epoch = highest;
     trace(w, "db", "%" PRIu64 " commits are lost; the row is at epoch %" PRIu64 " counter %" PRIu64, entries,
           db_head(w)->row.version.epoch, db_head(w)->row.version.counter);
-    for (unsigned i = 0; i < db->count; i++)
+    for (unsigned i = 0; i < db->count; i++) {
+        db->nodes[i].locked = 0;
+        if (db->nodes[i].received > db->head)
+            db->nodes[i].received = db->head;
         if (db->nodes[i].applied > db->head)
             takes_a_new_copy(db, i);
+    }
     for (unsigned m = 0; entries > 0 && m < HOSTS_MAX; m++)
         while (db->members[m][0].there && db->members[m][0].at > from) {
             memmove(&db->members[m][0], &db->members[m][1], (VERSIONS - 1) * sizeof db->members[m][0]);
@@ -206,9 +232,64 @@ static uint64_t newest(const struct database *db, uint32_t set)
     uint64_t top = 0;
 
     for (unsigned i = 0; i < db->count; i++)
-        if ((set & 1u << i) && db->nodes[i].applied > top)
-            top = db->nodes[i].applied;
+        if ((set & 1u << i) && db->nodes[i].received > top)
+            top = db->nodes[i].received;
     return top;
+}
+
+/* View ids begin again if no member has outlived the last view. */
+static void append_view(struct world *w, uint32_t members)
+{
+    struct database *db = &w->db;
+    struct write_set e = *db_head(w);
+    bool all_restarted = true;
+
+    for (unsigned i = 0; i < db->count; i++)
+        if (members & 1u << i) {
+            all_restarted &= db->nodes[i].restarted;
+            db->nodes[i].restarted = false;
+        }
+    e.at = w->now;
+    e.moves_epoch = e.takes = false;
+    e.cluster.id = all_restarted ? 1 : e.cluster.id + 1;
+    e.cluster.size = (uint32_t)__builtin_popcount(members) + db->arbitrator;
+    *entry(db, ++db->head) = e;
+    db->primary_set = members;
+}
+
+/* A joiner gets what it has missed from a donor that has applied the joiner's view. */
+static void find_donor(struct world *w, struct node *joiner)
+{
+    for (unsigned i = 0; i < w->db.count && joiner->joins_at != 0; i++) {
+        const struct node *donor = &w->db.nodes[i];
+
+        db_view(w, i);
+        if (donor->member && donor->state == NODE_UP && donor->applied >= joiner->joins_at) {
+            joiner->applied = donor->applied;
+            joiner->joins_at = 0;
+        }
+    }
+}
+
+void db_view_applied(struct world *w, uint32_t view_gen)
+{
+    bool waits = false;
+
+    for (unsigned i = 0; i < w->db.count && view_gen == w->db.view_gen; i++) {
+        struct node *n = &w->db.nodes[i];
+
+        if (n->state != NODE_UP)
+            continue;
+        if (w->now >= n->blocked_until) {
+            find_donor(w, n);
+            if (!n->primary && n->member && n->joins_at == 0)
+                n->applied = w->db.head;
+            n->primary = n->member && n->joins_at == 0;
+        }
+        waits |= n->primary != n->member || n->joins_at != 0;
+    }
+    if (waits)
+        schedule(w, 100 * MS, EV_VIEW_APPLIED, 0, 0, view_gen, 0);
 }
 
 /* A component with more than half of the last primary one goes on; all others refuse. */
@@ -226,23 +307,24 @@ void db_view_event(struct world *w, const struct event *e)
         if (2 * inside > __builtin_popcount(db->primary_set))
             winner = set;
     }
-    bool was_primary = false;
+    for (unsigned i = 0; i < db->count; i++) {
+        db_view(w, i);
+        if (db->nodes[i].member && db->nodes[i].joins_at == 0)
+            db->nodes[i].received = db->head;
+    }
+    uint64_t kept = newest(db, winner);
 
-    for (unsigned i = 0; i < db->count; i++)
-        was_primary |= db->nodes[i].primary && (winner & 1u << i);
-    /* No node was Primary: only the commits on the new component's disks survive. */
-    if (winner != 0 && !was_primary && newest(db, winner) < db->head)
-        db_lose(w, db->head - newest(db, winner));
+    if (winner != 0 && kept < db->head) /* only the commits that the new component has survive */
+        db_lose(w, db->head - kept);
+    if (winner != 0)
+        append_view(w, winner);
     for (unsigned i = 0; i < db->count; i++) {
         struct node *n = &db->nodes[i];
-        bool in = (winner & 1u << i) != 0;
 
-        if (in && !n->primary)
-            n->applied = db->head; /* it was sent what it missed */
-        n->primary = n->state == NODE_FROZEN ? n->primary : in;
+        n->member = (winner & 1u << i) != 0;
+        n->joins_at = n->member && n->received < kept ? db->head : 0;
     }
-    if (winner != 0)
-        db->primary_set = winner;
+    db_view_applied(w, db->view_gen);
     trace(w, "db", "view: primary set %x", winner);
 }
 
@@ -252,7 +334,8 @@ void db_node_down(struct world *w, unsigned node, bool politely)
 
     db_view(w, node);
     n->state = NODE_DOWN;
-    n->primary = false;
+    n->member = n->primary = false;
+    n->received = n->applied;
     n->gen++;
     if (politely && (w->db.primary_set & ~(1u << node)) != 0)
         w->db.primary_set &= ~(1u << node);
@@ -266,7 +349,9 @@ void db_node_up(struct world *w, unsigned node)
     if (n->state != NODE_DOWN)
         return;
     n->state = NODE_UP;
-    n->own_until = 0;
+    n->own_until = n->locked = 0;
+    n->restarted = true;
+    n->pulse = 1;
     n->instance = ++w->next_id;
     n->started = w->now;
     n->blocked_until = 0;

@@ -59,6 +59,19 @@ static const char *const names[FAULTS] = {
     [FAULT_HOLD_RESET] = "leader reset during a hold",
     [FAULT_STOP] = "sidecar told to end",
     [FAULT_ENABLE] = "enabled with a running controller",
+    [FAULT_DDL] = "DDL blocks all nodes",
+    [FAULT_FLOW_CONTROL] = "flow control",
+    [FAULT_EVICTION] = "node has left, and still answers",
+    [FAULT_ARBITRATOR] = "garbd joins or leaves",
+    [FAULT_LEASE_HANGS] = "only probes get through",
+    [FAULT_DENIED] = "writes denied",
+    [FAULT_SLOW] = "statements and probes slow",
+    [FAULT_RECONNECTS] = "each read on another node",
+    [FAULT_PULSE_REFUSED] = "node refuses pulses",
+    [FAULT_PULSE_UNREADABLE] = "pulse unreadable",
+    [FAULT_EDIT_MARK] = "mark removed",
+    [FAULT_RELOAD] = "stall_timeout turned off or on",
+    [FAULT_LEADER_LOST] = "leader's host lost, nothing else",
 };
 
 const char *fault_name(enum fault fault)
@@ -357,7 +370,7 @@ bool fault_hurt(struct world *w, enum fault fault)
     case FAULT_SWITCHOVER:
     case FAULT_HOLD:
     case FAULT_UNHOLD: return fault_request(w, fault);
-    default: return fault_in_database(w, fault);
+    default: return fault_in_stall(w, h, fault);
     }
 }
 

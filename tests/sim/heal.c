@@ -19,6 +19,12 @@ static bool stops_slowly(const struct host *h)
     return h->sidecar.alive && l->holding && (l->handover || l->stop_wanted);
 }
 
+/* A released sidecar cannot take a marked row. */
+static bool surely_competes(const struct world *w, unsigned host)
+{
+    return w->options.priority[w->hosts[host].name] != 0 && (w->options.downgraded & 1u << host) == 0;
+}
+
 /* The shortest remaining back-off among the members that can lead. */
 static uint64_t shortest_backoff(const struct world *w)
 {
@@ -28,7 +34,7 @@ static uint64_t shortest_backoff(const struct world *w)
         const struct lease *l = &w->hosts[i].sidecar.lease;
         uint64_t left = 0;
 
-        if (w->options.priority[w->hosts[i].name] == 0)
+        if (!surely_competes(w, i))
             continue;
         if (hung_promote(&w->hosts[i]))
             left = w->options.timing.ttl_ns << (l->promote_failures < 3 ? l->promote_failures + 1 : 4);
@@ -75,7 +81,8 @@ static bool given_back_after_reset(const struct world *w)
         bool knows =
             f->there && f->boot != h->boot && f->machine == i && memcmp(&f->nonce, nonce, sizeof *nonce) == 0;
 
-        if (knows && !has_namesake(w, h) && db_head(w)->row.state != LEASE_ROW_FREE &&
+        if (knows && (w->options.downgraded & 1u << i) == 0 && !has_namesake(w, h) &&
+            db_head(w)->row.state != LEASE_ROW_FREE &&
             (!h->sidecar.alive || memcmp(&h->sidecar.lease.left_nonce, nonce, sizeof *nonce) == 0))
             return true;
     }
@@ -110,8 +117,7 @@ static uint64_t shortest_watch(const struct world *w)
             l->instance_ok_slow_ns > l->quorum_ok_slow_ns ? l->instance_ok_slow_ns : l->quorum_ok_slow_ns;
         uint64_t left = until > l->now.slow_ns ? until - l->now.slow_ns : 0;
 
-        if (w->options.priority[w->hosts[i].name] == 0 || !w->hosts[i].sidecar.alive ||
-            l->name != LEASE_NAME_OURS)
+        if (!surely_competes(w, i) || !w->hosts[i].sidecar.alive || l->name != LEASE_NAME_OURS)
             continue;
         const struct node *n = &w->db.nodes[i % w->db.count];
 
@@ -144,6 +150,7 @@ static void heal_hosts(struct world *w)
         struct host *h = &w->hosts[i];
 
         h->disk_bad_until = 0;
+        memset(h->trouble_until, 0, sizeof h->trouble_until);
         h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_WELL;
         h->controller.unkillable = false;
         h->no_restart = false;
@@ -172,7 +179,9 @@ void heal(struct world *w)
     }
     uint64_t held_up = longest_pause(w);
 
-    if (held_up > w->now) { /* a paused process gets its events when it continues */
+    if (w->options.profile->reigns_last && db->write_stall_until > held_up)
+        held_up = db->write_stall_until; /* starting controllers count on its length */
+    if (held_up > w->now) {              /* a paused process gets its events when it continues */
         schedule(w, held_up - w->now, EV_HEAL, 0, 0, 0, 0);
         return;
     }
@@ -183,12 +192,12 @@ void heal(struct world *w)
     memset(w->to_node, true, sizeof w->to_node);
     memset(w->from_node, true, sizeof w->from_node);
     memset(db->cut, 0, sizeof db->cut);
-    w->refuse_until = 0;
+    w->refuse_until = db->paused_until = db->write_stall_until = 0;
     for (unsigned i = 0; i < db->count; i++) {
         struct node *n = &db->nodes[i];
 
         n->lag_ns = MS;
-        n->blocked_until = 0;
+        n->blocked_until = n->no_pulse_until = 0;
         n->keeps_writes = false;
         if (n->state == NODE_FROZEN)
             n->state = NODE_UP;

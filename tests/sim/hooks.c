@@ -28,6 +28,8 @@ bool hook_url_healthy(struct world *w, const struct host *h)
 {
     enum hook_mode m = mood(w, h, LEASE_HOOK_CHECK);
 
+    if (stall_blocks_controller(w, w->options.timing.ttl_ns / 3))
+        return false;
     return h->controller.alive && w->now >= h->controller.answers_at && m != HOOKS_FAIL && m != HOOKS_HANG;
 }
 
@@ -215,6 +217,10 @@ void hook_end_event(struct world *w, const struct event *e)
 
     if (!k->active || k->gen != e->gen)
         return;
+    if (k->kind == LEASE_HOOK_PROMOTE && h->promote.alive && stall_blocks_controller(w, 0)) {
+        schedule(w, 200 * MS, EV_HOOK_END, e->a, e->b, k->gen, 0); /* it migrates its schema */
+        return;
+    }
     if (k->kind == LEASE_HOOK_CHECK && k->result == LEASE_HOOK_STOPPED && is_left(h)) {
         /* "Stopped" is what the hook and the supervisors both say. */
         controller_killed(w, h);

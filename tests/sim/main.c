@@ -117,6 +117,9 @@ static unsigned print_tally(double cpu)
         printf(" %s=%" PRIu64, lease_answer_name((enum lease_answer)i), tally.answers[i]);
     printf(" non-primary=%" PRIu64 " committed-after-giving-up=%" PRIu64 " commits-lost=%" PRIu64 "\n",
            tally.non_primary, tally.late_commits, tally.lost_commits);
+    printf("pulses=%" PRIu64 " stalls=%" PRIu64 " survived=%" PRIu64 " timed-out=%" PRIu64
+           " refused-by-the-mark=%" PRIu64 "\n",
+           tally.pulses, tally.stalls, tally.stalls_survived, tally.stall_timeouts, tally.marked_refusals);
     printf("controllers started=%" PRIu64 " takeovers=%" PRIu64 " guarded commits=%" PRIu64
            " guarded refused=%" PRIu64 " longest until led after healing=%.1f s\n",
            tally.starts, tally.takeovers, tally.guarded, tally.refused_guarded,

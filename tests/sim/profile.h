@@ -12,6 +12,7 @@ struct profile {
     uint32_t drift_ppm_low, drift_ppm_high;
     unsigned members_min, members_max;
     unsigned aim_percent; /* see struct options; 0: the seed chooses */
+    bool covered;         /* nothing keeps the leader from pulsing (R15) */
     bool namesakes;
     bool long_stops;  /* every planned stop takes the controller's own time */
     bool hidden;      /* every controller leaves its session and cgroup */
@@ -28,4 +29,5 @@ const struct profile *profile_find(const char *name);
 const struct profile *profile_of_seed(uint64_t seed);
 /* @ttl_s 0: the seed chooses the ttl. */
 void options_of_seed(uint64_t seed, const struct profile *profile, uint64_t ttl_s, struct options *ret);
+struct lease_timing options_timing(const struct options *o, unsigned host);
 void options_print(const struct options *o);

@@ -88,6 +88,33 @@ static void l2(struct world *w, bool broken)
                broken ? LEASE_REASON_DEADLINE : LEASE_REASON_SWITCHOVER);
 }
 
+static void l3(struct world *w, bool broken)
+{
+    struct lease_event confirmed = {.type = LEASE_EVENT_WRITE, .write = {.answer = LEASE_ANSWER_ROW}};
+
+    w->options.stall_timeout_ns = 60 * S;
+    check_told(w, &w->hosts[0], &confirmed);
+    w->now += (broken ? 62 : 60) * S;
+    check_stall_timeout(w, &w->hosts[0]);
+}
+
+static void l4(struct world *w, bool broken)
+{
+    w->check->leader_lost_at = w->now;
+    w->now += w->options.timing.ttl_ns / 2 * (broken ? 3 : 2);
+    check_failover(w);
+}
+
+static void l5(struct world *w, bool broken)
+{
+    struct lease_row row = {.version = {.epoch = 4, .counter = 1}};
+
+    db_append(w, &row, true, true);
+    db_append(w, &row, true, false);
+    db_lose(w, broken ? 0 : 1);
+    check_regression_alarm(w, &w->hosts[0]);
+}
+
 /* Corrupts the role in the real core. The core's own invariant must end the step and the run. */
 static void core(struct world *w, bool broken)
 {
@@ -106,8 +133,8 @@ static void core(struct world *w, bool broken)
 unsigned selftest(void)
 {
     static void (*const tests[RULES])(struct world *, bool) = {
-        [RULE_S1] = s1, [RULE_S2] = s2, [RULE_S3] = s3, [RULE_S4] = s4,
-        [RULE_S5] = s5, [RULE_L1] = l1, [RULE_L2] = l2, [RULE_CORE] = core,
+        [RULE_S1] = s1, [RULE_S2] = s2, [RULE_S3] = s3, [RULE_S4] = s4, [RULE_S5] = s5,     [RULE_L1] = l1,
+        [RULE_L2] = l2, [RULE_L3] = l3, [RULE_L4] = l4, [RULE_L5] = l5, [RULE_CORE] = core,
     };
     unsigned wrong = 0;
 

@@ -112,6 +112,13 @@ static void told(struct world *w, struct host *h, const struct lease_command *c)
 {
     if (c->note.note == LEASE_NOTE_STOPPED)
         watchdog_nothing_left(w, h);
+    tally.stalls += c->note.note == LEASE_NOTE_STALLED;
+    tally.stalls_survived += c->note.note == LEASE_NOTE_STALL_ENDED;
+    tally.stall_timeouts += c->note.note == LEASE_NOTE_STALL_TIMEOUT;
+    if (c->note.note == LEASE_NOTE_STALLED && !w->options.profile->reigns_last)
+        aim_at(w, h, 3 * w->options.aim_percent);
+    if (c->note.note == LEASE_NOTE_REGRESSION)
+        check_regression_alarm(w, h);
     if (c->note.note != LEASE_NOTE_ROLE) {
         trace(w, host_name(h->index), "note %s: %s, epoch %" PRIu64, lease_note_name(c->note.note),
               lease_reason_name(c->note.reason), c->note.epoch);
@@ -143,7 +150,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
             enable_claim_sent(w, h, &c->write.wanted);
         stmt_client(w, h, c);
         break;
-    case LEASE_COMMAND_PROBE: break;
+    case LEASE_COMMAND_PROBE: probe_send(w, h, c); break;
     case LEASE_COMMAND_CANCEL: stmt_cancel(w, h, c->cancel.op); break;
     case LEASE_COMMAND_HOOK:
         check_hook(w, h, c);
@@ -170,7 +177,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
 static void tell_event(struct world *w, const struct host *h, const struct lease_event *e)
 {
     char text[TRACE_LINE_MAX];
-    bool dull = e->type == LEASE_EVENT_TICK || e->type == LEASE_EVENT_READ ||
+    bool dull = e->type == LEASE_EVENT_TICK || e->type == LEASE_EVENT_READ || e->type == LEASE_EVENT_PROBE ||
                 e->type == LEASE_EVENT_MEMBERS || (e->type == LEASE_EVENT_HEALTH && e->health.healthy) ||
                 (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_ANSWER_ROW) ||
                 (e->type == LEASE_EVENT_HOOK && h->sidecar.lease.hook == LEASE_HOOK_CHECK);
@@ -317,6 +324,7 @@ void sidecar_timer(struct world *w, struct host *h, enum timer timer)
         start_guardian(w, h);
     } else if (timer == TIMER_BEAT) {
         background_queue_beat(w, h);
+        check_failover(w);
         ask_health(w, h);
         sidecar_report_death(w, h);
         timer_arm(w, h, TIMER_BEAT, lease_timing_heartbeat_ns(&w->options.timing));
@@ -340,7 +348,8 @@ void sidecar_start(struct world *w, struct host *h)
     struct sim_sidecar *s = &h->sidecar;
     struct lease_event e = {.type = LEASE_EVENT_START};
     const struct options *o = &w->options;
-    struct lease_config config = {.timing = o->timing,
+    struct lease_config config = {.timing = options_timing(o, h->index),
+                                  .endpoint_count = o->endpoints,
                                   .priority = o->priority[h->name],
                                   .restarts = o->restarts,
                                   .check_failures = o->check_failures,
@@ -356,6 +365,8 @@ void sidecar_start(struct world *w, struct host *h)
         return;
     }
     s->alive = true;
+    s->released = (o->downgraded & 1u << h->index) && chance(w, 50);
+    config.stall_timeout_ns = s->released ? 0 : o->stall_timeout_ns;
     s->gen++;
     s->clocks = (struct clocks){.fast_ns = S, .slow_ns = S};
     clock_sample(h, w->now, &s->clocks); /* the first reading is where it counts from */
@@ -379,7 +390,7 @@ void sidecar_start(struct world *w, struct host *h)
     e.start.unfinished = h->promote.alive; /* run_dir says so */
     e.start.adopt = h->adoption_requested;
     h->adoption_requested = false;
-    trace(w, host_name(h->index), "the sidecar starts, %s",
+    trace(w, host_name(h->index), "the sidecar starts%s, %s", s->released ? " (released)" : "",
           e.start.remaining_ns ? "maybe to resume" : "no resume");
     sidecar_feed(w, h, &e);
     start_guardian(w, h);

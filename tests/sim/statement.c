@@ -9,11 +9,17 @@
 #include "check.h"
 #include "db/answer.h"
 
-static uint64_t hop(struct world *w)
+uint64_t network_hop_ns(struct world *w)
 {
     uint64_t usual = w->options.network_ns;
 
     return chance(w, 1) ? random_below(w, 40 * usual) : usual / 2 + random_below(w, usual);
+}
+
+uint64_t network_delay_ns(struct world *w, const struct host *h)
+{
+    return troubled(w, h, FAULT_SLOW) && chance(w, 40) ? random_below(w, w->options.timing.ttl_ns * 2 / 5)
+                                                       : 0;
 }
 
 int stmt_new(struct world *w)
@@ -27,7 +33,7 @@ int stmt_new(struct world *w)
     return id;
 }
 
-static void stmt_free(struct world *w, unsigned id)
+void stmt_free(struct world *w, unsigned id)
 {
     w->db.stmts[id].used = false;
     w->db.free_stmts[w->db.free_count++] = (int)id;
@@ -45,7 +51,8 @@ static void answer(struct world *w, unsigned id, enum lease_answer answer)
     /* The delay is shorter than the client's timeout. */
     uint64_t late = w->delay[s->host] && s->is_write ? random_below(w, w->options.timing.ttl_ns * 7 / 20) : 0;
 
-    schedule(w, hop(w) + late, EV_STMT_ANSWER, 0, 0, 0, id);
+    late += network_delay_ns(w, &w->hosts[s->host]);
+    schedule(w, network_hop_ns(w) + late, EV_STMT_ANSWER, 0, 0, 0, id);
 }
 
 /* The age of a server as a client reads it when it connects: whole seconds, rounded down, and a tenth off. */
@@ -96,21 +103,26 @@ static unsigned local_node(const struct world *w, const struct host *h)
 
 void stmt_client(struct world *w, struct host *h, const struct lease_command *c)
 {
-    int id = stmt_new(w);
+    int id = troubled(w, h, FAULT_LEASE_HANGS) ? -1 : stmt_new(w);
+    uint64_t stood_ns, left_ns;
     bool is_write = c->type == LEASE_COMMAND_WRITE;
 
-    if (id < 0) /* no free slot: treat the statement as lost in the network */
+    if (id < 0) /* the statement is lost in the network */
         return;
     struct statement *s = &w->db.stmts[id];
 
-    /* Back to the preferred endpoint once it answers again. */
+    /* Back to the preferred endpoint once it answers again, but not during a watch (R15). */
     if (h->sidecar.endpoint != local_node(w, h) && w->now - h->sidecar.preferred_at > 30 * S &&
-        answers_pings(w, h->index, local_node(w, h))) {
+        answers_pings(w, h->index, local_node(w, h)) &&
+        !lease_waiting(&h->sidecar.lease, &stood_ns, &left_ns)) {
         h->sidecar.connected[h->sidecar.endpoint] = 0;
         h->sidecar.endpoint = local_node(w, h);
         h->sidecar.connected[h->sidecar.endpoint] = 0;
     }
+    if (!is_write && troubled(w, h, FAULT_RECONNECTS))
+        next_endpoint(w, h);
     s->from_client = true;
+    s->released = h->sidecar.released;
     s->host = (uint8_t)h->index;
     s->node = (uint8_t)h->sidecar.endpoint;
     s->sidecar_gen = h->sidecar.gen;
@@ -129,7 +141,7 @@ void stmt_client(struct world *w, struct host *h, const struct lease_command *c)
     }
     s->connection = h->sidecar.connected[s->node];
     h->sidecar.stmt = id;
-    schedule(w, hop(w), EV_STMT, 0, 0, 0, (uint64_t)id);
+    schedule(w, network_hop_ns(w) + network_delay_ns(w, h), EV_STMT, 0, 0, 0, (uint64_t)id);
 }
 
 void stmt_cancel(struct world *w, struct host *h, uint32_t op)
@@ -162,6 +174,7 @@ void stmt_answered(struct world *w, unsigned id)
         e.type = LEASE_EVENT_WRITE;
         e.write.op = s.op;
         e.write.answer = s.answer;
+        e.write.denied = s.denied;
     } else {
         e.type = LEASE_EVENT_READ;
         e.read.op = s.op;
@@ -249,18 +262,39 @@ static void note_row(struct world *w, const struct statement *s, uint64_t index)
 static void read_row(struct world *w, unsigned id, const struct write_set *view)
 {
     struct statement *s = &w->db.stmts[id];
+    uint64_t wait_ns = db_wait_ns(w, s->node);
 
-    if (s->causal && (w->now < w->db.stall_until || !db_caught_up(w, s->node))) {
-        later(w, id, EV_STMT, 5 * MS);
+    if (s->causal && (wait_ns != 0 || !db_caught_up(w, s->node))) {
+        later(w, id, EV_STMT, wait_ns + 5 * MS);
         return;
     }
     note_row(w, s, w->db.nodes[s->node].applied);
     s->instance = w->hosts[s->host].sidecar.connected[s->node];
     s->up_ns = age_by_now(w, &w->hosts[s->host], s->node);
     s->row = db_row(w, s->node, view);
+    s->row.pulse = troubled(w, &w->hosts[s->host], FAULT_PULSE_UNREADABLE) ? 0 : w->db.nodes[s->node].pulse;
+    if (s->released) {
+        s->row.marked = false;
+        s->row.pulse = s->row.pulse_ttl_ms = 0;
+    }
     if (s->row.state == LEASE_ROW_FREE && memcmp(&s->row.version.nonce, &(struct lease_nonce){{0}}, 16) != 0)
         s->row.state = LEASE_ROW_HELD; /* as the decoder does */
     answer(w, id, view->exists ? LEASE_ANSWER_ROW : LEASE_ANSWER_NO_ROW);
+}
+
+/* CHECK (mark IS NULL OR mark = nonce). A released sidecar leaves the mark as it is. */
+static bool breaks_mark_check(const struct statement *s, const struct lease_row *seen)
+{
+    return s->released && seen->marked && !same_nonce(&s->row.version.nonce, &seen->version.nonce);
+}
+
+static bool refused(struct world *w, struct statement *s, const struct lease_row *seen)
+{
+    const struct node *n = &w->db.nodes[s->node];
+
+    tally.marked_refusals += breaks_mark_check(s, seen);
+    s->denied = breaks_mark_check(s, seen) || troubled(w, &w->hosts[s->host], FAULT_DENIED);
+    return s->denied || n->applied < n->locked;
 }
 
 void stmt_arrives(struct world *w, unsigned id)
@@ -285,6 +319,10 @@ void stmt_arrives(struct world *w, unsigned id)
         answer(w, id, LEASE_ANSWER_MISMATCH);
         return;
     }
+    if (!s->guarded && refused(w, s, &seen)) {
+        answer(w, id, LEASE_ANSWER_REFUSED);
+        return;
+    }
     if (!s->guarded && w->db.nodes[s->node].keeps_writes) {
         db_keep(w, s->node, &s->row);
         answer(w, id, LEASE_ANSWER_ROW);
@@ -293,7 +331,7 @@ void stmt_arrives(struct world *w, unsigned id)
     s->executed = true;
     s->view = w->db.nodes[s->node].applied;
     s->node_gen = w->db.nodes[s->node].gen;
-    schedule(w, hop(w), EV_STMT_ORDER, 0, 0, 0, id);
+    schedule(w, network_hop_ns(w), EV_STMT_ORDER, 0, 0, 0, id);
 }
 
 /* Certification fails if another transaction wrote the same row after this statement's snapshot. */
@@ -304,9 +342,25 @@ static bool certified(const struct world *w, const struct statement *s)
     if (db->head - s->view >= HISTORY_MAX || s->view > db->head)
         return false;
     for (uint64_t i = s->view + 1; i <= db->head; i++)
-        if (!s->guarded || db->history[i % HISTORY_MAX].moves_epoch)
+        if (s->guarded ? db->history[i % HISTORY_MAX].moves_epoch : db->history[i % HISTORY_MAX].commit == i)
             return false;
     return true;
+}
+
+/* The write set has its place in the total order. The client waits until its own node has applied it. */
+static void finish_commit(struct world *w, unsigned id)
+{
+    const struct statement *s = &w->db.stmts[id];
+    struct node *n = &w->db.nodes[s->node];
+
+    if (!n->member || n->joins_at != 0) {
+        answer(w, id, LEASE_ANSWER_UNKNOWN);
+    } else if (w->now < n->blocked_until) {
+        later(w, id, EV_STMT_ORDER, db_wait_ns(w, s->node));
+    } else {
+        n->applied = w->db.head;
+        answer(w, id, LEASE_ANSWER_ROW);
+    }
 }
 
 static void commit(struct world *w, unsigned id)
@@ -324,15 +378,17 @@ static void commit(struct world *w, unsigned id)
 
     if (h->sidecar.stmt != (int)id || h->sidecar.gen != s->sidecar_gen)
         tally.late_commits++;
+    if (h->sidecar.gen != s->sidecar_gen && w->check->leader_lost_at != 0)
+        w->check->leader_lost_at = w->now;
     db_append(w, &s->row, true, takes);
-    w->db.nodes[s->node].applied = w->db.head;
+    w->db.nodes[s->node].locked = w->db.head;
     s->left_node = true;
     note_row(w, s, w->db.head);
     if (takes)
         aim_at(w, h, w->options.aim_percent);
     trace(w, "db", "committed: %s of %s, epoch %" PRIu64 " counter %" PRIu64, lease_write_name(s->kind),
           host_name(s->host), s->row.version.epoch, s->row.version.counter);
-    answer(w, id, LEASE_ANSWER_ROW);
+    finish_commit(w, id);
 }
 
 void stmt_ordered(struct world *w, unsigned id)
@@ -348,17 +404,23 @@ void stmt_ordered(struct world *w, unsigned id)
         later(w, id, EV_STMT_ORDER, w->options.timing.ttl_ns / 10);
         return;
     }
+    if (s->left_node) {
+        finish_commit(w, id);
+        return;
+    }
     if (w->now < w->db.stall_until) {
         schedule(w, w->db.stall_until - w->now + random_below(w, 20 * MS) + 1, EV_STMT_ORDER, 0, 0, 0, id);
         return;
     }
-    if (!n->primary) {
+    if (w->now < w->db.paused_until) {
+        later(w, id, EV_STMT_ORDER, db_wait_ns(w, s->node));
+        return;
+    }
+    if (!n->member || n->joins_at != 0) {
         unsigned lot = (unsigned)random_below(w, 100);
 
         if (lot < 20 && certified(w, s) && (w->db.primary_set & 1u << s->node) == 0) {
             commit(w, id); /* its write set had left before the cut; the client hears 1180 */
-            if (s->used)
-                s->answer = LEASE_ANSWER_UNKNOWN;
         } else if (lot < 60) {
             answer(w, id, LEASE_ANSWER_UNKNOWN);
         } else {
@@ -366,9 +428,9 @@ void stmt_ordered(struct world *w, unsigned id)
         }
         return;
     }
-    /* A node whose applier is blocked commits nothing of its own either. */
-    if (w->now < n->blocked_until) {
-        later(w, id, EV_STMT_ORDER, n->blocked_until - w->now);
+    /* A node whose applier is blocked answers no commit. Some write sets leave it all the same. */
+    if (w->now < n->blocked_until && (s->op % 2 == 0 || !certified(w, s))) {
+        later(w, id, EV_STMT_ORDER, db_wait_ns(w, s->node));
         return;
     }
     if (certified(w, s)) {
@@ -383,7 +445,7 @@ void stmt_ordered(struct world *w, unsigned id)
 
 void stmt_guarded(struct world *w, struct host *h)
 {
-    int id = stmt_new(w);
+    int id = stall_blocks_controller(w, w->options.timing.ttl_ns / 2) ? -1 : stmt_new(w);
 
     if (id < 0)
         return;
@@ -396,5 +458,5 @@ void stmt_guarded(struct world *w, struct host *h)
     s->epoch = h->controller.epoch;
     s->start = h->controller.start;
     s->give_up = w->now + 3 * w->options.timing.ttl_ns;
-    schedule(w, hop(w), EV_STMT, 0, 0, 0, (uint64_t)id);
+    schedule(w, network_hop_ns(w), EV_STMT, 0, 0, 0, (uint64_t)id);
 }

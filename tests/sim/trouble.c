@@ -86,6 +86,7 @@ void fault_crash_cluster(struct world *w, uint64_t lost, bool stale)
             db_node_down(w, i, false);
     db_lose(w, lost);
     db->stall_until = w->now; /* no survivor waits for the dead */
+    db->paused_until = db->write_stall_until = 0;
     uint64_t back = random_between(w, S, 4 * S);
 
     for (unsigned i = 0; i < db->count; i++)
@@ -174,9 +175,12 @@ static bool edit(struct world *w, enum fault fault)
 {
     struct lease_row row = db_head(w)->row;
 
-    if (!db_head(w)->exists || w->now < w->db.stall_until)
+    if (!db_head(w)->exists || w->now < w->db.stall_until || w->options.mixed_ttl)
         return false;
-    if (fault == FAULT_EDIT_TTL) {
+    w->db.went_back |= fault == FAULT_EDIT_EPOCH || fault == FAULT_ROW_DELETED;
+    if (fault == FAULT_EDIT_MARK) {
+        row.marked = false;
+    } else if (fault == FAULT_EDIT_TTL) {
         if (row.ttl_ms != w->options.timing.ttl_ns / MS)
             return false; /* during a hold, the others could not know the holder's deadline */
         row.ttl_ms = (uint32_t)random_between(w, row.ttl_ms / 4 + 1, (uint64_t)row.ttl_ms * 2);
@@ -224,6 +228,7 @@ bool fault_in_database(struct world *w, enum fault fault)
     case FAULT_CLUSTER_CRASH:
     case FAULT_STALE_BOOTSTRAP:
     case FAULT_SECRET_LOSS: return lose_commits(w, fault);
+    case FAULT_EDIT_MARK:
     case FAULT_EDIT_TTL:
     case FAULT_EDIT_EPOCH:
     case FAULT_ROW_DELETED: return edit(w, fault);
@@ -283,7 +288,7 @@ void request_event(struct world *w, const struct event *e)
 
         if (!h->sidecar.alive || h->sidecar.lease.role != LEASE_LEADER || h->sidecar.lease.handover ||
             sidecar_held_up(h, w->now) || !n->primary || n->state != NODE_UP || !hears ||
-            w->now < w->db.stall_until)
+            db_wait_ns(w, h->sidecar.background_queue_endpoint) != 0)
             continue;
         event.request.id = ++w->request_id;
         event.request.reason = LEASE_REASON_STEP_DOWN;

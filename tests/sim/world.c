@@ -116,6 +116,7 @@ static uint64_t held_up(const struct world *w, const struct event *e)
     switch ((enum event_kind)e->kind) {
     case EV_TIMER: return e->b == TIMER_GUARD ? h->frozen_until : sidecar_held_up(h, w->now);
     case EV_NEWS:
+    case EV_PROBE_ANSWER:
     case EV_SAVED:
     case EV_HEALTH:
     case EV_ENDED:
@@ -140,6 +141,8 @@ static uint64_t held_up(const struct world *w, const struct event *e)
     case EV_STMT:
     case EV_STMT_ORDER:
     case EV_BACKGROUND:
+    case EV_PROBE:
+    case EV_VIEW_APPLIED:
     case EV_VIEW:
     case EV_NODE_UP:
     case EV_NODE_THAW:
@@ -199,6 +202,8 @@ static void dispatch_host(struct world *w, const struct event *e)
     case EV_ENDED: sidecar_controller_ended(w, e); break;
     case EV_BACKGROUND: background_queue_arrives(w, e); break;
     case EV_BACKGROUND_ANSWER: background_queue_answered(w, e); break;
+    case EV_PROBE: probe_arrives(w, e); break;
+    case EV_PROBE_ANSWER: probe_answered(w, e); break;
     case EV_HOOK_RUN: hook_run_event(w, e); break;
     case EV_HOOK_ACT: hook_act_event(w, e); break;
     case EV_HOOK_END: hook_end_event(w, e); break;
@@ -215,6 +220,7 @@ static void dispatch_host(struct world *w, const struct event *e)
     case EV_STMT_ORDER:
     case EV_STMT_ANSWER:
     case EV_VIEW:
+    case EV_VIEW_APPLIED:
     case EV_NODE_UP:
     case EV_NODE_THAW:
     case EV_FAULT:
@@ -241,6 +247,7 @@ static void dispatch(struct world *w, const struct event *e)
     case EV_STMT_ORDER: stmt_ordered(w, (unsigned)e->arg); break;
     case EV_STMT_ANSWER: stmt_answered(w, (unsigned)e->arg); break;
     case EV_VIEW: db_view_event(w, e); break;
+    case EV_VIEW_APPLIED: db_view_applied(w, e->gen); break;
     case EV_NODE_UP:
         if (w->db.nodes[e->a].gen == e->gen)
             db_node_up(w, e->a);

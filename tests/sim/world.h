@@ -13,19 +13,15 @@
 #include <string.h>
 
 #include "core/lease.h"
+#include "database.h"
 #include "fault.h"
 #include "guardian/page.h"
 #include "role_coverage.h"
 #include "util/clocks.h"
 
-#define HOSTS_MAX   9
-#define NODES_MAX   5
-#define STMTS_MAX   512
-#define HISTORY_MAX 1024 /* committed write sets remembered, for lag and for loss */
-#define VERSIONS    8    /* versions kept of each member row, for lag and loss */
-#define MS          LEASE_NS_PER_MS
-#define S           LEASE_NS_PER_S
-#define US          UINT64_C(1000)
+#define MS LEASE_NS_PER_MS
+#define S  LEASE_NS_PER_S
+#define US UINT64_C(1000)
 
 enum event_kind {
     EV_TIMER,      /* host, timer */
@@ -44,7 +40,9 @@ enum event_kind {
     EV_STMT,        /* statement: arrives at its node */
     EV_STMT_ORDER,  /* statement: its place in the total order */
     EV_STMT_ANSWER, /* statement: the client hears it */
-    EV_BACKGROUND,  /* host: heartbeat and members at the node */
+    EV_PROBE,       /* host, endpoint, statement */
+    EV_PROBE_ANSWER,
+    EV_BACKGROUND, /* host: heartbeat and members at the node */
     EV_BACKGROUND_ANSWER,
     EV_HOOK_RUN, /* host, slot: the launcher has come to its last step */
     EV_HOOK_ACT,
@@ -52,7 +50,8 @@ enum event_kind {
     EV_CONTROLLER_UP, /* host: what promote began is running */
     EV_CONTROLLER_DIES,
     EV_CONTROLLER_WRITES,
-    EV_VIEW, /* the cluster has agreed on its members */
+    EV_VIEW,         /* the cluster has agreed on its members */
+    EV_VIEW_APPLIED, /* ... and each node acts on that when it can */
     EV_NODE_UP,
     EV_NODE_THAW,
     EV_FAULT, /* arg: it is aimed at the host, and schedules no successor */
@@ -116,6 +115,7 @@ struct sim_hook {
 
 struct sim_sidecar {
     bool alive;
+    bool released; /* a version without R15: it sees no mark, and writes none */
     uint32_t gen;
     struct lease lease;
     struct clocks clocks;
@@ -193,73 +193,12 @@ struct host {
     bool disk_fails;
     bool no_restart;
     bool adoption_requested;
-    uint64_t last_row, last_row_at; /* the write set that it last wrote or read, and when */
+    uint64_t trouble_until[FAULTS];       /* see troubled() */
+    uint8_t proxied[LEASE_ENDPOINTS_MAX]; /* the node behind each endpoint */
+    uint64_t last_row, last_row_at;       /* the write set that it last wrote or read, and when */
     uint64_t twin_random;       /* the kernel of a clone draws the same numbers as its original's ... */
     uint64_t twin_random_until; /* ... until it mixes in something new */
     uint64_t disturbed_until;   /* guardian and host are not delayed again before this time */
-};
-
-struct write_set {
-    uint64_t at;
-    struct lease_row row;
-    bool exists;
-    bool moves_epoch, takes; /* a new epoch; a new nonce */
-    uint64_t takeover;       /* number of the last take when this was committed, of the surviving history */
-    uint64_t highest;        /* ... and the highest epoch */
-};
-
-struct member_version {
-    uint64_t at;
-    bool there;
-    struct lease_nonce incarnation;
-    uint64_t heartbeat, epoch_seen;
-    uint32_t priority;
-};
-
-enum node_state { NODE_UP, NODE_DOWN, NODE_FROZEN };
-
-struct node {
-    enum node_state state;
-    bool primary;
-    uint32_t gen;
-    uint64_t instance, started;
-    uint64_t applied, lag_ns, blocked_until;
-    bool keeps_writes;    /* answers OK to lease writes, but does not replicate them */
-    struct lease_row own; /* what such a write left here ... */
-    uint64_t own_until;   /* ... until a write set after this one is applied; 0: nothing */
-};
-
-struct statement {
-    bool left_node; /* the session reports a new replicated write */
-    bool used, is_write, causal, executed, guarded, from_client;
-    uint8_t host, node;
-    uint32_t op, sidecar_gen, node_gen;
-    uint64_t give_up;    /* no retry after */
-    uint64_t connection; /* the server's instance at its other end; 0: to be made first */
-    enum lease_write kind;
-    struct lease_version expected;
-    struct lease_row row; /* wanted, or read */
-    uint64_t view;        /* what the node had applied when it executed this */
-    uint64_t epoch, start;
-    enum lease_answer answer;
-    bool non_primary;
-    uint64_t instance, up_ns;
-};
-
-struct database {
-    unsigned count;
-    struct node nodes[NODES_MAX];
-    bool cut[NODES_MAX][NODES_MAX];
-    uint32_t primary_set; /* the members of the last primary component */
-    uint32_t view_gen;
-    uint64_t stall_until;
-    uint64_t head;
-    uint64_t lost_epoch; /* the highest whose commit was lost */
-    struct write_set history[HISTORY_MAX];
-    struct member_version members[HOSTS_MAX][VERSIONS]; /* newest first */
-    struct statement stmts[STMTS_MAX];
-    int free_stmts[STMTS_MAX];
-    unsigned free_count;
 };
 
 struct options {
@@ -281,6 +220,11 @@ struct options {
     uint64_t answer_ns, start_timeout_ns; /* a controller's longest time until healthy; the limit for that */
     uint64_t chaos_ns, fault_gap_ns;
     unsigned aim_percent; /* of the claims, releases and changes of role draw a fault */
+    uint64_t stall_timeout_ns;
+    unsigned endpoints; /* that are probed */
+    bool proxy, arbitrator;
+    uint32_t downgraded; /* hosts that may start a released sidecar, one bit each */
+    bool mixed_ttl;      /* some members have a shorter one; no commit or row is lost then (docs/limits.md) */
 };
 
 struct world {
@@ -297,6 +241,7 @@ struct world {
     bool swallow[HOSTS_MAX];                                             /* its answers get lost */
     bool delay[HOSTS_MAX];                                               /* ... or are late */
     uint64_t refuse_until;
+    uint64_t recovered_at; /* from the last FAULT_LEADER_LOST */
     uint64_t next_id, starts, request_id;
     unsigned faults_done;
     struct host *target; /* of the fault that is being made; NULL: any */
@@ -310,8 +255,14 @@ struct tally {
     uint64_t faults[FAULTS];
     struct role_coverage coverage; /* changes of role */
     uint64_t answers[LEASE_ANSWER_UNKNOWN + 1], late_commits, non_primary, lost_commits;
+    uint64_t pulses, stalls, stalls_survived, stall_timeouts, marked_refusals;
 };
 extern struct tally tally;
+
+static inline bool same_nonce(const struct lease_nonce *a, const struct lease_nonce *b)
+{
+    return memcmp(a, b, sizeof *a) == 0;
+}
 
 /* world.c */
 void world_init(struct world *w, const struct options *o, bool tracing);
@@ -350,19 +301,34 @@ void db_append(struct world *w, const struct lease_row *row, bool exists, bool t
 void db_lose(struct world *w, uint64_t entries);
 void db_members_changed(struct world *w, uint64_t stall_ns);
 void db_view_event(struct world *w, const struct event *e);
+void db_view_applied(struct world *w, uint32_t view_gen);
+uint64_t db_wait_ns(const struct world *w, unsigned node);
 void db_node_down(struct world *w, unsigned node, bool politely);
 void db_node_up(struct world *w, unsigned node);
 uint64_t db_stall(struct world *w);
 void db_put_back(struct world *w);
 
 /* statement.c */
+uint64_t network_hop_ns(struct world *w);
+uint64_t network_delay_ns(struct world *w, const struct host *h);
 int stmt_new(struct world *w);
+void stmt_free(struct world *w, unsigned id);
 void stmt_client(struct world *w, struct host *h, const struct lease_command *c);
 void stmt_guarded(struct world *w, struct host *h);
 void stmt_arrives(struct world *w, unsigned id);
 void stmt_ordered(struct world *w, unsigned id);
 void stmt_answered(struct world *w, unsigned id);
 void stmt_cancel(struct world *w, struct host *h, uint32_t op);
+
+/* probe.c */
+void probe_send(struct world *w, struct host *h, const struct lease_command *c);
+void probe_arrives(struct world *w, const struct event *e);
+void probe_answered(struct world *w, const struct event *e);
+
+/* stall.c */
+bool fault_in_stall(struct world *w, struct host *h, enum fault fault);
+bool troubled(const struct world *w, const struct host *h, enum fault fault);
+bool stall_blocks_controller(const struct world *w, uint64_t patience_ns);
 
 /* background_queue.c */
 void background_queue_beat(struct world *w, struct host *h);

@@ -1,0 +1,157 @@
+/* The options that a seed chooses within its profile. */
+#include <stdio.h>
+
+#include "guardian/feed.h"
+#include "profile.h"
+
+/* A separate random stream, so that a new option does not change the other random choices. */
+static uint64_t draw(uint64_t *state, uint64_t low, uint64_t high)
+{
+    uint64_t z = *state += UINT64_C(0x9e3779b97f4a7c15);
+
+    z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
+    z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
+    z ^= z >> 31;
+    return high <= low ? low : low + z % (high - low + 1);
+}
+
+/* Uses the tightest valid times, so that slack cannot hide a timing error. */
+static void tighten(uint64_t seed, struct options *o)
+{
+    lease_timing_defaults(30 * S, &o->timing);
+    o->timing.margin_ns = o->timing.kill_budget_ns = o->timing.ttl_ns / 50;
+    o->timing.check_budget_ns = 60 * MS;
+    o->timing.poll_ns = 50 * MS;
+    for (unsigned i = 0; i < o->members; i++)
+        o->priority[i] = 100;
+    o->restarts = 0;
+    o->supervised = o->hidden = o->own_nodes = false; /* a fence takes all of its share */
+    o->slew_ppm = seed % 2 ? 80000 : 0;
+    o->network_ns = 500 * US;
+    o->hook_ns = 20 * MS;
+}
+
+/* Always draws, so that --ttl does not shift the other choices of a seed. */
+static uint64_t choose_ttl(uint64_t *r, uint64_t wanted_s)
+{
+    static const uint64_t ttls_s[] = {4, 6, 6, 10, 20, 20, 30};
+    uint64_t drawn_s = ttls_s[draw(r, 0, 6)];
+
+    return (wanted_s ? wanted_s : drawn_s) * S;
+}
+
+/* Most worlds can lead through a stall (R15). The others have one or more obstacles. */
+static void choose_stall_options(uint64_t *r, struct options *o)
+{
+    const struct profile *p = o->profile;
+
+    o->stall_timeout_ns = 3600 * S;
+    o->endpoints = o->nodes;
+    if (p->covered)
+        return;
+    if (draw(r, 0, 2) == 0)
+        o->stall_timeout_ns = draw(r, 0, 4) * o->timing.ttl_ns;
+    if (draw(r, 0, 9) == 0)
+        o->endpoints = (unsigned)draw(r, 1, o->nodes + 2);
+    o->proxy = draw(r, 0, 9) == 0;
+    o->arbitrator = draw(r, 0, 9) == 0;
+    o->mixed_ttl = draw(r, 0, 7) == 0 && !p->reigns_last && !p->watchdog;
+    if (draw(r, 0, 5) != 0 || p->namesakes || p->weight[FAULT_CLONE] != 0)
+        return;
+    o->downgraded = (uint32_t)draw(r, 0, (1u << o->members) - 1);
+    for (unsigned i = 0; i < o->members; i++)
+        if (o->priority[i] != 0) { /* one member must be able to take a marked row */
+            o->downgraded &= ~(1u << i);
+            break;
+        }
+}
+
+struct lease_timing options_timing(const struct options *o, unsigned host)
+{
+    struct lease_timing t = o->timing;
+
+    if (o->mixed_ttl)
+        t.ttl_ns -= t.ttl_ns / 100 * 17 * (host % 3);
+    return t;
+}
+
+void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, struct options *o)
+{
+    uint64_t r = seed * UINT64_C(0xd1342543de82ef95) + 1;
+    uint64_t ttl = choose_ttl(&r, ttl_s);
+
+    memset(o, 0, sizeof *o);
+    o->seed = seed;
+    o->profile = p;
+    o->members = (unsigned)draw(&r, p->members_min ? p->members_min : 1, p->members_max ? p->members_max : 5);
+    o->nodes = (unsigned)draw(&r, 1, 10) <= 8 ? 3 : (unsigned)draw(&r, 1, NODES_MAX);
+    lease_timing_defaults(ttl, &o->timing);
+    for (unsigned i = 0; i < HOSTS_MAX; i++)
+        o->priority[i] =
+            draw(&r, 0, 9) == 0 ? 0 : (uint32_t)(draw(&r, 0, 2) == 0 ? draw(&r, 1, 3) * 50 : 100);
+    o->priority[draw(&r, 0, o->members - 1)] = 100;
+    for (unsigned i = 0; p->namesakes && i < HOSTS_MAX; i++)
+        o->priority[i] = 100; /* so that one of each name can lead */
+    o->restarts = (uint32_t)draw(&r, 0, 3);
+    o->check_failures = (uint32_t)draw(&r, 1, 3);
+    o->restart_window_ns = draw(&r, 10, 120) * S;
+    o->drift_ppm = (uint32_t)draw(&r, p->drift_ppm_low, p->drift_ppm_high ? p->drift_ppm_high : 10000);
+    o->slew_ppm = (uint32_t)(draw(&r, 0, 2) == 0 ? draw(&r, 0, 80000) : draw(&r, 0, 500));
+    o->supervised = draw(&r, 0, 3) != 0 || p->hidden;
+    o->namesakes = p->namesakes;
+    /* At the defaults a lost member stalls the others for 6.0 to 6.4 s; tuned, 1.1 to 2.2 s. */
+    bool tuned = ttl < 10 * S;
+
+    o->stall_min_ns = tuned ? 1100 * MS : 6000 * MS;
+    o->stall_max_ns = tuned ? 2200 * MS : 6500 * MS;
+    if (p->reigns_last) {
+        o->nodes = o->nodes < 3 ? 3 : o->nodes;
+        o->slew_ppm = (uint32_t)draw(&r, 0, 500);
+    }
+    o->network_ns = draw(&r, 100 * US, 3 * MS);
+    o->hook_ns = draw(&r, 20 * MS, ttl / 10);
+    if (p->edge)
+        tighten(seed, o);
+    if (p->watchdog && o->timing.margin_ns < feed_margin_ns(1))
+        o->timing.margin_ns = feed_margin_ns(1);
+    o->chaos_ns = draw(&r, 600, 900) * S;
+    o->fault_gap_ns = o->chaos_ns / draw(&r, 15, 60);
+    o->hidden = o->supervised && (draw(&r, 0, 1) == 0 || p->hidden);
+    o->own_nodes = !p->edge && draw(&r, 0, 1) == 0;
+    if (draw(&r, 0, 1) == 0) {
+        o->answer_ns = draw(&r, 1, 90) * S;
+        /* If the leader must not change, the timeout is long enough for two more checks, even on a fast
+         * clock. */
+        o->start_timeout_ns =
+            p->reigns_last ? 2 * o->answer_ns + 5 * o->timing.check_interval_ns : draw(&r, 1, 120) * S;
+    }
+    o->stop_timeout_ns = draw(&r, 5, 90) * S;
+    o->stop_ns = draw(&r, 0, 1) == 0 || p->long_stops ? o->stop_timeout_ns + o->stop_timeout_ns / 10 : 0;
+    o->aim_percent = p->aim_percent;
+    if (draw(&r, 0, 1) == 0 && p->aim_percent == 0 && !p->reigns_last)
+        o->aim_percent = 10;
+    for (unsigned i = 0; p->weight[FAULT_LEADER_LOST] != 0 && i < o->members; i++)
+        o->priority[i] = 100; /* so that each leader has a successor */
+    choose_stall_options(&r, o);
+}
+
+void options_print(const struct options *o)
+{
+    printf("seed=%" PRIu64
+           " profile=%s members=%u nodes=%u ttl=%gs restarts=%u check_failures=%u restart_window=%gs "
+           "stop_timeout=%gs stop=%gs "
+           "drift_ppm=%u slew_ppm=%u supervised=%d hidden=%d own_nodes=%d stall=%g..%gs network=%gms "
+           "hooks=%gms answers_after=%gs start_timeout=%gs chaos=%gs fault_gap=%gs "
+           "priorities=",
+           o->seed, o->profile->name, o->members, o->nodes, (double)o->timing.ttl_ns / 1e9, o->restarts,
+           o->check_failures, (double)o->restart_window_ns / 1e9, (double)o->stop_timeout_ns / 1e9,
+           (double)o->stop_ns / 1e9, o->drift_ppm, o->slew_ppm, o->supervised, o->hidden, o->own_nodes,
+           (double)o->stall_min_ns / 1e9, (double)o->stall_max_ns / 1e9, (double)o->network_ns / 1e6,
+           (double)o->hook_ns / 1e6, (double)o->answer_ns / 1e9, (double)o->start_timeout_ns / 1e9,
+           (double)o->chaos_ns / 1e9, (double)o->fault_gap_ns / 1e9);
+    for (unsigned i = 0; i < o->members; i++)
+        printf("%s%u", i ? "," : "", o->priority[i]);
+    printf(" aim=%u%% stall_timeout=%gs endpoints=%u proxy=%d garbd=%d downgraded=%x mixed_ttl=%d\n",
+           o->aim_percent, (double)o->stall_timeout_ns / 1e9, o->endpoints, o->proxy, o->arbitrator,
+           o->downgraded, o->mixed_ttl);
+}

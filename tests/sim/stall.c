@@ -1,0 +1,142 @@
+/* Write stalls, and the faults that aim at a leader's pulses (R15). */
+#include "check.h"
+#include "profile.h"
+#include "world.h"
+
+bool troubled(const struct world *w, const struct host *h, enum fault fault)
+{
+    return w->now < h->trouble_until[fault];
+}
+
+/* Does the controller wait for the database by now? Its promote hook then hangs, and its health fails. */
+bool stall_blocks_controller(const struct world *w, uint64_t patience_ns)
+{
+    return w->now < w->db.write_stall_until && w->now >= w->db.write_stall_since + patience_ns;
+}
+
+static uint64_t length(struct world *w)
+{
+    return random_below(w, chance(w, 90) ? 5 * w->options.timing.ttl_ns : 150 * S);
+}
+
+static void extend(uint64_t *until, uint64_t at_least)
+{
+    if (*until < at_least)
+        *until = at_least;
+}
+
+/* Rounds fail soon after a view change, and while a node has not applied the leader's claim. */
+static bool cluster_settled(const struct world *w)
+{
+    for (unsigned i = 0; i < w->db.count; i++)
+        if (w->now < w->db.nodes[i].blocked_until)
+            return false;
+    return w->now >= w->recovered_at;
+}
+
+/* DDL blocks every applier, and the nodes may finish apart. Flow control stops the total order. */
+static bool stall_writes(struct world *w, bool ddl)
+{
+    struct database *db = &w->db;
+    uint64_t until = w->now + length(w), apart_ns = chance(w, 50) ? 30 * S : 0;
+    uint64_t from = w->now > db->write_stall_until ? w->now : db->write_stall_until;
+
+    if (until <= from || (w->options.profile->reigns_last && !cluster_settled(w)))
+        return false;
+    trace(w, "db", "until %.1f", (double)until / 1e9);
+    if (from == w->now)
+        db->write_stall_since = w->now;
+    db->write_stall_until = until;
+    if (!ddl)
+        db->paused_until = until;
+    for (unsigned i = 0; ddl && i < db->count; i++) {
+        struct node *n = &db->nodes[i];
+
+        if (n->member && n->joins_at == 0 && n->state == NODE_UP && w->now >= n->blocked_until)
+            n->applied = db->head; /* the DDL comes after these */
+        extend(&n->blocked_until, until + random_below(w, apart_ns));
+    }
+    for (unsigned i = 0; i < w->options.members; i++)
+        if (w->hosts[i].controller.answers_at > w->now)
+            w->hosts[i].controller.answers_at += until - from;
+    return true;
+}
+
+/* The node is cut off while its applier is blocked. It goes on answering with its old row and view. */
+static bool evict(struct world *w, unsigned node)
+{
+    uint64_t how_long = length(w);
+
+    trace(w, "db", "node %u", node);
+    db_view(w, node);
+    extend(&w->db.nodes[node].blocked_until, w->now + how_long);
+    for (unsigned i = 0; i < w->db.count; i++)
+        w->db.cut[node][i] = i != node;
+    db_members_changed(w, chance(w, 50) ? db_stall(w) : 300 * MS);
+    schedule(w, how_long + random_below(w, 2 * w->options.timing.ttl_ns), EV_UNDO, FAULT_PARTITION, 0, 0, 0);
+    return true;
+}
+
+/* An operator sets stall_timeout to 0, or back. */
+static bool reload(struct world *w, struct host *h)
+{
+    const struct lease_config *c = &h->sidecar.lease.config;
+    struct lease_event e = {
+        .type = LEASE_EVENT_SETTINGS,
+        .settings = {.priority = c->priority,
+                     .restarts = c->restarts,
+                     .check_failures = c->check_failures,
+                     .restart_window_ns = c->restart_window_ns,
+                     .start_timeout_ns = c->start_timeout_ns,
+                     .stop_timeout_ns = c->stop_timeout_ns,
+                     .stall_timeout_ns = c->stall_timeout_ns != 0 ? 0 : w->options.stall_timeout_ns}};
+
+    if (!h->sidecar.alive || h->sidecar.released || sidecar_held_up(h, w->now))
+        return false;
+    sidecar_feed(w, h, &e);
+    return true;
+}
+
+/* The leader's host dies in a cluster that has no other fault. Flow control ends with it. */
+static bool lose_leader(struct world *w, struct host *h)
+{
+    if (h->sidecar.lease.role != LEASE_LEADER || w->now < w->recovered_at)
+        return false;
+    w->recovered_at = w->now + 4 * w->options.timing.ttl_ns + 20 * S;
+    w->db.paused_until = w->db.write_stall_until = 0;
+    w->check->leader_lost_at = w->now;
+    w->target = h;
+    return fault_hurt(w, FAULT_HOST_CRASH);
+}
+
+bool fault_in_stall(struct world *w, struct host *h, enum fault fault)
+{
+    unsigned node = (unsigned)random_below(w, w->db.count);
+
+    if (fault == FAULT_PULSE_UNREADABLE || fault == FAULT_RECONNECTS ||
+        (fault == FAULT_SLOW && chance(w, 50)))
+        h = &w->hosts[random_below(w, w->options.members)]; /* these matter on a challenger */
+    switch ((unsigned)fault) {
+    case FAULT_DDL:
+    case FAULT_FLOW_CONTROL: return stall_writes(w, fault == FAULT_DDL);
+    case FAULT_EVICTION: return evict(w, node);
+    case FAULT_RELOAD: return reload(w, h);
+    case FAULT_LEADER_LOST: return lose_leader(w, h);
+    case FAULT_PULSE_REFUSED: w->db.nodes[node].no_pulse_until = w->now + length(w) / 2; return true;
+    case FAULT_ARBITRATOR:
+        if (!w->options.arbitrator)
+            return false;
+        w->db.arbitrator = !w->db.arbitrator;
+        db_members_changed(w, 300 * MS);
+        return true;
+    case FAULT_LEASE_HANGS:
+    case FAULT_DENIED:
+    case FAULT_SLOW:
+    case FAULT_RECONNECTS:
+    case FAULT_PULSE_UNREADABLE:
+        h->trouble_until[fault] = w->now + length(w);
+        trace(w, "fault", "%s, until %.1f", host_name(h->index), (double)h->trouble_until[fault] / 1e9);
+        return true;
+    default: return fault_in_database(w, fault);
+    }
+}
