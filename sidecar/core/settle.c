@@ -145,6 +145,9 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
     /* We have given up this lease or claim. A later read settles what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
+    /* The lease that we had left is gone. A follower must not settle its open claim on that account. */
+    if (op->kind == LEASE_WRITE_RELEASE && !l->holding && answer == LEASE_ANSWER_MISMATCH)
+        return;
     /*
      * After a claim, only a read shows whether we have the lease. Without a deadline, we must see whether the
      * next server may have lost commits (R4). A holder simply tries again.

@@ -28,7 +28,8 @@ struct world {
     struct lease_config config;
     struct lease_now now;
     struct lease_row row; /* the row that a correct database would have */
-    struct lease_command read, write, hook, save;
+    struct lease_command read, write, hook, save, probe;
+    uint32_t probe_answers;
     struct lease_nonce nonces[8]; /* lately drawn by the core */
     unsigned draws;
     struct lease_member members[4];
@@ -137,6 +138,44 @@ static void take_row(struct world *w, struct input *in, struct lease_row *row)
         w->row = *row; /* it stays */
 }
 
+static void take_pulse(struct world *w, struct input *in, struct lease_row *row)
+{
+    uint8_t what = take(in);
+
+    if (what & 1)
+        w->row.marked = what & 2;
+    if (what & 4)
+        w->row.pulse = take_number(in, w->row.pulse + 1);
+    if (what & 8)
+        row->pulse_ttl_ms = (uint32_t)take_number(in, row->ttl_ms / 2);
+    row->marked = w->row.marked;
+    row->pulse = w->row.pulse;
+}
+
+/* By default the next endpoint gives a good answer. */
+static void answer_probe(struct world *w, struct input *in, struct lease_event *e)
+{
+    uint8_t how = take(in);
+    uint32_t count = w->config.endpoint_count, next = w->probe_answers++ % count;
+
+    e->type = LEASE_EVENT_PROBE;
+    e->probe.id = w->probe.probe.id - (how == 0xff);
+    e->probe.ok = how != 0xfe;
+    e->probe.endpoint = how & 1 ? (uint32_t)take_number(in, next) : next;
+    e->probe.instance = how & 2 ? take_number(in, 1) : next + 1;
+    e->probe.view = how & 4 ? take_number(in, 1) : 1;
+    e->probe.size = how & 8 ? (uint32_t)take_number(in, count) : count;
+}
+
+static void reload(const struct world *w, struct input *in, struct lease_event *e)
+{
+    e->type = LEASE_EVENT_SETTINGS;
+    e->settings.priority = w->config.priority;
+    e->settings.check_failures = w->config.check_failures;
+    e->settings.start_timeout_ns = w->config.start_timeout_ns;
+    e->settings.stall_timeout_ns = take_duration(in, w->config.timing.ttl_ns);
+}
+
 static void answer_write(struct world *w, struct input *in, struct lease_event *e)
 {
     uint8_t how = take(in);
@@ -144,6 +183,7 @@ static void answer_write(struct world *w, struct input *in, struct lease_event *
     e->type = LEASE_EVENT_WRITE;
     e->write.op = how & 0x40 ? (uint32_t)(w->write.write.op - 1 + (how & 3)) : w->write.write.op;
     e->write.answer = (enum lease_answer)(how % (LEASE_ANSWER_UNKNOWN + 1));
+    e->write.denied = e->write.answer == LEASE_ANSWER_REFUSED && how & 0x20;
     if (e->write.answer == LEASE_ANSWER_ROW || how & 0x80)
         w->row = w->write.write.wanted;
 }
@@ -159,6 +199,8 @@ static void answer_read(struct world *w, struct input *in, struct lease_event *e
     e->read.instance = 1 + (how >> 3 & 1);
     e->read.instance_up_ns = how & 0x10 ? take_duration(in, w->config.timing.ttl_ns) : UINT64_MAX / 4;
     take_row(w, in, &e->read.row);
+    if (w->config.endpoint_count != 0)
+        take_pulse(w, in, &e->read.row);
 }
 
 static void members(struct world *w, struct input *in, struct lease_event *e)
@@ -173,6 +215,7 @@ static void members(struct world *w, struct input *in, struct lease_event *e)
         take_name(in, m->name);
         m->heartbeat += what & 3;
         m->priority = what >> 2 & 3;
+        m->reads_pulse = (what & 3) != 3;
         m->drifted = what & 16;
         if (what & 32)
             m->epoch_seen = take_number(in, w->lease.epoch_seen);
@@ -193,6 +236,20 @@ static void request(struct world *w, struct input *in, struct lease_event *e)
     e->request.reason = what & 64 ? LEASE_REASON_SWITCHOVER : LEASE_REASON_STEP_DOWN;
     e->request.hold_ns = take_duration(in, w->config.timing.ttl_ns);
     take_name(in, e->request.target);
+}
+
+/* These events matter in a write stall (R15). They replace some of the ticks. */
+static void stall_event(struct world *w, struct input *in, uint8_t what, struct lease_event *e)
+{
+    if (what >= 0xd0) {
+        reload(w, in, e);
+    } else if (what >= 0xc0) {
+        e->type = LEASE_EVENT_HEALTH;
+        e->health.epoch = w->lease.own.epoch;
+        e->health.healthy = what & 1;
+    } else if (what >= 0x40) {
+        answer_probe(w, in, e);
+    }
 }
 
 static void next_event(struct world *w, struct input *in, struct lease_event *e)
@@ -240,6 +297,8 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         break;
     default: e->type = LEASE_EVENT_TICK; break;
     }
+    if (e->type == LEASE_EVENT_TICK && w->config.endpoint_count != 0)
+        stall_event(w, in, what, e);
 }
 
 static void note_commands(struct world *w, const struct lease_commands *out)
@@ -249,6 +308,8 @@ static void note_commands(struct world *w, const struct lease_commands *out)
 
         if (c->type == LEASE_COMMAND_READ)
             w->read = *c;
+        if (c->type == LEASE_COMMAND_PROBE)
+            w->probe = *c;
         if (c->type == LEASE_COMMAND_HOOK)
             w->hook = *c;
         if (c->type == LEASE_COMMAND_SAVE && c->save.durable)
@@ -281,12 +342,15 @@ static void step(struct world *w, struct lease_event *e)
 
     FUZZ_MUST(wake.fast_ns > w->now.fast_ns && wake.slow_ns > w->now.slow_ns);
     FUZZ_MUST(lease_rank(&w->lease) <= LEASE_MEMBERS_MAX && lease_why_not(&w->lease) != NULL);
+    FUZZ_MUST(lease_stall_ns(&w->lease) <= w->now.fast_ns);
+    FUZZ_MUST(lease_stall_cover(&w->lease) != LEASE_COVER_READY || w->lease.holding);
     note_commands(w, &commands);
 }
 
 static void configure(struct world *w, struct input *in)
 {
     static const uint64_t ttls_s[] = {1, 6, 20, 3600};
+    static const uint32_t endpoints[] = {0, 1, 3, LEASE_ENDPOINTS_MAX};
     uint8_t b = take(in), c = take(in);
 
     lease_timing_defaults(ttls_s[b & 3] * LEASE_NS_PER_S, &w->config.timing);
@@ -300,6 +364,8 @@ static void configure(struct world *w, struct input *in)
     w->config.start_timeout_ns = c & 2 ? LEASE_NS_PER_S * 20 : 0;
     w->config.has_health_url = c & 4;
     w->config.stop_timeout_ns = c & 8 ? LEASE_NS_PER_S * 60 : 0;
+    w->config.endpoint_count = endpoints[c >> 4 & 3];
+    w->config.stall_timeout_ns = w->config.timing.ttl_ns * (c & 64 ? 1 : 360);
     if (c & 1)
         w->config.incarnation.bytes[0] = 1;
     w->row.ttl_ms = (uint32_t)(w->config.timing.ttl_ns / LEASE_NS_PER_MS);

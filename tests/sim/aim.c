@@ -50,26 +50,55 @@ static uint64_t commits_missed(const struct world *w, const struct host *h)
  * The cluster crashes, and loses exactly what one member has missed. That member returns, and finds the row
  * as it left it. The leader is mostly cut off, so it does not notice the loss.
  */
+static bool rewind_for(struct world *w, const struct host *absent)
+{
+    uint64_t missed = commits_missed(w, absent);
+
+    if (missed == 0)
+        return false;
+    trace(w, "fault", "the cluster loses what %s has missed", host_name(absent->index));
+    fault_crash_cluster(w, missed, false);
+    for (unsigned i = 0; i < w->options.members; i++)
+        if (w->hosts[i].sidecar.lease.holding && i != absent->index && chance(w, 80)) {
+            set_links(w, i, false);
+            schedule(w, w->options.timing.ttl_ns, EV_UNDO, FAULT_CUT_OFF, i, 0, 0);
+        }
+    set_links(w, absent->index, true);
+    return true;
+}
+
 bool aim_rewind(struct world *w)
 {
-    unsigned first = (unsigned)random_below(w, w->options.members);
+    const struct host *absent = &w->hosts[random_below(w, w->options.members)];
 
-    for (unsigned i = 0; i < w->options.members; i++) {
-        struct host *absent = &w->hosts[(first + i) % w->options.members];
-        uint64_t missed = commits_missed(w, absent);
+    return w->now - absent->last_row_at > 2 * w->options.timing.poll_ns && rewind_for(w, absent);
+}
 
-        if (missed == 0 || w->now - absent->last_row_at < 2 * w->options.timing.poll_ns)
-            continue;
-        trace(w, "fault", "%s", host_name(absent->index));
-        fault_crash_cluster(w, missed, false);
-        for (unsigned k = 0; k < w->options.members; k++)
-            if (w->hosts[k].sidecar.lease.holding && k != absent->index && chance(w, 80)) {
-                set_links(w, k, false);
-                schedule(w, w->options.timing.ttl_ns, EV_UNDO, FAULT_CUT_OFF, k, 0, 0);
-            }
-        set_links(w, absent->index, true);
-        schedule(w, random_below(w, w->options.timing.ttl_ns / 2), EV_UNDO, FAULT_HOOKS, absent->index, 0, 0);
-        return true;
+/* Cuts @h off until another member leads. Its controller may die, with a stop that no check confirms. */
+bool aim_isolate(struct world *w, struct host *h)
+{
+    for (unsigned i = 0; i < w->options.members; i++)
+        if (troubled(w, &w->hosts[i], FAULT_ISOLATION))
+            return false;
+    trace(w, "fault", "%s", host_name(h->index));
+    set_links(w, h->index, false);
+    if (h->controller.alive && chance(w, 50)) {
+        h->mode[2] = HOOKS_BROKEN;
+        h->controller.dead = true;
+        sidecar_report_death(w, h);
     }
-    return false;
+    h->trouble_until[FAULT_ISOLATION] = w->now + 3 * w->options.timing.ttl_ns;
+    schedule(w, 0, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
+    return true;
+}
+
+void aim_end_isolation(struct world *w, struct host *h)
+{
+    if (troubled(w, h, FAULT_ISOLATION) && !rewind_for(w, h)) {
+        schedule(w, w->options.timing.ttl_ns / 20, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
+        return;
+    }
+    h->trouble_until[FAULT_ISOLATION] = 0;
+    set_links(w, h->index, true);
+    schedule(w, random_below(w, w->options.timing.ttl_ns), EV_UNDO, FAULT_HOOKS, h->index, 0, 0);
 }

@@ -48,6 +48,7 @@ static const char *const names[FAULTS] = {
     [FAULT_CLUSTER_CRASH] = "cluster crashed, commits lost",
     [FAULT_STALE_BOOTSTRAP] = "bootstrap from a stale node",
     [FAULT_REWIND] = "commits lost that a member missed",
+    [FAULT_ISOLATION] = "cut off until a takeover is lost",
     [FAULT_SECRET_LOSS] = "commits lost unseen",
     [FAULT_EDIT_TTL] = "ttl edited",
     [FAULT_EDIT_EPOCH] = "epoch lowered",
@@ -70,6 +71,8 @@ static const char *const names[FAULTS] = {
     [FAULT_PULSE_REFUSED] = "node refuses pulses",
     [FAULT_PULSE_UNREADABLE] = "pulse unreadable",
     [FAULT_EDIT_MARK] = "mark removed",
+    [FAULT_PULSE_GAP] = "longest gap between two pulses",
+    [FAULT_DOWNGRADE] = "sidecar replaced by another version",
     [FAULT_RELOAD] = "stall_timeout turned off or on",
     [FAULT_LEADER_LOST] = "leader's host lost, nothing else",
 };
@@ -361,6 +364,7 @@ bool fault_hurt(struct world *w, enum fault fault)
         h->mode[2] = HOOKS_BROKEN;
         undo_later(w, 2 * length(w), FAULT_HOOKS, h->index, 0);
         return true;
+    case FAULT_ISOLATION: return aim_isolate(w, h);
     case FAULT_REWIND: return aim_rewind(w);
     case FAULT_DISK:
         h->disk_bad_until = w->now + length(w);
@@ -382,6 +386,8 @@ void fault_undo(struct world *w, const struct event *e)
         return;
     if (e->a == FAULT_HOOKS)
         h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_WELL;
+    else if (e->a == FAULT_ISOLATION)
+        aim_end_isolation(w, h);
     else if (e->a == FAULT_ENABLE)
         enable_host(w, h, e->arg);
     else
@@ -396,7 +402,6 @@ void fault_event(struct world *w, struct host *target)
 
     if (w->healed)
         return;
-    w->target = target;
     for (unsigned i = 0; i < FAULTS; i++)
         total += weight[i];
     for (unsigned attempt = 0; attempt < 10; attempt++) {
@@ -406,6 +411,7 @@ void fault_event(struct world *w, struct host *target)
         while (lot >= weight[f])
             lot -= weight[f++];
         trace(w, "fault", "%s", names[f]);
+        w->target = target;
         if (!fault_hurt(w, (enum fault)f)) {
             trace(w, "fault", "... could not be had");
             continue;

@@ -55,7 +55,7 @@ static void choose_stall_options(uint64_t *r, struct options *o)
         o->endpoints = (unsigned)draw(r, 1, o->nodes + 2);
     o->proxy = draw(r, 0, 9) == 0;
     o->arbitrator = draw(r, 0, 9) == 0;
-    o->mixed_ttl = draw(r, 0, 7) == 0 && !p->reigns_last && !p->watchdog;
+    o->mixed_ttl = draw(r, 0, p->edge ? 3 : 7) == 0 && !p->reigns_last && !p->watchdog;
     if (draw(r, 0, 5) != 0 || p->namesakes || p->weight[FAULT_CLONE] != 0)
         return;
     o->downgraded = (uint32_t)draw(r, 0, (1u << o->members) - 1);

@@ -12,14 +12,16 @@
 #define NODE_FAULTS                                                                                          \
     [FAULT_NODE_KILL] = 3, [FAULT_NODE_STOP] = 2, [FAULT_NODE_FREEZE] = 2, [FAULT_PARTITION] = 3,            \
     [FAULT_STALL] = 2, [FAULT_LAG] = 3
-#define LOSS_FAULTS [FAULT_CLUSTER_CRASH] = 2, [FAULT_STALE_BOOTSTRAP] = 1, [FAULT_REWIND] = 3
+#define LOSS_FAULTS                                                                                          \
+    [FAULT_CLUSTER_CRASH] = 2, [FAULT_STALE_BOOTSTRAP] = 1, [FAULT_REWIND] = 3, [FAULT_ISOLATION] = 1
 #define EDIT_FAULTS                                                                                          \
     [FAULT_EDIT_TTL] = 1, [FAULT_EDIT_EPOCH] = 1, [FAULT_ROW_DELETED] = 1, [FAULT_EDIT_MARK] = 1
 #define PEOPLE_FAULTS [FAULT_STEP_DOWN] = 2, [FAULT_SWITCHOVER] = 2, [FAULT_HOLD] = 1, [FAULT_UNHOLD] = 1
 #define STALL_FAULTS  [FAULT_DDL] = 1, [FAULT_FLOW_CONTROL] = 1, [FAULT_LEASE_HANGS] = 2
 #define PULSE_FAULTS                                                                                         \
     [FAULT_EVICTION] = 3, [FAULT_ARBITRATOR] = 3, [FAULT_DENIED] = 1, [FAULT_SLOW] = 3,                      \
-    [FAULT_RECONNECTS] = 2, [FAULT_PULSE_REFUSED] = 1, [FAULT_PULSE_UNREADABLE] = 1, [FAULT_RELOAD] = 1
+    [FAULT_RECONNECTS] = 2, [FAULT_PULSE_REFUSED] = 1, [FAULT_PULSE_UNREADABLE] = 1, [FAULT_RELOAD] = 1,     \
+    [FAULT_PULSE_GAP] = 20, [FAULT_DOWNGRADE] = 12
 
 const struct profile profiles[] = {
     {.name = "all",
@@ -58,6 +60,7 @@ const struct profile profiles[] = {
      .weight = {[FAULT_CLUSTER_CRASH] = 6,
                 [FAULT_STALE_BOOTSTRAP] = 3,
                 [FAULT_REWIND] = 6,
+                [FAULT_ISOLATION] = 2,
                 STALL_FAULTS,
                 [FAULT_SIDECAR_PAUSE] = 3,
                 [FAULT_CUT_OFF] = 3,
@@ -139,8 +142,9 @@ const struct profile profiles[] = {
      .long_stops = true},
     {.name = "rewind",
      .aims = "R3, R4: a member is cut off in the middle of a step, and a crash loses all that it has missed",
-     .weight = {[FAULT_REWIND] = 20,
-                [FAULT_CUT_OFF] = 10,
+     .weight = {[FAULT_ISOLATION] = 20,
+                [FAULT_REWIND] = 10,
+                [FAULT_CUT_OFF] = 4,
                 [FAULT_STEP_DOWN] = 2,
                 [FAULT_CHECK_BROKEN] = 3,
                 [FAULT_CONTROLLER_DIES] = 2,
@@ -247,32 +251,32 @@ const struct profile profiles[] = {
      .weight = {[FAULT_CLOCK] = 3, [FAULT_CUT_OFF] = 6, [FAULT_HOOKS] = 6, [FAULT_SIDECAR_PAUSE] = 4},
      .drift_ppm_low = 150000,
      .drift_ppm_high = 250000,
-     .not_promised = RULE(S1) | RULE(L1),
+     .not_promised = RULE(S1) | RULE(L1) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-both-killed",
      .aims = "sidecar and guardian killed, no watchdog",
      .weight = {[FAULT_BOTH_KILL] = 3, [FAULT_STEP_DOWN] = 1},
-     .not_promised = RULE(S1) | RULE(S2) | RULE(L1),
+     .not_promised = RULE(S1) | RULE(S2) | RULE(L1) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-unkillable",
      .aims = "a controller that can't be killed",
      .weight = {[FAULT_CONTROLLER_STUCK] = 3, [FAULT_CUT_OFF] = 3, [FAULT_SIDECAR_KILL] = 3},
-     .not_promised = RULE(S1) | RULE(L1),
+     .not_promised = RULE(S1) | RULE(L1) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-supervisors",
      .aims = "both supervisors killed from outside, of a controller that no hook finds",
      .weight = {[FAULT_SUPERVISORS_KILL] = 3, [FAULT_CUT_OFF] = 3, [FAULT_SIDECAR_KILL] = 3},
-     .not_promised = RULE(S1) | RULE(L1),
+     .not_promised = RULE(S1) | RULE(L1) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2,
      .hidden = true},
     {.name = "control-hypervisor",
      .aims = "a hypervisor stops a guest and all its clocks",
      .weight = {[FAULT_HOST_HYPERVISOR] = 3, [FAULT_STEP_DOWN] = 1},
-     .not_promised = RULE(S1) | RULE(S2) | RULE(L1),
+     .not_promised = RULE(S1) | RULE(S2) | RULE(L1) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-one-machine",
@@ -280,7 +284,7 @@ const struct profile profiles[] = {
          "a copy of the leader's disk boots on what looks like the same machine, in a hold that its original "
          "sits out",
      .weight = {[FAULT_DISK_COPY] = 6, [FAULT_HOLD] = 6, [FAULT_CUT_OFF] = 6},
-     .not_promised = RULE(S1) | RULE(S2) | RULE(L1),
+     .not_promised = RULE(S1) | RULE(S2) | RULE(L1) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2,
      .one_machine = true},
@@ -288,7 +292,7 @@ const struct profile profiles[] = {
      .aims = "acknowledged commits are lost, and no server says that it was restarted",
      .weight =
          {[FAULT_SECRET_LOSS] = 4, [FAULT_STEP_DOWN] = 6, [FAULT_CUT_OFF] = 3, [FAULT_SIDECAR_PAUSE] = 2},
-     .not_promised = RULE(S1) | RULE(S2) | RULE(S5) | RULE(L1),
+     .not_promised = RULE(S1) | RULE(S2) | RULE(S5) | RULE(L1) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
 };

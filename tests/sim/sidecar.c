@@ -145,7 +145,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
               c->write.wanted.ttl_ms);
         check_write(w, h, c);
         if (s->lease.role == LEASE_ACQUIRING || c->write.kind == LEASE_WRITE_RELEASE)
-            aim_at(w, h, w->options.aim_percent);
+            aim_at(w, h, w->options.aim_percent * (c->write.kind == LEASE_WRITE_RENEW ? 3 : 1));
         if (c->write.kind == LEASE_WRITE_ACQUIRE)
             enable_claim_sent(w, h, &c->write.wanted);
         stmt_client(w, h, c);

@@ -63,7 +63,7 @@ static bool stall_writes(struct world *w, bool ddl)
 }
 
 /* The node is cut off while its applier is blocked. It goes on answering with its old row and view. */
-static bool evict(struct world *w, unsigned node)
+static bool evict(struct world *w, struct host *h, unsigned node)
 {
     uint64_t how_long = length(w);
 
@@ -72,9 +72,40 @@ static bool evict(struct world *w, unsigned node)
     extend(&w->db.nodes[node].blocked_until, w->now + how_long);
     for (unsigned i = 0; i < w->db.count; i++)
         w->db.cut[node][i] = i != node;
+    if (chance(w, 30)) /* so that its row stays the current one */
+        h->trouble_until[FAULT_LEASE_HANGS] = w->now + how_long;
     db_members_changed(w, chance(w, 50) ? db_stall(w) : 300 * MS);
     schedule(w, how_long + random_below(w, 2 * w->options.timing.ttl_ns), EV_UNDO, FAULT_PARTITION, 0, 0, 0);
     return true;
+}
+
+/* The leader pulses again just before its demote point, while the reads of the others are slow. */
+static bool delay_pulse(struct world *w, struct host *h)
+{
+    const struct lease *l = &h->sidecar.lease;
+
+    w->target = h;
+    if (!h->controller.alive || !lease_stalled(l) || lease_hold_left_ns(l) != 0 ||
+        !fault_hurt(w, FAULT_SIDECAR_PAUSE))
+        return false;
+    uint64_t left_ns = l->deadline_ns - l->now.fast_ns - lease_timing_demote_lead_ns(&l->config.timing);
+
+    h->disturbed_until = h->sidecar.paused_until = w->now + left_ns / 100 * 98;
+    for (unsigned i = 0; i < w->options.members; i++)
+        if (i != h->index)
+            extend(&w->hosts[i].trouble_until[FAULT_SLOW], h->sidecar.paused_until);
+    return true;
+}
+
+/* sidecar_start() chooses the version. */
+static bool replace_sidecar(struct world *w)
+{
+    unsigned host = (unsigned)random_below(w, w->options.members);
+
+    if ((w->options.downgraded & 1u << host) == 0)
+        return false;
+    w->target = &w->hosts[host];
+    return fault_hurt(w, FAULT_SIDECAR_KILL);
 }
 
 /* An operator sets stall_timeout to 0, or back. */
@@ -119,7 +150,9 @@ bool fault_in_stall(struct world *w, struct host *h, enum fault fault)
     switch ((unsigned)fault) {
     case FAULT_DDL:
     case FAULT_FLOW_CONTROL: return stall_writes(w, fault == FAULT_DDL);
-    case FAULT_EVICTION: return evict(w, node);
+    case FAULT_EVICTION: return evict(w, h, node);
+    case FAULT_PULSE_GAP: return delay_pulse(w, h);
+    case FAULT_DOWNGRADE: return replace_sidecar(w);
     case FAULT_RELOAD: return reload(w, h);
     case FAULT_LEADER_LOST: return lose_leader(w, h);
     case FAULT_PULSE_REFUSED: w->db.nodes[node].no_pulse_until = w->now + length(w) / 2; return true;

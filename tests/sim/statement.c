@@ -385,7 +385,7 @@ static void commit(struct world *w, unsigned id)
     s->left_node = true;
     note_row(w, s, w->db.head);
     if (takes)
-        aim_at(w, h, w->options.aim_percent);
+        aim_at(w, h, 2 * w->options.aim_percent);
     trace(w, "db", "committed: %s of %s, epoch %" PRIu64 " counter %" PRIu64, lease_write_name(s->kind),
           host_name(s->host), s->row.version.epoch, s->row.version.counter);
     finish_commit(w, id);

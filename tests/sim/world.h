@@ -403,6 +403,8 @@ const char *fault_name(enum fault fault);
 /* aim.c */
 void aim_at(struct world *w, const struct host *h, unsigned percent);
 struct host *aim_victim(struct world *w);
+bool aim_isolate(struct world *w, struct host *h);
+void aim_end_isolation(struct world *w, struct host *h);
 bool aim_rewind(struct world *w);
 
 /* enable.c */
