@@ -40,6 +40,17 @@ static uint64_t choose_ttl(uint64_t *r, uint64_t wanted_s)
     return (wanted_s ? wanted_s : drawn_s) * S;
 }
 
+static void choose_aim(uint64_t *r, struct options *o)
+{
+    const struct profile *p = o->profile;
+
+    o->aim_percent = p->aim_percent;
+    if (draw(r, 0, 1) == 0 && p->aim_percent == 0 && !p->reigns_last)
+        o->aim_percent = 10;
+    for (unsigned i = 0; p->weight[FAULT_LEADER_LOST] != 0 && i < o->members; i++)
+        o->priority[i] = 100; /* so that each leader has a successor */
+}
+
 /* Most worlds can lead through a stall (R15). The others have one or more obstacles. */
 static void choose_stall_options(uint64_t *r, struct options *o)
 {
@@ -127,11 +138,7 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     }
     o->stop_timeout_ns = draw(&r, 5, 90) * S;
     o->stop_ns = draw(&r, 0, 1) == 0 || p->long_stops ? o->stop_timeout_ns + o->stop_timeout_ns / 10 : 0;
-    o->aim_percent = p->aim_percent;
-    if (draw(&r, 0, 1) == 0 && p->aim_percent == 0 && !p->reigns_last)
-        o->aim_percent = 10;
-    for (unsigned i = 0; p->weight[FAULT_LEADER_LOST] != 0 && i < o->members; i++)
-        o->priority[i] = 100; /* so that each leader has a successor */
+    choose_aim(&r, o);
     choose_stall_options(&r, o);
 }
 
