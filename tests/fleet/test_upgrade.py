@@ -148,3 +148,16 @@ def test_bad_shape_gets_warnings_and_keeps_its_drop_in(lease, word):
     assert drop_ins(lease) == before
     lease.move_to(follower)
     lease.wait_work(follower)
+
+
+@pytest.mark.full
+def test_init_marks_the_row_without_a_restart(upgraded):
+    """The last step of an upgrade. The follower can then take the marked row."""
+    lease = upgraded["new-drop-in"]
+    leader, _ = restart_sidecars(lease)
+    before = lease.main_pid(leader), lease.status(leader)["pid"]
+    lease.run(leader, "init")
+    marked = "mariadb -Ne 'SELECT name FROM galera_lease.lease WHERE mark IS NOT NULL'"
+    wait_for("the mark", lambda: lease.name in leader.run(marked).stdout.split(), 60)
+    assert (lease.main_pid(leader), lease.status(leader)["pid"]) == before
+    lease.fence(leader)

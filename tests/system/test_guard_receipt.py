@@ -67,7 +67,8 @@ def test_large_statements_replicate_few_guards(protected, lab):
         assert replicated(sql) <= 1.2 * replicated(sql.replace("app.job", "app.plain")), sql
 
 
-@pytest.mark.parametrize("level", [LEVELS[0], *(pytest.param(x, marks=pytest.mark.deep) for x in LEVELS[1:])])
+@pytest.mark.parametrize("level", [
+    LEVELS[0], *(pytest.param(level, marks=[pytest.mark.deep, pytest.mark.full]) for level in LEVELS[1:])])
 def test_receipt_ends_with_its_guard(protected, lab, level):
     for name, (statements, result) in ENDINGS.items():
         print(name)

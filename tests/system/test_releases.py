@@ -1,13 +1,21 @@
 """Members of an earlier release and of this version share a schema. Each leads in turn, whichever version created the schema."""
 import re
 import shutil
+import signal
 import subprocess
+import time
 
 import pytest
 import released as releases
+import write_stall
 from sidecars import BUILD, wait_for
+from test_guard import NO_PARENT, SETUP, Session
+
+pytestmark = pytest.mark.deep
 
 PREFIX = "usr/local/libexec/galera-lease"
+TTL_S = 10
+CHECK_FAILED = "error=4025"
 
 
 @pytest.fixture(params=releases.ALL, ids=lambda release: release.commit)
@@ -26,13 +34,13 @@ def current(tmp_path):
 
 
 def sample(member, release):
-    """The configuration that came with the release, with what every user has to change."""
+    """The configuration that came with the release, with what every user has to change, and one ttl."""
     text = release.source("packaging/galera-lease.conf.sample")
     nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
     values = {"name": f'"{member.group.lease}"', "member": f'"{member.name}"', "address": f'"{member.node.address}"',
               "endpoints": "(" + ", ".join(f'"unix:{n.socket}"' for n in nodes) + ")", "user": '"sidecar"',
               "password_file": f'"{member.group.dir}/password"', "state_dir": f'"{member.state}"', "run_dir": f'"{member.run}"',
-              "libexec_dir": f'"{member.dir}/libexec"'}
+              "libexec_dir": f'"{member.dir}/libexec"', "ttl": f'"{TTL_S}s"'}
     for name, value in values.items():
         text, found = re.subn(rf"(?m)^(# )?{name} = .*?;", lambda _: f"{name} = {value};", text, count=1)
         assert found == 1, name
@@ -88,46 +96,206 @@ def forget_schema(node):
         node.insist(f"DROP {account}")
 
 
-@pytest.mark.deep
-def test_an_upgrade_member_by_member(group, lab, release, released, current):
-    """Starts on the released schema. Then the schema is upgraded under a released leader. Then the last member is upgraded."""
+def marked(group):
+    sql = "SELECT mark IS NOT NULL FROM galera_lease.lease WHERE name = %s"
+    return group.lab.nodes[0].query(sql, (group.lease,)) == ((1,),)
+
+
+def wait_marked(group):
+    wait_for("the mark", lambda: marked(group), 3 * TTL_S)
+
+
+def assert_stays_unmarked(group):
+    """For longer than a leader needs for a survey and a renewal."""
+    end = time.monotonic() + 1.5 * TTL_S
+    while time.monotonic() < end:
+        assert not marked(group)
+        time.sleep(0.2)
+
+
+def start_leader(member):
+    member.start()
+    assert member.group.wait_leader(30) is member
+    wait_for("its controller", lambda: member.group.observer.watched, 10)
+
+
+def start_follower(member):
+    member.start()
+    wait_for("a follower", lambda: member.role() == "follower", 30)
+
+
+def check(member):
+    """Its output, once it passes. A member that has handed over stands back for a while."""
+    def passed():
+        done = subprocess.run([member.binary, "check", "--config", member.config], stdout=subprocess.PIPE,
+                              text=True, timeout=60)
+        print(done.stdout)
+        return done.returncode == 0 and done.stdout
+    return wait_for("a check that passes", passed, 30)
+
+
+@pytest.fixture
+def pair(group, lab, release, released, current):
+    """A released member and a new one. Neither runs, and there is no schema."""
     forget_schema(lab.nodes[0])
-    old, new = add(group, 1, release, released), add(group, 2, release, released)
+    return add(group, 1, release, released), add(group, 2, release, current)
+
+
+@pytest.fixture
+def marked_pair(group, pair):
+    """The new member leads alone on the new schema."""
+    _, new = pair
+    init(new)
+    start_leader(new)
+    wait_marked(group)
+    return pair
+
+
+def test_an_upgrade_member_by_member(group, pair, released, current):
+    """The schema is upgraded under a released leader. The last member follows later."""
+    old, new = pair
+    install(new, released)
     init(old)
-    group.start()
+    start_leader(old)
+    start_follower(new)
     lead_in_turn(group)
     install(new, current)
     new.start()
     lead_in_turn(group)
-    outdated = release is releases.FIRST  # the latest release has today's schema
-    assert ("event=schema " in new.log_text()) == ("run galera-lease init once" in new.log_text()) == outdated
-
-    def check():
-        return subprocess.run([new.binary, "check", "--config", new.config], stdout=subprocess.PIPE, text=True, timeout=60)
-    wait_for("a check without an alarm", lambda: check().returncode == 0, 30)  # the other one stands back for a while
-    assert ("WARN  schema: the schema is from an earlier version" in check().stdout) == outdated
-    leader = group.wait_leader(10)
-    said = init(new)
-    for change in ("replaced TRIGGER lease_moves_epoch", "added FUNCTION schema_objects"):
-        assert (f"schema: {change}\n" in said) == outdated, said
-    assert group.leader() is leader
-    assert init(new).startswith("lease ")  # nothing is left to mend
+    assert "event=schema " in new.log_text() and "run galera-lease init once" in new.log_text()
+    assert re.search("WARN  schema: .* from an earlier version", check(new))
+    starts = len(group.observer.spans())
+    assert "schema: replaced PROCEDURE release_stopped\n" in init(new)
+    assert init(new).startswith("lease ")  # nothing is left to repair
+    assert_stays_unmarked(group)
+    assert group.leader() is old and len(group.observer.spans()) == starts
     lead_in_turn(group)
+    logged = len(old.log_text())
     install(old, current)
     old.start()
+    wait_marked(group)
     lead_in_turn(group)
-    assert "event=schema " not in old.log_text()
+    assert "event=schema " not in old.log_text()[logged:]
 
 
-@pytest.mark.deep
-def test_a_released_member_on_a_new_schema(group, lab, release, released, current):
-    """One host was forgotten at the upgrade, and its init is run once more: it changes nothing."""
-    forget_schema(lab.nodes[0])
-    old, new = add(group, 1, release, released), add(group, 2, release, current)
+@pytest.mark.full
+def test_init_enables_pulses_under_running_sidecars(group, lab, pair, current):
+    old, new = pair
+    init(old)
+    install(old, current)
+    start_leader(new)
+    start_follower(old)
+    init(new)
+    wait_marked(group)
+    with write_stall.Ddl(lab, 1.5 * TTL_S):
+        pass
+    wait_for("the end of the stall", lambda: "event=stall-ended" in new.log_text(), 10)
+    assert group.leader() is new and len(group.observer.spans()) == 1
+    new.kill()
+    group.wait_leader(3 * TTL_S)  # the follower has learnt to take a marked row
+
+
+def test_a_released_member_on_a_new_schema(group, lab, pair):
+    """One host was forgotten at the upgrade. Its verbs work, and it takes over from a dead new leader."""
+    old, new = pair
     init(new)
     code = "SELECT * FROM galera_lease.schema_code ORDER BY object"
     before = lab.nodes[0].causal(code)
     init(old)
     assert lab.nodes[0].causal(code) == before and init(new).startswith("lease ")
-    group.start()
+    start_leader(new)
+    start_follower(old)
     lead_in_turn(group)
+    assert_stays_unmarked(group)
+    check(old)
+    assert re.search(rf"(?m)^l .* {new.name} ", verb(old, "list"))
+    new.kill()
+    assert group.wait_leader(3 * TTL_S) is old
+
+
+@pytest.mark.full
+def test_a_lease_from_a_released_init_on_a_new_schema(group, pair):
+    """It has no pulse table until the new init runs."""
+    old, new = pair
+    config = new.config.read_text()
+    new.config.write_text(config.replace(f'name = "{group.lease}"', 'name = "another"'))
+    init(new)
+    new.config.write_text(config)
+    init(old)
+    start_leader(new)
+    assert_stays_unmarked(group)
+    init(new)
+    wait_marked(group)
+    assert len(group.observer.spans()) == 1
+
+
+@pytest.mark.full
+def test_a_late_released_member_cannot_take_a_marked_row(group, marked_pair):
+    old, new = marked_pair
+    new.kill()
+    old.start()
+    wait_for("its claim", lambda: CHECK_FAILED in old.log_text() or old.starts(), 3 * TTL_S)
+    assert marked(group) and not old.starts()
+    verb(old, "release", "--i-stopped-it", "--reason", "its sidecar is dead")
+    assert group.wait_leader(3 * TTL_S) is old and not marked(group)
+
+
+@pytest.mark.full
+def test_a_released_member_joins_during_a_stall(group, lab, release, marked_pair):
+    """The first release claims. The later one does not compete, because its causal reads hang."""
+    old, new = marked_pair
+    with write_stall.Ddl(lab, 2.5 * TTL_S):
+        old.start()
+    assert "to=acquiring" in old.log_text() or release is not releases.FIRST
+    wait_for("no mark", lambda: not marked(group), 3 * TTL_S)
+    assert group.leader() is new and len(group.observer.spans()) == 1
+    assert new.terminate() == 0 and group.wait_leader(3 * TTL_S) is old
+
+
+@pytest.mark.full
+def test_a_downgraded_follower_unmarks_the_row(group, marked_pair, released, current):
+    """Its row in the member table still has the pulses_at of the new build."""
+    old, _ = marked_pair
+    install(old, current)
+    start_follower(old)
+    lead_in_turn(group)
+    wait_marked(group)
+    install(old, released)
+    old.start()
+    wait_for("no mark", lambda: not marked(group), 3 * TTL_S)
+    lead_in_turn(group)
+
+
+@pytest.mark.full
+def test_stall_timeout_zero_allows_a_downgrade(group, marked_pair, released):
+    """The leader dies without a release. Then the released build starts on its state files."""
+    old, new = marked_pair
+    config = new.config.read_text()
+    new.config.write_text(config + "stall_timeout = 0;\n")
+    new.signal(signal.SIGHUP)
+    wait_for("no mark", lambda: not marked(group), TTL_S)
+    new.kill()
+    start_leader(old)
+    new.config.write_text(config)
+    install(new, released)
+    new.start()
+    lead_in_turn(group)
+    assert CHECK_FAILED not in old.log_text() + new.log_text()
+
+
+def test_a_table_that_a_release_has_protected(group, pair):
+    """Its triggers stay, and so does the controller's connection."""
+    old, new = pair
+    init(old)
+    root, update = Session(new.node), "UPDATE app.job SET v = v + 1"
+    take = "UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', nonce = '1', holder = '{}'"
+    assert root(*SETUP.strip().splitlines(), "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
+                "INSERT INTO app.job SELECT seq, 0 FROM app.seq_1_to_100", take.format("m2"),
+                f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
+                f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')") == ()
+    controller = Session(new.node, "cmon_m2")
+    assert controller(update) == ()
+    init(new)
+    assert controller(update) == () and root("SELECT COUNT(*) FROM galera_lease.guard_receipt") == ((1,),)
+    assert root(take.format("m1")) == () and controller(update) == NO_PARENT
+    assert root("CALL galera_lease.unprotect_table('app', 'job')") == ()
