@@ -28,18 +28,20 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
     return stale;
 }
 
+/* Constant names keep the server from opening other tables. There is a pulse table for each lease. */
+#define OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%'"
+
 static void ask_tables(struct blocking *db, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
 
-    if (blocking_query(
-            db, false,
-            "SELECT t.table_name, t.engine, EXISTS (SELECT 1 FROM information_schema.statistics s WHERE "
-            "s.table_schema = t.table_schema AND s.table_name = t.table_name AND s.index_name = 'PRIMARY') "
-            "FROM information_schema.tables t WHERE t.table_schema = 'galera_lease' AND t.table_type = 'BASE "
-            "TABLE'",
-            &t, &error) != BLOCKING_OK)
+    if (blocking_query(db, false,
+                       "SELECT table_name, engine, table_name IN (SELECT table_name FROM "
+                       "information_schema.statistics " OUR_TABLES
+                       " AND index_name = 'PRIMARY') FROM information_schema.tables " OUR_TABLES
+                       " AND table_type = 'BASE TABLE'",
+                       &t, &error) != BLOCKING_OK)
         return;
     d->tables_asked = true;
     for (size_t i = 0; i < t->rows && d->table_count < DOCTOR_TABLES_MAX; i++) {
@@ -59,7 +61,8 @@ static void ask_rights(struct blocking *db, struct doctor_database *d)
     if (blocking_query(db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK)
         return;
     for (size_t i = 0; i < grants->rows && d->grant_count < DOCTOR_GRANTS_MAX; i++)
-        table_sanitise(d->grants[d->grant_count++], DOCTOR_GRANT_MAX, table_text(grants, i, 0));
+        if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
+            table_sanitise(d->grants[d->grant_count++], DOCTOR_GRANT_MAX, table_text(grants, i, 0));
 }
 
 static void ask_notices(struct blocking *db, const char *lease, struct doctor_database *d)

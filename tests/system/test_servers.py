@@ -255,6 +255,7 @@ def test_disk_of_the_server_is_full(lab, group):
         server.start(*GALERA, "--log-bin=b")
         wait_for("its quorum", server.ready, 20)
         member = on(group, server)
+        member.options["stall_timeout"] = "5s"
         done(member, "init", "--socket", str(server.socket))
         member.start()
         group.wait_leader(20)
