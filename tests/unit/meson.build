@@ -4,6 +4,8 @@ alone = -1
 test('core', executable('test_core', files('core/main.c', 'core/world.c', 'core/lead.c', 'core/follow.c', 'core/claim.c', 'core/hold.c',
   'core/name.c', 'core/rules.c'), dependencies: [core_dep, dep_cmocka]), suite: 'unit')
 test('db', executable('test_db', 'test_db.c', dependencies: [db_dep, dep_cmocka]), suite: 'unit')
+test('background_queue', executable('test_background_queue', 'test_background_queue.c',
+  dependencies: [db_dep, dep_cmocka]), suite: 'unit')
 test('backoff', executable('test_backoff', 'test_backoff.c', dependencies: [db_dep, dep_cmocka]),
   suite: 'unit')
 test('freshness', executable('test_freshness', 'test_freshness.c', dependencies: [db_dep, dep_cmocka]),

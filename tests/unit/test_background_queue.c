@@ -1,0 +1,52 @@
+/* Which refusals make the background queue give up a history entry. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "db/background_queue.h"
+
+static void count_answer(const struct client_answer *answer, void *userdata)
+{
+    (void)answer;
+    ++*(unsigned *)userdata;
+}
+
+static bool survives_an_hour_of(unsigned error)
+{
+    static const struct client_config config = {.endpoint_count = 1};
+    static struct route route = {.config = &config};
+    struct background_queue queue = {0};
+    unsigned answers = 0;
+
+    background_queue_init(&queue, &route, count_answer, &answers);
+    assert_int_equal(background_queue_push(&queue, CLIENT_EVENT, 0, false, "INSERT"), 0);
+    for (unsigned second = 0; second < 3600 && answers == 0; second++) {
+        struct worker_result result = {.kind = WORKER_WRITE, .answer = LEASE_ANSWER_REFUSED, .error = error};
+
+        queue.sent = true;
+        background_queue_result(&queue, &result);
+    }
+    assert_null(route_kept(&route));
+    bool kept = background_queue_untold(&queue) == 1;
+
+    background_queue_deinit(&queue);
+    return kept;
+}
+
+static void test_a_stall_drops_no_entry(void **state)
+{
+    (void)state;
+    assert_true(survives_an_hour_of(WORKER_ERROR_STALLED));
+    assert_true(survives_an_hour_of(ERROR_LOCK_WAIT));
+    assert_false(survives_an_hour_of(1213));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_stall_drops_no_entry)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
