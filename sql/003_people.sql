@@ -407,5 +407,8 @@ SELECT at, lease, epoch, member, what, reason FROM galera_lease.event WHERE alar
 
 -- The lease row as the sidecar reads it, so that it needs no right on the epoch table.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.lease_and_epoch AS
-SELECT l.*, (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e WHERE e.name = l.name) AS epoch_table
+SELECT l.name, l.epoch, l.counter, l.nonce, l.holder, l.ttl_ms, l.state, l.target, l.hold_until,
+       l.hold_reason, l.created_at, l.acquired_at, l.renewed_at,
+       (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e WHERE e.name = l.name) AS epoch_table,
+       l.pulse_ttl_ms, l.mark
 FROM galera_lease.lease l;

@@ -65,6 +65,8 @@ static const struct {
 
 const char *advice_for(unsigned error)
 {
+    if (error == ERROR_STALLED)
+        error = ERROR_NO_ANSWER;
     for (size_t i = 0; i < sizeof advice / sizeof advice[0]; i++)
         if (advice[i].error == error)
             return advice[i].action;

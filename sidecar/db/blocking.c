@@ -232,7 +232,7 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
     __attribute__((cleanup(table_freep))) struct table *table = NULL;
     char sql[1024];
 
-    int r = statement_read(sql, sizeof(sql), lease);
+    int r = statement_read(sql, sizeof(sql), lease, false);
     if (r < 0)
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);
@@ -268,7 +268,7 @@ int blocking_members(struct blocking *db, bool causal, const char *lease, struct
     size_t count = 0;
     char sql[2048];
 
-    int r = statement_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX);
+    int r = statement_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX, false);
     if (r < 0)
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);

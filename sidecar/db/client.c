@@ -309,7 +309,7 @@ int client_read(struct client *client, uint32_t id, bool causal, bool controller
 {
     if (client->op.active)
         return -EBUSY;
-    int r = statement_read(client->op.sql, sizeof(client->op.sql), client->config.lease);
+    int r = statement_read(client->op.sql, sizeof(client->op.sql), client->config.lease, client->mark.used);
     return r < 0 ? r : op_start(client, id, false, causal, controller_endpoint);
 }
 

@@ -33,7 +33,8 @@ int client_heartbeat(struct client *client, const struct client_heartbeat *heart
 int client_members(struct client *client, bool causal)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX);
+    int r = statement_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX,
+                              client->background.pulse_column);
     return r < 0 ? r : enqueue_read(client, CLIENT_MEMBERS, causal, sql);
 }
 

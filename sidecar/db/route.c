@@ -357,7 +357,8 @@ static bool stays_there(unsigned error)
 /* Excludes lost connections and lost quorum. Those are temporary, and the core sees them. */
 static bool turned_away(const struct worker_result *result)
 {
-    return !result->non_primary && !answer_disconnected(result->error) && advice_for(result->error) != NULL;
+    return !result->non_primary && !answer_disconnected(result->error) &&
+           result->error != WORKER_ERROR_STALLED && advice_for(result->error) != NULL;
 }
 
 /*

@@ -66,25 +66,32 @@ int statement_end(const struct statement *statement)
     return statement->error ? statement->error : (int)statement->length;
 }
 
+#define LEASE_COLUMNS "epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table"
+#define MARK          "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
+
 /*
- * An older schema lacks some columns. A subquery then finds their names in the derived table "absent". So one
- * text fits every revision, also when init runs while we are connected.
+ * An older schema lacks some columns. A subquery then finds their names in the derived table "absent". That
+ * text fits every revision, also when init runs while we are connected. It costs the server a quarter more.
  */
-int statement_read(char *buffer, size_t size, const char *lease)
+int statement_read(char *buffer, size_t size, const char *lease, bool has_pulse)
 {
     struct statement s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
     statement_init(&s, buffer, size);
+    statement_add(
+        &s,
+        "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, ");
+    if (has_pulse) {
+        statement_add(&s, MARK ", " PULSE_READ " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'",
+                      lease, lease);
+        return statement_end(&s);
+    }
+    statement_add(&s, "(SELECT " MARK " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ, lease,
+                  lease);
     statement_add(&s,
-                  "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, "
-                  "l.epoch_table, (SELECT IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0)) "
-                  "FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ,
-                  lease, lease);
-    statement_add(&s,
-                  " FROM (SELECT epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table "
-                  "FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
+                  " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
                   "(SELECT NULL AS mark, NULL AS pulse_ttl_ms) absent",
                   lease);
     return statement_end(&s);
@@ -161,29 +168,30 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
     return statement_end(&s);
 }
 
+#define READS_PULSE_ANY_REVISION                                                                             \
+    "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "         \
+    "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent)"
+
 /* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
-int statement_members(char *buffer, size_t size, const char *lease, unsigned limit)
+int statement_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse)
 {
     struct statement s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
     statement_init(&s, buffer, size);
-    statement_add(
-        &s,
-        "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
-        "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
-        "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
-        "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, "
-        "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "
-        "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent WHERE " PULSE_READ
-        " > 0) "
-        "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
-        "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
-        "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
-        "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
-        "ORDER BY m.name",
-        lease, lease, limit);
+    statement_add(&s,
+                  "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
+                  "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
+                  "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
+                  "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, "
+                  "IF(" PULSE_READ " > 0, %s, NULL) "
+                  "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
+                  "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
+                  "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
+                  "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
+                  "ORDER BY m.name",
+                  lease, has_pulse ? "m.pulses_at <=> m.seen_at" : READS_PULSE_ANY_REVISION, lease, limit);
     return statement_end(&s);
 }
 

@@ -34,8 +34,8 @@ void statement_quote(struct statement *statement, const char *text, size_t max);
 void statement_nonce(struct statement *statement, const struct lease_nonce *nonce);
 int statement_end(const struct statement *statement);
 
-/* The lease row, columns in the order of rows_lease_decode(). */
-int statement_read(char *buffer, size_t size, const char *lease);
+/* The lease row, for rows_lease_decode(). @has_pulse: the schema is known to have the columns of R15. */
+int statement_read(char *buffer, size_t size, const char *lease, bool has_pulse);
 
 enum statement_flag {
     STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */
@@ -51,7 +51,7 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
                     const struct lease_version *expected, const struct lease_row *wanted,
                     const char *hold_reason, unsigned flags);
 
-int statement_members(char *buffer, size_t size, const char *lease, unsigned limit);
+int statement_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse);
 /* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */
 int statement_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
 /* A condition for a SELECT: is there a request that no member has claimed? */

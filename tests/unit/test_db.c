@@ -267,7 +267,7 @@ static void test_quoting(void **state)
     statement_init(&s, buffer, 4);
     statement_quote(&s, "abcdef", 100);
     assert_int_equal(statement_end(&s), -E2BIG);
-    assert_int_equal(statement_read(buffer, sizeof(buffer), "cmon' OR '1"), -EINVAL);
+    assert_int_equal(statement_read(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);
 }
 
 static void test_writes(void **state)
