@@ -25,6 +25,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import plan
 from faults import Act
 from judge import Judge
+from lease_row import is_marked, wait_renewals
+from released import LATEST
 from sidecars import BUILD
 from world import PROMOTE_S, STOP_S, TTL_S, World, new_lab
 
@@ -35,7 +37,8 @@ WORK_LIMIT_S = 10
 PROBLEMS_MAX = 20
 ROUND_MIN_S = 5  # what was asked for takes effect
 NOTEWORTHY = {"role", "acquired", "released", "stopped", "lost", "rogue", "fence", "fence-unconfirmed", "hook-start", "hook-kill",
-              "regression", "no-row", "unstopped", "guardian", "lock", "request", "assert", "double", "starting", "started", "start-timeout"}
+              "regression", "no-row", "unstopped", "guardian", "lock", "request", "assert", "double",
+              "starting", "started", "start-timeout", "stalled", "stall-ended", "stall-timeout"}
 
 
 class Timeline:
@@ -80,9 +83,9 @@ class Run:
             time.sleep(0.02)
         return time.monotonic() - begun
 
-    def _act(self, fault, member, start):
+    def _act(self, act, start):
+        fault, member = act.fault, act.member
         what = f"{fault.kind.name} {member.name if not fault.kind.wide else ''}"
-        act = Act(self.world, fault, member)
         try:
             time.sleep(max(0.0, start + fault.after_s - time.monotonic()))
             self.timeline.note(f"{what}: begins")
@@ -103,13 +106,32 @@ class Run:
             others.reverse()
         return dict(zip(plan.HOSTS, [leader, *others]))
 
+    def _start_stall(self, acts):
+        """Returns the controllers that ran when the stall began."""
+        for act in acts:
+            act.prepare()
+        wait_renewals(self.world.group, 15)  # the leader takes a roster once a ttl
+        self.judge.counts["stalls with a marked row"] += is_marked(self.world.group)
+        next(act for act in acts if act.object == "stall").start_stall()
+        return set(self.world.observer.watched)
+
+    def _survived(self, r, controllers):
+        survived = bool(controllers) and controllers == set(self.world.observer.watched)
+        self.judge.counts["stalls survived"] += survived
+        return ["L2: the controller has stopped in a write stall"] if r.survivable and not survived else []
+
     def round(self, r):
         """Runs one round and returns its problems."""
         self.broken = []  # what could not be done or undone
         parts = self._parts()
         self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in parts.items()))
+        acts = [Act(self.world, f, parts[f.host]) for f in r.faults]
+        try:
+            controllers = self._start_stall(acts) if r.stalls else set()
+        except Exception as error:
+            return [f"LAB: no stall: {type(error).__name__}: {error}"]
         start = time.monotonic()
-        threads = [threading.Thread(target=self._act, args=(f, parts[f.host], start)) for f in r.faults]
+        threads = [threading.Thread(target=self._act, args=(act, start)) for act in acts]
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -125,7 +147,7 @@ class Run:
         problems = self.broken + self._live(r)
         time.sleep(r.pause_s)
         try:
-            return problems + self.judge.problems(r.promised)
+            return problems + self._survived(r, controllers) + self.judge.problems(r.promised)
         except Exception as error:  # told in one line, and its timeline kept
             return [*problems, f"LAB: cannot be judged: {type(error).__name__}: {error}"]
 
@@ -161,6 +183,8 @@ def run(seed, faults, beyond):
     tell_plan(seed, rounds, left_out)
     directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
+    if any("released" in f.kind.name for r in rounds for f in r.faults):
+        LATEST.tree()  # a build during a round would disturb it
     lab = new_lab()
     passed, problems, count, world = 0, [], 0, None
     try:

@@ -5,6 +5,7 @@ import subprocess
 import time
 
 import pymysql
+import write_stall
 from plan import HOOKS
 
 MOODS = {"slow": "sleep 0.4", "hang": "sleep 600", "fail": "exit 1"}
@@ -34,8 +35,18 @@ class Act:
         self._mood = member.dir / f"mood.{self.object}"  # read by the hook that world.py writes
         if self.object in HOOKS:
             self.object = "hook"
+        elif self.how in ("join", "released", "released-before"):
+            self.object = self.how.split("-")[0]
         self.pid = 0
         self.connection = None
+
+    def prepare(self):
+        """Runs before the round, on a healthy cluster."""
+        if self.how == "join":
+            self.node.stop()
+            self.world.order.harvest(self.node, running=False)
+        elif self.how == "released-before":
+            self.world.restart(self.member, released=True)
 
     def begin(self):
         return getattr(self, f"begin_{self.object}")()
@@ -77,6 +88,16 @@ class Act:
             self.member.process.wait(30)
             self.member.start()
         return None
+
+    def begin_released(self):
+        if self.how == "released":
+            self.world.restart(self.member, released=True)
+
+    def end_released(self):
+        self.world.restart(self.member, released=False)
+
+    def begin_join(self):
+        self.node.start()
 
     def begin_guardian(self):
         return self._signal(self.member.guardian())
@@ -158,6 +179,18 @@ class Act:
         return None
 
     # ------------------------------------------------------------ the database's work
+
+    def start_stall(self):
+        """Returns when commits hang. The round's clock starts then."""
+        self.stall = write_stall.KINDS[self.how](self.world.lab, self.fault.lasts_s, self.node).start()
+
+    def begin_stall(self):
+        return "commits hang"
+
+    def end_stall(self):
+        self.stall.finish(prove=False)
+        early = self.stall.commits()
+        return f"another fault ended it early: {early[0]}" if early else "nothing was committed"
 
     def begin_applier(self):
         other = next(n for n in self.world.lab.nodes if n is not self.node)

@@ -2,7 +2,7 @@
 
 The plan names hosts by their role (leader, second, third). The roles are resolved when each round begins."""
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 HOSTS = ("leader", "second", "third")
 
@@ -47,9 +47,21 @@ class Round:
     def promised(self):
         return all(f.kind.promised for f in self.faults)
 
+    @property
+    def stalls(self):
+        return any(f.kind in STALLS for f in self.faults)
+
+    @property
+    def survivable(self):
+        """A stall, and at most faults of the followers' own processes: the controller must run on."""
+        return self.stalls and all(
+            f.host != "leader" and f.kind.object in LOCAL and "released" not in f.kind.name
+            for f in self.faults if f.kind not in STALLS)
+
 
 KINDS = (
     Kind("sidecar.kill", 6, 0.05, 8), Kind("sidecar.freeze", 6, 0.5, 12), Kind("sidecar.stop", 4, 0.05, 5),
+    Kind("sidecar.released", 5, 6, 16),
     Kind("guardian.kill", 4, 0.1, 1), Kind("guardian.kill-again", 2, 0.3, 1.5), Kind("guardian.freeze", 4, 0.2, 8),
     Kind("guardian.stop", 3, 0.1, 1),
     Kind("controller.kill", 4, 0.1, 1), Kind("controller.freeze", 6, 0.5, 12), Kind("controller.stop", 2, 0.1, 1),
@@ -63,6 +75,15 @@ KINDS = (
     Kind("ask.step-down", 4, 0.1, 0.2), Kind("ask.switchover", 4, 0.1, 0.2), Kind("ask.hold", 2, 0.1, 0.2), Kind("ask.unhold", 1, 0.1, 0.2),
     Kind("cluster.kill", 1, 1, 4, wide=True), Kind("cluster.split", 2, 2, 10, wide=True),
 )
+
+# A stall begins its round, and outlasts the ttl. The other faults come at any time during it.
+STALLS = tuple(Kind(f"stall.{name}", weight, 8, 16) for name, weight in
+               (("ddl", 4), ("apart", 5), ("flow-control", 4), ("huge-transaction", 2), ("alter", 1)))
+STALL_SHARE = 0.4  # of the rounds
+# These two are prepared before the stall: a node has left, or a member already runs the released build.
+JOIN = Kind("database.join", 20, 0.5, 3)
+DURING_STALL = (*KINDS, JOIN, Kind("sidecar.released-before", 8, 2, 10))
+LOCAL = {"guardian", "promote", "demote", "check", "sidecar"}
 
 # With --beyond: a controller outlives its lease. Then S1 is not judged, and all the others are: above all, no row of it is committed.
 BEYOND = (Kind("host.abandon", 25, 7, 14), Kind("host.freeze", 25, 7, 14))
@@ -105,7 +126,8 @@ REASONS_TO_STOP = tuple(k for k in KINDS if k.name in ("ask.step-down", "ask.swi
 
 def _draw(rng, kinds=KINDS):
     kind = rng.choices(kinds, [k.weight for k in kinds])[0]
-    host = "leader" if kind.object == "controller" or kinds is not KINDS else rng.choices(HOSTS, (6, 2, 2))[0]
+    on_leader = kind.object == "controller" or kinds in (BEYOND, REASONS_TO_STOP)
+    host = "leader" if on_leader else rng.choices(HOSTS, (6, 2, 2))[0]
     return Fault(kind, host, rng.uniform(0, 2.5), rng.uniform(kind.shortest_s, kind.longest_s))
 
 
@@ -119,6 +141,8 @@ def _fits(faults, new):
             return False
         if f.kind.object == new.kind.object and (f.host == new.host or f.kind.wide or f.kind.object in ("applier", "ddl", "ask")):
             return False
+        if new.kind is JOIN and (f.kind is JOIN or (f.kind in STALLS and f.host == new.host)):
+            return False  # a stall needs its own node, and one more
     return True
 
 
@@ -137,8 +161,13 @@ def rounds(seed, count, beyond=False):
     while made < count:
         wanted = rng.choices((1, 2, 3, 4), (20, 35, 30, 15))[0]
         faults = [_draw(rng, BEYOND)] if beyond else []
+        stall = _draw(rng, STALLS) if rng.random() < STALL_SHARE else None
+        if stall:
+            faults.append(replace(stall, after_s=0))
         while len(faults) < wanted:
-            new = _draw(rng)
+            new = _draw(rng, DURING_STALL if stall else KINDS)
+            if stall:
+                new = replace(new, after_s=rng.uniform(0, stall.lasts_s))
             if not _fits(faults, new):
                 continue
             why = not_promised([*faults, new])

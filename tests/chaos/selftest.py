@@ -11,7 +11,7 @@ import subprocess
 import threading
 
 import chaos
-from plan import Round
+from plan import STALLS, Fault, Round
 from sidecars import BUILD, wait_for
 from walltime import WallTime
 from world import World, new_lab
@@ -160,6 +160,17 @@ def guarded(directory, lab, results):
         end(world)
 
 
+def without_pulses(directory, lab, results):
+    world = World(directory / "stall", lab, f"stall.{lab.tag}", stall_timeout="0s")
+    try:
+        run = chaos.Run(0, world)
+        run.begin()
+        problems = run.round(Round(1, (Fault(STALLS[0], "leader", 0, 8),), 0))
+        results.expect("L2: the controller stops in a stall", [p[:2] for p in problems] == ["L2"], problems)
+    finally:
+        world.end()
+
+
 def wall_clock(results):
     """S4 compares what logs say with what was seen. A clock 5 s ahead, looked at every 10 ms, is set back and forth at 1 s and at 2 s."""
     wall, ms = WallTime(), 1_000_000
@@ -178,6 +189,7 @@ def run():
     try:
         unguarded(directory, lab, results)
         guarded(directory, lab, results)
+        without_pulses(directory, lab, results)
     finally:
         lab.down()
     if not results.failed:

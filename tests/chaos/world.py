@@ -5,7 +5,8 @@ import pymysql
 from lab import Lab
 from observer import Observer
 from order import Order
-from sidecars import BUILD, Group, wait_for
+from released import LATEST
+from sidecars import BINARY, BUILD, LIBEXEC, ROOT, Group, wait_for
 
 TTL_S = 6.0
 PROMOTE_S = 6.0
@@ -24,7 +25,7 @@ HOOK = """#!/bin/sh
 cd {dir} || exit 1
 [ "$GALERA_LEASE_HOOK" != promote ] || echo "$GALERA_LEASE_EPOCH" >>promotes
 [ ! -r mood.$GALERA_LEASE_HOOK ] || . ./mood.$GALERA_LEASE_HOOK
-exec {hook}
+exec {dir}/hooks/process
 """
 
 
@@ -45,10 +46,25 @@ class World:
 
     def _equip(self, member, options):
         hook = member.dir / "hook"
-        hook.write_text(HOOK.format(dir=member.dir, hook=member.hook["check"]))
+        hook.write_text(HOOK.format(dir=member.dir))
+        (member.dir / "hooks").symlink_to(ROOT / "hooks")
         hook.chmod(0o755)
         member.hook = dict.fromkeys(member.hook, str(hook))
         member.command = f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} {self.group.lease} {options}".strip()
+
+    def restart(self, member, released):
+        """Restarts a member with the released build, or with this one. Configuration and state stay."""
+        member.terminate(60)
+        if released:
+            prefix = LATEST.tree() / "usr/local"
+            binary, libexec = prefix / "bin/galera-lease", prefix / "libexec/galera-lease"
+            hooks, trace = libexec / "hooks", None  # only the build that wrote a trace can replay it
+        else:
+            binary, libexec, hooks, trace = BINARY, LIBEXEC, ROOT / "hooks", member.dir / "trace"
+        (member.dir / "hooks.new").symlink_to(hooks)
+        (member.dir / "hooks.new").replace(member.dir / "hooks")
+        member.binary, member.trace, member.options["libexec_dir"] = binary, trace, str(libexec)
+        member.start()
 
     def end(self):
         self.group.end()

@@ -3,7 +3,8 @@ from sidecars import wait_for
 
 
 def _node(group):
-    return (group.leader() or group.members[0]).node
+    """The leader's node, if it runs: another one may be cut off."""
+    return next(member.node for member in (group.leader(), *group.members) if member and member.node.process)
 
 
 def _value(group, expression):
