@@ -19,7 +19,8 @@ if not table.SHORT:  # the numbers of a short run do not matter
     room = _module.room
 
 # The longest benches come first, so that the workers finish together. Each worker takes two at the start, so the first, the third ... begin at once.
-FIRST = ("test_host_cut_off[Galera's own times]", "test_growth[3]", "test_another_node_dies", "test_growth[10]",
+FIRST = ("test_long_stall", "test_stalls[apart]", "test_host_cut_off[Galera's own times]",
+         "test_growth[3]", "test_another_node_dies", "test_growth[10]",
          "test_host_cut_off[tuned]", "test_cut[etcdctl]", "test_cut[galera-lease]", "test_kill[galera-lease]")
 
 

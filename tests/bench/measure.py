@@ -1,6 +1,7 @@
 """Reads measurements from processes, nodes and logs."""
 import os
 import re
+import time
 from datetime import datetime
 
 
@@ -18,6 +19,11 @@ def cpu_s(pid, children=False):
     """User and system time, with children: also of those that ended and were waited for."""
     fields = open(f"/proc/{pid}/stat").read().rsplit(")", 1)[1].split()
     return sum(map(int, fields[11:15 if children else 13])) / os.sysconf("SC_CLK_TCK")
+
+
+def exact_cpu_s(pid):
+    """The CPU time of all its threads, not rounded to ticks. The id is that of clock_getcpuclockid()."""
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 def counters(lab):

@@ -5,6 +5,7 @@ import time
 
 import pytest
 from lab import GALERAS_OWN, TUNED
+from lease_row import wait_marked
 from sidecars import boottime_ns, wait_for
 from table import RUNS, SHORT, aim, any_phase
 
@@ -43,6 +44,7 @@ def test_host_cut_off(members, lab, times, ttl_s, median, worst):
     with lab.times(";".join(part for part in times.split(";") if "inactive_check" not in part)):
         for _ in range(RUNS):
             all_follow(members)
+            wait_marked(members)
             any_phase(ttl_s)
             leader, before = members.leader(), members.observer.spans()
             cut = boottime_ns()
@@ -51,7 +53,8 @@ def test_host_cut_off(members, lab, times, ttl_s, median, worst):
             leader.node.heal()
             lab.repair()
     what = "tuned" if times is TUNED else "Galera's own times"
-    aim(f"host cut off, {what}: next controller starts after", found, "s", median, worst, remark=f"ttl {ttl_s} s")
+    aim(f"host cut off, {what}: next controller starts after", found, "s", median, worst,
+        remark=f"ttl {ttl_s} s, marked row")
 
 
 def test_another_node_dies(members, lab):

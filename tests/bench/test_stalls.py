@@ -1,0 +1,80 @@
+"""Write stalls at the default times: restarts of the controller, and the sidecars' threads on the servers."""
+import math
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+import test_times
+import write_stall
+from lease_row import alarms, wait_marked, wait_renewals
+from table import RUNS, SHORT, aim, any_phase
+from test_times import TTL_S, all_follow
+
+members = test_times.members
+KINDS = (pytest.param("alter", marks=pytest.mark.alone), "flow-control", "huge-transaction", "apart")
+STALL_S = 12 if SHORT else 30
+LONG_STALL_S = 15 if SHORT else 30 * RUNS
+CHECK_EVERY_S = 60
+
+
+def report(group, what, remark):
+    wait_renewals(group)
+    all_follow(group)
+    aim(f"{what}: controller restarts", [len(group.observer.spans()) - 1], "", 0, remark=remark)
+    aim(f"{what}: alarms", [len(alarms(group))], "", 0)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_stalls(members, lab, kind):
+    members.start()
+    count = math.ceil(RUNS / len(KINDS))
+    for i in range(count):
+        all_follow(members)
+        wait_marked(members)
+        stall = write_stall.KINDS[kind](lab, STALL_S, lab.nodes[i % 3])
+        any_phase(TTL_S)
+        stall.start().finish()
+    report(members, f"stalls of {STALL_S} s, {kind}", f"{count} stalls")
+
+
+def most_threads(node):
+    """Of one member on this node. Each member has its own address."""
+    rows = node.query("SELECT host FROM information_schema.processlist WHERE user = 'sidecar'")
+    return max(Counter(host.split(":")[0] for host, in rows).values())
+
+
+def logs_in(node):
+    try:
+        with pymysql.connect(unix_socket=str(node.socket), user="application", read_timeout=5) as connection:
+            connection.query("SELECT COUNT(*) FROM stall.witness")
+    except pymysql.MySQLError:
+        return False
+    return True
+
+
+def test_long_stall(members, lab):
+    """Monitoring runs `check` on each host once a minute."""
+    members.start()
+    all_follow(members)
+    stall = write_stall.Ddl(lab, LONG_STALL_S)
+    lab.nodes[0].query("CREATE USER IF NOT EXISTS application@localhost")
+    lab.nodes[0].query("GRANT SELECT ON stall.* TO application@localhost")
+    wait_marked(members)
+    threads, logins, checks = [], [], []
+    with ThreadPoolExecutor() as pool, stall:
+        next_check = time.monotonic()
+        while stall.left_s():
+            if time.monotonic() >= next_check:
+                next_check += CHECK_EVERY_S
+                checks += [pool.submit(m.cli, "check", inside=True, timeout=CHECK_EVERY_S)
+                           for m in members.members]
+            threads.append(max(map(most_threads, lab.nodes)))
+            logins += map(logs_in, lab.nodes)
+            time.sleep(0.5)
+    what = f"a stall of {LONG_STALL_S} s"
+    report(members, what, f"{len(checks)} runs of check")
+    aim(f"{what}: failed logins of an application", [logins.count(False)], "", 0, remark=f"of {len(logins)}")
+    aim(f"{what}: server threads of one member on one node", threads, "", 8, 8)
+    assert all(check.result().stdout for check in checks)
