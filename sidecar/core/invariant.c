@@ -17,6 +17,8 @@ static void check_resting(const struct lease *l)
 {
     if (l->role == LEASE_FOLLOWER)
         lease_assert(l->controller_stopped && !l->holding && l->stop == LEASE_STOP_NONE);
+    if (!l->holding) /* R15: only a holder pulses */
+        lease_assert(!l->probe.pulse && l->roster.endpoints == 0);
     if (l->stop == LEASE_STOP_CONFIRMED)
         lease_assert(l->controller_stopped);
     if (!l->controller_stopped && l->started && l->role == LEASE_DEMOTING)
@@ -35,8 +37,6 @@ static void check_commands(const struct lease *l, const struct lease_commands *o
                          c->write.wanted.version.epoch >= c->write.expected.epoch);
         if (c->type == LEASE_COMMAND_HOOK && c->hook.hook == LEASE_HOOK_PROMOTE)
             lease_assert(l->role == LEASE_PROMOTING);
-        if (c->type == LEASE_COMMAND_PROBE && c->probe.pulse)
-            lease_assert(l->holding); /* R15 */
         if (c->type == LEASE_COMMAND_EXIT)
             lease_assert((l->controller_stopped || !l->owes_stop) && !l->holding);
     }

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -237,7 +238,8 @@ int daemon_run(struct config *c, const char *trace)
 
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
     begin_log(c);
-    priority_raise(); /* before there are other threads */
+    priority_raise();        /* before there are other threads */
+    mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */
     /* libcurl's setup costs 0.3 MB, so do it only if needed. A reload changes neither option. */
     if ((c->health_url[0] || c->webhooks.count > 0) && http_client_init() < 0)
         log_error("web", "Cannot set up libcurl. Webhooks and health_url will fail", NULL, "lease=%s",
