@@ -344,11 +344,16 @@ docs/controllers.md lists the kinds of units that work, and their limits.
 Upgrade of galera-lease
 	Install it on all hosts. A running sidecar keeps using the old build, including its guardian and hook launcher; *check* reports that. Restart
 	the followers one at a time (*systemctl restart galera-lease@cmon*). Wait until *list* shows each as a follower. Run *switchover* to an upgraded
-	member, and restart the old leader. Finally, run *init* once, on any host. It upgrades the schema while a member leads. Until then, the new
+	member, and restart the old leader. Finally, run *init* once for each lease, on an upgraded host.
+	It upgrades the schema while a member leads. Until then, the new
 	sidecars work on the old schema, and the log and *check* name what is outdated. Old sidecars also work on the new schema. So the order does not
 	matter, and one host may stay on the old version. The leader survives write stalls only once all are
 	upgraded. With _controller_unit_, run *enable* on each host after
 	its restart. That renews the drop-in, and restarts nothing.
+
+Downgrade
+	Earlier versions cannot take over from a leader that has marked the lease for write stalls. Set
+	_stall_timeout = 0_ on all hosts and reload. Remove that line on each host before its old sidecar starts.
 
 From a build in /usr/local to the package
 	Install the package on all hosts. The sidecars keep running the old build, and the shell still finds the old program first. Switch one host at a

@@ -304,7 +304,8 @@ check* exits with 1, and *galera-lease list* shows it. _events = ("alarm", "unst
 	handshake doubles from 0.25 s to 1 h. Each lease then makes about 40 tries on the first day, and 24 a day
 	after that. After a refused login, the sidecar pauses for up to 8 s. A server that is down causes no pause.
 
-	A reload tries again at once. So does a change of a TLS file or, for logins, of *password_file*.
+	A reload tries again at once. So does a change of a TLS file or, for logins, of *password_file*, and
+	the loss of an open connection to that server.
 	Commands such as *check* share the pause after a handshake, and repeat the last error meanwhile. They
 	record their own failures only if they can write in *run_dir*. If monitoring runs as another user, give
 	its configuration an existing *run_dir* that this user owns.

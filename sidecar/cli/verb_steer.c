@@ -91,6 +91,19 @@ static int look(struct blocking *db, struct blocking_ask *wanted, const struct l
     return r == CLI_TIMEOUT ? CLI_FAILED : r; /* not CLI_TIMEOUT: nothing can happen later */
 }
 
+/* In a stall a live holder neither renews nor sends heartbeats, and causal reads may still answer. */
+static int rule_out_stall(struct blocking *db, struct blocking_ask *wanted, const struct config *config,
+                          struct lease_row *row)
+{
+    uint64_t counter = row->version.counter;
+    int r = session_require_fresh(db, config, "The release is refused. No request was written");
+
+    if (r == CLI_OK)
+        r = session_lease(db, false, wanted->lease, row);
+    /* The stall may have ended just now. */
+    return r == CLI_OK && row->version.counter != counter ? look(db, wanted, &config->timing, row) : r;
+}
+
 /* Writes the request. Having no leader is a result, not a failure. */
 static int ask(struct blocking *db, struct blocking_ask *wanted, const struct config *config,
                uint64_t *ret_request)
@@ -99,9 +112,8 @@ static int ask(struct blocking *db, struct blocking_ask *wanted, const struct co
     struct lease_row row;
     int r = look(db, wanted, &config->timing, &row);
 
-    /* In a stall a live holder neither renews nor sends heartbeats, and causal reads may still answer. */
     if (r == CLI_OK && wanted->action == ACTION_RELEASE)
-        r = session_require_fresh(db, config, "The release is refused. No request was written");
+        r = rule_out_stall(db, wanted, config, &row);
     if (r != CLI_OK)
         return r;
     if (row.state == LEASE_ROW_FREE && wanted->action != ACTION_ACK) {

@@ -15,6 +15,7 @@
 
 #define PREFIX         "backoff."
 #define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS) /* a crash can break a handshake; a restart takes longer */
+#define TRY_MAX_NS     (30 * LEASE_NS_PER_S)   /* the process of a try may end before it records a result */
 #define FAILURES_MAX   20
 #define REPEATED       " (from the last try)"
 
@@ -28,6 +29,7 @@ struct pause {
     uint64_t files;
     uint32_t failures;
     uint32_t error;
+    uint32_t trying; /* not 0: since_ns is the start of a try */
     char text[WORKER_TEXT_MAX + 1];
 };
 
@@ -123,6 +125,8 @@ static bool pausing(const struct pause *p, size_t kind, uint64_t files, uint64_t
 
     if (length_ns > pause_max_ns[kind])
         length_ns = pause_max_ns[kind];
+    if (p->trying && length_ns > TRY_MAX_NS)
+        length_ns = TRY_MAX_NS;
     return now_ns + slack_ns - p->since_ns < length_ns + slack_ns;
 }
 
@@ -150,6 +154,7 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
             return false;
         }
         p->since_ns = now_ns; /* after a failure, one connection tries for all */
+        p->trying = true;
         p->files = ret_attempt->files[kind];
         ret_attempt->failures[kind] = p->failures;
     }
@@ -172,6 +177,7 @@ void backoff_end(const struct worker_config *config, uint64_t now_ns, const stru
         if (p->failures != attempt->failures[kind])
             continue; /* connections that fail together count once */
         p->since_ns = kind == failed ? now_ns : 0;
+        p->trying = false;
         if (kind == failed) {
             p->failures += p->failures < FAILURES_MAX;
             p->files = attempt->files[kind];
@@ -184,9 +190,10 @@ void backoff_end(const struct worker_config *config, uint64_t now_ns, const stru
     store_and_unlock(fd, &record);
 }
 
-static void end_pauses(int dir_fd, const char *name)
+/* Closes @record_fd. */
+static void end_pauses(int record_fd)
 {
-    _cleanup_(closep) int fd = open_record(dir_fd, name);
+    _cleanup_(closep) int fd = record_fd;
     struct record record;
 
     if (fd < 0)
@@ -197,6 +204,11 @@ static void end_pauses(int dir_fd, const char *name)
     store_and_unlock(fd, &record);
 }
 
+void backoff_connection_lost(const struct worker_config *config)
+{
+    end_pauses(open_endpoint_record(config));
+}
+
 void backoff_retry_now(const char *run_dir)
 {
     DIR *dir = opendir(run_dir);
@@ -205,6 +217,6 @@ void backoff_retry_now(const char *run_dir)
         return;
     for (const struct dirent *entry = readdir(dir); entry; entry = readdir(dir))
         if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0)
-            end_pauses(dirfd(dir), entry->d_name);
+            end_pauses(open_record(dirfd(dir), entry->d_name));
     closedir(dir);
 }

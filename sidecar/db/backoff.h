@@ -40,5 +40,8 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
 void backoff_end(const struct worker_config *config, uint64_t now_ns, const struct backoff_attempt *attempt,
                  enum backoff_kind failed, const struct worker_result *result);
 
+/* Allows one try: the server may be restarting with a new certificate. Each such try had a good login. */
+void backoff_connection_lost(const struct worker_config *config);
+
 /* Ends the current pauses of all endpoints. */
 void backoff_retry_now(const char *run_dir);

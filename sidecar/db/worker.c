@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "db/admission.h"
+#include "db/backoff.h"
 #include "db/link.h"
 #include "db/local_account.h"
 #include "db/replication.h"
@@ -127,8 +128,10 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
         admission_written(&worker->link, ok);
     if (ok && writes && result->changed == 0)
         result->answer = LEASE_ANSWER_MISMATCH;
-    if (!ok && (result->answer == LEASE_ANSWER_UNKNOWN || answer_closes(result->error)))
+    if (!ok && (result->answer == LEASE_ANSWER_UNKNOWN || answer_closes(result->error))) {
         link_close(&worker->link);
+        backoff_connection_lost(&worker->config);
+    }
 }
 
 /* Waits for the next operation and copies it. False: the thread must stop. */

@@ -100,6 +100,28 @@ static void test_a_day_of_failed_handshakes(void **state)
     assert_int_equal(tries_within(3 * HOUR_S, 2026), 3);
 }
 
+static void test_lost_connection_allows_one_try(void **state)
+{
+    (void)state;
+    tries_within(2 * HOUR_S, 2026);
+    backoff_connection_lost(&sidecar);
+    assert_true(tries(&sidecar, 2002)); /* the server is still down */
+    assert_int_equal(tries_within(600, 2026), 1);
+}
+
+static void test_interrupted_try_costs_no_whole_pause(void **state)
+{
+    struct worker_result result = {0};
+    struct backoff_attempt attempt;
+    (void)state;
+
+    tries_within(2 * HOUR_S, 2026);
+    backoff_retry_now(directory);
+    assert_true(backoff_begin(&command, now_ns, &attempt, &result));
+    assert_int_equal(tries_within(20, 2026), 0);
+    assert_int_equal(tries_within(600, 2026), 1);
+}
+
 static void test_logins(void **state)
 {
     (void)state;
@@ -176,6 +198,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_day_of_failed_handshakes, setup, teardown),
         cmocka_unit_test_setup_teardown(test_logins, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_lost_connection_allows_one_try, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_interrupted_try_costs_no_whole_pause, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_change_allows_one_try, setup, teardown),
         cmocka_unit_test_setup_teardown(test_concurrent_connections, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_server_that_is_down, setup, teardown),
