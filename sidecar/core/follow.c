@@ -273,6 +273,7 @@ void open_claim(struct lease *l, struct lease_commands *out)
     if (!l->claim_open || claim_dead(l)) { /* R3: an unsettled nonce is tried again, not replaced */
         l->claim_open = true;
         l->claim_resume = false;
+        l->retry_limit_ns = 0;
         l->claim_expected = l->row.version;
         memcpy(l->claim_nonce.bytes, l->entropy, sizeof l->claim_nonce.bytes);
         l->claim_epoch = new_epoch;

@@ -183,8 +183,9 @@ struct lease {
     uint64_t own_counter_max, own_epoch_max; /* the highest values that we may have written */
     uint64_t ttl_sent_ns;                    /* of the last write sent */
     uint64_t deadline_ns;                    /* fast; 0: none confirmed */
-    uint64_t renewed_fast_ns;                /* when the last renewal was sent */
-    uint64_t attempt_fast_ns;                /* send no statement before this time */
+    uint64_t retry_limit_ns;       /* fast; the latest deadline for a retry of an unknown write; 0: none */
+    uint64_t renewed_fast_ns;      /* when the last renewal was sent */
+    uint64_t attempt_fast_ns;      /* send no statement before this time */
     bool retry;                    /* the last write was not confirmed: try again, don't wait for R */
     bool settle;                   /* a causal read must show whether our writes were applied */
     struct lease_nonce left_nonce; /* a lease we left, stop confirmed: release it if still in the row */

@@ -153,7 +153,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
 
     l->op = (struct lease_op){
         .id = next_id(l), .is_write = true, .kind = kind, .sent_fast_ns = l->now.fast_ns, .wanted = wanted};
-    l->op.confirms_roster = wanted.marked;
+    l->op.confirms_roster = wanted.marked && l->retry_limit_ns == 0; /* a new version */
     c->write.op = l->op.id;
     c->write.kind = kind;
     c->write.expected = expected;

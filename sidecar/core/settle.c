@@ -42,8 +42,35 @@ static void may_have_landed(struct lease *l, const struct lease_version *v)
     l->own_epoch_max = max_u64(l->own_epoch_max, v->epoch);
 }
 
+/*
+ * R1: an unknown write may have stayed on one node, where a challenger watches it. A retry writes the same
+ * version, and does not restart that watch. So it gives no more time than the first try would have given.
+ */
+static void limit_retry(struct lease *l, const struct lease_op *op)
+{
+    uint64_t until_ns = add_ns(op->sent_fast_ns, lease_timing_valid_ns(op->wanted.ttl_ms * LEASE_NS_PER_MS));
+
+    if (op->kind != LEASE_WRITE_RELEASE && (l->retry_limit_ns == 0 || until_ns < l->retry_limit_ns))
+        l->retry_limit_ns = until_ns;
+}
+
+static void apply_retry_limit(struct lease *l, const struct lease_op *op, uint64_t limit_ns)
+{
+    if (limit_ns == 0 || limit_ns >= l->deadline_ns)
+        return;
+    l->deadline_ns = limit_ns;
+    l->retry = true;
+    if (op->kind == LEASE_WRITE_ACQUIRE && l->role == LEASE_ACQUIRING && l->controller_stopped &&
+        out_of_time(l)) {
+        l->deadline_ns = 0; /* as for a late claim, a renewal must confirm the lease */
+        l->start = LEASE_START_RENEW;
+    }
+}
+
 static void adopt(struct lease *l, const struct lease_version *v)
 {
+    if (!version_equal(v, &l->own))
+        l->retry_limit_ns = 0; /* the next write has a new version */
     l->holding = true;
     l->settle = false;
     l->own = *v;
@@ -77,6 +104,7 @@ void publish_deadline(struct lease *l, struct lease_commands *out, bool must_sav
 static void confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op)
 {
     bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
+    uint64_t limit_ns = l->retry_limit_ns;
 
     if (op->wanted.version.epoch > l->own.epoch)
         l->regression = false; /* above all known epochs: report the next regression again */
@@ -92,6 +120,7 @@ static void confirmed(struct lease *l, struct lease_commands *out, const struct 
         l->start = LEASE_START_SAVE;
     l->deadline_ns =
         add_ns(op->sent_fast_ns, lease_timing_valid_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
+    apply_retry_limit(l, op, limit_ns);
     l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns); /* a slow renewal keeps it (R15) */
     l->renewed_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
@@ -142,6 +171,8 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
 {
     bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
 
+    if (answer == LEASE_ANSWER_UNKNOWN)
+        limit_retry(l, op);
     /* We have given up this lease or claim. A later read settles what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;

@@ -113,6 +113,7 @@ static void lease_times(struct lease *l, const struct host *h)
     due(&l->instance_ok_slow_ns, slow);
     due(&l->quorum_ok_slow_ns, slow);
     ends(&l->deadline_ns, fast);
+    ends(&l->retry_limit_ns, fast);
     ends(&l->adopt_until_fast_ns, fast);
     ends(&l->hold_until_fast_ns, fast);
     ends(&l->save_deadline_ns, fast);
