@@ -91,8 +91,8 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
     }
     answer.denied = worker_error_blame(result->error) == WORKER_BLAME_DATABASE;
     mark_answer(&client->mark, &answer, client->route.now_ns);
-    if (answer.row.pulse != 0) /* an empty member table does not show its columns */
-        client->background.pulse_column = true;
+    if (answer.kind == CLIENT_READ && answer.answer == LEASE_ANSWER_ROW)
+        client->background.pulse_column = answer.row.pulse != 0;
     op_end(client);
     client->callback(&answer, client->userdata);
 }

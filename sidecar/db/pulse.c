@@ -42,7 +42,8 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
     }
     statement_add(&s,
                   "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s FROM information_schema.global_status "
-                  "WHERE variable_name LIKE 'wsrep%%'; END",
+                  "WHERE variable_name IN ('wsrep_cluster_status', 'wsrep_gcomm_uuid', "
+                  "'wsrep_cluster_conf_id', 'wsrep_cluster_size'); END",
                   STATUS("wsrep_cluster_status"), STATUS("wsrep_gcomm_uuid"), STATUS("wsrep_cluster_conf_id"),
                   STATUS("wsrep_cluster_size"));
     return statement_end(&s);

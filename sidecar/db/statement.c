@@ -180,18 +180,21 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
     if (!rows_name_ok(lease))
         return -EINVAL;
     statement_init(&s, buffer, size);
+    statement_add(&s, "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
+                      "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
+                      "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
+                      "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ");
+    if (has_pulse)
+        statement_add(&s, "m.pulses_at <=> m.seen_at ");
+    else
+        statement_add(&s, "IF(" PULSE_READ " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
     statement_add(&s,
-                  "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
-                  "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
-                  "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
-                  "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, "
-                  "IF(" PULSE_READ " > 0, %s, NULL) "
                   "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
                   "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
                   "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
                   "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
                   "ORDER BY m.name",
-                  lease, has_pulse ? "m.pulses_at <=> m.seen_at" : READS_PULSE_ANY_REVISION, lease, limit);
+                  lease, limit);
     return statement_end(&s);
 }
 
