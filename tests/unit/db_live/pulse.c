@@ -16,6 +16,7 @@ static int open_marked(void **state)
     char step[128];
 
     *state = open_as("root", NULL, true, &error);
+    assert_non_null(*state);
     assert_int_equal(schema_apply(*state, &plan, step, &error), SCHEMA_OK);
     exec_expect(*state, SET_ROW("state = 'held', nonce = 'a', mark = 'a'"), 0);
     return 0;
