@@ -22,6 +22,8 @@
  *  - Send an event no later than lease_wake() says (LEASE_EVENT_TICK if there is no other).
  *  - Pass a WRITE on at once. Its send time is the time of the event that produced it, so the clock was
  *    read before the send (R1).
+ *  - Send the claim that follows a READ on that read's connection. A new connection could lead to a server
+ *    that has restarted since (R4).
  *
  * Thread: any, but one at a time.
  */

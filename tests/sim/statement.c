@@ -111,8 +111,11 @@ void stmt_client(struct world *w, struct host *h, const struct lease_command *c)
         return;
     struct statement *s = &w->db.stmts[id];
 
+    /* The daemon sends a claim from the callback of its read, so on the same connection (core/lease.h). */
+    bool claims = is_write && h->sidecar.lease.role == LEASE_ACQUIRING && h->sidecar.lease.deadline_ns == 0;
+
     /* Back to the preferred endpoint once it answers again, but not during a watch (R15). */
-    if (h->sidecar.endpoint != local_node(w, h) && w->now - h->sidecar.preferred_at > 30 * S &&
+    if (!claims && h->sidecar.endpoint != local_node(w, h) && w->now - h->sidecar.preferred_at > 30 * S &&
         answers_pings(w, h->index, local_node(w, h)) &&
         !lease_waiting(&h->sidecar.lease, &stood_ns, &left_ns)) {
         h->sidecar.connected[h->sidecar.endpoint] = 0;

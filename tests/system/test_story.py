@@ -171,7 +171,10 @@ def test_release_of_a_leader_whose_heartbeat_alone_is_lost(group, said_last):
                f"IF NEW.lease = '{group.lease}' AND NEW.heartbeat <> OLD.heartbeat THEN SIGNAL SQLSTATE '45000'; END IF")
     try:
         node.query("UPDATE galera_lease.member SET role = %s WHERE lease = %s", (said_last, group.lease))
-        wait_for("its silence", lambda: "Not seen" in leader.cli("list", "--long").stdout, 15)
+        silent = "SELECT 1 FROM galera_lease.controllers WHERE lease = %s AND seen_s > 4"
+        wait_for("its silence", lambda: node.query(silent, (group.lease,)), 15)
+        listed = leader.cli("list", "--long").stdout
+        assert ("Acting as leader" if said_last == "leader" else "Not seen") in listed, listed
         refused = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone")
         assert refused.returncode == 1 and "renewed the lease just now" in refused.stderr, refused.stdout + refused.stderr
         short = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone", "--timeout", "1s")
