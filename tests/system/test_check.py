@@ -154,6 +154,7 @@ def test_configuration_of_a_hook(group):
     assert Checked(member).says("FAIL", "hooks", f"{conf} cannot be read: No such file", fix="write that file")
 
 
+@pytest.mark.deep
 def test_last_words_of_the_controller(group):
     """The controller exits at once on every host. check shows its output, even if LOG names another file."""
     member = group.add(1, restarts=0)

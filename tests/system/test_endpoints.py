@@ -100,6 +100,7 @@ def test_follower_does_not_wait_for_a_silent_endpoint(crooked, group):
     crooked.terminate()
 
 
+@pytest.mark.deep
 def test_back_to_the_first_endpoint(crooked, group):
     """Not before about three ttl have passed, and without a new epoch."""
     crooked.options["ttl"] = "5s"
@@ -244,6 +245,7 @@ def test_password_rotated_file_first(three, lab, passwords):
     assert [span[2] for span in three.observer.spans()] == [1]
 
 
+@pytest.mark.deep
 def test_password_wrong_steps_down_then_leads_again(group, lab, passwords):
     member = group.add(1)
     group.init().start()

@@ -81,6 +81,7 @@ def together(hosts, lab):
     return took, held
 
 
+@pytest.mark.deep
 def test_all_hosts_at_once(hosts, group, lab):
     for kind in ("without the schema", "with it", "with an older one"):
         seen = []

@@ -110,6 +110,7 @@ def held(group, lab):
     root.close()
 
 
+@pytest.mark.deep
 def test_roles_may_do_what_they_need_and_nothing_else(held, lab):
     wrong = []
     request = answer(held.root, f"CALL galera_lease.unhold('{held.lease}')")[0][0]
