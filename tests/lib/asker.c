@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 typedef int (*spawn_fn)(pid_t *, const char *, const posix_spawn_file_actions_t *, const posix_spawnattr_t *,
@@ -74,26 +75,29 @@ int posix_spawn(pid_t *pid, const char *path, const posix_spawn_file_actions_t *
     return next(pid, path, actions, attr, argv, guardian ? with_ours(envp, ours, 32) : envp);
 }
 
-/* The HTTP status before this thread's last fork. Only the child knows which hook it will run. */
-static _Thread_local int answered;
+/* " STATUS\n" before this thread's last fork. Only the child knows which hook it will run. */
+static _Thread_local char answered[16];
 
 pid_t _Fork(void)
 {
     const char *port = getenv("ASKER_PORT");
     fork_fn next = (fork_fn)dlsym(RTLD_NEXT, "_Fork");
 
-    answered = port ? ask(port) : 0;
+    snprintf(answered, sizeof answered, " %d\n", port ? ask(port) : 0);
     return next();
 }
 
+/* Runs in the forked child. dprintf() would wait for ever if another thread had locked the heap. */
 int execve(const char *path, char *const argv[], char *const envp[])
 {
     const char *hook = variable(envp, "GALERA_LEASE_HOOK"), *log = getenv("ASKER_LOG");
 
     if (hook && log) {
         int fd = open(log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+        const struct iovec line[] = {{(char *)hook, strlen(hook)}, {answered, strlen(answered)}};
 
-        dprintf(fd, "%s %d\n", hook, answered);
+        if (writev(fd, line, 2) < 0)
+            _exit(99);
         close(fd);
     }
     return (int)syscall(SYS_execve, path, argv, envp);

@@ -22,6 +22,8 @@ endforeach
 test('hook', executable('test_hook', files('hook/main.c', 'hook/kit.c', 'hook/contract.c', 'hook/folder.c', 'hook/backup.c', 'hook/end.c', 'hook/tree.c'),
   dependencies: [hook_dep, dep_cmocka], link_args: '-Wl,--wrap=execve'), suite: 'unit', env: {'LAUNCHER': exe_launch.full_path()},
   depends: exe_launch)
+test('child', executable('test_child', 'test_child.c', '../lib/asker.c',
+  dependencies: [hook_dep, dep_threads, dep_cmocka]), suite: 'unit')
 test('hook_process', executable('test_hook_process', 'test_hook_process.c', dependencies: [hook_dep, dep_cmocka]),
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'LIBEXEC': build_libexecdir,
   'HOOK': meson.project_source_root() / 'hooks/process'},
