@@ -390,7 +390,14 @@ A new cluster with the old data
 	A backup that is restored into a new cluster, and a node that is bootstrapped without its grastate.dat, have another uuid. No member leads
 	there: log, *status*, *list* and *check* say "this node is in cluster ..., but the lease belongs to cluster ...". If the new cluster replaces the
 	old one, stop the old one's nodes first, for a controller may still run there; then run *init --accept-cluster* on the new one. If the node should be in
-	the old cluster, stop it, remove its grastate.dat and start it as a joining node. A restart of the whole cluster keeps the uuid.
+	the old cluster, stop it, remove its grastate.dat and start it as a joining node.
+	An ordinary restart of the whole cluster keeps the uuid.
+
+A cluster without a uuid
+	During a schema change, Galera erases the uuid in grastate.dat. If all nodes crash then, they recover
+	without a uuid and without a state transfer. Their data may differ, so no member leads. Stop all nodes and
+	remove their grastate.dat. Bootstrap the node with the best data, and start the others. Then run
+	*init --accept-cluster*. "Recovered position" in each error log shows how far that node had come.
 
 A part of the schema that was dropped or edited
 	*check* names it. *init* creates it again, and reports what it did.

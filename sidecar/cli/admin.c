@@ -5,6 +5,8 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "db/cluster.h"
+
 #define ERROR_DENIED          1045
 #define ERROR_DENIED_NO_PLAIN 1698 /* of unix_socket authentication */
 
@@ -71,6 +73,12 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
 
 int admin_refuse_cluster(const struct blocking *db, const char *accepted)
 {
+    if (cluster_lacks_uuid(blocking_facts(db))) {
+        fputs("galera-lease: " CLUSTER_LACKS_UUID_TEXT ". Nothing was changed\n"
+              "      do: " CLUSTER_LACKS_UUID_ADVICE "\n",
+              stderr);
+        return CLI_FAILED;
+    }
     fprintf(
         stderr,
         "galera-lease: the leases in this database belong to cluster %s, but %s is in another one, %s. "

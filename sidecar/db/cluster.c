@@ -4,6 +4,12 @@
 
 #include "util/cleanup.h"
 
+bool cluster_lacks_uuid(const struct worker_facts *facts)
+{
+    /* A node that has not joined yet has no uuid either. */
+    return facts->primary && strcmp(facts->cluster, "00000000-0000-0000-0000-000000000000") == 0;
+}
+
 void cluster_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE])
 {
     _cleanup_(table_freep) struct table *t = NULL;

@@ -151,10 +151,13 @@ static bool check_cluster(struct link *link, struct worker_result *result)
     table_free(table);
     if (!accepted[0] || strcmp(accepted, link->facts.cluster) == 0)
         return true;
-    snprintf(text, sizeof(text),
-             "this node is in cluster %s, but the lease belongs to cluster %s, so no member leads through "
-             "it. If this cluster replaces that one: galera-lease init --accept-cluster",
-             link->facts.cluster, accepted);
+    if (cluster_lacks_uuid(&link->facts))
+        snprintf(text, sizeof(text), CLUSTER_LACKS_UUID_TEXT ". galera-lease check has the remedy");
+    else
+        snprintf(text, sizeof(text),
+                 "this node is in cluster %s, but the lease belongs to cluster %s, so no member leads "
+                 "through it. If this cluster replaces that one: galera-lease init --accept-cluster",
+                 link->facts.cluster, accepted);
     link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_OTHER_CLUSTER, text);
     return false;
 }

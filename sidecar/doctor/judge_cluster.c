@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "db/advice.h"
+#include "db/cluster.h"
 #include "db/schema.h"
 #include "db/version.h"
 #include "doctor/judge.h"
@@ -93,6 +94,11 @@ static void judge_state(const struct doctor_facts *facts, const struct doctor_no
                      "SET GLOBAL wsrep_on = ON, and look at init_connect",
                      "wsrep_on is OFF for sessions: writes on this node do not reach the cluster, so no "
                      "member leads through it");
+        return;
+    }
+    if (n->kept_error == WORKER_ERROR_OTHER_CLUSTER && cluster_lacks_uuid(&n->said)) {
+        findings_add(f, level(facts), "cluster", n->endpoint, CLUSTER_LACKS_UUID_ADVICE,
+                     CLUSTER_LACKS_UUID_TEXT);
         return;
     }
     if (n->kept_error == WORKER_ERROR_OTHER_CLUSTER) {

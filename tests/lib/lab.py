@@ -20,6 +20,7 @@ from certificates import Authority
 from freezer import freeze
 
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
+NO_UUID = "00000000-0000-0000-0000-000000000000"
 TRUSTED_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 STARTING = 10  # nice value of a node until it is synced
 TUNED = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
@@ -325,18 +326,21 @@ class Lab:
                 time.sleep(0.1)
 
     def start_whole(self):
-        """Starts the cluster after all nodes were down. Nodes that failed together recover together. Otherwise the most advanced node is bootstrapped,
-        and its sequence numbers continue."""
+        """Starts the cluster after all nodes were down. Nodes that failed together recover together, unless a
+        crash during DDL has erased their uuid. Otherwise the most advanced node is bootstrapped, and its uuid
+        and sequence numbers continue."""
         positions = {node: node.position() for node in self.nodes}
         views = {node.last_view() for node in self.nodes}
-        if len(views) == 1 and views != {""}:
+        erased = all(NO_UUID in (node.dir / "data/grastate.dat").read_text() for node in self.nodes)
+        if len(views) == 1 and views != {""} and not erased:
             for node in self.nodes:
                 node.start(position=positions[node][1])
             self.wait_whole()
             return
         best = max(self.nodes, key=positions.get)
         grastate = best.dir / "data" / "grastate.dat"
-        grastate.write_text(grastate.read_text().replace("safe_to_bootstrap: 0", "safe_to_bootstrap: 1"))
+        state = grastate.read_text().replace(NO_UUID, positions[best][1].partition(":")[0])
+        grastate.write_text(state.replace("safe_to_bootstrap: 0", "safe_to_bootstrap: 1"))
         best.start(bootstrap=True, position=positions[best][1])
         best.wait_synced()
         for node in self.nodes:

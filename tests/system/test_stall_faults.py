@@ -6,7 +6,7 @@ import time
 
 import pytest
 import write_stall
-from lab import sh
+from lab import NO_UUID, sh
 from lease_row import wait_marked, wait_renewals
 from observer import spans, stopped
 from sidecars import wait_for
@@ -149,4 +149,50 @@ def test_quorum_is_lost_while_all_nodes_answer(group, leader, lab):
             stopped(group, stall.left_s() + TTL)
         assert len(spans(group)) == 1
     lab.repair()
+    assert_recovers(group)
+
+
+def crash_all_nodes(group):
+    with pulsing(group):
+        for node in group.lab.nodes:
+            node.signal(signal.SIGSTOP)
+        for node in group.lab.nodes:
+            node.kill()
+        stopped(group, TTL)
+    assert all(NO_UUID in (node.dir / "data/grastate.dat").read_text() for node in group.lab.nodes)
+
+
+@pytest.mark.full
+def test_crashed_cluster_is_bootstrapped_with_its_uuid(group, leader, lab):
+    crash_all_nodes(group)
+    lab.start_whole()
+    lab.wait_trusted()
+    assert_recovers(group)
+
+
+@pytest.mark.full
+def test_crashed_cluster_recovers_without_a_uuid(group, leader, lab):
+    """No member leads on nodes whose data may differ. The printed remedy helps."""
+    cause, remedy = "this cluster has no uuid", "remove their grastate.dat"
+    crash_all_nodes(group)
+    for node in lab.nodes:
+        node.start(position=node.position()[1])
+    lab.wait_whole()
+    try:
+        wait_for("its reason", lambda: cause in leader.status()["why_not_leader"], 2 * TTL)
+        checked = leader.cli("check", inside=True)
+        assert checked.returncode == 2 and cause in checked.stdout and remedy in checked.stdout
+        refused = leader.cli("init", "--socket", str(leader.node.socket))
+        assert refused.returncode == 1 and cause in refused.stderr and remedy in refused.stderr
+        assert len(spans(group)) == 1
+    finally:
+        for node in lab.nodes:
+            node.stop()
+            (node.dir / "data/grastate.dat").unlink()
+        for node in lab.nodes:
+            node.start(bootstrap=node is lab.nodes[0])
+            node.wait_synced()
+        accepted = leader.cli("init", "--socket", str(leader.node.socket), "--accept-cluster")
+    assert accepted.returncode == 0, accepted.stderr
+    lab.wait_trusted()
     assert_recovers(group)
