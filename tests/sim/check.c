@@ -6,6 +6,8 @@
 
 #include "assert_trap.h"
 
+#define HEAL_DELAY_MAX_NS (86400 * S) /* without a limit, a bug in a fault would hang the run */
+
 static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1", "L2", "L3", "L4", "L5", "CORE"};
 
 const char *rule_name(enum rule rule)
@@ -271,6 +273,10 @@ void check_liveness(struct world *w)
 
 void check_failed_stops(struct world *w)
 {
+    if (!w->healed && w->now > w->options.chaos_ns + HEAL_DELAY_MAX_NS) {
+        check_fail(w->check, RULE_L1, 0, "the simulator's faults do not end");
+        w->ended = true;
+    }
     if (w->check->failed)
         w->ended = true;
 }

@@ -85,7 +85,7 @@ static bool delay_pulse(struct world *w, struct host *h)
     const struct lease *l = &h->sidecar.lease;
 
     w->target = h;
-    if (!h->controller.alive || !lease_stalled(l) || lease_hold_left_ns(l) != 0 ||
+    if (!h->controller.alive || !l->holding || !lease_stalled(l) || lease_hold_left_ns(l) != 0 ||
         !fault_hurt(w, FAULT_SIDECAR_PAUSE))
         return false;
     uint64_t left_ns = l->deadline_ns - l->now.fast_ns - lease_timing_demote_lead_ns(&l->config.timing);
