@@ -81,6 +81,12 @@ static void told(uint64_t *witness, uint64_t epoch)
         *witness = epoch;
 }
 
+/* A later answer is ignored (R3), as after a pause of the sidecar. The next write is then denied in time. */
+static bool answered_in_time(const struct lease *l, const struct lease_event *e)
+{
+    return e->now.fast_ns < l->op.sent_fast_ns + lease_timing_endpoint_limit_ns(&l->config.timing);
+}
+
 /* What this member has been told, and so must remember (R8). */
 void check_told(struct world *w, struct host *h, const struct lease_event *e)
 {
@@ -96,7 +102,8 @@ void check_told(struct world *w, struct host *h, const struct lease_event *e)
             told(witness, e->members.list[i].epoch_seen);
     } else if (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_ANSWER_ROW) {
         w->check->pulses_until[h->index] = w->now + w->options.stall_timeout_ns / 49 * 50;
-    } else if (e->type == LEASE_EVENT_WRITE && e->write.denied && w->now < w->check->pulses_until[h->index]) {
+    } else if (e->type == LEASE_EVENT_WRITE && e->write.denied && answered_in_time(&h->sidecar.lease, e) &&
+               w->now < w->check->pulses_until[h->index]) {
         w->check->pulses_until[h->index] = w->now;
     }
 }
