@@ -37,6 +37,17 @@ static bool made_again(const struct lease *l, const struct lease_row *row)
            row->version.counter < l->row.version.counter && row->state == LEASE_ROW_FREE;
 }
 
+/*
+ * R4: has the row changed since the last read? A manual edit can restore an earlier version, while our reads
+ * hang in a stall. The epoch table only rises, so it still shows a takeover in between.
+ */
+static bool row_changed(const struct lease *l, const struct lease_row *row)
+{
+    if (!l->row_known || !version_equal(&row->version, &l->row.version))
+        return true;
+    return row->epoch_table > max_u64(l->row.epoch_table, l->row.version.epoch);
+}
+
 /* True if this member backs off because an operator asked for another leader. */
 static bool stands_back(const struct lease *l)
 {
@@ -99,7 +110,7 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
     if (l->row_known && !nonce_is_zero(&l->dead_nonce) && nonce_equal(&row->version.nonce, &l->dead_nonce) &&
         !version_equal(&row->version, &l->row.version))
         distrust_file(l);
-    if (!l->row_known || !version_equal(&row->version, &l->row.version)) {
+    if (row_changed(l, row)) {
         if (made_again(l, row))
             l->quorum_ok_slow_ns = max_u64(l->quorum_ok_slow_ns, add_ns(now, distrust_ns(l)));
         else if (l->row_known && row->state == LEASE_ROW_FREE && row->version.epoch >= l->epoch_seen &&
