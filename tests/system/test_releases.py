@@ -162,7 +162,7 @@ def test_an_upgrade_member_by_member(group, pair, released, current):
     install(new, current)
     new.start()
     lead_in_turn(group)
-    assert "event=schema " in new.log_text() and "run galera-lease init once" in new.log_text()
+    wait_for("its warning", lambda: re.search("event=schema .*run galera-lease init once", new.log_text()), 10)
     assert re.search("WARN  schema: .* from an earlier version", check(new))
     starts = len(group.observer.spans())
     assert "schema: replaced PROCEDURE release_stopped\n" in init(new)

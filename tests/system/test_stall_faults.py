@@ -56,13 +56,22 @@ def test_leader_is_cut_off_with_the_blocked_node(group, leader):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("kind", ["ddl", "apart"])
-@pytest.mark.parametrize("index", [1, 2], ids=["leader", "follower"])
+@pytest.mark.parametrize("index, kind", [(1, "ddl"), (1, "apart"), (2, "ddl")],
+                         ids=["leader-ddl", "leader-apart", "follower-ddl"])
 def test_host_is_cut_off(group, leader, lab, kind, index):
     with pulsing(group, write_stall.KINDS[kind]):
         lab.nodes[index - 1].cut()
         stopped(group, TTL)
     assert_recovers(group)
+
+
+@pytest.mark.full
+def test_lagging_follower_is_cut_off(group, leader, lab):
+    """The third node commits until flow control stops it. So the leader may renew there, or stop."""
+    with pulsing(group, write_stall.Apart):
+        lab.nodes[1].cut()
+    wait_renewals(group)
+    wait_for("a controller", lambda: group.leader() and group.observer.watched, 3 * TTL)
 
 
 @pytest.mark.full
