@@ -9,10 +9,12 @@
 
 #define STATUS(name) "MAX(IF(variable_name = '" name "', variable_value, NULL))"
 
-static void add_insert(struct statement *s, const char *lease, const char *rows)
+#define NO_WAIT "SET STATEMENT lock_wait_timeout = 0 FOR "
+
+static void add_insert(struct statement *s, const char *prefix, const char *lease, const char *rows)
 {
-    statement_add(s, "EXECUTE IMMEDIATE CONCAT('INSERT INTO galera_lease.', " PULSE_TABLE ", ' %s'); ", lease,
-                  rows);
+    statement_add(s, "EXECUTE IMMEDIATE CONCAT('%sINSERT INTO galera_lease.', " PULSE_TABLE ", ' %s'); ",
+                  prefix, lease, rows);
 }
 
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce)
@@ -35,10 +37,11 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
     /* Without the CHECK, a sidecar that does not read pulses could take a marked row. */
     statement_add(&s, " AND @@GLOBAL.check_constraint_checks; IF ours THEN START TRANSACTION; ");
     if (nonce) {
-        add_insert(&s, lease, "VALUES (UNIX_TIMESTAMP(NOW(6)) * 1000000)");
-        add_insert(&s, lease, "VALUES (NULL)"); /* also rises if the wall clock went back */
+        add_insert(&s, "", lease, "VALUES (UNIX_TIMESTAMP(NOW(6)) * 1000000)");
+        add_insert(&s, "", lease, "VALUES (NULL)"); /* also rises if the wall clock went back */
     } else {
-        add_insert(&s, lease, "SELECT NULL FROM DUAL WHERE FALSE");
+        /* Surveys and commands ask every endpoint. On a locked donor their threads would add up. */
+        add_insert(&s, NO_WAIT, lease, "SELECT NULL FROM DUAL WHERE FALSE");
     }
     statement_add(&s,
                   "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s FROM information_schema.global_status "

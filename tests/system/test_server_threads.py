@@ -30,7 +30,9 @@ class Census(threading.Thread):
                                "WHERE user = 'sidecar'")
                 rows = cursor.fetchall()
                 self.threads = max(self.threads, [r for r in rows if r[0] in before[cursor]], key=len)
-                self.waiting = max(self.waiting, [r for r in rows if r[1] >= 1 and r[2]], key=len)
+                # A pulse waits only for a donor's lock, and that wait times out.
+                waiting = [r for r in rows if r[1] >= 1 and r[2] and "galera_lease.pulse_" not in r[2]]
+                self.waiting = max(self.waiting, waiting, key=len)
                 before[cursor] = {r[0] for r in rows}
 
     def __enter__(self):
@@ -47,7 +49,7 @@ class Census(threading.Thread):
     def assert_bounded(self):
         print(f"{len(self.threads)} threads, {len(self.waiting)} waiting")
         assert 1 <= len(self.waiting) <= WAITING_MAX, self.waiting
-        assert len(self.threads) <= THREADS_MAX, self.threads
+        assert len(self.threads) <= THREADS_MAX, str(self.threads)
 
 
 @pytest.fixture(autouse=True)
@@ -162,7 +164,8 @@ def test_connections_stay_open(group, lab, shape):
         assert made <= (0 if shape == "socket" else 6)  # surveys, and another try of the third node
         if shape == "socket":  # lease, background and probe
             assert len(connection_ids(lab, "COALESCE(info, '') NOT LIKE '%/*%'")) <= 3
-        assert "error=65020" in member.log_text() and member.role() == "leader"
+            assert "error=65020" in member.log_text()  # a leader that pulses does not log it
+        assert member.role() == "leader"
     wait_renewal(member, 1.5)
 
 

@@ -4,6 +4,7 @@
 #include "db/schema.h"
 #include "kit.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 
 #define SET_ROW(columns) "UPDATE galera_lease.lease SET " columns " WHERE name = 'pulsing'"
 
@@ -78,6 +79,26 @@ static void test_survey_does_not_pulse(void **state)
     assert_true(read_pulse(*state) == before);
 }
 
+static void test_survey_does_not_wait_for_a_lock(void **state)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    _cleanup_(blocking_closep) struct blocking *donor = open_as("root", NULL, true, &error);
+    char sql[WORKER_SQL_MAX];
+
+    assert_true(pulse_statement(sql, sizeof sql, "pulsing", NULL) > 0);
+    exec_expect(*state, "SET lock_wait_timeout = 5", 0);
+    exec_expect(donor, "FLUSH TABLES WITH READ LOCK", 0);
+    uint64_t begun_ns = clocks_boot_ns();
+
+    blocking_query(*state, false, sql, &table, &error);
+    uint64_t waited_ns = clocks_boot_ns() - begun_ns;
+    unsigned refusal = error.error;
+
+    exec_expect(donor, "UNLOCK TABLES", 0);
+    assert_int_equal(refusal, 1205);
+    assert_in_range(waited_ns, 0, 3 * LEASE_NS_PER_S);
+}
+
 static void test_claim_that_ignores_the_mark_is_refused(void **state)
 {
     exec_expect(*state, SET_ROW("nonce = 'b'"), 4025);
@@ -90,6 +111,7 @@ int db_live_pulse(void)
         cmocka_unit_test_setup_teardown(test_pulse_rises_when_the_clock_goes_back, open_marked, close_db),
         cmocka_unit_test_setup_teardown(test_pulse_needs_our_mark, open_marked, close_db),
         cmocka_unit_test_setup_teardown(test_survey_does_not_pulse, open_marked, close_db),
+        cmocka_unit_test_setup_teardown(test_survey_does_not_wait_for_a_lock, open_marked, close_db),
         cmocka_unit_test_setup_teardown(test_claim_that_ignores_the_mark_is_refused, open_marked, close_db),
     };
 
