@@ -37,9 +37,13 @@ class Reply:
 
 
 def read_reply(connection, method="GET"):
+    """A reply that is cut short raises OSError, like every other broken connection."""
     response = http.client.HTTPResponse(connection, method=method)
     response.begin()
-    return Reply(response)
+    try:
+        return Reply(response)
+    except http.client.IncompleteRead as error:
+        raise ConnectionError(f"the reply is cut short: {error!r}") from error
 
 
 def ask(node, address, path, method="GET", headers=None, tls=None, timeout=5.0):
