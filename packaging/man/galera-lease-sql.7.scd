@@ -434,7 +434,7 @@ table. *protect_table* looks at its own node only. Statement-based replication f
 *guard* costs a transaction about 0.25 ms and 670 replicated bytes. A protected table guards each of the first
 32 rows of a statement, at 160 bytes a row. Later rows only read a receipt in _guard_receipt_, and replicate
 nothing more. Each other commit during the statement costs up to four more guards. A large statement still
-takes about 15 times as long on its own node: protect the tables in which work is claimed, not those of
+takes 9 to 15 times as long on its own node: protect the tables in which work is claimed, not those of
 statistics.
 
 A connection with large statements leaves one receipt a day. The leader deletes it after two days. The
