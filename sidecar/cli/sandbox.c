@@ -1,0 +1,48 @@
+#include "cli/sandbox.h"
+
+#include <stdio.h>
+
+#include "config/sandbox.h"
+
+/*
+ * Left out on purpose:
+ * - ProtectProc and ProtectControlGroups: a fence must find and kill the processes of other units.
+ * - PrivateDevices, DevicePolicy and ProtectClock: each closes the watchdog device.
+ * - PrivateTmp and ProtectHome: database sockets, folders and traces may be there.
+ */
+static const char settings[] =
+    "# Written by galera-lease enable: the sandbox of the sidecar. Run enable again after you add a hook.\n"
+    "[Service]\n"
+    "Environment=" SANDBOX_VARIABLE "=yes\n"
+    "# To find and kill the controller's processes, whatever their user.\n"
+    "CapabilityBoundingSet=CAP_KILL CAP_SYS_PTRACE\n"
+    "# To use files, cgroups and sockets of other users.\n"
+    "CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_FOWNER\n"
+    "# To stop the controller in time when the host is short of CPU or memory.\n"
+    "CapabilityBoundingSet=CAP_SYS_NICE CAP_SYS_RESOURCE\n"
+    "# To serve HTTP on any port, as another user.\n"
+    "CapabilityBoundingSet=CAP_NET_BIND_SERVICE CAP_SETUID CAP_SETGID\n"
+    "NoNewPrivileges=yes\n"
+    "ProtectKernelTunables=yes\n"
+    "ProtectKernelModules=yes\n"
+    "ProtectKernelLogs=yes\n"
+    "RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK\n"
+    "RestrictNamespaces=yes\n"
+    "RestrictRealtime=yes\n"
+    "RestrictSUIDSGID=yes\n"
+    "LockPersonality=yes\n"
+    "MemoryDenyWriteExecute=yes\n"
+    "SystemCallArchitectures=native\n"
+    "SystemCallFilter=@system-service\n"
+    "# A library then falls back to an older system call.\n"
+    "SystemCallErrorNumber=ENOSYS\n";
+
+bool sandbox_text(const struct config *c, char *buf, size_t size)
+{
+    if (sandbox_own_program(c))
+        return false;
+    int length =
+        snprintf(buf, size, "%s%s", settings, sandbox_writes_system(c) ? "" : "ProtectSystem=full\n");
+
+    return length > 0 && (size_t)length < size;
+}

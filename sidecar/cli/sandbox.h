@@ -1,0 +1,12 @@
+#pragma once
+/* The drop-in with which `enable` sandboxes the sidecar's unit. docs/security.md says what it leaves open. */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "config/config.h"
+
+#define SANDBOX_DROP_IN   "/etc/systemd/system/galera-lease@%s.service.d/sandbox.conf" /* %s: the lease */
+#define SANDBOX_TEXT_SIZE 4096
+
+/* False: this configuration gets no sandbox, because it has a hook or a command of its own. */
+bool sandbox_text(const struct config *config, char *buf, size_t size);

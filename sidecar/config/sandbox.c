@@ -1,0 +1,57 @@
+#include "config/sandbox.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "controller/controller.h"
+
+const char *sandbox_own_driver(const struct config *c)
+{
+    const char *const hooks[][2] = {
+        {"promote", c->promote}, {"demote", c->demote}, {"fence", c->fence}, {"check", c->check}};
+    char shipped[PATH_MAX];
+
+    if (c->controller_command[0])
+        return "controller_command";
+    snprintf(shipped, sizeof shipped, "%s/hooks/systemd", config_libexec_dir(c));
+    for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++)
+        if (hooks[i][1][0] && strcmp(hooks[i][1], shipped) != 0 &&
+            controller_driver_of(hooks[i][1], config_libexec_dir(c)) != CONTROLLER_DRIVER_UNIT)
+            return hooks[i][0];
+    return NULL;
+}
+
+const char *sandbox_own_program(const struct config *c)
+{
+    const char *driver = sandbox_own_driver(c);
+
+    return driver ? driver : c->precheck[0] ? "precheck" : c->notify[0] ? "notify" : NULL;
+}
+
+/* Follows symbolic links. A folder that does not exist yet is where its nearest parent is. */
+static bool is_in_system(const char *folder)
+{
+    static const char *const tops[] = {"/usr", "/etc", "/boot", "/efi"};
+    char path[PATH_MAX], real[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s", folder);
+    while (!realpath(path, real)) {
+        char *slash = strrchr(path, '/');
+
+        if (!slash)
+            return false;
+        *slash = '\0';
+    }
+    real[1 + strcspn(real + 1, "/")] = '\0';
+    for (size_t i = 0; i < sizeof tops / sizeof tops[0]; i++)
+        if (strcmp(real, tops[i]) == 0)
+            return true;
+    return false;
+}
+
+bool sandbox_writes_system(const struct config *c)
+{
+    return is_in_system(c->run_dir) || is_in_system(c->state_dir);
+}
