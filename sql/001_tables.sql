@@ -19,6 +19,12 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
     renewed_at  DATETIME(3) NULL,
     pulse_ttl_ms INT UNSIGNED NULL COMMENT 'during a hold: how long a pulse lasts',
     mark        BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce),
+    stopped_at  DATETIME(3) NULL COMMENT 'no member may claim until start',
+    stopped_by  VARCHAR(255) NOT NULL DEFAULT '',
+    stop_reason VARCHAR(255) NOT NULL DEFAULT '',
+    retired_at  DATETIME(3) NULL COMMENT 'the controller may run on retired_by, without the lease',
+    retired_by  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '',
+    reviving    BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'retired_by may claim',
     PRIMARY KEY (name),
     CONSTRAINT lease_ttl CHECK (ttl_ms BETWEEN 100 AND 86400000)
 ) ENGINE = InnoDB;
@@ -26,7 +32,13 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
 -- init makes one more table for each lease, pulse_<MD5 of its name>: see galera-lease init --print-sql.
 ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
     pulse_ttl_ms INT UNSIGNED NULL COMMENT 'during a hold: how long a pulse lasts',
-    mark BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce)
+    mark BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce),
+    stopped_at  DATETIME(3) NULL COMMENT 'no member may claim until start',
+    stopped_by  VARCHAR(255) NOT NULL DEFAULT '',
+    stop_reason VARCHAR(255) NOT NULL DEFAULT '',
+    retired_at  DATETIME(3) NULL COMMENT 'the controller may run on retired_by, without the lease',
+    retired_by  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '',
+    reviving    BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'retired_by may claim'
 );
 
 -- Exactly one row per lease: the epoch whose work may commit. The primary key must be (name, epoch): with a foreign

@@ -374,7 +374,9 @@ ORDER BY s.lease, s.name;
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.leader AS
 SELECT l.name AS lease, IF(l.state = 'free', NULL, l.holder) AS leader, l.state AS state, l.epoch AS epoch,
        m.address AS address, m.port AS port, l.acquired_at AS since, l.renewed_at AS renewed_at, l.ttl_ms AS ttl_ms,
-       l.hold_until AS hold_until, l.hold_reason AS hold_reason
+       l.hold_until AS hold_until, l.hold_reason AS hold_reason,
+       l.stopped_at AS stopped_at, l.stopped_by AS stopped_by, l.stop_reason AS stop_reason,
+       l.retired_at AS retired_at, l.retired_by AS retired_by
 FROM galera_lease.lease l LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND l.state <> 'free'
 ORDER BY l.name;
 
@@ -410,5 +412,5 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VI
 SELECT l.name, l.epoch, l.counter, l.nonce, l.holder, l.ttl_ms, l.state, l.target, l.hold_until,
        l.hold_reason, l.created_at, l.acquired_at, l.renewed_at,
        (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e WHERE e.name = l.name) AS epoch_table,
-       l.pulse_ttl_ms, l.mark
+       l.pulse_ttl_ms, l.mark, l.stopped_at, l.retired_at, l.retired_by, l.reviving
 FROM galera_lease.lease l;

@@ -34,6 +34,8 @@ GRANT EXECUTE ON PROCEDURE galera_lease.alarm_ack TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.release_stopped TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.request_outcome TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.forget_member TO galera_lease_operator;
+GRANT EXECUTE ON PROCEDURE galera_lease.stop TO galera_lease_operator;
+GRANT EXECUTE ON PROCEDURE galera_lease.start TO galera_lease_operator;
 
 -- Competes for rows that exist; it can neither make nor remove a lease, nor write the epoch table except by winning.
 GRANT galera_lease_operator TO galera_lease_sidecar;
@@ -43,6 +45,8 @@ GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.prune_receipts TO galera_lease_sidecar;
+GRANT EXECUTE ON PROCEDURE galera_lease.retire TO galera_lease_sidecar;
+GRANT EXECUTE ON PROCEDURE galera_lease.revive TO galera_lease_sidecar;
 
 -- For the account of a controller that guards its transactions. A writer to protected tables needs no role.
 GRANT EXECUTE ON PROCEDURE galera_lease.guard TO galera_lease_controller;

@@ -18,7 +18,7 @@
  */
 #define SCHEMA_VERSION 1
 /* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
-#define SCHEMA_REVISION      6
+#define SCHEMA_REVISION      7
 #define SCHEMA_REVISION_READ "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'"
 
 struct schema_account {

@@ -45,6 +45,13 @@ MATRIX = [
     ("CALL galera_lease.release_stopped('{lease}', 7, 'its host is off')", "operator sidecar", NO_PROCEDURE),
     ("CALL galera_lease.request_outcome({request})", "operator sidecar", NO_PROCEDURE),
     ("CALL galera_lease.forget_member('{lease}', 'm3', '')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.stop('{lease}', 'upgrade')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.start('{lease}')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.retire('{lease}', 'm1')", "sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.revive('{lease}', 'm1')", "sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.record_bar('{lease}', 'x', NULL, NULL)", "", NO_PROCEDURE),
+    *[(f"UPDATE galera_lease.lease SET {column} = DEFAULT", "", (NO_TABLE, NO_COLUMN))
+      for column in ("stopped_at", "stopped_by", "stop_reason", "retired_at", "retired_by", "reviving")],
     ("CALL galera_lease.ask('step_down', '{lease}', NULL, NULL, '')", "", NO_PROCEDURE),
     ("CALL galera_lease.guard('{lease}', 7)", "controller", NO_PROCEDURE),
     ("CALL galera_lease.guard_row('{lease}', 7)", "", NO_PROCEDURE),

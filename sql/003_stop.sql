@@ -1,0 +1,190 @@
+-- galera-lease, schema version 1, also part 3: a lease that is stopped or retired cannot be claimed (R16).
+-- Stopped: the controller runs on no host. Retired: it runs on the last member's host, without the lease.
+-- Both are columns of the lease row, so Galera certifies them against a claim. Neither changes its version.
+DELIMITER $$
+
+-- A claim is a write that gives a member a new epoch, or a lease that it did not hold. Renewals and the
+-- release pass. So does a resume (R7): it starts nothing, and lets a restarted sidecar stop in order.
+-- Each renewal of a stopped lease files a step_down, unless one is open. Leaders of every release understand
+-- that request, and one that is lost or refused is filed again.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost TRIGGER galera_lease.lease_bars_claims
+    BEFORE UPDATE ON galera_lease.lease FOR EACH ROW
+IF (OLD.stopped_at IS NOT NULL OR OLD.retired_at IS NOT NULL) AND NEW.nonce <> UNHEX(REPEAT('0', 32)) THEN
+    BEGIN
+        DECLARE claims BOOLEAN DEFAULT NEW.epoch > OLD.epoch OR NEW.holder <> OLD.holder
+            OR OLD.nonce = UNHEX(REPEAT('0', 32));
+        DECLARE writes BOOLEAN DEFAULT claims OR NEW.counter <> OLD.counter;
+        DECLARE asked INT UNSIGNED;
+        DECLARE mistake TEXT DEFAULT NULL;
+
+        IF OLD.stopped_at IS NOT NULL THEN
+            IF claims THEN
+                SET mistake = 'the lease is stopped, so no member may lead. To end that: galera-lease start';
+            ELSEIF writes AND NEW.state = 'held' THEN
+                SELECT COUNT(*) INTO asked FROM galera_lease.request WHERE lease = NEW.name AND outcome = ''
+                    AND action = 'step_down' AND epoch = NEW.epoch AND claimed_by IN ('', NEW.holder);
+                IF asked = 0 THEN
+                    INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at)
+                        VALUES (NEW.name, 'step_down', NEW.epoch, OLD.stopped_by,
+                                LEFT(CONCAT('stop: ', OLD.stop_reason), 255), UTC_TIMESTAMP(3));
+                END IF;
+            END IF;
+        ELSEIF writes AND OLD.reviving AND NEW.holder = OLD.retired_by THEN
+            SET NEW.retired_at = NULL, NEW.retired_by = '', NEW.reviving = FALSE;
+        ELSEIF claims THEN
+            SET mistake = CONCAT('the lease is retired, so no member may lead: the controller may run on ',
+                OLD.retired_by, ' without it. To end that: galera-lease enable on ', OLD.retired_by);
+        END IF;
+        IF mistake IS NOT NULL THEN
+            SET mistake = CONCAT('galera_lease: ', mistake);
+            SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+        END IF;
+    END;
+END IF$$
+
+-- Checks the arguments of the procedures below. NULL: that procedure has no such argument.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.check_bar(
+        IN caller TEXT, IN lease_name TEXT, IN member_name TEXT, IN reason TEXT)
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for stop, start, retire and revive'
+BEGIN
+    DECLARE leases INT UNSIGNED;
+    DECLARE mistake TEXT;
+
+    SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) INTO leases FROM galera_lease.lease
+        WHERE CAST(name AS BINARY) = CAST(lease_name AS BINARY);
+    SET mistake = CASE
+        WHEN leases = 0 THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
+        WHEN CHAR_LENGTH(member_name) NOT BETWEEN 1 AND 63 OR member_name REGEXP '[^A-Za-z0-9._-]|^[.-]'
+            THEN 'this cannot be the name of a member; SELECT name FROM galera_lease.controllers lists them'
+        WHEN TRIM(reason) = '' THEN 'why? Give a reason last: those who look later see it beside your name'
+        WHEN CHAR_LENGTH(reason) > 255 OR reason REGEXP '[[:cntrl:]]'
+            THEN 'the reason must be one line of at most 255 characters'
+        END;
+    IF mistake IS NOT NULL THEN
+        SET mistake = CONCAT('galera_lease.', caller, ': ', mistake);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    END IF;
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.record_bar(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN happened TEXT,
+        IN member_name TEXT, IN detail TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'writes the history; for stop, start, retire and revive'
+BEGIN
+    DECLARE lease_epoch BIGINT UNSIGNED;
+
+    SELECT epoch INTO lease_epoch FROM galera_lease.lease WHERE name = lease_key;
+    INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) VALUES (lease_key, lease_epoch,
+        COALESCE(member_name, ''), happened, LEFT(CONCAT_WS(': ', USER(), detail), 255), UTC_TIMESTAMP(3));
+END$$
+
+-- The controller has stopped once the view leader shows no leader. A second stop keeps who and why.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.stop(
+        IN lease_name TEXT, IN reason TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'the controller stops, and stays stopped on all hosts until start'
+BEGIN
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+    DECLARE has_changed BOOLEAN;
+
+    CALL galera_lease.check_bar('stop', lease_name, NULL, COALESCE(reason, ''));
+    SET lease_key = lease_name;
+    UPDATE galera_lease.lease SET stopped_at = UTC_TIMESTAMP(3), stopped_by = LEFT(USER(), 255),
+        stop_reason = reason WHERE name = lease_key AND stopped_at IS NULL;
+    SET has_changed = ROW_COUNT() > 0;
+    IF has_changed THEN
+        CALL galera_lease.record_bar(lease_key, 'lease_stopped', NULL, reason);
+    END IF;
+    SELECT has_changed AS `changed`, IF(state = 'free', NULL, holder) AS leader
+        FROM galera_lease.lease WHERE name = lease_key;
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.start(IN lease_name TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'ends a stop: the members elect a leader'
+BEGIN
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+    DECLARE has_changed BOOLEAN;
+
+    CALL galera_lease.check_bar('start', lease_name, NULL, NULL);
+    SET lease_key = lease_name;
+    UPDATE galera_lease.lease SET stopped_at = NULL, stopped_by = '', stop_reason = ''
+        WHERE name = lease_key AND stopped_at IS NOT NULL;
+    SET has_changed = ROW_COUNT() > 0;
+    IF has_changed THEN
+        CALL galera_lease.record_bar(lease_key, 'lease_started', NULL, NULL);
+        FOR r IN (SELECT id FROM galera_lease.request WHERE lease = lease_key AND claimed_by = ''
+                  AND outcome = '' AND action = 'step_down' AND why LIKE 'stop: %') DO
+            UPDATE galera_lease.request SET outcome = 'refused: the lease was started again',
+                claimed_at = UTC_TIMESTAMP(3), finished_at = UTC_TIMESTAMP(3)
+                WHERE id = r.id AND claimed_by = '';
+        END FOR;
+    END IF;
+    SELECT has_changed AS `changed`;
+END$$
+
+-- The last member leaves. 0: the lease is stopped, or another member holds it or has retired it.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.retire(
+        IN lease_name TEXT, IN member_name TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for galera-lease disable: this member''s controller runs on without the lease'
+BEGIN
+    DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+
+    CALL galera_lease.check_bar('retire', lease_name, COALESCE(member_name, ''), NULL);
+    SET lease_key = lease_name, member_key = member_name;
+    UPDATE galera_lease.lease SET retired_at = COALESCE(retired_at, UTC_TIMESTAMP(3)),
+        retired_by = member_key, reviving = FALSE
+        WHERE name = lease_key AND stopped_at IS NULL
+        AND (holder = member_key OR (state = 'free' AND nonce = UNHEX(REPEAT('0', 32))))
+        AND (retired_at IS NULL OR (retired_by = member_key AND reviving));
+    IF ROW_COUNT() > 0 THEN
+        CALL galera_lease.record_bar(lease_key, 'retired', member_key, NULL);
+        SELECT 1 AS retired;
+    ELSE
+        SELECT stopped_at IS NULL AND retired_at IS NOT NULL AND retired_by = member_key AND NOT reviving
+            AS retired FROM galera_lease.lease WHERE name = lease_key;
+    END IF;
+END$$
+
+-- With the member that retired the lease: only that member may claim, so it adopts or stops its controller
+-- first. Its next claim or renewal ends the retirement. With NULL: the retirement ends now.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.revive(
+        IN lease_name TEXT, IN member_name TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for galera-lease enable: ends a retirement'
+BEGIN
+    DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+    DECLARE mistake TEXT;
+
+    CALL galera_lease.check_bar('revive', lease_name, member_name, NULL);
+    SET lease_key = lease_name, member_key = member_name;
+    IF member_key IS NULL THEN
+        UPDATE galera_lease.lease SET retired_at = NULL, retired_by = '', reviving = FALSE
+            WHERE name = lease_key AND retired_at IS NOT NULL;
+    ELSE
+        UPDATE galera_lease.lease SET reviving = TRUE
+            WHERE name = lease_key AND retired_at IS NOT NULL AND retired_by = member_key AND NOT reviving;
+    END IF;
+    IF ROW_COUNT() > 0 THEN
+        CALL galera_lease.record_bar(lease_key, 'revived', member_key, NULL);
+    ELSE
+        SELECT MAX(CONCAT('galera_lease.revive: ', retired_by, ' has retired the lease, and the controller ',
+            'may run there without it. Run galera-lease enable on ', retired_by, ' first')) INTO mistake
+            FROM galera_lease.lease
+            WHERE name = lease_key AND retired_at IS NOT NULL AND retired_by <> member_key;
+    END IF;
+    IF mistake IS NOT NULL THEN
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    END IF;
+END$$
+
+DELIMITER ;
