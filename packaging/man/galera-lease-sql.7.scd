@@ -313,8 +313,9 @@ SET DEFAULT ROLE galera_lease_controller FOR cmon@'%';
 A granted role that is not the default role has no effect until the account runs SET ROLE.
 
 The verb *init* creates the sidecars' account. It is @localhost if all endpoints are unix sockets. Otherwise it allows any host, unless you
-give *--account-host*. An account that an earlier run created for other hosts stays, with its password, until you drop it. The server uses the
-most specific match. Only *init --change-password* changes the password of an existing account. That also affects other leases that use the
+give *--account-host*. An account that an earlier run created for other hosts stays until you drop it.
+The server uses the most specific match. Only *init --change-password* changes the password, for all of
+these accounts. That also affects other leases that use the
 account. The roles belong to the administrator who first ran *init*. Another administrator needs this grant once:
 
 ```

@@ -41,12 +41,17 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 
 	The password in *password_file* must be the same on every host, and for every lease that uses this account. If the account has another
 	password, *init* reports that and changes nothing, unless you give *--change-password*. Without a password_file the login uses unix_socket, and
-	the same rule applies. A login by another plugin stays unchanged. Always give the same *--account-host*: another value creates another account,
-	and existing accounts keep their password. *init* refuses an account that has other uses and its own privileges. Without a password_file, its
-	login stays unchanged.
+	the same rule applies. Another *--account-host*, or the first TCP endpoint, creates one more
+	account. *--change-password* changes all accounts of this user name that have the sidecars' role.
+	A login by another plugin stays unchanged, and *init* warns about it. *init* refuses an account that
+	has other uses and its own privileges. Without a password_file, its login stays unchanged.
+
+	*init* sends only the hash of the password, because Galera keeps the statement in a file on every
+	node. A server with a password plugin and _strict_password_validation_ refuses hashes. There *init*
+	sends the password itself, and warns. The SQL of *--print-sql* makes the same choice.
 
 	*init* also stores the uuid of this cluster. No member leads through a node of a cluster with another uuid. On such a node, *init* changes
-	nothing without *--accept-cluster*.
+	nothing without *--accept-cluster*. It never accepts a cluster whose uuid is all zeros.
 
 	You can run *init* on all hosts at the same time. One creates the schema, and the others wait. If it dies, another continues after 10 s.
 	Existing objects are not created again, so no write in the cluster has to wait. Before any change, *init* writes and removes a row to test
@@ -218,7 +223,7 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	The hosts that sidecars may log in from over TCP, like 10.0.0.%. The default is any host. Only for accounts with a password.
 
 *--change-password*
-	Set the password of an existing account from *password_file*. Without that file, use unix_socket. Update every host first.
+	Set the password of all of the sidecars' accounts from *password_file*. Without that file, use unix_socket. Update every host first.
 
 *--accept-cluster*
 	Declare that this cluster replaces the one that the leases in this database belong to. Members lead here from now on. Stop the other cluster's
@@ -374,7 +379,7 @@ A member that goes, or gets another name
 
 Another password
 	Write the file on every host first: connections that are open go on. Then *init --change-password* once,
-	with the same *--account-host* as before.
+	with the same *--account-host* as before. Run *check* on each host before you restart a sidecar.
 
 A restore of the database
 	Keep every _state_dir_ unchanged. The saved state makes the next epoch higher than all earlier ones, also in the restored row. Stop all

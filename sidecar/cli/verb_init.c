@@ -35,6 +35,11 @@ static void say_mended(void *context, const char *what)
         printf("schema: %s\n", what);
 }
 
+static void say_warning(const char *text)
+{
+    fprintf(stderr, "galera-lease: warning: %s\n", text);
+}
+
 static int say_done(const struct cli_options *o, const struct schema_plan *plan)
 {
     if (o->json) {
@@ -143,6 +148,7 @@ static int apply(const struct cli_options *o, struct schema_plan *plan, struct b
 
     plan->mended = say_mended;
     plan->context = mended;
+    plan->warn = say_warning;
     cluster_accepted(db, before);
     memcpy(now, blocking_facts(db)->cluster, sizeof now);
     int r = schema_apply(db, plan, step, &error);

@@ -7,11 +7,9 @@
 #include "db/statement.h"
 #include "util/cleanup.h"
 
-#define SHA1_SIZE   20
-#define NATIVE_SIZE (1 + 2 * SHA1_SIZE + 1)
+#define SHA1_SIZE 20
 
-/* As mysql_native_password keeps it: SHA1(SHA1(password)). */
-static bool native_hash(const char *password, char ret[NATIVE_SIZE])
+bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE])
 {
     unsigned char once[SHA1_SIZE], twice[SHA1_SIZE];
     bool ok = EVP_Digest(password, strlen(password), once, NULL, EVP_sha1(), NULL) == 1 &&
@@ -24,25 +22,32 @@ static bool native_hash(const char *password, char ret[NATIVE_SIZE])
     return ok;
 }
 
+enum login login_judge(const char *priv, const char *password)
+{
+    char wanted[LOGIN_HASH_SIZE] = "unix_socket";
+
+    if (password && !login_hash(password, wanted))
+        return LOGIN_NONE;
+    /* Search all of it: an account may have several ways to log in. A hash may be in lowercase. */
+    if (strcasestr(priv, wanted))
+        return LOGIN_SAME;
+    bool known =
+        strstr(priv, "mysql_native_password") || strstr(priv, "unix_socket") || !strstr(priv, "\"plugin\"");
+
+    return known ? LOGIN_OTHER : LOGIN_ODD;
+}
+
 enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
     struct statement s;
-    char sql[1024], wanted[NATIVE_SIZE] = "unix_socket";
-    uint64_t same, known;
+    char sql[1024];
 
-    if (password && !native_hash(password, wanted))
-        return LOGIN_NONE;
     statement_init(&s, sql, sizeof sql);
-    /* Search all of Priv: an account may have several ways to log in. */
-    statement_add(&s,
-                  "SELECT INSTR(Priv, '%s') > 0, INSTR(Priv, 'mysql_native_password') > 0 OR INSTR(Priv, "
-                  "'unix_socket') > 0 OR INSTR(Priv, '\"plugin\"') = 0 FROM mysql.global_priv WHERE User = "
-                  "'%s' AND Host = '%s'",
-                  wanted, user, host);
-    if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->rows != 1 ||
-        !table_u64(t, 0, 0, &same) || !table_u64(t, 0, 1, &known))
+    statement_add(&s, "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = ", user);
+    statement_quote(&s, host, 255);
+    if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->rows != 1)
         return LOGIN_NONE;
-    return same ? LOGIN_SAME : known ? LOGIN_OTHER : LOGIN_ODD;
+    return login_judge(table_text(t, 0, 0), password);
 }

@@ -9,8 +9,13 @@ enum login {
     LOGIN_ODD,   /* unknown: it uses another authentication plugin */
 };
 
-/*
- * @password NULL: unix_socket. Sends only the hash that the server stores. If the hash appears in a log, it
- * allows password guessing, but no login.
- */
+#define LOGIN_HASH_SIZE 42
+
+/* The hash that mysql_native_password stores. It allows password guessing, but no login by itself. */
+bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE]);
+
+/* @priv: that column of mysql.global_priv. @password NULL: unix_socket. */
+enum login login_judge(const char *priv, const char *password);
+
+/* The same for an account on the server. Sends neither the password nor its hash. */
 enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password);

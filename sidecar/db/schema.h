@@ -38,6 +38,7 @@ struct schema_plan {
     /* Called for each part that is added or replaced in an existing schema. May be NULL. */
     void (*mended)(void *context, const char *what);
     void *context;
+    void (*warn)(const char *text); /* about passwords; may be NULL */
 };
 
 enum schema_result {
@@ -48,7 +49,7 @@ enum schema_result {
     SCHEMA_LOGIN,    /* the account in @ret_step has other credentials: nothing was done */
     SCHEMA_RIGHTS,   /* parts are missing, and the account lacks what @ret_step names: nothing was done */
     SCHEMA_ROLES,    /* the account may not give the role that @ret_step names: nothing was done */
-    SCHEMA_CLUSTER,  /* the leases belong to the cluster that @ret_step names: nothing was done */
+    SCHEMA_CLUSTER,  /* the leases belong to cluster @ret_step, or this one has no uuid: nothing was done */
     SCHEMA_LOCAL,    /* rows are not replicated; the error names the option. No lease or account changed */
     SCHEMA_BAD_PLAN, /* a name, user, host or password that may not be used */
 };

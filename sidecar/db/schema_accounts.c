@@ -1,5 +1,4 @@
 /* Checks and creates the accounts of a schema_plan. */
-#include <errno.h>
 #include <string.h>
 
 #include "db/login.h"
@@ -26,22 +25,6 @@ bool schema_account_ok(const struct schema_account *account)
         if ((unsigned char)account->password[i] < ' ' || (unsigned char)account->password[i] > '~')
             return false;
     return true;
-}
-
-static void identified(struct statement *s, const struct sink *sink, const struct schema_account *account)
-{
-    if (!account->password) {
-        statement_add(s, " IDENTIFIED VIA unix_socket");
-    } else {
-        statement_add(s, " IDENTIFIED BY ");
-        /* No quotes: an unedited script must fail, and not set a publicly known password. */
-        if (sink->hide_passwords)
-            statement_add(s, "<password>");
-        else
-            statement_quote(s, account->password, ACCESS_PASSWORD_MAX);
-        /* Otherwise default_password_lifetime would lock out all members on the same day. */
-        statement_add(s, " PASSWORD EXPIRE NEVER");
-    }
 }
 
 /*
@@ -128,30 +111,21 @@ static bool has_role(const struct sink *sink, const struct schema_account *accou
 static int account(struct sink *sink, const struct schema_account *account, const char *role,
                    bool change_logins)
 {
-    static const char *const forms[] = {"CREATE USER IF NOT EXISTS ", "ALTER USER "};
-    char sql[1536], step[SCHEMA_STEP_SIZE];
+    char sql[512], step[SCHEMA_STEP_SIZE];
     struct statement s;
-    int r = 0;
 
     if (!account->user)
         return 0;
     /* Never change the login of a foreign account, such as that of root or another OS user. */
-    bool foreign = is_foreign(sink, account, role);
+    bool change = change_logins && !is_foreign(sink, account, role);
+    int r = schema_login_print_begin(sink, account);
 
     snprintf(step, sizeof(step), "account %s", account->user);
-    if (sink->hide_passwords && account->password &&
-        fprintf(sink->file, "-- <password>: replace it with the password from password_file, in quotes\n") <
-            0)
-        return -EIO;
-    for (size_t i = 0; i < 2 && r == 0; i++) {
-        /* A new account already has its password. A reuse-check plugin would refuse it again. */
-        if (i > 0 && (foreign || (sink->file ? !change_logins : login_stays(sink, account))))
-            break;
-        statement_init(&s, sql, sizeof(sql));
-        statement_add(&s, "%s'%s'@'%s'", forms[i], account->user, account->host);
-        identified(&s, sink, account);
-        r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(sink, step, sql);
-    }
+    if (r == 0 && (sink->file || login_compare(sink->db, account->user, account->host, NULL) == LOGIN_NONE))
+        r = schema_login_set(sink, "CREATE USER IF NOT EXISTS", account);
+    /* A new account already has its password. A reuse-check plugin would refuse it again. */
+    if (r == 0 && change && !login_stays(sink, account))
+        r = schema_login_set(sink, "ALTER USER", account);
     if (r == 0 && !has_role(sink, account, role)) {
         statement_init(&s, sql, sizeof(sql));
         statement_add(&s, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
@@ -162,7 +136,6 @@ static int account(struct sink *sink, const struct schema_account *account, cons
         statement_add(&s, "SET DEFAULT ROLE %s FOR '%s'@'%s'", role, account->user, account->host);
         r = sink_statement(sink, step, sql);
     }
-    explicit_bzero(sql, sizeof(sql));
     return r;
 }
 
@@ -212,7 +185,7 @@ bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *pl
     plan_accounts(plan, all);
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
         ready = ready && account_ready(sink, all[i].account, all[i].role);
-    return ready;
+    return ready && schema_login_others_ready(sink, plan);
 }
 
 /* A role belongs to the account that first ran init. If it is missing, we create it and may grant it. */
@@ -258,5 +231,5 @@ int schema_accounts_run(struct sink *sink, const struct schema_plan *plan)
     for (size_t i = 0; i < PLAN_ACCOUNTS && r == 0; i++)
         if (sink->file || !account_ready(sink, all[i].account, all[i].role))
             r = account(sink, all[i].account, all[i].role, plan->change_logins);
-    return r;
+    return r == 0 ? schema_login_others_change(sink, plan) : r;
 }

@@ -190,6 +190,15 @@ static int refuse_cluster(struct schema_work *w)
     return SCHEMA_CLUSTER;
 }
 
+/* The nodes of a cluster without a uuid may have different data, and no option can vouch for that. */
+static int refuse_no_uuid(const struct schema_work *w)
+{
+    struct blocking *db = w->sink->db;
+    bool refused = !w->plan->standalone && cluster_lacks_uuid(blocking_facts(db)) && !cluster_is_accepted(db);
+
+    return refused ? SCHEMA_CLUSTER : 0;
+}
+
 /* Checks all reasons to refuse before anything is changed. */
 static int look(struct schema_work *w)
 {
@@ -199,6 +208,8 @@ static int look(struct schema_work *w)
         r = SCHEMA_UNKNOWN;
     if (r == 0)
         r = refuse_cluster(w);
+    if (r == 0)
+        r = refuse_no_uuid(w);
     if (r == 0)
         r = schema_accounts_refuse(w->sink, w->plan);
     if (r == 0)
@@ -240,7 +251,7 @@ static int complete(struct schema_work *w, struct schema_lock *lock)
 int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,
                  struct blocking_error *ret_error)
 {
-    struct sink sink = {.db = db, .error = ret_error, .step = ret_step};
+    struct sink sink = {.db = db, .error = ret_error, .step = ret_step, .warn = plan->warn};
     struct schema_work work = {.sink = &sink, .plan = plan};
     struct schema_lock lock;
 
@@ -254,6 +265,8 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
         r = sink_statement(&sink, "session", "SET SESSION wsrep_OSU_method = 'TOI'");
     if (r == 0)
         r = complete(&work, &lock);
+    if (r == 0)
+        schema_login_others_report(&sink, plan);
     schema_survey_deinit(&work.survey);
     schema_lock_release(&lock);
     return r;

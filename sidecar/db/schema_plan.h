@@ -30,6 +30,8 @@ struct sink {
     FILE *file;
     char *step;
     bool hide_passwords;
+    bool sent_password; /* in clear text */
+    void (*warn)(const char *text);
 };
 
 int sink_statement(struct sink *sink, const char *step, const char *sql);
@@ -44,6 +46,14 @@ int schema_prove(struct sink *sink, const struct schema_plan *plan);
 /* schema_pulse.c */
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_make(struct sink *sink, const struct schema_plan *plan);
+
+/* schema_login.c. @verb is CREATE USER or ALTER USER. Printed SQL needs schema_login_print_begin() first. */
+int schema_login_print_begin(struct sink *sink, const struct schema_account *account);
+int schema_login_set(struct sink *sink, const char *verb, const struct schema_account *account);
+/* The sidecars' accounts for all hosts, also those of an earlier init: the server picks one at each login. */
+bool schema_login_others_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_login_others_change(struct sink *sink, const struct schema_plan *plan);
+void schema_login_others_report(const struct sink *sink, const struct schema_plan *plan);
 
 /* schema_accounts.c */
 bool schema_role_may_give(const struct sink *sink, const char *role);

@@ -1,5 +1,6 @@
 /* The endpoints, the cluster behind them, and how its nodes are set. */
 #include <inttypes.h>
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -148,7 +149,13 @@ static void judge_controller_endpoint(const struct doctor_facts *facts, struct f
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
 
-        if (strcmp(n->endpoint, endpoint) == 0 && (!n->reached || (n->said.galera && !n->said.primary)))
+        if (strcmp(n->endpoint, endpoint) != 0)
+            continue;
+        if (!n->reached && n->error == ER_ACCESS_DENIED_ERROR)
+            findings_add(f, FINDING_FAIL, "endpoint", endpoint, remedy(n),
+                         "the controller of this host uses this node, and it refuses the sidecar's login. "
+                         "Open connections keep working; after a restart this member is not elected");
+        else if (!n->reached || (n->said.galera && !n->said.primary))
             findings_add(f, FINDING_WARN, "endpoint", endpoint,
                          "bring that database node back; if the controller uses another one, name it in "
                          "controller_endpoint",

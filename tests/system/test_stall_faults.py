@@ -191,8 +191,9 @@ def test_crashed_cluster_recovers_without_a_uuid(group, leader, lab):
         wait_for("its reason", lambda: cause in leader.status()["why_not_leader"], 2 * TTL)
         checked = leader.cli("check", inside=True)
         assert checked.returncode == 2 and cause in checked.stdout and remedy in checked.stdout
-        refused = leader.cli("init", "--socket", str(leader.node.socket))
-        assert refused.returncode == 1 and cause in refused.stderr and remedy in refused.stderr
+        for options in (), ("--accept-cluster",):
+            refused = leader.cli("init", "--socket", str(leader.node.socket), *options)
+            assert refused.returncode == 1 and cause in refused.stderr and remedy in refused.stderr
         assert len(spans(group)) == 1
     finally:
         for node in lab.nodes:

@@ -438,10 +438,9 @@ static void test_print(void **state)
     fclose(file);
     assert_non_null(strstr(text, "CREATE TABLE IF NOT EXISTS galera_lease.lease"));
     /* Pasted unchanged, the statement fails. A quoted placeholder would become the password. */
-    assert_non_null(strstr(
-        text, "\n-- <password>: replace it with the password from password_file, in quotes\nCREATE USER"));
-    assert_non_null(strstr(
-        text, "CREATE USER IF NOT EXISTS 'gl'@'10.0.0.%' IDENTIFIED BY <password> PASSWORD EXPIRE NEVER;"));
+    assert_non_null(strstr(text, "\n-- <password>: replace it with the password from password_file, in "
+                                 "quotes\nSET @galera_lease_password = <password>;"));
+    assert_non_null(strstr(text, "CREATE USER IF NOT EXISTS ''gl''@''10.0.0.%''', @galera_lease_login"));
     assert_null(strstr(text, "ALTER USER")); /* run again it changes nobody's password */
     assert_null(strstr(text, "it\\'s"));
     free(text);

@@ -1,0 +1,243 @@
+/*
+ * Sets the logins of accounts. Galera replicates the text of such a statement, and each node keeps it in its
+ * cache file. So the statement carries the password's hash wherever the server accepts that.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "db/login.h"
+#include "db/schema_plan.h"
+#include "db/statement.h"
+#include "util/cleanup.h"
+
+/*
+ * Ask, and never try: only the node that we talk to would refuse a hash. The others would apply the
+ * statement, and then vote that node out of the cluster.
+ */
+#define HASH_REFUSED                                                                                         \
+    "@@strict_password_validation AND EXISTS (SELECT 1 FROM information_schema.plugins\n"                    \
+    "    WHERE plugin_type = 'PASSWORD VALIDATION' AND plugin_status = 'ACTIVE')"
+
+/* Otherwise default_password_lifetime would lock out all members on the same day. */
+#define NO_EXPIRY " PASSWORD EXPIRE NEVER"
+
+/* The accounts of one user name that were given the role. Its creator has the role as an administrator. */
+#define SIDECAR_ACCOUNTS                                                                                     \
+    "FROM mysql.global_priv g JOIN mysql.roles_mapping r USING (User, Host)\n"                               \
+    "    WHERE g.User = '%s' AND r.Role = 'galera_lease_sidecar' AND r.Admin_option = 'N'"
+
+/* ALTER USER would remove any other way to log in. */
+#define PLUGIN                                                                                               \
+    "IF(JSON_LENGTH(Priv, '$.auth_or') > 1, 'several plugins',\n"                                            \
+    "    COALESCE(JSON_VALUE(Priv, '$.plugin'), 'mysql_native_password'))"
+
+#define PRINTED_HASH "CONCAT('*', UPPER(SHA1(UNHEX(SHA1(@galera_lease_password)))))"
+
+static void warn(const struct sink *sink, const char *text)
+{
+    if (sink->warn)
+        sink->warn(text);
+}
+
+/* ---- printed SQL: the server that runs it makes the hash ---- */
+
+int schema_login_print_begin(struct sink *sink, const struct schema_account *account)
+{
+    char sql[1024];
+    struct statement s;
+
+    if (!sink->file || !account->password)
+        return 0;
+    statement_init(&s, sql, sizeof sql);
+    /* No quotes: an unedited script must fail, and not set a publicly known password. */
+    if (sink->hide_passwords)
+        statement_add(&s, "-- <password>: replace it with the password from password_file, in quotes\n"
+                          "SET @galera_lease_password = <password>");
+    else {
+        statement_add(&s, "SET @galera_lease_password = ");
+        statement_quote(&s, account->password, ACCESS_PASSWORD_MAX);
+    }
+    int r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(sink, "", sql);
+
+    explicit_bzero(sql, sizeof sql);
+    if (r != 0)
+        return r;
+    return sink_statement(
+        sink, "",
+        "-- Only the hash is replicated, unless a password plugin demands the password itself.\n"
+        "SET @galera_lease_hash = " PRINTED_HASH ";\n"
+        "SET @galera_lease_login = CONCAT(' IDENTIFIED BY ', IF(\n    " HASH_REFUSED ",\n"
+        "    QUOTE(@galera_lease_password), CONCAT('PASSWORD ', QUOTE(@galera_lease_hash))))");
+}
+
+static int print_login(struct sink *sink, const char *verb, const struct schema_account *account)
+{
+    int r = fprintf(sink->file,
+                    "EXECUTE IMMEDIATE CONCAT('%s ''%s''@''%s''', @galera_lease_login, '" NO_EXPIRY "');\n",
+                    verb, account->user, account->host);
+
+    return r < 0 ? -EIO : 0;
+}
+
+static int print_others(struct sink *sink, const struct schema_account *account)
+{
+    int r = fprintf(
+        sink->file,
+        "-- the sidecars' accounts for other hosts\n"
+        "SET @galera_lease_others = (SELECT GROUP_CONCAT(QUOTE(g.User), '@', QUOTE(g.Host),\n"
+        "    CONVERT(@galera_lease_login USING utf8mb3) COLLATE utf8mb3_bin)\n    " SIDECAR_ACCOUNTS "\n"
+        "    AND " PLUGIN " = 'mysql_native_password'\n"
+        "    AND INSTR(BINARY Priv, BINARY @galera_lease_hash) = 0);\n"
+        "EXECUTE IMMEDIATE COALESCE(CONCAT('ALTER USER ', @galera_lease_others, '" NO_EXPIRY "'), 'DO 0');\n",
+        account->user);
+
+    return r < 0 ? -EIO : 0;
+}
+
+/* ---- on a server ---- */
+
+static int add_password(struct sink *sink, struct statement *s, const char *password)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    char hash[LOGIN_HASH_SIZE];
+    int r = blocking_query(sink->db, false, "SELECT " HASH_REFUSED, &t, sink->error);
+
+    if (r != BLOCKING_OK)
+        return r < 0 ? r : SCHEMA_FAILED;
+    if (strcmp(table_text(t, 0, 0), "0") == 0) {
+        if (!login_hash(password, hash))
+            return -ENOSYS;
+        statement_add(s, " IDENTIFIED BY PASSWORD '%s'" NO_EXPIRY, hash);
+        return 0;
+    }
+    if (!sink->sent_password)
+        warn(sink, "the password is sent in clear text, because this server has a password plugin and "
+                   "strict_password_validation. Every node keeps it in galera.cache, and in its binary log\n"
+                   "      do: to avoid that, set a new password while strict_password_validation is OFF");
+    sink->sent_password = true;
+    statement_add(s, " IDENTIFIED BY ");
+    statement_quote(s, password, ACCESS_PASSWORD_MAX);
+    statement_add(s, NO_EXPIRY);
+    return 0;
+}
+
+int schema_login_set(struct sink *sink, const char *verb, const struct schema_account *account)
+{
+    char sql[1536], step[SCHEMA_STEP_SIZE];
+    struct statement s;
+    int r = 0;
+
+    if (sink->file && account->password)
+        return print_login(sink, verb, account);
+    snprintf(step, sizeof step, "account %s", account->user);
+    if (sink->step)
+        strcpy(sink->step, step);
+    statement_init(&s, sql, sizeof sql);
+    statement_add(&s, "%s '%s'@", verb, account->user);
+    statement_quote(&s, account->host, 255);
+    if (account->password)
+        r = add_password(sink, &s, account->password);
+    else
+        statement_add(&s, " IDENTIFIED VIA unix_socket");
+    if (r == 0)
+        r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(sink, step, sql);
+    explicit_bzero(sql, sizeof sql);
+    return r;
+}
+
+/* ---- the sidecars' other accounts ---- */
+
+/* Host, plugin and Priv of each account. NULL if we may not read the grant tables. */
+static struct table *read_accounts(const struct sink *sink, const struct schema_account *sidecar)
+{
+    struct table *t = NULL;
+    struct blocking_error error;
+    char sql[1024];
+
+    snprintf(sql, sizeof sql, "SELECT g.Host, " PLUGIN ", Priv " SIDECAR_ACCOUNTS, sidecar->user);
+    blocking_query(sink->db, false, sql, &t, &error);
+    return t;
+}
+
+enum other { OTHER_FINE, OTHER_OUTDATED, OTHER_NOT_OURS };
+
+/* An account with only unix_socket has no password. Another lease may rely on it. */
+static enum other judge(const struct table *accounts, size_t row, const char *password)
+{
+    const char *plugin = table_text(accounts, row, 1);
+
+    if (login_judge(table_text(accounts, row, 2), password) == LOGIN_SAME ||
+        strcmp(plugin, "unix_socket") == 0)
+        return OTHER_FINE;
+    return strcmp(plugin, "mysql_native_password") == 0 ? OTHER_OUTDATED : OTHER_NOT_OURS;
+}
+
+static bool changes_others(const struct schema_plan *plan)
+{
+    return plan->change_logins && plan->sidecar.user && plan->sidecar.password;
+}
+
+bool schema_login_others_ready(const struct sink *sink, const struct schema_plan *plan)
+{
+    _cleanup_(table_freep) struct table *t =
+        changes_others(plan) ? read_accounts(sink, &plan->sidecar) : NULL;
+
+    for (size_t i = 0; t && i < t->rows; i++)
+        if (judge(t, i, plan->sidecar.password) == OTHER_OUTDATED)
+            return false;
+    return true;
+}
+
+int schema_login_others_change(struct sink *sink, const struct schema_plan *plan)
+{
+    if (!changes_others(plan))
+        return 0;
+    if (sink->file)
+        return print_others(sink, &plan->sidecar);
+    _cleanup_(table_freep) struct table *t = read_accounts(sink, &plan->sidecar);
+    struct schema_account other = plan->sidecar;
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
+        other.host = table_text(t, i, 0);
+        if (judge(t, i, other.password) == OTHER_OUTDATED)
+            r = schema_login_set(sink, "ALTER USER", &other);
+    }
+    return r;
+}
+
+void schema_login_others_report(const struct sink *sink, const struct schema_plan *plan)
+{
+    const char *user = plan->sidecar.user;
+
+    if (!user || !plan->sidecar.password)
+        return;
+    _cleanup_(table_freep) struct table *t = read_accounts(sink, &plan->sidecar);
+    char host[256], plugin[64], text[1280];
+
+    if (!t && plan->change_logins)
+        warn(sink, "this administrator may not read the database mysql. If the sidecars have accounts for "
+                   "other hosts, these keep the old password\n"
+                   "      do: repeat this with a --user who may read it");
+    for (size_t i = 0; t && i < t->rows; i++) {
+        enum other verdict = judge(t, i, plan->sidecar.password);
+
+        if (verdict == OTHER_FINE || (verdict == OTHER_NOT_OURS && !plan->change_logins))
+            continue;
+        table_sanitise(host, sizeof host, table_text(t, i, 0));
+        table_sanitise(plugin, sizeof plugin, table_text(t, i, 1));
+        if (verdict == OTHER_OUTDATED)
+            snprintf(text, sizeof text,
+                     "account '%s'@'%s' does not take the password in password_file. A sidecar that the "
+                     "server matches to this account cannot log in\n"
+                     "      do: galera-lease init --change-password, if all hosts have this password_file",
+                     user, host);
+        else
+            snprintf(text, sizeof text,
+                     "account '%s'@'%s' logs in with %s, so init has not changed its password. A sidecar "
+                     "that uses this account may be unable to log in\n"
+                     "      do: set it with ALTER USER; SHOW CREATE USER '%s'@'%s' names the plugins",
+                     user, host, plugin, user, host);
+        warn(sink, text);
+    }
+}
