@@ -122,6 +122,9 @@ const char *config_controller_endpoint(const struct config *config);
 /* libexec_dir, or else the installed directory. */
 const char *config_libexec_dir(const struct config *config);
 
+/* Is the promote hook the shipped hook @name, such as "systemd"? */
+bool config_promotes_with(const struct config *config, const char *name);
+
 /* Is a watchdog configured? Is it required for leading? */
 bool config_wants_watchdog(const struct config *config);
 bool config_needs_watchdog(const struct config *config);

@@ -334,6 +334,14 @@ const char *config_controller_endpoint(const struct config *config)
     return config->controller_endpoint[0] ? config->controller_endpoint : config->endpoints[0];
 }
 
+bool config_promotes_with(const struct config *config, const char *name)
+{
+    char tail[CONFIG_PATH_MAX];
+    size_t length = strlen(config->promote), wanted = (size_t)snprintf(tail, sizeof tail, "/hooks/%s", name);
+
+    return length >= wanted && strcmp(config->promote + length - wanted, tail) == 0;
+}
+
 bool config_wants_watchdog(const struct config *config)
 {
     return strcmp(config->watchdog, "automatic") == 0 || config_needs_watchdog(config);

@@ -8,8 +8,10 @@
 #include "monitor/drift.h"
 #include "monitor/probe.h"
 #include "util/log.h"
+#include "util/parse.h"
 
-#define END_PATIENCE_NS (100 * LEASE_NS_PER_MS)
+#define END_PATIENCE_NS   (100 * LEASE_NS_PER_MS)
+#define START_PATIENCE_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
 
 static void start(struct node *n, const char *what, poller_ask_fn ask, uint64_t interval_ns,
                   loop_fn on_answer, struct poller **ret)
@@ -68,14 +70,28 @@ static void ask_precheck(void *userdata, struct poller_answer *ret)
         snprintf(ret->text, sizeof ret->text, "it failed and said nothing");
 }
 
-/* Tells the core whether this member may be elected. */
-static void tell_fitness(struct node *n)
+/* R14: an adoption starts nothing, and its refusal would stop a running controller. */
+static bool start_blocked(const struct node *n)
+{
+    const struct monitors *w = &n->monitors;
+
+    return (w->start_awaited_ns != 0 || w->obstacle.reason[0]) && n->lease.adopt_until_fast_ns == 0;
+}
+
+static bool is_fit(const struct node *n)
 {
     const struct monitors *w = &n->monitors;
     bool prechecked = !n->config->precheck[0] || (w->precheck_answered && w->prechecked.good);
-    struct lease_event e = {.type = LEASE_EVENT_FITNESS,
-                            .fitness = {.fit = prechecked && w->reaches && !w->unguarded}};
 
+    return prechecked && w->reaches && !w->unguarded && !start_blocked(n);
+}
+
+/* Tells the core whether this member may be elected. */
+static void tell_fitness(struct node *n)
+{
+    struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = is_fit(n)}};
+
+    n->monitors.told_fit = e.fitness.fit;
     node_feed(n, &e);
     members_heartbeat(n); /* fitness affects the ranking */
     status_write(n);
@@ -159,9 +175,79 @@ void monitors_why_unfit(const struct node *n, char *buf, size_t size)
     else if (w->unguarded)
         snprintf(buf, size, "It leads only with a watchdog, and %s cannot be used: %s",
                  n->config->watchdog_device, guardian_watchdog_fault(n));
+    else if (monitors_remedy(n))
+        snprintf(buf, size, ROWS_CANNOT_START "%s.", w->obstacle.reason);
+    else if (start_blocked(n))
+        snprintf(buf, size, "It has not checked yet whether its controller can start.");
     else
         snprintf(buf, size, "Its precheck does not let it lead: %s",
                  w->precheck_answered ? w->prechecked.text : "it has not answered yet");
+}
+
+/* ---------------------------------------------------------------- start check */
+
+/* Runs in the poller's thread. */
+static void ask_start(void *userdata, struct poller_answer *ret)
+{
+    struct node *n = userdata;
+    struct obstacle o;
+
+    ret->good = !start_check_run(&n->monitors.start_check, n->config, &o);
+    if (!ret->good)
+        snprintf(ret->text, sizeof ret->text, "%s\n%s", o.reason, o.remedy);
+}
+
+static void log_obstacle(const struct node *n)
+{
+    const struct obstacle *o = &n->monitors.obstacle;
+    char quoted[2 * sizeof o->reason + 3];
+
+    if (!o->reason[0])
+        log_info("startable", "The controller can start on this host again", NULL,
+                 "lease=%s member=%s may_lead=yes", n->config->name, n->config->member);
+    else
+        log_warning("startable",
+                    n->lease.role == LEASE_LEADER
+                        ? "The controller could not start on this host again. This member keeps leading, but "
+                          "cannot be elected again"
+                        : "The controller cannot start on this host. This member cannot be elected",
+                    o->remedy, "lease=%s member=%s may_lead=no why=%s", n->config->name, n->config->member,
+                    log_quote(o->reason, quoted, sizeof quoted));
+}
+
+static void on_start_check(void *userdata)
+{
+    struct node *n = userdata;
+    struct monitors *w = &n->monitors;
+    struct poller_answer answer;
+    struct obstacle o;
+
+    if (!poller_take(w->start, &answer))
+        return;
+    obstacle_set(&o, "%s", answer.text);
+    parse_sanitise(o.reason);
+    parse_sanitise(o.remedy);
+    w->start_awaited_ns = 0;
+    bool news = strcmp(o.reason, w->obstacle.reason) != 0;
+
+    w->obstacle = o;
+    if (news)
+        log_obstacle(n);
+    if (news || is_fit(n) != w->told_fit)
+        tell_fitness(n);
+}
+
+void monitors_save_failed(struct node *n)
+{
+    atomic_store(&n->monitors.start_check.save_failed, true);
+}
+
+const char *monitors_remedy(const struct node *n)
+{
+    const struct monitors *w = &n->monitors;
+
+    return w->obstacle.reason[0] && !w->unguarded && !client_unreachable(n->client) ? w->obstacle.remedy
+                                                                                    : NULL;
 }
 
 /* ---------------------------------------------------------------- health URL */
@@ -236,8 +322,13 @@ static void on_health(void *userdata)
 void monitors_stepped(struct node *n)
 {
     const struct lease *l = &n->lease;
+    struct monitors *w = &n->monitors;
 
-    atomic_store(&n->monitors.leading_epoch, l->role == LEASE_LEADER ? l->own.epoch : 0);
+    atomic_store(&w->leading_epoch, l->role == LEASE_LEADER ? l->own.epoch : 0);
+    if (hook_now_ns() >= w->start_awaited_ns)
+        w->start_awaited_ns = 0;
+    if (!l->exited && is_fit(n) != w->told_fit)
+        tell_fitness(n);
 }
 
 enum view_health monitors_health(const struct node *n)
@@ -328,6 +419,8 @@ static void start_files(struct node *n)
 
 void monitors_start(struct node *n)
 {
+    n->monitors.start_awaited_ns = hook_now_ns() + START_PATIENCE_NS;
+    start(n, "start", ask_start, n->config->timing.check_interval_ns, on_start_check, &n->monitors.start);
     if (n->config->precheck[0])
         start(n, "precheck", ask_precheck, n->config->timing.check_interval_ns, on_precheck,
               &n->monitors.precheck);
@@ -340,6 +433,9 @@ void monitors_start(struct node *n)
 void monitors_end(struct monitors *w)
 {
     atomic_store(&w->ending, true);
+    if (w->start && poller_end(w->start, END_PATIENCE_NS))
+        start_check_free(&w->start_check);
+    w->start = NULL;
     if (w->precheck)
         poller_end(w->precheck, END_PATIENCE_NS);
     w->precheck = NULL;

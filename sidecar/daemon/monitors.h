@@ -1,11 +1,12 @@
 #pragma once
 /*
- * Periodic checks that run outside the loop: the precheck hook, the controller's health URL, and its files.
- * Translates their results for the core.
+ * Periodic checks that run outside the loop: the start check, the precheck hook, the controller's health URL,
+ * and its files. Translates their results for the core.
  */
 #include <jansson.h>
 #include <stdatomic.h>
 
+#include "daemon/start_check.h"
 #include "http/view.h"
 #include "monitor/poller.h"
 
@@ -17,6 +18,12 @@ struct monitors {
     struct poller *precheck;         /* NULL: none is configured */
     struct poller_answer prechecked; /* the last answer */
     bool precheck_answered;
+    bool told_fit; /* what the core was told last */
+
+    struct poller *start;
+    struct start_check start_check; /* belongs to that poller */
+    uint64_t start_awaited_ns;      /* its first answer is awaited until then; 0: no longer */
+    struct obstacle obstacle;       /* its last answer */
 
     struct poller *health;        /* NULL: there is no health URL */
     struct poller_answer healthy; /* the last answer for the current start; tag: its epoch, 0: none */
@@ -47,8 +54,14 @@ json_t *monitors_health_status(const struct node *node);
 /* After a database answer or a tick: checks whether a controller can be started here (R9). */
 void monitors_reach(struct node *node);
 
+/* Call when the state file could not be written. */
+void monitors_save_failed(struct node *node);
+
 /* Call after the guardian has reported the state of the watchdog. */
 void monitors_watchdog(struct node *node);
 
 /* Why this member cannot be elected: one sentence. */
 void monitors_why_unfit(const struct node *node, char *buf, size_t size);
+
+/* What to do if the controller cannot start here; NULL: it can, or another reason comes first. */
+const char *monitors_remedy(const struct node *node);

@@ -134,6 +134,7 @@ static void on_saved(void *userdata)
 
     while (saver_take(n->saver, &id, &error)) {
         if (error < 0) {
+            monitors_save_failed(n);
             errors_remember(n, "state file: %s", strerror(-error));
             if (!errors_logged_lately(n, n->errors.last)) /* the write is retried */
                 log_error(

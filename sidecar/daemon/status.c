@@ -98,6 +98,8 @@ static const char *what_to_do(const struct node *n)
         return "";
     if (advice)
         return advice;
+    if (strcmp(why, LEASE_WHY_UNFIT) == 0 && monitors_remedy(n))
+        return monitors_remedy(n);
     return hook_is_odd(n) ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
                           : "";
 }

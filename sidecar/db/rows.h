@@ -18,6 +18,9 @@
 /* A leader publishes this until its controller gives the first healthy answer. */
 #define ROWS_LEADER_STARTS "Its controller is starting."
 
+/* How a member's reason begins if its controller cannot start (R11). */
+#define ROWS_CANNOT_START "Its controller cannot start: "
+
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
 

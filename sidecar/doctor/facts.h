@@ -9,6 +9,7 @@
 
 #include "config/config.h"
 #include "systemd/shape.h"
+#include "systemd/startable.h"
 #include "db/crash_loop.h"
 #include "db/freshness.h"
 #include "db/rows.h"
@@ -102,6 +103,9 @@ struct doctor_unit {
     bool gated;                 /* its drop-in lets only the lease start it */
     bool reload;                /* systemd has not read its newest files */
     bool outdated;              /* enable would write another drop-in */
+    bool unloaded;              /* masked, not installed, or with a bad setting */
+    enum startable startable;
+    struct obstacle obstacle; /* why not */
 };
 
 enum doctor_check { DOCTOR_CHECK_NOT_ASKED, DOCTOR_CHECK_RUNS, DOCTOR_CHECK_STOPPED, DOCTOR_CHECK_UNHEALTHY };

@@ -52,6 +52,11 @@ static bool may_be_gone(const struct doctor_facts *facts, const struct rows_memb
            !(facts->host.sidecar && strcmp(m->member.name, facts->config->member) == 0);
 }
 
+static bool cannot_start(const struct rows_member *m)
+{
+    return strncmp(m->why_not, ROWS_CANNOT_START, strlen(ROWS_CANNOT_START)) == 0;
+}
+
 static void judge_member(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
@@ -77,6 +82,10 @@ static void judge_member(const struct doctor_facts *facts, const struct rows_mem
                      "its HTTP port %s:%u cannot be reached from here: /redirect and load balancers on this "
                      "host will not work correctly",
                      m->address, m->http_port);
+    if (seen(facts, m) && cannot_start(m))
+        findings_add(f, FINDING_WARN, "members", m->member.name,
+                     "run galera-lease status on that host: it prints the remedy", "it is not elected. %s",
+                     m->why_not);
     if (m->member.drifted)
         findings_add(f, FINDING_WARN, "members", m->member.name,
                      "make the controller's files the same on every host",
@@ -125,7 +134,8 @@ static void judge_nobody(const struct doctor_facts *facts, size_t live, struct f
         bool stopping = strcmp(m->role, "boot") == 0 || strcmp(m->role, "fenced") == 0,
              said = own && strcmp(m->member.name, facts->config->member) == 0;
 
-        if (!said && seen(facts, m) && (m->member.priority == 0 || stopping) && m->why_not[0])
+        if (!said && !cannot_start(m) && seen(facts, m) && (m->member.priority == 0 || stopping) &&
+            m->why_not[0])
             findings_add(f, FINDING_WARN, "members", m->member.name,
                          "run galera-lease status on that host for details", "it cannot lead now: %s",
                          m->why_not);

@@ -44,9 +44,20 @@ static void check_gate(const struct doctor_facts *facts, const struct doctor_uni
 /* The systemd hook relies on the gate. */
 static bool needs_gate(const struct doctor_facts *facts)
 {
-    const char *hook = strstr(facts->config->promote, "/hooks/systemd");
+    return config_promotes_with(facts->config, "systemd");
+}
 
-    return hook && strcmp(hook, "/hooks/systemd") == 0;
+/* R11. A custom promote hook may remove the obstacle. */
+static void check_obstacle(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+{
+    const struct obstacle *o = &u->obstacle;
+
+    if (u->startable == STARTABLE_NO && needs_gate(facts))
+        findings_add(f, FINDING_FAIL, "unit", u->name, o->remedy,
+                     "%s: the controller cannot start here, so this member is not elected", o->reason);
+    else if (u->startable != STARTABLE_YES)
+        findings_add(f, FINDING_LATER, "unit", u->name, o->remedy,
+                     "%s: the unit fails here, unless its start provides that program", o->reason);
 }
 
 /* systemd starts an enabled unit at boot, even without the lease. */
@@ -114,8 +125,13 @@ void judge_units(const struct doctor_facts *facts, struct findings *f)
             f, FINDING_SKIP, "unit", NULL, NULL,
             "no controller_unit in the configuration: cannot check whether the controller starts at boot");
     for (size_t i = 0; i < h->unit_count; i++) {
-        check_active(h, &h->units[i], f);
-        check_start(facts, &h->units[i], f);
+        const struct doctor_unit *u = &h->units[i];
+
+        check_active(h, u, f);
+        if (needs_gate(facts) || !u->unloaded)
+            check_obstacle(facts, u, f);
+        if (!needs_gate(facts) || !u->unloaded) /* such a unit shows no drop-in */
+            check_start(facts, u, f);
     }
     if (needs_gate(facts) || h->units[0].gated)
         check_shape(facts, f);

@@ -85,7 +85,8 @@ static void read_file_state(const char *unit, char *state, size_t size)
         snprintf(state, size, "%s", word);
 }
 
-static void copy_members(const struct config *c, const struct unit_set *set, struct doctor_host *h)
+static void copy_members(const struct config *c, struct manager *m, const struct unit_set *set,
+                         struct doctor_host *h)
 {
     const struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk};
     char gated[UNIT_SET_NAMES_SIZE] = "";
@@ -105,6 +106,8 @@ static void copy_members(const struct config *c, const struct unit_set *set, str
         snprintf(d->name, sizeof d->name, "%s", u->id);
         snprintf(d->state, sizeof d->state, "%s", u->unit_file_state[0] ? u->unit_file_state : u->load_state);
         snprintf(d->active, sizeof d->active, "%s", u->active_state);
+        d->unloaded = startable_unloaded(u, &d->obstacle);
+        d->startable = d->unloaded ? STARTABLE_NO : startable_programs(m, set, u, &d->obstacle);
     }
 }
 
@@ -130,7 +133,7 @@ void look_units(struct doctor_facts *facts)
         }
         return;
     }
-    copy_members(c, &set, h);
+    copy_members(c, &m, &set, h);
     inspect_shape(&shape, &m, c->run_dir);
     shape_check(&shape, &h->shape);
     h->old_drop_in = drop_in_any_old(&set);

@@ -51,5 +51,5 @@ bool status_file_no_room(const char *folder)
         return false;
     uint64_t blocks = geteuid() == 0 ? v.f_bfree : v.f_bavail; /* some are kept for root */
 
-    return blocks * v.f_frsize < TEXT_MAX || (v.f_files > 0 && v.f_favail == 0);
+    return (v.f_blocks > 0 && blocks * v.f_frsize < TEXT_MAX) || (v.f_files > 0 && v.f_favail == 0);
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/executable.h"
 #include "util/parse.h"
 #include "util/words.h"
 
@@ -35,7 +36,7 @@ void hook_environment(struct hook_run *run, const struct hook_spec *s, const str
 
     if (f->nonce)
         format_hex(f->nonce, 16, nonce);
-    put(run, "PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
+    put(run, "PATH", EXECUTABLE_PATH);
     put(run, "LANG", "C.UTF-8");
     put(run, "GALERA_LEASE_HOOK", hook_kind_name(s->kind));
     put(run, "GALERA_LEASE_NAME", f->lease);

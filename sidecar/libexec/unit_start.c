@@ -8,37 +8,21 @@
 #include "libexec/unit_hook.h"
 #include "systemd/dependencies.h"
 #include "systemd/drop_in.h"
+#include "systemd/startable.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/words.h"
 
 #define STALL_MAX_NS (UINT64_C(86400) * 1000000000) /* the largest stall_timeout */
 
-/* Why the member must not be started; NULL: it may. */
-static const char *obstacle(const struct unit_set *set, const struct unit_info *u)
-{
-    if (!unit_info_loaded(u))
-        return u->load_state;
-    if (unit_set_role(set, u) == UNIT_JOB && set->count == 1)
-        return "it exits right after its start (Type=oneshot, RemainAfterExit=no). Name its timer";
-    if (unit_set_role(set, u) == UNIT_SLICE)
-        return NULL;
-    if (drop_in_state(u) == DROP_IN_NONE)
-        return "its drop-in is missing or not loaded, so it could also start on a follower. Type: "
-               "galera-lease enable";
-    if (unit_name_is(u->id, "service") && !drop_in_has_credential(u) &&
-        (drop_in_state(u) == DROP_IN_OLD || !drop_in_accepts_risk(u)))
-        return "another drop-in removes its gate. Type: galera-lease check";
-    return NULL;
-}
-
 static bool may_start(struct unit_hook *h)
 {
     char stopped[UNIT_NAME_SIZE];
+    struct obstacle obstacle;
 
     UNIT_SET_FOREACH (u, &h->set)
-        if (obstacle(&h->set, u)) {
-            printf("%s cannot be started: %s\n", u->id, obstacle(&h->set, u));
+        if (startable_refused(&h->set, u, &obstacle)) {
+            printf("the controller cannot be started: %s. Do: %s\n", obstacle.reason, obstacle.remedy);
             return false;
         }
     if (unit_probe_processes(h->run_dir) != CONTROLLER_STOPPED) {

@@ -46,6 +46,17 @@ static const struct property texts[] = {
     {"ExecStart", FIELD(exec_start)},
     {"ExecStartPost", FIELD(exec_start_post)},
     {"ExecStop", FIELD(exec_stop)},
+    {"ExecConditionEx", FIELD(condition_program)},
+    {"ExecStartPreEx", FIELD(pre_program)},
+    {"ExecStartEx", FIELD(start_program)},
+    {"RootDirectory", FIELD(root_directory)},
+    {"RootImage", FIELD(root_image)},
+    {"BindPaths", FIELD(bind_paths)},
+    {"BindReadOnlyPaths", FIELD(bind_read_only_paths)},
+    {"MountImages", FIELD(mount_images)},
+    {"ExtensionImages", FIELD(extension_images)},
+    {"ExtensionDirectories", FIELD(extension_directories)},
+    {"ExecSearchPath", FIELD(exec_search_path)},
     {"Conditions", FIELD(conditions)},
     {"LoadCredential", FIELD(load_credential)},
     {"DropInPaths", FIELD(drop_in_paths)},
@@ -143,6 +154,41 @@ static int flatten(sd_bus_message *m, FILE *out, uint64_t *ret_number)
     return r;
 }
 
+#define COMMAND "sasasttttuii" /* program, arguments, flags, and its last run */
+
+/* Writes the first program of a list of commands. A list of words would lose the blanks in its path. */
+static int first_program(sd_bus_message *m, FILE *out)
+{
+    const char *program, *flag;
+    int r = sd_bus_message_enter_container(m, 'v', "a(" COMMAND ")");
+
+    if (r >= 0)
+        r = sd_bus_message_enter_container(m, 'a', "(" COMMAND ")");
+    if (r >= 0 && (r = sd_bus_message_enter_container(m, 'r', COMMAND)) > 0 &&
+        (r = sd_bus_message_read(m, "s", &program)) >= 0 && (r = sd_bus_message_skip(m, "as")) >= 0 &&
+        (r = sd_bus_message_enter_container(m, 'a', "s")) >= 0) {
+        while ((r = sd_bus_message_read(m, "s", &flag)) > 0)
+            if (strcmp(flag, "ignore-failure") == 0)
+                putc('-', out);
+        fputs(program, out);
+        if (r >= 0 && (r = sd_bus_message_exit_container(m)) >= 0 &&
+            (r = sd_bus_message_skip(m, "ttttuii")) >= 0)
+            r = sd_bus_message_exit_container(m);
+    }
+    putc('\0', out);
+    while (r >= 0 && (r = sd_bus_message_at_end(m, false)) == 0)
+        r = sd_bus_message_skip(m, NULL);
+    for (int depth = 2; r >= 0 && depth > 0; depth--)
+        r = sd_bus_message_exit_container(m);
+    return r;
+}
+
+static bool is_program(const struct property *p)
+{
+    return p->field == FIELD(condition_program) || p->field == FIELD(pre_program) ||
+           p->field == FIELD(start_program);
+}
+
 /* @offsets: where each of texts[] begins in @out. */
 static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct unit_info *u)
 {
@@ -155,7 +201,7 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
     for (size_t i = 0; i < COUNT(texts); i++)
         if (strcmp(name, texts[i].name) == 0) {
             offsets[i] = ftell(out);
-            return flatten(m, out, &number);
+            return is_program(&texts[i]) ? first_program(m, out) : flatten(m, out, &number);
         }
     for (size_t i = 0; i < COUNT(numbers); i++)
         if (strcmp(name, numbers[i].name) == 0) {

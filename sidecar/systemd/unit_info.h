@@ -18,6 +18,10 @@ struct unit_info {
     const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to;
     const char *wants, *upholds, *on_success, *requires_, *required_by, *after, *before;
     const char *exec_start, *exec_start_post, *exec_stop;
+    /* The first program of ExecCondition=, ExecStartPre= and ExecStart=; after a "-" if it may fail. */
+    const char *condition_program, *pre_program, *start_program;
+    const char *root_directory, *root_image, *bind_paths, *bind_read_only_paths, *mount_images;
+    const char *extension_images, *extension_directories, *exec_search_path;
     const char *conditions, *load_credential, *drop_in_paths, *timers_calendar, *timers_monotonic;
     uint64_t remain_after_exit, accept, persistent, transient, stop_when_unneeded, need_daemon_reload;
     uint64_t job, main_pid, exec_main_pid, exec_main_code, exec_main_status;

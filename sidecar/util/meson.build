@@ -1,6 +1,6 @@
 # Helpers that know nothing about leases. libutil links only libc. The loop is separate, to keep the guardian small.
 libutil = static_library('util', 'clocks.c', 'histogram.c', 'address.c', 'parse.c', 'utf8.c', 'fsio.c', 'log.c', 'journal.c', 'program.c', 'service.c', 'thread.c',
-  'words.c', include_directories: inc_sidecar)
+  'words.c', 'obstacle.c', 'executable.c', include_directories: inc_sidecar)
 util_dep = declare_dependency(link_with: libutil, include_directories: inc_sidecar)
 
 libloop = static_library('loop', 'loop.c', include_directories: inc_sidecar, dependencies: dep_systemd)

@@ -146,7 +146,7 @@ def test_state_disk_full_at_start(group, small_disk):
     small_disk.start()
     time.sleep(TTL / 2)
     assert spans(group) == [] and small_disk.process.poll() is None  # no start unless its epoch is saved
-    assert "it can be written" in small_disk.log_text()
+    assert f'why="state_dir {small_disk.state} is full"' in small_disk.log_text()
     mend(small_disk.state)
     assert group.wait_leader(15) is small_disk
 

@@ -48,6 +48,8 @@ test('webhook', executable('test_webhook', 'test_webhook.c', dependencies: [noti
 test('poller', executable('test_poller', 'test_poller.c', dependencies: [monitor_dep, dep_cmocka]), suite: 'unit')
 test('http_handlers', executable('test_http_handlers', 'test_http_handlers.c', dependencies: [handlers_dep, dep_cmocka]), suite: 'unit')
 test('dashboard', executable('test_dashboard', 'test_dashboard.c', dependencies: [daemon_dep, dep_cmocka]), suite: 'unit')
+test('start_check', executable('test_start_check', 'test_start_check.c',
+  dependencies: [daemon_dep, dep_cmocka]), suite: 'unit')
 test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]), suite: 'unit', timeout: 60, priority: long)
 test('page', executable('test_page', 'test_page.c', dependencies: [page_dep, dep_threads, dep_cmocka]), suite: 'unit')
 test('feed', executable('test_feed', 'test_feed.c', dependencies: [device_dep, dep_cmocka]), suite: 'unit')

@@ -1,0 +1,152 @@
+#include "daemon/start_check.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "controller/command.h"
+#include "hook/backup.h"
+#include "hook/program.h"
+#include "state/state.h"
+#include "util/executable.h"
+#include "util/fsio.h"
+
+#define AMPLE_BYTES (UINT64_C(1) << 20)
+#define AMPLE_FILES 16
+#define PLAIN       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
+
+/* ---------------------------------------------------------------- folders */
+
+/* Needs no write, so a disk at rest stays at rest. */
+static bool looks_writable(const char *folder)
+{
+    struct statvfs v;
+
+    return statvfs(folder, &v) == 0 && access(folder, W_OK) == 0 &&
+           (v.f_blocks == 0 || (uint64_t)v.f_bavail * v.f_frsize >= AMPLE_BYTES) &&
+           (v.f_files == 0 || v.f_favail >= AMPLE_FILES);
+}
+
+/* Only a write is proof: root has reserved blocks, and some file systems only estimate their free space. */
+static bool refuses_file(const char *option, const char *folder, struct obstacle *ret)
+{
+    static const char text[STATE_TEXT_MAX] = "galera-lease tests whether it can write here\n";
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/probe", folder);
+    int r = fsio_replace(path, text, sizeof text, 0600, true);
+
+    unlink(path);
+    switch (-r) {
+    case ENOSPC:
+    case EDQUOT: return obstacle_set(ret, "%s %s is full\nfree some space in %s", option, folder, folder);
+    case EROFS:
+        return obstacle_set(ret, "%s %s is read-only\nfind the cause in the kernel log, then remount it",
+                            option, folder);
+    case EACCES:
+    case EPERM:
+    case ENOENT:
+    case EIO:
+        return obstacle_set(ret, "%s %s cannot be written: %s\nrepair that folder", option, folder,
+                            strerror(-r));
+    default: return false;
+    }
+}
+
+/* R8: the epoch is saved before each start. Only a failed save shows a quota or a broken disk. */
+static bool state_dir_fails(struct start_check *s, const struct config *c, struct obstacle *ret)
+{
+    if (!atomic_exchange(&s->save_failed, false) && looks_writable(c->state_dir))
+        return false;
+    if (!refuses_file("state_dir", c->state_dir, ret))
+        return false;
+    atomic_store(&s->save_failed, true);
+    return true;
+}
+
+static bool run_dir_fails(const struct config *c, struct obstacle *ret)
+{
+    return !looks_writable(c->run_dir) && refuses_file("run_dir", c->run_dir, ret);
+}
+
+/* The process hook overwrites its record in place. That works in a full run_dir. */
+static bool has_process_record(const struct config *c)
+{
+    char path[PATH_MAX];
+    struct stat st;
+
+    snprintf(path, sizeof path, "%s/" COMMAND_STARTED, c->run_dir);
+    return stat(path, &st) == 0 && st.st_size > 0 && access(path, W_OK) == 0;
+}
+
+/* ---------------------------------------------------------------- programs */
+
+static bool hook_file_fails(const char *path, struct obstacle *ret)
+{
+    const char *fault = executable_fault(path);
+    char reason[OBSTACLE_TEXT_SIZE];
+
+    if (fault)
+        return obstacle_set(ret, "the promote hook %s %s\nrestore %s, and make it executable", path, fault,
+                            path);
+    return program_check(path, reason, sizeof reason) != 0 &&
+           obstacle_set(ret, "the promote hook %s\ncorrect that file", reason);
+}
+
+/* In a folder of hooks, an earlier part may provide a later one. So only the first part counts. */
+static bool promote_fails(const struct config *c, struct obstacle *ret)
+{
+    char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];
+    glob_t parts = {0};
+    struct stat st;
+
+    if (stat(c->promote, &st) < 0 || !S_ISDIR(st.st_mode))
+        return hook_file_fails(c->promote, ret);
+    snprintf(pattern, sizeof pattern, "%s/*", c->promote);
+    bool fails = glob(pattern, 0, NULL, &parts) == 0 && !backup_name(basename(parts.gl_pathv[0]), original) &&
+                 hook_file_fails(parts.gl_pathv[0], ret);
+
+    globfree(&parts);
+    return fails;
+}
+
+/* As in hooks/process: process.conf replaces the command, and only a shell understands other characters. */
+static bool command_fails(const struct config *c, struct obstacle *ret)
+{
+    const char *line = c->controller_command + strspn(c->controller_command, " \t");
+    size_t length = strspn(line, PLAIN);
+    char conf[PATH_MAX], program[sizeof c->controller_command];
+
+    snprintf(conf, sizeof conf, "%s/process.conf", c->state_dir);
+    if (length == 0 || !strchr(" \t", line[length]) || access(conf, F_OK) == 0)
+        return false;
+    snprintf(program, sizeof program, "%.*s", (int)length, line);
+    const char *fault = executable_fault(program);
+
+    return fault && obstacle_set(ret,
+                                 "controller_command runs %s, which %s\n"
+                                 "install %s on this host, and make it executable",
+                                 program, fault, program);
+}
+
+/* A custom hook may mount, install or unmask what it starts. So only shipped hooks are followed further. */
+bool start_check_run(struct start_check *s, const struct config *c, struct obstacle *ret)
+{
+    if (state_dir_fails(s, c, ret) || promote_fails(c, ret))
+        return true;
+    if (config_promotes_with(c, "systemd"))
+        return run_dir_fails(c, ret) || start_watch_look(&s->units, c->controller_unit, c->run_dir, ret);
+    if (config_promotes_with(c, "process"))
+        return (!has_process_record(c) && run_dir_fails(c, ret)) || command_fails(c, ret);
+    return false;
+}
+
+void start_check_free(struct start_check *s)
+{
+    start_watch_free(&s->units);
+}

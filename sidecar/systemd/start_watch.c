@@ -1,0 +1,74 @@
+#include "systemd/start_watch.h"
+
+#include <sys/stat.h>
+
+#include "util/cleanup.h"
+#include "util/clocks.h"
+
+#define SECOND_NS       UINT64_C(1000000000)
+#define ANSWER_NS       (5 * SECOND_NS)
+#define JUDGE_NS        (10 * SECOND_NS)  /* a required service may have been stopped or started */
+#define READ_BLOCKED_NS (30 * SECOND_NS)  /* a unit may have been edited in place, without a daemon-reload */
+#define READ_NS         (600 * SECOND_NS) /* the same, while the units can start */
+
+/* Changes when a unit is installed, removed or masked. Each daemon-reload changes /run/systemd. */
+static uint64_t fingerprint_files(void)
+{
+    static const char *const folders[] = {"/run/systemd", "/run/systemd/system", "/etc/systemd/system",
+                                          "/lib/systemd/system", "/usr/local/lib/systemd/system"};
+    uint64_t sum = 0;
+    struct stat st;
+
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+        if (stat(folders[i], &st) == 0)
+            sum += (uint64_t)st.st_mtim.tv_sec * SECOND_NS + (uint64_t)st.st_mtim.tv_nsec;
+    return sum;
+}
+
+/* One bit for each member whose program cannot be run. */
+static uint64_t fingerprint_programs(const struct unit_set *set)
+{
+    const char *program;
+    uint64_t bits = 0;
+
+    UNIT_SET_FOREACH (u, set)
+        bits = bits << 1 | (startable_program_fault(u, &program) != NULL);
+    return bits;
+}
+
+static void refresh(struct start_watch *w, const char *names, const char *run_dir)
+{
+    uint64_t now = clocks_boot_ns(), files = fingerprint_files();
+    _cleanup_(manager_close) struct manager m = {.deadline_ns = now + ANSWER_NS};
+    struct obstacle found;
+
+    if (files != w->files || now >= w->read_ns) {
+        w->read_ns = w->judge_ns = 0;
+        if (unit_set_read(&w->set, &m, names) < 0)
+            return;
+        w->files = files;
+        w->read_ns = now + READ_NS;
+    }
+    uint64_t programs = fingerprint_programs(&w->set);
+
+    if (programs == w->programs && now < w->judge_ns)
+        return;
+    w->programs = programs;
+    w->judge_ns = now + JUDGE_NS;
+    if (startable_find_obstacle(&m, &w->set, run_dir, &found) >= 0)
+        w->obstacle = found;
+    if (w->obstacle.reason[0] && w->read_ns > now + READ_BLOCKED_NS)
+        w->read_ns = now + READ_BLOCKED_NS;
+}
+
+bool start_watch_look(struct start_watch *w, const char *names, const char *run_dir, struct obstacle *ret)
+{
+    refresh(w, names, run_dir);
+    *ret = w->obstacle;
+    return ret->reason[0] != '\0';
+}
+
+void start_watch_free(struct start_watch *w)
+{
+    unit_set_free(&w->set);
+}

@@ -1,0 +1,19 @@
+#pragma once
+/*
+ * Keeps track of what would keep the units from starting, and rarely asks systemd. Each question makes
+ * systemd load an idle unit again, and repeat its warnings about that unit in the journal.
+ */
+#include "systemd/startable.h"
+
+/* Begins as zero. */
+struct start_watch {
+    struct unit_set set;
+    uint64_t files, programs;   /* fingerprints, as last seen */
+    uint64_t read_ns, judge_ns; /* CLOCK_BOOTTIME: when to ask again, even if nothing has changed */
+    struct obstacle obstacle;
+};
+
+/* True if the units in the list @names surely cannot start. Blocks. Without an answer, the last one stays. */
+bool start_watch_look(struct start_watch *watch, const char *names, const char *run_dir,
+                      struct obstacle *ret);
+void start_watch_free(struct start_watch *watch);

@@ -1,0 +1,152 @@
+#include "systemd/startable.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "systemd/dependencies.h"
+#include "systemd/drop_in.h"
+#include "util/cleanup.h"
+#include "util/executable.h"
+#include "util/words.h"
+
+bool startable_unloaded(const struct unit_info *u, struct obstacle *ret)
+{
+    if (unit_info_loaded(u))
+        return false;
+    if (strcmp(u->load_state, "masked") == 0)
+        return obstacle_set(ret, "%s is masked\nsystemctl unmask %s", u->id, u->id);
+    if (strcmp(u->load_state, "not-found") == 0)
+        return obstacle_set(ret,
+                            "%s is not installed\n"
+                            "install the unit and run systemctl daemon-reload, or correct controller_unit",
+                            u->id);
+    return obstacle_set(ret,
+                        "%s has a bad setting (systemd says %s)\n"
+                        "correct what systemctl status %s shows, and run systemctl daemon-reload",
+                        u->id, u->load_state, u->id);
+}
+
+bool startable_refused(const struct unit_set *set, const struct unit_info *u, struct obstacle *ret)
+{
+    if (startable_unloaded(u, ret))
+        return true;
+    if (unit_set_role(set, u) == UNIT_JOB && set->count == 1)
+        return obstacle_set(
+            ret, "%s exits right after its start (Type=oneshot, RemainAfterExit=no)\nname its timer", u->id);
+    if (unit_set_role(set, u) == UNIT_SLICE)
+        return false;
+    if (drop_in_state(u) == DROP_IN_NONE)
+        return obstacle_set(ret,
+                            "our drop-in for %s is missing or not loaded, so the unit could also start on a "
+                            "follower\ngalera-lease enable",
+                            u->id);
+    if (unit_name_is(u->id, "service") && !drop_in_has_credential(u) &&
+        (drop_in_state(u) == DROP_IN_OLD || !drop_in_accepts_risk(u)))
+        return obstacle_set(ret, "another drop-in removes the gate of %s\ngalera-lease check", u->id);
+    return false;
+}
+
+/* Would a start run the unit @name? Without an answer from systemd, it might. */
+static bool would_start(struct manager *m, const char *name)
+{
+    _cleanup_(unit_info_free) struct unit_info u = {0};
+
+    return unit_info_read(m, name, &u) < 0 || (unit_info_loaded(&u) && !unit_info_active(&u));
+}
+
+/* Does the start of @u wait for a unit that is not active yet? That unit may mount or install anything. */
+static bool is_prepared(struct manager *m, const struct unit_set *set, const struct unit_info *u)
+{
+    WORDS_FOREACH (name, u->after) {
+        bool pulled_in = unit_set_find(set, name.word);
+
+        UNIT_SET_FOREACH (member, set)
+            pulled_in = pulled_in || words_contain(member->requires_, name.word) ||
+                        words_contain(member->wants, name.word) ||
+                        words_contain(member->binds_to, name.word) ||
+                        words_contain(member->upholds, name.word);
+        if (pulled_in && unit_name_is(name.word, "service target mount automount") &&
+            would_start(m, name.word))
+            return true;
+    }
+    return false;
+}
+
+/* Any start may pull in a file system of /etc/fstab, through local-fs.target. */
+static bool is_unmounted(struct manager *m, const char *path)
+{
+    char stem[UNIT_NAME_SIZE] = "", name[UNIT_NAME_SIZE + sizeof ".mount"];
+    size_t used = 0;
+
+    for (const char *c = path + 1; path[0] == '/' && *c && used + sizeof "\\x00" < sizeof stem; c++) {
+        snprintf(name, sizeof name, "%s.mount", stem);
+        if (*c == '/' && would_start(m, name))
+            return true;
+        bool plain = isalnum((unsigned char)*c) || strchr(":_", *c) || (*c == '.' && used > 0);
+
+        if (plain || *c == '/')
+            used += (size_t)sprintf(stem + used, "%c", plain ? *c : '-');
+        else
+            used += (size_t)sprintf(stem + used, "\\x%02x", (unsigned char)*c);
+    }
+    return false;
+}
+
+/* Other paths than ours: the unit has its own mounts, or its own search path. */
+static bool has_own_paths(const struct unit_info *u)
+{
+    return u->root_directory[0] || u->root_image[0] || u->bind_paths[0] || u->bind_read_only_paths[0] ||
+           u->mount_images[0] || u->extension_images[0] || u->extension_directories[0] ||
+           u->exec_search_path[0];
+}
+
+const char *startable_program_fault(const struct unit_info *u, const char **ret_program)
+{
+    const char *const programs[] = {u->condition_program, u->pre_program, u->start_program};
+
+    for (size_t i = 0; !has_own_paths(u) && i < sizeof programs / sizeof programs[0]; i++) {
+        const char *fault = programs[i][0] && programs[i][0] != '-' ? executable_fault(programs[i]) : NULL;
+
+        *ret_program = programs[i];
+        if (fault)
+            return fault;
+    }
+    return NULL;
+}
+
+enum startable startable_programs(struct manager *m, const struct unit_set *set, const struct unit_info *u,
+                                  struct obstacle *ret)
+{
+    const char *program, *fault = startable_program_fault(u, &program);
+    const char *first = u->condition_program[0] ? u->condition_program
+                        : u->pre_program[0]     ? u->pre_program
+                                                : u->start_program;
+
+    if (!fault)
+        return STARTABLE_YES;
+    obstacle_set(ret, "%s runs %s, which %s\ninstall %s on this host, and make it executable", u->id, program,
+                 fault, program);
+    /* An earlier command may provide the program. A promote does not run a job. */
+    if (program != first || unit_set_role(set, u) == UNIT_JOB || is_prepared(m, set, u) ||
+        is_unmounted(m, program))
+        return STARTABLE_DOUBTFUL;
+    return STARTABLE_NO;
+}
+
+int startable_find_obstacle(struct manager *m, const struct unit_set *set, const char *run_dir,
+                            struct obstacle *ret)
+{
+    char stopped[UNIT_NAME_SIZE];
+
+    UNIT_SET_FOREACH (u, set)
+        if (startable_refused(set, u, ret) || startable_programs(m, set, u, ret) == STARTABLE_NO)
+            return 1;
+    int r = dependencies_find_required(m, set, run_dir, stopped);
+
+    *ret = (struct obstacle){0};
+    if (r > 0)
+        obstacle_set(ret, "it requires %s, which was stopped on this host\nsystemctl start %s", stopped,
+                     stopped);
+    return r;
+}

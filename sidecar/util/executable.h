@@ -1,0 +1,11 @@
+#pragma once
+/* Is there a program that could be run? Mounts nothing: a standby must not touch the leader's storage. */
+
+/* Where hooks and systemd search for a program. */
+#define EXECUTABLE_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+/*
+ * @name is a path, or a bare name to search in EXECUTABLE_PATH. Returns why it surely cannot be run: "is
+ * missing" or "is not executable". NULL: it can be run, or that is not known. Can block on a file system.
+ */
+const char *executable_fault(const char *name);

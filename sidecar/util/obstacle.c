@@ -1,0 +1,20 @@
+#include "util/obstacle.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+bool obstacle_set(struct obstacle *o, const char *format, ...)
+{
+    char text[4 * OBSTACLE_TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    size_t length = strcspn(text, "\n");
+
+    snprintf(o->reason, sizeof o->reason, "%.*s", (int)length, text);
+    snprintf(o->remedy, sizeof o->remedy, "%s", text[length] ? text + length + 1 : "");
+    return true;
+}

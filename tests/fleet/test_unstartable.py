@@ -1,0 +1,137 @@
+"""R11: a member whose units cannot start is not elected. The printed remedy makes it healthy again."""
+import json
+import re
+
+import pytest
+from shapes import WORK, Shape
+from steps import wait_for
+
+UNIT = "/etc/systemd/system/cmon.service"
+SHIPPED = "/lib/systemd/system/cmon.service"
+VENDOR = "/usr/local/sbin/vendor"
+RUN_DIR = "/run/galera-lease/cmon"
+RELOAD = "systemctl daemon-reload"
+FOLLOWS = "Accepting heartbeats."
+
+# What spoils a standby; what list says; the remedy; and its commands, unless the remedy is one.
+CAUSES = {
+    "masked": (f"mv {UNIT} {SHIPPED} && systemctl mask cmon", "cmon.service is masked",
+               "systemctl unmask cmon.service", None),
+    "no_program": (f"mv {VENDOR} /root", f"cmon.service runs {VENDOR}, which is missing",
+                   f"install {VENDOR} on this host", f"mv /root/vendor {VENDOR}"),
+    "not_executable": (f"chmod -x {VENDOR}", f"{VENDOR}, which is not executable",
+                       "make it executable", f"chmod +x {VENDOR}"),
+    "not_installed": (f"mv {UNIT} /root && {RELOAD}", "cmon.service is not installed",
+                      f"install the unit and run {RELOAD}", f"mv /root/cmon.service {UNIT} && {RELOAD}"),
+    "bad_setting": (f"sed -i s/^ExecStart/#ExecStart/ {UNIT} && {RELOAD}", "cmon.service has a bad setting",
+                    "systemctl status cmon.service", f"sed -i s/^#ExecStart/ExecStart/ {UNIT} && {RELOAD}"),
+    "no_drop_in": (f"rm {UNIT}.d/zz-galera-lease.conf && {RELOAD}", "drop-in for cmon.service is missing",
+                   "galera-lease enable", None),
+}
+
+
+def comment(asked, machine, lease="cmon"):
+    listed = json.loads(asked.run(f"galera-lease list --json --lease {lease}", check=False).stdout)
+    return next(m["comment"] for m in listed["members"] if m["name"] == machine.name)
+
+
+def wait_comment(asked, machine, says, lease="cmon"):
+    wait_for(f'"{says}" of {machine.name}', lambda: says in comment(asked, machine, lease), 30)
+
+
+def wait_healthy(machine):
+    wait_for(f"a clean check on {machine.name}",
+             lambda: machine.run("galera-lease check --lease cmon", check=False).returncode == 0, 30)
+
+
+@pytest.mark.parametrize("cause", [pytest.param(c, marks=() if c == "masked" else pytest.mark.full)
+                                   for c in CAUSES])
+def test_remedy_makes_it_electable_again(hosts, cause):
+    spoil, says, remedy, commands = CAUSES[cause]
+    leader, standby = hosts.leader(), hosts.followers()[0]
+    standby.run(spoil)
+    try:
+        wait_comment(leader, standby, says)
+        refused = leader.run(f"galera-lease switchover --lease cmon --to {standby.name}", check=False)
+        assert refused.returncode == 1 and says in refused.stderr
+        checked = standby.run("galera-lease check --lease cmon", check=False).stdout
+        assert re.search(f"(?m)^FAIL  unit cmon.service: .*\n +do: .*{remedy}", checked), checked
+        printed = re.search("(?m)^do: +(.*)", standby.run("galera-lease status --lease cmon").stdout)[1]
+        assert remedy in printed
+        standby.run(commands or printed)
+        wait_comment(leader, standby, FOLLOWS)
+        wait_healthy(standby)
+    finally:
+        standby.run(f"systemctl unmask cmon; mv {SHIPPED} {UNIT}; {commands or 'true'}; {RELOAD}", check=False)
+    wait_comment(leader, standby, FOLLOWS)
+    assert hosts.leader() is leader
+
+
+@pytest.mark.full
+def test_full_run_dir(hosts):
+    leader, standby = hosts.leader(), hosts.followers()[0]
+    size = standby.run("findmnt -bno SIZE /run").stdout.strip()
+    standby.run("mount -o remount,size=$(($(findmnt -bno USED /run) + 1000000)) /run")
+    try:
+        standby.run("cat /dev/zero >/run/fill", check=False)
+        wait_comment(leader, standby, f"run_dir {RUN_DIR} is full")
+    finally:
+        standby.run(f"rm /run/fill; mount -o remount,size={size} /run")
+    wait_comment(leader, standby, FOLLOWS)
+
+
+def mount(name, more=""):
+    return f"[Mount]\nWhat=/usr/local/sbin\nWhere=/srv/{name}\nOptions=bind\n{more}"
+
+
+# The program is missing on a standby, but the unit starts there. Settings of the service, and other units.
+PROVIDED = {
+    "pre": (f"ExecStartPre=/bin/cp {WORK} /run/pre\nExecStopPost=/bin/rm /run/pre\nExecStart=/run/pre", {}),
+    "optional": (f"ExecStartPre=-/no/program\nExecStart={WORK}", {}),
+    "bound": ("BindReadOnlyPaths=/usr/local/sbin:/mnt\nExecStart=/mnt/work", {}),
+    "rooted": ("RootDirectory=/usr/local\nBindPaths=/var/log/work\nExecStart=/sbin/work", {}),
+    "required": ("ExecStart=/srv/required/work", {"srv-required.mount": mount("required")}),
+    "automatic": ("ExecStart=/srv/automatic/work",
+                  {"srv-automatic.mount": mount("automatic"),
+                   "srv-automatic.automount": "[Automount]\nWhere=/srv/automatic\n"}),
+    "fetched": ("ExecStart=/run/fetched",
+                {"fetch.service": f"[Service]\nType=oneshot\nExecStart=/bin/cp {WORK} /run/fetched\n"}),
+}
+NEEDS = {"required": "RequiresMountsFor=/srv/required", "fetched": "Wants=fetch.service\nAfter=fetch.service"}
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("name", PROVIDED)
+def test_program_that_the_start_provides(install, name):
+    settings, files = PROVIDED[name]
+    unit = f"[Unit]\n{NEEDS.get(name, '')}\n[Service]\n{settings} {name}.main\n"
+    shape = Shape(name, [f"{name}.service"], {f"{name}.service": unit, **files})
+    shape.prepare = "systemctl start srv-automatic.automount" if name == "automatic" else "true"
+    lease = install(shape)
+    try:
+        lease.enable()
+        lease.join()
+        wait_comment(lease.first, lease.second, FOLLOWS, name)
+        assert lease.findings(lease.second, "FAIL") == ""
+        assert "\n" not in lease.second.run(f"findmnt -n /srv/{name}", check=False).stdout.strip(), "mounted"
+        lease.move_to(lease.second)
+        lease.wait_work(lease.second)
+    finally:
+        for machine in lease.machines:
+            machine.run(f"systemctl stop {lease.sidecar}; systemctl stop 'srv-{name}.*'", check=False)
+
+
+@pytest.mark.full
+def test_running_controller_without_its_program_is_adopted(install):
+    """As in the middle of an upgrade. The path has a blank."""
+    unit = '[Service]\nExecStart="/opt/a vendor" gone.main\n[Install]\nWantedBy=multi-user.target\n'
+    lease = install(Shape("gone", ["gone.service"], {"gone.service": unit}))
+    lease.first.run(f"cp {WORK} '/opt/a vendor'")
+    lease.start_by_hand()
+    lease.wait_work(lease.first)
+    pid = lease.main_pid(lease.first)
+    lease.first.run("rm '/opt/a vendor'")
+    lease.enable()
+    lease.join()
+    wait_comment(lease.first, lease.second, "gone.service runs /opt/a vendor, which is missing", "gone")
+    assert lease.main_pid(lease.first) == pid and lease.status(lease.first)["role"] == "leader"

@@ -1,0 +1,94 @@
+"""R11: a member whose controller cannot start is not elected, says why, and returns by itself."""
+import pathlib
+import shutil
+import subprocess
+import time
+
+import pytest
+from sidecars import TICKER, wait_for
+from test_disk import fill, small_disk
+
+__all__ = ["small_disk"]
+pytestmark = pytest.mark.deep
+
+CANNOT = "Its controller cannot start: "
+HELD = "Another member holds the lease."
+
+
+def published(member):
+    sql = "SELECT priority, why_not FROM galera_lease.member WHERE lease = %s AND name = %s"
+    return next(iter(member.node.causal(sql, (member.group.lease, member.name))), (0, ""))
+
+
+def promotions(member):
+    return member.log_text().count("to=promoting")
+
+
+def by_command(member):
+    """Uses controller_command, with a program of its own. Returns that program."""
+    program = pathlib.Path(shutil.copy(TICKER, member.dir))
+    member.options["controller_command"] = f"{program} {member.ticks}"
+    member.write_config()
+    (member.state / "process.conf").unlink()
+    member.write_config = lambda: None
+    return program
+
+
+def test_standby_with_a_full_disk_is_passed_over(group, small_disk):
+    small_disk.options["priority"] = 200
+    leader, other = group.add(2), group.add(3)
+    group.init()
+    leader.start()
+    group.wait_leader(10)
+    for member in small_disk, other:
+        member.start()
+        wait_for("a standby", lambda: published(member)[0] > 0, 10)
+    fill(small_disk.state)
+    why = f"{CANNOT}state_dir {small_disk.state} is full."
+    wait_for("its reason", lambda: published(small_disk) == (0, why), 5)
+    wait_for("the list", lambda: why in leader.cli("list").stdout, 5)
+    assert f"WARN  members m1: it is not elected. {why}" in leader.cli("check").stdout
+    assert small_disk.status()["action"] == f"free some space in {small_disk.state}"
+    assert leader.cli("step-down").returncode == 0
+    assert group.wait_leader(10) is other and "to=acquiring" not in small_disk.log_text()
+    (small_disk.state / "fill").unlink()
+    wait_for("its return", lambda: published(small_disk) == (200, HELD), 5)
+    assert small_disk.log_text().count("event=startable ") == 2
+
+
+def test_missing_program_stops_no_leader_and_delays_the_first_start(group):
+    member = group.add(1)
+    program = by_command(member)
+    away = program.rename(program.with_name("away"))
+    group.init().start()
+    why = f"{CANNOT}controller_command runs {program}, which is missing."
+    wait_for("its reason", lambda: published(member) == (0, why), 10)
+    assert "to=acquiring" not in member.log_text()
+    away.rename(program)
+    group.wait_leader(10)
+    wait_for("the controller", group.observer.spans, 5)
+    program.unlink()
+    wait_for("its priority 0", lambda: published(member)[0] == 0, 5)
+    time.sleep(2)  # four checks
+    assert member.role() == "leader" and promotions(member) == 1 and "from=leader" not in member.log_text()
+
+
+def test_command_starts_in_a_full_run_dir(group):
+    """Its hook overwrites a record in place. So the member must stay electable."""
+    leader, standby = group.add(1), group.add(2)
+    standby.run.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256k", "tmpfs", standby.run], check=True)
+    try:
+        group.init()
+        leader.start()
+        group.wait_leader(10)
+        standby.start()
+        wait_for("a standby", lambda: published(standby)[0] > 0, 10)
+        fill(standby.run)
+        time.sleep(1.5)  # three checks
+        assert "m2 leads now" in leader.cli("step-down").stdout
+        wait_for("its controller", standby.starts, 5)
+    finally:
+        (standby.run / "fill").unlink(missing_ok=True)
+        group.end()
+        subprocess.run(["umount", "-l", standby.run], check=True)

@@ -1,0 +1,190 @@
+/* What keeps a controller from starting (R11), on real files and file systems. tests/fleet has the units. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon/start_check.h"
+#include "util/executable.h"
+
+#define TEST(f)      cmocka_unit_test_setup_teardown(f, setup, teardown)
+#define FILL(folder) "! cat /dev/zero 2>/dev/null >" folder "/fill"
+
+static char root[64];
+static struct config config;
+static struct start_check check;
+
+/* Runs in the test's folder. */
+static void shell(const char *script)
+{
+    char line[1024];
+
+    snprintf(line, sizeof line, "cd %s && %s", root, script);
+    assert_int_equal(system(line), 0); // NOLINT(cert-env33-c)
+}
+
+static const char *inside(const char *name)
+{
+    static char path[CONFIG_PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", root, name);
+    return path;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    strcpy(root, "/tmp/start-check.XXXXXX");
+    assert_non_null(mkdtemp(root));
+    shell("mkdir state run hooks && mount -t tmpfs -o size=64k,nr_inodes=20 state state && "
+          "mount -t tmpfs -o size=64k run run && "
+          "for h in own process systemd; do echo '#!/bin/sh' >hooks/$h; done && chmod +x hooks/*");
+    config = (struct config){0};
+    check = (struct start_check){0};
+    strcpy(config.state_dir, inside("state"));
+    strcpy(config.run_dir, inside("run"));
+    strcpy(config.promote, inside("hooks/own"));
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    start_check_free(&check);
+    shell("umount state run && rm -r \"$PWD\"");
+    return 0;
+}
+
+/* @says NULL: the controller can start. */
+static void expect(const char *says)
+{
+    struct obstacle o = {0};
+    bool found = start_check_run(&check, &config, &o);
+
+    if (says ? !found || !strstr(o.reason, says) || !o.remedy[0] : found)
+        fail_msg("expected \"%s\", found \"%s\": %s", says ? says : "", o.reason, o.remedy);
+}
+
+static void test_state_dir(void **state)
+{
+    static const struct {
+        const char *spoil, *says, *repair;
+    } rows[] = {
+        {FILL("state"), "/state is full", "rm state/fill"},
+        {"! touch $(seq -f state/f%g 20) 2>/dev/null", "/state is full", "rm state/f*"},
+        {"mount -o remount,ro state", "/state is read-only", "mount -o remount,rw state"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        shell(rows[i].spoil);
+        expect(rows[i].says);
+        shell(rows[i].repair);
+        expect(NULL); /* little space is enough */
+    }
+    shell("test -z \"$(ls state)\"");
+}
+
+static void test_nothing_is_written_at_rest(void **state)
+{
+    (void)state;
+    shell("mount -o remount,size=8m,nr_inodes=1k state && touch -d @1 state");
+    expect(NULL);
+    shell("test $(stat -c %Y state) = 1");
+    check.save_failed = true;
+    expect(NULL);
+    shell("test $(stat -c %Y state) != 1 && touch -d @1 state");
+    expect(NULL);
+    shell("test $(stat -c %Y state) = 1");
+}
+
+static void test_full_run_dir_counts_where_the_hook_needs_space(void **state)
+{
+    (void)state;
+    shell(FILL("run"));
+    expect(NULL);
+    strcpy(config.promote, inside("hooks/systemd"));
+    expect("/run is full");
+    strcpy(config.promote, inside("hooks/process"));
+    expect("/run is full");
+    shell("rm run/fill && echo record >run/process.started && " FILL("run"));
+    expect(NULL);
+    shell("mount -o remount,ro run");
+    expect("/run is read-only");
+}
+
+static void test_promote_hook(void **state)
+{
+    (void)state;
+    shell("chmod -x hooks/own");
+    expect("hooks/own is not executable");
+    shell("echo '#!/no/shell' >hooks/own && chmod +x hooks/own");
+    expect("its first line names \"/no/shell\"");
+    shell("rm hooks/own");
+    expect("hooks/own is missing");
+    shell("mkdir hooks/own && ln -s ../gone hooks/own/20-start");
+    expect("own/20-start is missing");
+    shell("cp hooks/process hooks/own/10-mount");
+    expect(NULL);
+}
+
+static void test_command(void **state)
+{
+    static const struct {
+        const char *command, *says;
+    } rows[] = {
+        {"/no/program -f", "/no/program, which is missing"},
+        {"no-such-program", "no-such-program, which is missing"},
+        {"/etc/passwd", "is not executable"},
+        {"/bin/sleep 1"},
+        {" sleep 1"},
+        {"./program"},
+        {"/no/$PROGRAM"},
+        {"'/no/a b'"},
+    };
+
+    (void)state;
+    strcpy(config.promote, inside("hooks/process"));
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        strcpy(config.controller_command, rows[i].command);
+        expect(rows[i].says);
+    }
+    strcpy(config.controller_command, "/no/program");
+    shell("touch state/process.conf");
+    expect(NULL);
+    shell("rm state/process.conf");
+    strcpy(config.promote, inside("hooks/own"));
+    expect(NULL);
+}
+
+static void test_links_are_followed(void **state)
+{
+    (void)state;
+    shell("ln -s hooks near && ln -s \"$PWD/near\" far && ln -s ../far/own run/up && ln -s loop loop");
+    assert_null(executable_fault(inside("run/up")));
+    assert_null(executable_fault(inside("loop")));
+    assert_string_equal(executable_fault(inside("far")), "is not executable");
+    assert_string_equal(executable_fault(inside("far/own/below")), "is missing");
+    shell("rm hooks/own");
+    assert_string_equal(executable_fault(inside("run/up")), "is missing");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_state_dir),
+        TEST(test_nothing_is_written_at_rest),
+        TEST(test_full_run_dir_counts_where_the_hook_needs_space),
+        TEST(test_promote_hook),
+        TEST(test_command),
+        TEST(test_links_are_followed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
