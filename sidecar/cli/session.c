@@ -173,8 +173,10 @@ int session_failed(const char *what, int result, const struct blocking_error *e)
     fprintf(stderr, "galera-lease: %s: %s%s%s%s%s\n", what, e->endpoint, e->endpoint[0] ? ": " : "", hint(e),
             e->text[0] ? e->text : result_text(result),
             e->non_primary ? " (this node has no quorum: nobody can lead until the quorum is back)" : "");
-    if (advice_for(e->error))
-        fprintf(stderr, "      do: %s\n", advice_for(e->error));
+    const char *advice = result == BLOCKING_UNREACHABLE ? advice_for_connect(e->error) : advice_for(e->error);
+
+    if (advice)
+        fprintf(stderr, "      do: %s\n", advice);
     if (result == BLOCKING_TIMEOUT)
         return CLI_TIMEOUT;
     return result == BLOCKING_UNREACHABLE || e->non_primary ? CLI_UNREACHABLE : CLI_FAILED;

@@ -37,13 +37,14 @@ static const char *word(int code)
 
 /* ---- output ---- */
 
-static void summary(const struct findings *f, char *buf, size_t size)
+/* Programs may compare the JSON's summary, so it keeps its first wording. */
+static void summary(const struct findings *f, bool json, char *buf, size_t size)
 {
     const struct finding *first = findings_first(f);
 
-    snprintf(buf, size, "%zu failed, %zu warning(s), %zu well, %zu not looked at", f->counts[FINDING_FAIL],
+    snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->counts[FINDING_FAIL],
              f->counts[FINDING_WARN] + f->counts[FINDING_LATER], f->counts[FINDING_OK],
-             f->counts[FINDING_SKIP]);
+             json ? "well" : "passed", f->counts[FINDING_SKIP], json ? "not looked at" : "skipped");
     if (first)
         snprintf(buf + strlen(buf), size - strlen(buf), ": %s%s%s: %s", first->topic,
                  first->where[0] ? " " : "", first->where, first->text);
@@ -53,7 +54,7 @@ static void print_text(const char *lease, const struct findings *f, int code)
 {
     char text[FINDINGS_TEXT_MAX + FINDINGS_WHERE_MAX];
 
-    summary(f, text, sizeof text);
+    summary(f, false, text, sizeof text);
     /* Monitoring systems read the text after '|' as performance data. */
     for (char *bar = text; (bar = strchr(bar, '|'));)
         *bar = '/';
@@ -73,7 +74,7 @@ static int print_json(const char *lease, const struct findings *f, int code)
     json_t *list = json_array();
     char text[FINDINGS_TEXT_MAX + FINDINGS_WHERE_MAX];
 
-    summary(f, text, sizeof text);
+    summary(f, true, text, sizeof text);
     for (size_t i = 0; i < f->count; i++)
         json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s}", "level",
                                               finding_level_name(f->list[i].level), "topic", f->list[i].topic,
@@ -168,6 +169,7 @@ static void look(const struct cli_options *o, const struct config *c, const char
 
     facts->config = c;
     look_host(facts);
+    look_certificates(facts);
     look_nodes(&login, facts);
     login.limit_ns = o->timeout_ns / 4;
     look_database(&login, facts);

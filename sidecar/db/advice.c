@@ -51,8 +51,8 @@ static const struct {
      "the account's password has expired: ALTER USER ... IDENTIFIED BY the one in password_file PASSWORD"
      " EXPIRE NEVER"},
     {ERROR_NO_ANSWER,
-     "check every node for a full disk, and for DDL with SHOW PROCESSLIST: either on one node blocks writes "
-     "on all nodes. If reads get no answer either, that server hangs or the network drops packets"},
+     "check that the server's host is up and can be reached. If the server answers reads, check every node "
+     "for a full disk, and for DDL with SHOW PROCESSLIST: either on one node blocks writes on all nodes"},
     {2026, "check the server's certificate and tls_ca; the certificate must name the host as written in "
            "endpoints. Retries pause for up to an hour: to retry now, reload the sidecar or touch tls_ca"},
     {3159,
@@ -62,6 +62,14 @@ static const struct {
     {WORKER_ERROR_TLS,
      "check the server's certificate and tls_ca; the certificate must name the host as written in endpoints"},
 };
+
+const char *advice_for_connect(unsigned error)
+{
+    if (error == ERROR_NO_ANSWER)
+        return "check that the server's host is up, and that no firewall drops packets on the way. If both "
+               "are fine, mariadbd hangs there";
+    return advice_for(error);
+}
 
 const char *advice_for(unsigned error)
 {

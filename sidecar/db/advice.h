@@ -6,3 +6,6 @@
 
 /* NULL: nothing is known about this error. */
 const char *advice_for(unsigned error);
+
+/* The same for a connection that could not be opened. A write stall is not the cause then. */
+const char *advice_for_connect(unsigned error);

@@ -24,6 +24,8 @@
 #define DOCTOR_TEXT_MAX     256
 #define DOCTOR_ACTION_MAX   512
 
+#define DOCTOR_CERTIFICATES_MAX (4 + CONFIG_WEBHOOKS_MAX) /* options that name a certificate */
+
 /* A reading of a server's clock, between two readings of our clock. */
 struct doctor_sample {
     uint64_t before_ns, after_ns; /* our CLOCK_MONOTONIC */
@@ -140,12 +142,31 @@ struct doctor_host {
     uint64_t check_took_ns;
 };
 
+enum doctor_certificate_use {
+    CERTIFICATE_SERVER,
+    CERTIFICATE_DATABASE_CA,
+    CERTIFICATE_CLIENT,
+    CERTIFICATE_HTTP,
+    CERTIFICATE_WEB_CA,
+};
+
+/* The certificate in a file that expires first. */
+struct doctor_certificate {
+    enum doctor_certificate_use use;
+    const char *path;
+    char subject[DOCTOR_TEXT_MAX];
+    int64_t expires; /* Unix time */
+};
+
 struct doctor_facts {
     const struct config *config;
     size_t node_count;
     struct doctor_node nodes[CONFIG_ENDPOINTS_MAX];
     struct doctor_database database;
     struct doctor_host host;
+    int64_t now; /* Unix time */
+    size_t certificate_count;
+    struct doctor_certificate certificates[DOCTOR_CERTIFICATES_MAX];
 };
 
 /* "" when the server did not say. */

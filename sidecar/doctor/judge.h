@@ -12,6 +12,7 @@ void judge_cluster(const struct doctor_facts *facts, struct findings *f);
 void judge_settings(const struct doctor_facts *facts, struct findings *f);
 void judge_times(const struct doctor_facts *facts, struct findings *f);
 void judge_clocks(const struct doctor_facts *facts, struct findings *f);
+void judge_certificates(const struct doctor_facts *facts, struct findings *f);
 void judge_schema(const struct doctor_facts *facts, struct findings *f);
 void judge_grants(const struct doctor_facts *facts, struct findings *f);
 void judge_members(const struct doctor_facts *facts, struct findings *f);

@@ -56,7 +56,7 @@ static enum finding_level level(const struct doctor_facts *facts)
 
 static const char *remedy(const struct doctor_node *n)
 {
-    const char *advice = advice_for(n->error);
+    const char *advice = advice_for_connect(n->error);
 
     return advice ? advice
                   : "check that mariadbd runs there, and that this host can reach its port or socket";

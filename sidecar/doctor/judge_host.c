@@ -200,6 +200,7 @@ void judge_all(const struct doctor_facts *facts, struct findings *f)
     judge_settings(facts, f);
     judge_times(facts, f);
     judge_clocks(facts, f);
+    judge_certificates(facts, f);
     judge_schema(facts, f);
     judge_grants(facts, f);
     judge_members(facts, f);

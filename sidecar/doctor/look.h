@@ -29,6 +29,8 @@ void look_http(struct doctor_facts *facts);
 /* Sidecar, guardian, launcher, unit. */
 void look_host(struct doctor_facts *facts);
 
+void look_certificates(struct doctor_facts *facts);
+
 /* Runs the check hook. Blocks for check_budget at most. */
 void look_check_hook(struct doctor_facts *facts);
 

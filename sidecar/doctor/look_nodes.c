@@ -247,6 +247,7 @@ static void ask_node(void *userdata)
     ask_values(db, n,
                "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "
                "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready')");
+    ask_values(db, n, "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'");
     ask_provider(db, n);
     nanosleep(&(struct timespec){.tv_sec = (time_t)(pause_ns / LEASE_NS_PER_S),
                                  .tv_nsec = (long)(pause_ns % LEASE_NS_PER_S)},

@@ -21,15 +21,16 @@ def openssl(*args):
 
 
 class Authority:
-    def __init__(self, folder, name="ca"):
+    def __init__(self, folder, name="ca", days=730):
         self.folder = folder
         folder.mkdir(mode=0o755, exist_ok=True)
         self.key = folder / f"{name}.key"
         self.certificate = folder / f"{name}.pem"
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", 2,
-                "-keyout", self.key, "-out", self.certificate, "-addext", "keyUsage=critical,keyCertSign", "-subj", f"/CN=galera-lease test {name}")
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+                "-days", days, "-keyout", self.key, "-out", self.certificate,
+                "-addext", "keyUsage=critical,keyCertSign", "-subj", f"/CN=galera-lease test {name}")
 
-    def issue(self, certificate, key, subject, address=None, days=1):
+    def issue(self, certificate, key, subject, address=None, days=365):
         """Writes both files. With days < 0 the certificate ended before today."""
         request = self.folder / "request"
         openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key,

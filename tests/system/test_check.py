@@ -3,6 +3,7 @@ away, closed, without a quorum or without the schema."""
 import json
 import os
 import pathlib
+import re
 import subprocess
 import time
 
@@ -79,6 +80,7 @@ def test_nothing_to_say(well):
     lines = done.stdout.splitlines()
     assert done.returncode == OK
     assert lines[0].startswith(f"LEASE OK - {well.lease}: 0 failed, 0 warning(s), ")
+    assert re.search(r", \d+ passed, 1 skipped$", lines[0])
     assert all(line[:6] in ("OK    ", "SKIP  ") for line in lines[1:])
 
 

@@ -73,6 +73,7 @@ def test_missing_program_stops_no_leader_and_delays_the_first_start(group):
     assert member.role() == "leader" and promotions(member) == 1 and "from=leader" not in member.log_text()
 
 
+@pytest.mark.full
 def test_command_starts_in_a_full_run_dir(group):
     """Its hook overwrites a record in place. So the member must stay electable."""
     leader, standby = group.add(1), group.add(2)

@@ -1,0 +1,60 @@
+/* Certificates that expire soon: those in our files, and those that the database servers present. */
+#include <time.h>
+
+#include "doctor/judge.h"
+
+#define WARN_S (INT64_C(14) * 86400)
+
+static const struct {
+    const char *name, *effect, *fix;
+} uses[] = {
+    [CERTIFICATE_SERVER] = {"the server's certificate", "no sidecar can connect to that server through TLS",
+                            "replace the files that ssl_cert and ssl_key of that server name, then run "
+                            "FLUSH LOCAL SSL there"},
+    [CERTIFICATE_DATABASE_CA] = {"the CA certificate",
+                                 "this member cannot connect to the servers that depend on it",
+                                 "add the new CA certificate to this file on every host, give the servers "
+                                 "certificates from that CA, then remove the old one from this file"},
+    [CERTIFICATE_CLIENT] = {"the client certificate", "the database servers refuse this member",
+                            "replace this file and tls_key. The sidecar reads them for each new connection"},
+    [CERTIFICATE_HTTP] = {"the HTTP certificate",
+                          "browsers and load balancers refuse this member's HTTP port",
+                          "replace this file and http_tls_key. The sidecar loads them by itself"},
+    [CERTIFICATE_WEB_CA] = {"the CA certificate",
+                            "requests to health_url or a webhook that depend on it fail",
+                            "add the new CA certificate to this file, give the web server a certificate "
+                            "from that CA, then remove the old one from this file"},
+};
+
+static void judge_one(const struct doctor_certificate *c, int64_t now, struct findings *f)
+{
+    time_t expires = (time_t)c->expires;
+    char date[32] = "";
+    struct tm tm;
+
+    if (c->expires - now > WARN_S)
+        return;
+    if (gmtime_r(&expires, &tm))
+        strftime(date, sizeof date, "%F %R UTC", &tm);
+    findings_add(f, FINDING_WARN, "certificate", c->path, uses[c->use].fix, "%s%s%s %s on %s: %s%s",
+                 uses[c->use].name, c->subject[0] ? " " : "", c->subject,
+                 c->expires > now ? "expires" : "expired", date, c->expires > now ? "after that, " : "",
+                 uses[c->use].effect);
+}
+
+void judge_certificates(const struct doctor_facts *facts, struct findings *f)
+{
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct doctor_node *n = &facts->nodes[i];
+        struct doctor_certificate server = {.use = CERTIFICATE_SERVER, .path = n->endpoint};
+        struct tm tm = {0};
+
+        /* Only a session with TLS has this value. */
+        if (!strptime(doctor_value(n, "Ssl_server_not_after"), "%b %d %T %Y", &tm))
+            continue;
+        server.expires = timegm(&tm);
+        judge_one(&server, facts->now, f);
+    }
+    for (size_t i = 0; i < facts->certificate_count; i++)
+        judge_one(&facts->certificates[i], facts->now, f);
+}

@@ -1,0 +1,75 @@
+/* When the certificates in the configured files expire. */
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+#include <time.h>
+
+#include "doctor/look.h"
+
+static int64_t expiry_of(const X509 *certificate)
+{
+    struct tm tm;
+
+    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) == 1 ? timegm(&tm) : INT64_MAX;
+}
+
+static const X509 *certificate_at(const STACK_OF(X509_INFO) * all, int i)
+{
+    return sk_X509_INFO_value(all, i)->x509; /* NULL: a key or a revocation list */
+}
+
+/*
+ * A bundle may keep a CA that is no longer needed: it has expired and others have not, or it was renewed. If
+ * a server still needs it, the connection fails and says so.
+ */
+static bool is_superseded(const STACK_OF(X509_INFO) * all, const X509 *ca, int64_t now)
+{
+    for (int i = 0; i < sk_X509_INFO_num(all); i++) {
+        const X509 *other = certificate_at(all, i);
+
+        if (other && expiry_of(other) > expiry_of(ca) &&
+            (expiry_of(ca) <= now || X509_subject_name_cmp(other, ca) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* Finds the certificate that expires first. config_load() reports a file that cannot be read. */
+static void look_file(struct doctor_facts *facts, enum doctor_certificate_use use, const char *path)
+{
+    BIO *file = path[0] ? BIO_new_file(path, "rb") : NULL;
+    STACK_OF(X509_INFO) *all = file ? PEM_X509_INFO_read_bio(file, NULL, NULL, (void *)"") : NULL;
+    struct doctor_certificate first = {.use = use, .path = path, .expires = INT64_MAX};
+    bool bundle = use == CERTIFICATE_DATABASE_CA || use == CERTIFICATE_WEB_CA;
+
+    for (int i = 0; i < sk_X509_INFO_num(all); i++) {
+        const X509 *one = certificate_at(all, i);
+
+        if (!one || expiry_of(one) >= first.expires || (bundle && is_superseded(all, one, facts->now)))
+            continue;
+        first.expires = expiry_of(one);
+        X509_NAME_oneline(X509_get_subject_name(one), first.subject, sizeof first.subject);
+    }
+    if (first.expires != INT64_MAX)
+        facts->certificates[facts->certificate_count++] = first;
+    sk_X509_INFO_pop_free(all, X509_INFO_free);
+    BIO_free(file);
+    ERR_clear_error();
+}
+
+void look_certificates(struct doctor_facts *facts)
+{
+    const struct config *c = facts->config;
+    struct access_tls tls;
+
+    facts->now = time(NULL);
+    config_tls(c, &tls);
+    if (tls.ca[0]) {
+        look_file(facts, CERTIFICATE_DATABASE_CA, c->tls_ca);
+        look_file(facts, CERTIFICATE_CLIENT, c->tls_cert);
+    }
+    look_file(facts, CERTIFICATE_HTTP, c->http_tls_cert);
+    look_file(facts, CERTIFICATE_WEB_CA, c->health_ca);
+    for (size_t i = 0; i < c->webhooks.count; i++)
+        look_file(facts, CERTIFICATE_WEB_CA, c->webhooks.list[i].ca_file);
+}
