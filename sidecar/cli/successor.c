@@ -3,11 +3,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "cli/listing.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 
-#define TENTH_MS 100
+#define TENTH_MS     100
+#define PAUSE_NS     (50 * LEASE_NS_PER_MS)
+#define HEARTBEAT_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
 
 void successor_print(const struct blocking_successor *s, const char *before)
 {
@@ -36,13 +40,83 @@ int successor_add_json(const struct blocking_successor *s, json_t *object)
            json_object_set_new(object, "gap_ms", number(s->gap_known, s->gap_ms));
 }
 
+/* One line for each living member but @except. */
+static void print_reasons(const struct listing *l, const char *except)
+{
+    char comment[2 * ROWS_TEXT_MAX + 128];
+
+    for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
+        if (listing_sign(l, m) == '-' || strcmp(m->member.name, except) == 0)
+            continue;
+        listing_comment(l, m, comment, sizeof comment);
+        fprintf(stderr, "  %s: %s\n", m->member.name, comment);
+    }
+}
+
+enum prospect { PROSPECT_NONE, PROSPECT_UNCLEAR, PROSPECT_GOOD };
+
+/* The previous leader has priority 0 until it sees the current epoch. @target NULL: any member. */
+static enum prospect prospect_of(const struct listing *l, const char *target)
+{
+    enum prospect best = PROSPECT_NONE;
+
+    for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
+        if (listing_sign(l, m) == '-' || strcmp(m->member.name, l->row->holder) == 0 ||
+            (target && strcmp(m->member.name, target) != 0))
+            continue;
+        if (m->member.priority > 0)
+            return PROSPECT_GOOD;
+        if (m->member.epoch_seen < l->row->version.epoch)
+            best = PROSPECT_UNCLEAR;
+    }
+    return best;
+}
+
+static void warn_of_none(const struct listing *l)
+{
+    bool able = true;
+
+    for (const struct rows_member *m = l->members; m < l->members + l->count; m++)
+        able = able && (m->member.priority > 0 || strcmp(m->member.name, l->row->holder) != 0);
+    fprintf(stderr,
+            able ? "galera-lease: warning: no other member can lead now, so %s restarts the controller\n"
+                 : "galera-lease: warning: no member can be elected now, not even %s: the controller stays "
+                   "stopped until one can\n",
+            l->row->holder);
+    print_reasons(l, l->row->holder);
+}
+
+void successor_expect(struct blocking *db, const struct config *c, const struct lease_row *row,
+                      const struct cli_options *o)
+{
+    uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_NS;
+    uint64_t until_ns = clocks_boot_ns() + (wait_ns < o->timeout_ns / 4 ? wait_ns : o->timeout_ns / 4);
+    struct listing listing = {.lease = c->name, .row = row, .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS};
+
+    for (;; nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL)) {
+        _cleanup_(freep) struct rows_member *members = NULL;
+        struct blocking_error error = {0};
+
+        if (blocking_members(db, false, c->name, &members, &listing.count, &error) != 0)
+            return;
+        listing.members = members;
+        enum prospect prospect = prospect_of(&listing, o->to);
+
+        if (prospect == PROSPECT_UNCLEAR && clocks_boot_ns() < until_ns)
+            continue;
+        /* In a stall all members look silent, also the leader. */
+        if (prospect != PROSPECT_GOOD && !o->to && listing_has_leader(&listing))
+            warn_of_none(&listing);
+        return;
+    }
+}
+
 void successor_why_none(struct blocking *db, const struct config *c)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
     struct blocking_error error = {0};
     struct lease_row row;
     size_t count = 0;
-    char comment[2 * ROWS_TEXT_MAX + 128];
 
     fprintf(stderr, "galera-lease: the old controller is stopped, but nobody leads yet: galera-lease list "
                     "will show the new leader\n");
@@ -55,10 +129,5 @@ void successor_why_none(struct blocking *db, const struct config *c)
                                     .members = members,
                                     .count = count};
 
-    for (size_t i = 0; i < count; i++) {
-        if (listing_sign(&listing, &members[i]) == '-')
-            continue;
-        listing_comment(&listing, &members[i], comment, sizeof comment);
-        fprintf(stderr, "  %s: %s\n", members[i].member.name, comment);
-    }
+    print_reasons(&listing, "");
 }

@@ -1,9 +1,16 @@
 #pragma once
-/* What step-down and switchover say once the old controller is stopped: who leads now, or why nobody does. */
+/* What step-down and switchover say about the next leader: who leads now, or why nobody does. */
 #include <jansson.h>
 #include <stdbool.h>
 
 #include "cli/cli.h"
+
+/*
+ * Before the request. Gives the previous leader a moment to become electable again. Without --to, warns if no
+ * other member can lead. That is no refusal: a step-down is also a way to restart the controller.
+ */
+void successor_expect(struct blocking *db, const struct config *config, const struct lease_row *row,
+                      const struct cli_options *options);
 
 /* One line on stdout. @before: who led until then. */
 void successor_print(const struct blocking_successor *successor, const char *before);

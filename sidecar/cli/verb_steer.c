@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
+#include "cli/successor.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
@@ -106,7 +107,7 @@ static int rule_out_stall(struct blocking *db, struct blocking_ask *wanted, cons
 
 /* Writes the request. Having no leader is a result, not a failure. */
 static int ask(struct blocking *db, struct blocking_ask *wanted, const struct config *config,
-               uint64_t *ret_request)
+               const struct cli_options *o, uint64_t *ret_request)
 {
     struct blocking_error error = {0};
     struct lease_row row;
@@ -121,6 +122,8 @@ static int ask(struct blocking *db, struct blocking_ask *wanted, const struct co
                 wanted->lease, action_specs[wanted->action].verb);
         return CLI_NO_LEADER;
     }
+    if (action_specs[wanted->action].hands_over)
+        successor_expect(db, config, &row, o);
     r = blocking_request(db, wanted, ret_request, &error);
     if (r == 0)
         return CLI_OK;
@@ -179,7 +182,7 @@ static int steer(const struct cli_options *o, enum action action)
                                   .hold_s = o->hold_ns / LEASE_NS_PER_S,
                                   .why = o->reason ? o->reason : ""};
 
-    r = ask(db, &wanted, &config, &wait.request);
+    r = ask(db, &wanted, &config, o, &wait.request);
     if (r != CLI_OK)
         return r;
     if (wait.successor && !o->timeout_given) { /* the controller may take its own time to end */

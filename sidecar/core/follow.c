@@ -107,6 +107,8 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
     }
     if (stands_back(l) && another_led(l, row))
         l->backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
+    if (stands_back(l) && row->version.epoch >= l->epoch_seen && strcmp(row->target, l->config.member) == 0)
+        l->backoff_fast_ns = 0; /* R11: we have named ourselves, because no other member could lead */
     if (l->row_known && !nonce_is_zero(&l->dead_nonce) && nonce_equal(&row->version.nonce, &l->dead_nonce) &&
         !version_equal(&row->version, &l->row.version))
         distrust_file(l);

@@ -70,6 +70,14 @@ const char *lease_answer_name(enum lease_answer answer)
     return "?";
 }
 
+/* A leader writes and does not read. If it has left no lease behind, its release was the last answer. */
+static uint64_t heard_fast_ns(const struct lease *l)
+{
+    bool released = nonce_is_zero(&l->left_nonce) && l->reason != LEASE_REASON_ROGUE;
+
+    return released ? max_u64(l->row_read_fast_ns, l->role_since_fast_ns) : l->row_read_fast_ns;
+}
+
 const char *lease_why_not(const struct lease *l)
 {
     switch (l->role) {
@@ -98,7 +106,7 @@ const char *lease_why_not(const struct lease *l)
         return "The lease row does not exist: run 'galera-lease init'.";
     if (!l->row_known)
         return LEASE_WHY_UNREAD;
-    if (sub_ns(l->now.fast_ns, l->row_read_fast_ns) > l->config.timing.ttl_ns)
+    if (sub_ns(l->now.fast_ns, heard_fast_ns(l)) > l->config.timing.ttl_ns)
         return LEASE_WHY_SILENT;
     if (!l->fit)
         return LEASE_WHY_UNFIT;

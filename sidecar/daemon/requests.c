@@ -122,6 +122,8 @@ void requests_read(struct node *n, const struct client_answer *a)
 {
     const struct rows_request *q = n->requests.id == 0 && hears(n) ? next_of(n, a) : NULL;
 
+    if (q && q->action == ACTION_STEP_DOWN)
+        members_read(n); /* before the claim, so that has_successor() sees current rows */
     if (!q || client_claim(n->client, q->id) < 0)
         return;
     char who[2 * sizeof q->who + 3], why[2 * sizeof q->why + 3];
@@ -189,6 +191,29 @@ static bool refuse_silent(struct node *n, const char *target)
     return true;
 }
 
+/*
+ * R11: might another member take the lease? A wrong answer only costs time or a restart in place, so the
+ * database's clock may judge a member that we see for the first time. The previous leader has priority 0
+ * until it sees our epoch.
+ */
+static bool has_successor(const struct node *n)
+{
+    static const struct lease_nonce nobody;
+    const struct lease *l = &n->lease;
+
+    for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
+        const struct client_place *place = client_place(n->client, p->member.name);
+        bool recent =
+            place && place->seen_ms <= lease_timing_peer_patience_ns(&l->config.timing) / LEASE_NS_PER_MS;
+        bool ended = memcmp(&p->member.incarnation, &nobody, sizeof nobody) == 0;
+
+        if (strcmp(p->member.name, l->config.member) != 0 && !ended && (lease_alive(l, p) || recent) &&
+            (p->member.priority != 0 || p->member.epoch_seen < l->own.epoch))
+            return true;
+    }
+    return false;
+}
+
 static void act(struct node *n)
 {
     const struct rows_request *q = &n->requests.asked;
@@ -219,6 +244,8 @@ static void act(struct node *n)
     case ACTION_RELEASE: finish(n, "refused: no sidecar does this"); return;
     }
     memcpy(e.request.target, q->target, sizeof e.request.target);
+    if (q->action == ACTION_STEP_DOWN && !has_successor(n))
+        memcpy(e.request.target, n->config->member, sizeof e.request.target);
     n->requests.state = REQUEST_ACTED_ON;
     n->requests.acted_ns = hook_now_ns();
     node_feed(n, &e);

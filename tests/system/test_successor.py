@@ -1,0 +1,73 @@
+"""step-down and switchover when no other member can lead, or one has only just led."""
+import time
+
+import pytest
+from sidecars import wait_for
+from test_left_out import two
+from test_unstartable import by_command, published
+
+__all__ = ["two"]
+pytestmark = pytest.mark.deep
+
+
+def lead(member):
+    member.start()
+    wait_for("its leadership", lambda: "Acting as leader." in member.cli("list").stdout, 10)
+    wait_for("the controller", member.starts, 5)
+
+
+@pytest.mark.parametrize("other", ["none", pytest.param("priority 0", marks=pytest.mark.full)])
+def test_step_down_without_a_successor_warns_and_restarts_at_once(two, other):
+    leader, standby = two.members
+    lead(leader)
+    if other != "none":
+        standby.options["priority"] = 0
+        standby.start()
+        wait_for("its reason", lambda: "Its priority is 0" in published(standby)[1], 10)
+        sql = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = 'm2' AND epoch_seen = 1"
+        wait_for("its epoch", lambda: leader.node.causal(sql, (two.lease,)), 10)
+    done = leader.cli("step-down")
+    assert done.returncode == 0 and "m1 leads again with epoch 2" in done.stdout, done
+    assert done.stderr.splitlines() == [
+        "galera-lease: warning: no other member can lead now, so m1 restarts the controller",
+        *["  m2: Its priority is 0: it never leads."] * (other != "none")]
+    wait_for("the next controller", lambda: len(two.observer.spans()) == 2, 5)
+    assert two.observer.longest_gap_s() < 4  # half a ttl is 10 s
+
+
+@pytest.mark.full
+def test_step_down_warns_if_the_controller_will_stay_stopped(group):
+    member = group.add(1)
+    program = by_command(member)
+    group.init()
+    lead(member)
+    program.unlink()
+    wait_for("its priority 0", lambda: published(member)[0] == 0, 5)
+    done = member.cli("step-down", "--no-wait")
+    assert done.returncode == 0 and "not even m1: the controller stays stopped" in done.stderr, done
+
+
+@pytest.mark.full
+def test_step_down_finds_a_standby_that_has_just_started(two):
+    leader, standby = two.members
+    leader.options["priority"] = 200
+    lead(leader)
+    standby.start()
+    wait_for("its heartbeat", lambda: published(standby)[0] > 0 and leader.node.causal("SELECT 1"), 10)
+    done = leader.cli("step-down")
+    assert "m2 leads now" in done.stdout and done.stderr == "", done
+
+
+def test_switchover_back_at_once(group):
+    """The first leader has not read the row for more than a ttl. It sees the second one only at its next poll."""
+    first, second = group.add(1, poll="600ms"), group.add(2)
+    group.init()
+    lead(first)
+    second.start()
+    time.sleep(7)
+    assert first.cli("switchover", "--to", "m2", "--no-wait").returncode == 0
+    said = set()
+    wait_for("the second leader", lambda: said.add(published(first)[1]) or second.role() == "leader", 10)
+    assert not any("database has not answered" in why for why in said), said
+    done = first.cli("switchover", "--to", "m1")
+    assert done.returncode == 0 and "m1 leads now" in done.stdout, done
