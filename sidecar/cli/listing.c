@@ -228,7 +228,10 @@ void listing_print_notices(const struct listing *l, FILE *f)
     }
     for (size_t i = 0; i < shown_alarms(l); i++) {
         notice(l->alarms, i, text);
-        fprintf(f, "ALARM %s (UTC) %s: %s, %s, epoch %s\n", text[0], text[1], text[2], text[3], text[4]);
+        bool adds = strcmp(text[3], text[2]) != 0 && strcmp(text[3], "none") != 0; /* the reason */
+
+        fprintf(f, "ALARM %s (UTC) %s: %s%s%s, epoch %s\n", text[0], text[1], text[2], adds ? ", " : "",
+                adds ? text[3] : "", text[4]);
     }
     if (l->alarms->rows > LISTING_ALARMS)
         fprintf(f, "... and more alarms: SELECT * FROM galera_lease.alarms\n");

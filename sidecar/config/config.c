@@ -336,6 +336,8 @@ static bool parse(struct config_reader *r, config_t *file)
 
     if (strncmp(config_error_text(file), "syntax error", strlen("syntax error")) == 0)
         config_explain(r, line);
+    else if (strcmp(config_error_text(file), "memory exhausted") == 0) /* the parser's stack is full */
+        config_complain_at(r, at.file, at.line, "the brackets are nested too deeply: remove the extra ones");
     else
         config_complain_at(r, at.file, at.line, "%s", config_error_text(file));
     return false;

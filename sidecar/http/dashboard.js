@@ -57,7 +57,8 @@ const when = (at, now) => (at.slice(0, 10) === now.slice(0, 10) ? clock(at) : at
 function verdict(s) {
   const leader = s.members.find((m) => m.name === s.holder);
   const check = ["span", {}, "Run ", command(`galera-lease check --lease ${s.lease}`), " on any host: it says what is wrong, and what to do."];
-  const facts = [s.since && `since ${when(s.since, s.now)} (${between(s.since, s.now)})`, `epoch ${s.epoch}`].filter(Boolean).join(", ");
+  const began = s.since && `began at ${when(s.since, s.now)} (${between(s.since, s.now)} ago)`;
+  const facts = `Epoch ${s.epoch} ${began || "is the current one"}`;
   switch (s.state) {
     case "leads":
       return [leader?.starting || s.write_stall ? "warn" : "good",
@@ -149,11 +150,22 @@ function events(s) {
     : s.state === "unknown" ? `Those of other members as the database had them ${lasts(s.history_read_s)} ago.` : s.events.length ? "" : "There are none."]);
 }
 
+const ELECTED = {
+  free: "it took the free lease", expired: "it took over an expired lease",
+  resume: "it kept the lease through a restart of its sidecar", adopt: "it adopted the running controller",
+};
+
+function roleText({ role, reason }) {
+  if (reason === "none" || reason === "start") return role;
+  if (!ELECTED[reason]) return `${role} (reason: ${reason})`;
+  return role === "leader" || role === "promoting" ? `${role} (${ELECTED[reason]})` : role;
+}
+
 function sidecar(s) {
   const t = s.status, rows = [];
   const say = (what, text) => text && rows.push(["dt", {}, what], ["dd", {}, text]);
   if (t) {
-    say("Role", `${t.role}${t.reason === "none" ? "" : ` (${t.reason})`}`);
+    say("Role", roleText(t));
     say("Why it does not lead", t.why_not_leader);
     say("Database", s.database_heard_s === null ? "has never answered" : `answered ${lasts(s.database_heard_s)} ago`);
     for (const e of t.endpoints) say(e.in_use ? "Endpoint in use" : "Endpoint", e.endpoint + (e.error ? `: ${e.error}` : ""));

@@ -66,7 +66,8 @@ test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 
   'doctor/provider.c', 'doctor/stall.c'),
   dependencies: [doctor_dep, dep_cmocka]), suite: 'unit')
 # the program as people start it; pytest, because such tables read better in Python.
-foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_text', 'hook_conf', 'print_config', 'reload', 'replay', 'saved_files', 'start']
+foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_text', 'dashboard_texts', 'expiry',
+    'hook_conf', 'print_config', 'reload', 'replay', 'saved_files', 'start']
   test(name, find_program('/usr/bin/python3'), args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', files('test_' + name + '.py')],
     suite: 'unit', env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [exe_galera_lease, exe_guardian, exe_launch,
     exe_process, lib_exit_probe], timeout: name == 'hook_conf' ? 300 : 180,

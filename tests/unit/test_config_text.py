@@ -18,6 +18,8 @@ TEXTS = {
     "duplicate_key": (GOOD + 'ttl = "6s";\nttl = "7s";\n', ["CONF:3: duplicate setting name"]),
     "duplicate_of_the_first_line": (GOOD + 'name = "b";\n', ["CONF:2: duplicate setting name"]),
     "syntax": (GOOD + "ttl = ;\n", ["CONF:2: ttl: its value is missing"]),
+    "nested_too_deeply": (GOOD + "ttl = " + "(" * 20000 + "\n",
+                          ["CONF:2: the brackets are nested too deeply: remove the extra ones"]),
     "not_closed": (GOOD + 'address = "x;\n', ["CONF:2: a quote is opened and not closed on this line"]),
     "binary": ("\x01\x02\x7f\n", ['CONF:1: "???" is found where an option name is expected, as in: ttl = "10s";']),
     "missing_key": (good(user=None), ["CONF: user: is missing (database account of the sidecar)"]),

@@ -169,7 +169,7 @@ static void test_notices(void **state)
 {
     const struct listing l = {.lease = "cmon", .row = &held, .hold = &hold, .alarms = &alarms};
     const struct listing quiet = {.lease = "cmon", .row = &held, .hold = &nothing, .alarms = &nothing};
-    static const char alarm[] = "ALARM 2026-01-02 03:04:05 (UTC) node2: rogue, rogue, epoch 41\n";
+    static const char alarm[] = "ALARM 2026-01-02 03:04:05 (UTC) node2: rogue, epoch 41\n";
     static const char first[] = "Held until 2026-01-02 03:04:05 (UTC), op: disks?\n";
     char *text = NULL;
     size_t size;

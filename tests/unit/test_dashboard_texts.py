@@ -1,0 +1,33 @@
+"""The sentences of the dashboard. Node.js runs the page's script, without its first request."""
+import json
+import pathlib
+import subprocess
+
+import pytest
+
+SCRIPT = (pathlib.Path(__file__).resolve().parents[2] / "sidecar/http/dashboard.js").read_text()
+LEADS = {"state": "leads", "holder": "m1", "members": [], "epoch": 10, "now": "2026-01-02 03:09:05"}
+
+
+def call(function, argument):
+    program = f"{SCRIPT.rsplit('look();', 1)[0]}console.log(JSON.stringify({function}({json.dumps(argument)})));"
+    return json.loads(subprocess.run(["node"], input=program, capture_output=True, text=True, check=True).stdout)
+
+
+@pytest.mark.parametrize("since, says", [
+    (None, "Epoch 10 is the current one."),
+    ("2026-01-02 03:04:05", "Epoch 10 began at 03:04:05 UTC (5 min ago)."),
+])
+def test_the_epoch_is_in_a_sentence(since, says):
+    assert "".join(filter(None, call("verdict", LEADS | {"since": since})[2])) == says
+
+
+@pytest.mark.parametrize("role, reason, says", [
+    ("leader", "free", "leader (it took the free lease)"),
+    ("leader", "expired", "leader (it took over an expired lease)"),
+    ("follower", "free", "follower"),
+    ("follower", "start", "follower"),
+    ("demoting", "step-down", "demoting (reason: step-down)"),
+])
+def test_the_reason_of_a_role_is_explained(role, reason, says):
+    assert call("roleText", {"role": role, "reason": reason}) == says
