@@ -57,7 +57,7 @@ account and its host, even if the privilege came from a role. If you call it in 
 
 *step_down(*_lease_*,* _reason_*)*
 	The leader stops its controller and releases the lease. Any other member may take it. Like a switchover, this also aborts a start: it kills a
-	running or hanging promote hook.
+	running or hanging promote hook. If no other member can lead, the leader takes the lease again at once.
 
 *hold(*_lease_*,* _seconds_*,* _reason_*)*
 	The leader lengthens its lease for maintenance: 1 to 86400 whole seconds, with a reason. While its promote hook runs this waits,

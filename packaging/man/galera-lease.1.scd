@@ -104,6 +104,9 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 	attention (WARN), does not work (FAIL), or could not be checked (SKIP). It gives the cause and the remedy. The first line is a summary. The exit
 	codes are those of monitoring plug-ins; see below.
 
+	It warns 14 days before a certificate expires: that of a server which it reaches through TLS, or one in
+	_tls_ca_, _tls_cert_, _http_tls_cert_, _health_ca_ or a webhook's _ca_file_.
+
 	It changes nothing. To test replication, it inserts and removes a row in one transaction. The shipped hooks check their own configuration files.
 	On the leader, it shows the answer of _health_url_. If there is no leader, it shows the local sidecar's reason, and the last line printed by a
 	controller of the _process_ hook. A missing leader is a warning for as long as a takeover may take, and a failure after that.
@@ -113,6 +116,8 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 
 *step-down* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
 	Asks the leader to stop its controller and to let another member lead. Waits and answers like *switchover*.
+	If no other member can lead, it first prints a warning with each member's reason. The leader then restarts
+	its controller at once. If the leader cannot be elected either, the controller stays stopped.
 
 *switchover* [*--timeout* _30s_] [*--json*] [*--to* _MEMBER_] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
 	Asks the leader to hand the lease to that member, or to any other without *--to*. It returns when the next leader's promote hook has ended. It

@@ -88,7 +88,7 @@ def mount(name, more=""):
 PROVIDED = {
     "pre": (f"ExecStartPre=/bin/cp {WORK} /run/pre\nExecStopPost=/bin/rm /run/pre\nExecStart=/run/pre", {}),
     "optional": (f"ExecStartPre=-/no/program\nExecStart={WORK}", {}),
-    "bound": ("BindReadOnlyPaths=/usr/local/sbin:/mnt\nExecStart=/mnt/work", {}),
+    "bound": ("BindReadOnlyPaths=/usr/local/sbin:/media\nExecStart=/media/work", {}),
     "rooted": ("RootDirectory=/usr/local\nBindPaths=/var/log/work\nExecStart=/sbin/work", {}),
     "required": ("ExecStart=/srv/required/work", {"srv-required.mount": mount("required")}),
     "automatic": ("ExecStart=/srv/automatic/work",

@@ -10,6 +10,7 @@ import time
 import pytest
 from freezer import frozen
 from sidecars import BUILD, boottime_ns, wait_for
+from test_reload import reload
 from test_sidecar import hook_script
 from webclient import ask, dial, read_reply
 
@@ -75,9 +76,11 @@ def test_every_role(group):
     shows("promoting", nobody)
     shows("leader", {"/leader": 200, "/follower": 503, "/health": 200, "/redirect": 307})
     assert web(m, "/redirect").headers["Location"] == f"http://{m.node.address}:9501/"
+    reload(m, priority=0)  # or it would lead again at once
     m.cli("step-down", "--no-wait")
     shows("demoting", nobody)
     shows("follower", nobody | {"/follower": 200})
+    reload(m, priority=100)
     wait_for("leader again", lambda: m.role() == "leader", 15)
     group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,))
     shows("fenced", nobody)

@@ -7,7 +7,7 @@ import pytest
 from program import GOOD, run
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from certificates import Authority
+from certificates import Authority  # noqa: E402
 
 
 def warnings(folder, option, *certificates):
