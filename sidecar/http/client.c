@@ -2,13 +2,35 @@
 
 #include <curl/curl.h>
 #include <errno.h>
+#include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "util/clocks.h"
+
 #define NS_PER_MS 1000000u
 #define TURN_MS   50 /* give_up is asked this often */
+
+struct transfer {
+    CURL *easy;
+    CURLM *multi;
+    struct curl_slist *headers;
+    char error[CURL_ERROR_SIZE];
+    bool resolved; /* curl has the address of the host */
+    bool over;     /* curl has ended the transfer */
+};
+
+/*
+ * A lookup cannot be cancelled, and curl waits for it when the transfer is freed. So another thread frees
+ * such a transfer. The caller's next request waits for that thread, or lookups would pile up.
+ */
+static _Thread_local struct {
+    bool runs;
+    pthread_t id;
+} cleaner;
 
 int http_client_init(void)
 {
@@ -45,14 +67,22 @@ static size_t on_body(char *data, size_t one, size_t count, void *userdata)
     return take; /* a short count ends the transfer */
 }
 
+static int on_socket(void *userdata, curl_socket_t fd, curlsocktype purpose)
+{
+    (void)fd;
+    (void)purpose;
+    ((struct transfer *)userdata)->resolved = true;
+    return CURL_SOCKOPT_OK;
+}
+
 /* Sets the options for the request, its target and TLS verification. */
-static CURLcode prepare(CURL *easy, const struct http_client_request *q, struct curl_slist *headers,
-                        struct http_client_answer *answer, char *error)
+static CURLcode prepare(struct transfer *t, const struct http_client_request *q,
+                        struct http_client_answer *answer)
 {
     CURLcode r = CURLE_OK;
 
-#define SET(option, value) (r = r == CURLE_OK ? curl_easy_setopt(easy, option, value) : r)
-    SET(CURLOPT_ERRORBUFFER, error);
+#define SET(option, value) (r = r == CURLE_OK ? curl_easy_setopt(t->easy, option, value) : r)
+    SET(CURLOPT_ERRORBUFFER, t->error);
     SET(CURLOPT_URL, q->url);
     SET(CURLOPT_PROTOCOLS_STR, "http,https");
     SET(CURLOPT_FOLLOWLOCATION, 0L);
@@ -65,11 +95,15 @@ static CURLcode prepare(CURL *easy, const struct http_client_request *q, struct 
         SET(CURLOPT_CAPATH, NULL); /* otherwise the system's CAs would be trusted too */
     }
     SET(CURLOPT_NOSIGNAL, 1L);
-    SET(CURLOPT_QUICK_EXIT, 1L); /* do not wait for a hung name server */
-    SET(CURLOPT_TIMEOUT_MS, (long)(q->timeout_ns / NS_PER_MS));
-    SET(CURLOPT_CONNECTTIMEOUT_MS, (long)(q->timeout_ns / NS_PER_MS));
+    /*
+     * Curl divides this time among the host's addresses. It must not run out before ours, because curl would
+     * then wait for a lookup that hangs.
+     */
+    SET(CURLOPT_CONNECTTIMEOUT_MS, (long)(q->timeout_ns / NS_PER_MS * 3 / 2));
+    SET(CURLOPT_SOCKOPTFUNCTION, on_socket);
+    SET(CURLOPT_SOCKOPTDATA, t);
     SET(CURLOPT_USERAGENT, "galera-lease/" GALERA_LEASE_VERSION);
-    SET(CURLOPT_HTTPHEADER, headers);
+    SET(CURLOPT_HTTPHEADER, t->headers);
     SET(CURLOPT_WRITEFUNCTION, on_body);
     SET(CURLOPT_WRITEDATA, answer);
     if (q->post) {
@@ -80,43 +114,63 @@ static CURLcode prepare(CURL *easy, const struct http_client_request *q, struct 
     return r;
 }
 
-/* Runs until the transfer ends or the caller gives up. */
-static int drive(CURLM *multi, const struct http_client_request *q, CURLcode *ret_code)
+/* One round of work or of waiting, at most @wait_ms. False: curl has failed. */
+static bool turn(struct transfer *t, int wait_ms)
 {
-    int running = 1, left;
-    CURLMsg *message;
+    int running = 1;
 
-    while (running > 0) {
+    cleaner.runs = cleaner.runs && pthread_tryjoin_np(cleaner.id, NULL) != 0;
+    if (cleaner.runs) {
+        poll(NULL, 0, wait_ms);
+        return true;
+    }
+    if (curl_multi_perform(t->multi, &running) != CURLM_OK)
+        return false;
+    t->over = running == 0;
+    return t->over || curl_multi_poll(t->multi, NULL, 0, wait_ms, NULL) == CURLM_OK;
+}
+
+/* Runs until the transfer ends, the time is over, or the caller gives up. */
+static int drive(struct transfer *t, const struct http_client_request *q, CURLcode *ret_code)
+{
+    uint64_t end_ns = clocks_boot_ns() + q->timeout_ns;
+    int left;
+
+    while (!t->over) {
+        uint64_t now_ns = clocks_boot_ns(), left_ms = (end_ns - now_ns) / NS_PER_MS + 1;
+
         if (q->give_up && q->give_up(q->userdata))
             return HTTP_CLIENT_GIVEN_UP;
-        if (curl_multi_perform(multi, &running) != CURLM_OK)
-            return -EIO;
-        if (running > 0 && curl_multi_poll(multi, NULL, 0, TURN_MS, NULL) != CURLM_OK)
+        if (now_ns >= end_ns) {
+            snprintf(t->error, sizeof t->error, "%s timed out after %llu milliseconds",
+                     t->resolved ? "Operation" : "Resolving",
+                     (unsigned long long)(q->timeout_ns / NS_PER_MS));
+            return HTTP_CLIENT_FAILED;
+        }
+        if (!turn(t, left_ms < TURN_MS ? (int)left_ms : TURN_MS))
             return -EIO;
     }
-    message = curl_multi_info_read(multi, &left);
+    const CURLMsg *message = curl_multi_info_read(t->multi, &left);
+
     if (!message || message->msg != CURLMSG_DONE)
         return -EIO;
     *ret_code = message->data.result;
     return HTTP_CLIENT_ANSWERED;
 }
 
-static int transfer(CURL *easy, CURLM *multi, const struct http_client_request *q, struct curl_slist *headers,
-                    struct http_client_answer *ret)
+static int transfer(struct transfer *t, const struct http_client_request *q, struct http_client_answer *ret)
 {
-    char error[CURL_ERROR_SIZE] = "";
-    CURLcode code = prepare(easy, q, headers, ret, error);
+    CURLcode code = prepare(t, q, ret);
     long status = 0;
-    int r;
 
     if (code != CURLE_OK)
         return -EINVAL;
-    if (curl_multi_add_handle(multi, easy) != CURLM_OK)
+    if (curl_multi_add_handle(t->multi, t->easy) != CURLM_OK)
         return -ENOMEM;
-    r = drive(multi, q, &code);
-    curl_multi_remove_handle(multi, easy);
+    int r = drive(t, q, &code);
+
     if (r == HTTP_CLIENT_ANSWERED) {
-        curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+        curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
         /* A response still counts if its body is longer than our limit. */
         if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && ret->length == HTTP_CLIENT_BODY_MAX))
             ret->status = (int)status;
@@ -124,10 +178,32 @@ static int transfer(CURL *easy, CURLM *multi, const struct http_client_request *
             r = HTTP_CLIENT_FAILED;
     }
     if (r != HTTP_CLIENT_ANSWERED) {
-        snprintf(ret->error, sizeof ret->error, "%s", error[0] ? error : curl_easy_strerror(code));
+        snprintf(ret->error, sizeof ret->error, "%s", t->error[0] ? t->error : curl_easy_strerror(code));
         printable(ret->error);
     }
     return r;
+}
+
+static void *transfer_free(void *userdata)
+{
+    struct transfer *t = userdata;
+
+    if (t->multi && t->easy)
+        curl_multi_remove_handle(t->multi, t->easy);
+    curl_easy_cleanup(t->easy);
+    curl_multi_cleanup(t->multi);
+    curl_slist_free_all(t->headers);
+    free(t);
+    return NULL;
+}
+
+static void transfer_end(struct transfer *t)
+{
+    /* While a cleaner runs, this transfer has not begun. */
+    if (!t->over && !t->resolved && !cleaner.runs && pthread_create(&cleaner.id, NULL, transfer_free, t) == 0)
+        cleaner.runs = true;
+    else
+        transfer_free(t);
 }
 
 static struct curl_slist *header_list(const struct http_client_request *q)
@@ -147,17 +223,16 @@ static struct curl_slist *header_list(const struct http_client_request *q)
 
 int http_client_ask(const struct http_client_request *q, struct http_client_answer *ret)
 {
-    struct curl_slist *headers = header_list(q);
-    CURL *easy = curl_easy_init();
-    CURLM *multi = curl_multi_init();
+    struct transfer *t = calloc(1, sizeof *t);
     int r = -ENOMEM;
 
     *ret = (struct http_client_answer){0};
-    if (easy && multi && (headers || !q->headers || !q->headers[0]))
-        r = transfer(easy, multi, q, headers, ret);
-    curl_easy_cleanup(easy);
-    curl_multi_cleanup(multi);
-    curl_slist_free_all(headers);
+    if (!t)
+        return r;
+    *t = (struct transfer){.easy = curl_easy_init(), .multi = curl_multi_init(), .headers = header_list(q)};
+    if (t->easy && t->multi && (t->headers || !q->headers || !q->headers[0]))
+        r = transfer(t, q, ret);
+    transfer_end(t);
     return r;
 }
 

@@ -5,6 +5,8 @@
  *
  * Only http and https; TLS is always verified. It follows no redirect and ignores proxies in the environment,
  * so it contacts only the configured URL. The timeout covers everything, including name resolution.
+ *
+ * Use one thread for each host: while a lookup hangs, that thread's later requests wait for it.
  */
 #include <stdbool.h>
 #include <stddef.h>
