@@ -1,12 +1,16 @@
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "daemon/http_protocol.h"
 #include "db/worker.h"
 
 int main(int argc, char *argv[])
 {
+    if (argc == 1 && strcmp(argv[0], HTTP_PROGRAM) == 0)
+        http_main();
     /* This variable overrides our TLS settings: the connector would accept any database server. */
     unsetenv("MARIADB_TLS_DISABLE_PEER_VERIFICATION");
     int code = cli_main(argc, argv);

@@ -1,89 +1,55 @@
 #include "daemon/dashboard.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "daemon/node.h"
-#include "util/log.h"
+#include "util/cleanup.h"
 
-#define ASK_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
+#define ASK_NS   (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
+#define FRESH_NS (5 * LEASE_NS_PER_S) /* an open dashboard keeps the history younger than this */
+#define WAIT_NS  LEASE_NS_PER_S       /* for the history */
 
-static struct dashboard_table *table_part_free(struct dashboard_table *part)
+/* ---------------------------------------------------------------- in the sidecar's loop */
+
+static bool pack_row(const struct table *t, size_t row, struct dashboard_packed *p, size_t *used)
 {
-    if (part)
-        table_free(part->table);
-    free(part);
-    return NULL;
-}
+    for (size_t column = 0; column < t->columns; column++) {
+        const struct table_cell *cell = table_cell(t, row, column);
+        int32_t size = cell ? (int32_t)cell->size : -1;
+        size_t length = cell ? cell->size + 1 : 0;
 
-/* ---------------------------------------------------------------- in the loop */
-
-static void on_asked(void *userdata)
-{
-    struct node *n = userdata;
-    eventfd_t count;
-
-    eventfd_read(n->dashboard.asked_fd, &count);
-    if (!n->exiting)
-        client_history(n->client); /* a read that is already running is enough */
-}
-
-void dashboard_start(struct node *n)
-{
-    struct dashboard *d = &n->dashboard;
-
-    if (n->config->http_listen[0] == '\0')
-        return;
-    d->asked_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = d->asked_fd < 0 ? -errno : loop_watch(n->loop, d->asked_fd, on_asked, n);
-
-    d->on = r >= 0;
-    if (r >= 0)
-        return;
-    log_warning("http", "The dashboard cannot show members or history", NULL, "lease=%s error=\"%s\"",
-                n->config->name, strerror(-r));
-    if (d->asked_fd >= 0)
-        close(d->asked_fd);
-}
-
-void dashboard_end(struct node *n)
-{
-    struct dashboard *d = &n->dashboard;
-
-    if (!d->on)
-        return;
-    d->on = false;
-    loop_unwatch(n->loop, d->asked_fd);
-    close(d->asked_fd);
-    table_part_free(d->members);
-    table_part_free(d->history);
-    free(d->told);
-    table_part_free(atomic_exchange(&d->new_members, NULL));
-    table_part_free(atomic_exchange(&d->new_history, NULL));
-    free(atomic_exchange(&d->new_news, NULL));
+        if (sizeof size + length > sizeof p->cells - *used)
+            return false;
+        memcpy(p->cells + *used, &size, sizeof size);
+        memcpy(p->cells + *used + sizeof size, cell ? cell->data : "", length);
+        *used += sizeof size + length;
+    }
+    return true;
 }
 
 void dashboard_answer(struct node *n, const struct client_answer *a)
 {
-    struct dashboard *d = &n->dashboard;
-    struct dashboard_table *part = d->on && a->table && *a->table ? calloc(1, sizeof *part) : NULL;
+    static struct dashboard_packed packed; /* only the pages in use cost memory */
+    const struct table *t = a->table ? *a->table : NULL;
+    size_t used = 0;
 
-    if (!part)
+    if (!n->http_child.board || !t)
         return;
-    *part = (struct dashboard_table){.at_fast_ns = n->clocks.fast_ns, .table = *a->table};
-    *a->table = NULL;
-    table_part_free(atomic_exchange(a->kind == CLIENT_MEMBERS ? &d->new_members : &d->new_history, part));
+    packed.at_fast_ns = n->clocks.fast_ns;
+    packed.columns = t->columns;
+    for (packed.rows = 0; packed.rows < t->rows && pack_row(t, packed.rows, &packed, &used);)
+        packed.rows++;
+    board_post(n->http_child.board, a->kind == CLIENT_MEMBERS ? BOARD_MEMBERS : BOARD_HISTORY, &packed,
+               offsetof(struct dashboard_packed, cells) + used);
 }
 
 void dashboard_event(struct node *n, const struct client_event *e)
 {
-    struct dashboard_news *news = &n->dashboard.news, *copy;
+    struct dashboard_news *news = &n->news;
 
-    if (!n->dashboard.on)
+    if (!n->http_child.board)
         return;
     memmove(news->list + 1, news->list, sizeof news->list - sizeof news->list[0]);
     news->count += news->count < DASHBOARD_NEWS;
@@ -92,51 +58,73 @@ void dashboard_event(struct node *n, const struct client_event *e)
     news->list[0].alarm = e->alarm;
     snprintf(news->list[0].what, sizeof news->list[0].what, "%s", e->what);
     snprintf(news->list[0].reason, sizeof news->list[0].reason, "%s", e->reason);
-    copy = calloc(1, sizeof *copy);
-    if (!copy)
-        return;
-    *copy = *news;
-    free(atomic_exchange(&n->dashboard.new_news, copy));
+    board_post(n->http_child.board, BOARD_NEWS, news, sizeof *news);
 }
 
-/* ---------------------------------------------------------------- in the HTTP thread */
+/* ---------------------------------------------------------------- in the HTTP process */
 
-static void take_table(_Atomic(struct dashboard_table *) *from, struct dashboard_table **to)
+static void unpack(struct dashboard_copy *c)
 {
-    struct dashboard_table *part = atomic_exchange(from, NULL);
+    const char *at = c->packed.cells;
+    size_t count = c->packed.rows * c->packed.columns;
+    struct table_cell *cells = calloc(count + 1, sizeof *cells);
 
-    if (!part)
-        return;
-    table_part_free(*to);
-    *to = part;
+    free(c->table.cells);
+    c->table =
+        (struct table){.rows = cells ? c->packed.rows : 0, .columns = c->packed.columns, .cells = cells};
+    c->part = (struct dashboard_table){.at_fast_ns = c->packed.at_fast_ns, .table = &c->table};
+    for (size_t i = 0; cells && i < count; i++) {
+        int32_t size;
+
+        memcpy(&size, at, sizeof size);
+        at += sizeof size;
+        if (size >= 0)
+            cells[i] = (struct table_cell){.data = at, .size = (size_t)size};
+        at += size + 1;
+    }
 }
 
-static void ask(struct dashboard *d)
+static const struct dashboard_table *take_table(const struct board *b, enum board_part part,
+                                                struct dashboard_copy *c)
+{
+    if (board_take(b, part, &c->version, &c->packed, sizeof c->packed))
+        unpack(c);
+    return c->table.cells ? &c->part : NULL;
+}
+
+bool dashboard_wants_history(struct dashboard_reader *d)
 {
     uint64_t now = clocks_boot_ns();
 
-    if (!d->on || (d->asked_ns != 0 && now - d->asked_ns < ASK_NS))
-        return;
+    if (d->asked_ns != 0 && now - d->asked_ns < ASK_NS)
+        return false;
     d->asked_ns = now;
-    eventfd_write(d->asked_fd, 1);
+    return true;
 }
 
-void dashboard_reply(struct dashboard *d, const struct handler_site *site, const struct view *v,
-                     const struct handler_now *now, struct handler_reply *r)
+/* A first view with no history, or with that of the last viewer, would show the wrong alarms. */
+static bool awaits_history(const struct dashboard_reader *d, const struct dashboard_table *history,
+                           const struct view *v, const struct handler_now *now)
 {
-    ask(d);
-    take_table(&d->new_members, &d->members);
-    take_table(&d->new_history, &d->history);
-    struct dashboard_news *news = atomic_exchange(&d->new_news, NULL);
+    return (!history || now->clocks.fast_ns > history->at_fast_ns + FRESH_NS) &&
+           clocks_boot_ns() - d->asked_ns < WAIT_NS && !handler_hangs(v, now) &&
+           !handler_database_silent(v, now);
+}
 
-    if (news) {
-        free(d->told);
-        d->told = news;
-    }
-    char *text = dashboard_json(d, site, v, now);
+bool dashboard_reply(struct dashboard_reader *d, const struct board *b, const struct handler_site *site,
+                     const struct view *v, const struct handler_now *now, struct handler_reply *r)
+{
+    const struct dashboard data = {.members = take_table(b, BOARD_MEMBERS, &d->members),
+                                   .history = take_table(b, BOARD_HISTORY, &d->history),
+                                   .told = &d->news};
+
+    if (awaits_history(d, data.history, v, now))
+        return false;
+    board_take(b, BOARD_NEWS, &d->news_version, &d->news, sizeof d->news);
+    _cleanup_(freep) char *text = dashboard_json(&data, site, v, now);
 
     text_add(&r->body, "%s\n", text ? text : "no memory");
     r->status = text && !r->body.cut ? 200 : 500;
     r->type = text ? "application/json" : "text/plain; charset=utf-8";
-    free(text);
+    return true;
 }

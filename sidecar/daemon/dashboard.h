@@ -4,14 +4,14 @@
  *
  * The loop passes on what it already has: the raw member table and this member's own events. It reads
  * history, alarms and holds from the database only while the dashboard is open. The data reaches the HTTP
- * thread by atomic pointer exchange, so neither side waits. It is decoded only on request.
+ * process on the board, and is decoded only on request.
  */
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "core/lease.h"
 #include "db/rows.h"
+#include "http/board.h"
 #include "http/handler.h"
 
 struct client_answer;
@@ -37,31 +37,41 @@ struct dashboard_news {
 };
 
 struct dashboard {
-    /* shared: the newest data that the HTTP thread has not taken yet */
-    _Atomic(struct dashboard_table *) new_members, new_history;
-    _Atomic(struct dashboard_news *) new_news;
-
-    /* owned by the loop */
-    bool on;      /* HTTP is enabled */
-    int asked_fd; /* the HTTP thread signals a dashboard request here */
-    struct dashboard_news news;
-
-    /* owned by the HTTP thread */
-    struct dashboard_table *members, *history; /* NULL: never read */
-    struct dashboard_news *told;
-    uint64_t asked_ns;
+    const struct dashboard_table *members, *history; /* NULL: never read */
+    const struct dashboard_news *told;
 };
 
-/* Loop. Without http_listen all of these do nothing. */
-void dashboard_start(struct node *node);
-void dashboard_end(struct node *node); /* after the HTTP thread has ended */
+/* A table on the board. Rows that do not fit are left out. */
+struct dashboard_packed {
+    uint64_t at_fast_ns;
+    size_t rows, columns;
+    char cells[BOARD_PART_MAX - 3 * sizeof(uint64_t)]; /* each: its size (int32_t; -1: NULL), its text, NUL */
+};
+
+/* What the HTTP process has taken from the board. It begins as zero. */
+struct dashboard_reader {
+    struct dashboard_copy {
+        uint64_t version;
+        struct dashboard_packed packed;
+        struct table table; /* points into packed */
+        struct dashboard_table part;
+    } members, history;
+    struct dashboard_news news;
+    uint64_t news_version, asked_ns;
+};
+
+/* The sidecar's loop. Without http_listen these do nothing. */
 void dashboard_answer(struct node *node, const struct client_answer *answer); /* of members, or of history */
 void dashboard_event(struct node *node, const struct client_event *event);
 
-/* HTTP thread. */
-void dashboard_reply(struct dashboard *dashboard, const struct handler_site *site, const struct view *view,
-                     const struct handler_now *now, struct handler_reply *ret_reply);
+/* The HTTP process, for each request. True: ask the sidecar for the history now. */
+bool dashboard_wants_history(struct dashboard_reader *reader);
 
-/* Pure. Reads only the HTTP thread's part of @dashboard. The caller frees the result; NULL: no memory. */
+/* The HTTP process. False: no reply yet, because the history is being read. That lasts a second at most. */
+bool dashboard_reply(struct dashboard_reader *reader, const struct board *board,
+                     const struct handler_site *site, const struct view *view, const struct handler_now *now,
+                     struct handler_reply *ret_reply);
+
+/* Pure. The caller frees the result; NULL: no memory. */
 char *dashboard_json(const struct dashboard *dashboard, const struct handler_site *site,
                      const struct view *view, const struct handler_now *now);

@@ -1,73 +1,24 @@
 #include "daemon/http_view.h"
 
-#include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "daemon/node.h"
-#include "http/server.h"
-#include "util/log.h"
 #include "util/parse.h"
-#include "util/program.h"
 
 static bool wanted(const struct node *n)
 {
-    return n->config->http_listen[0] != '\0' && n->http_view.board;
+    return n->http_child.board != NULL;
 }
 
-/* ---------------------------------------------------------------- in the HTTP thread */
-
-/* Reads the clock for each request: the posted view may be old, and its times then show that. */
-static void on_request(void *userdata, const char *path, const struct http_counts *counts,
-                       struct handler_reply *reply)
+static void post(struct node *n)
 {
-    struct node *n = userdata; /* use only the board, the page, and options that a reload cannot change */
-    const struct handler_site site = {.lease = n->config->name,
-                                      .member = n->config->member,
-                                      .version = GALERA_LEASE_VERSION,
-                                      .redirect_url = n->config->http_redirect,
-                                      .tls = n->config->http_tls_cert[0] != '\0'};
-    const struct view *v = board_look(n->http_view.board);
-    struct handler_now now = {.clocks = v->at,
-                              .wall_s = (int64_t)time(NULL),
-                              .requests = counts->requests,
-                              .connections = counts->connections,
-                              .dropped = counts->dropped};
+    const struct view *v = &n->http_view.view;
 
-    clocks_sample(&now.clocks);
-    now.fencing = page_fencing(n->guardian.page);
-    now.old_build = program_replaced(getpid());
-    if (strcmp(path, "/status.json") == 0)
-        dashboard_reply(&n->dashboard, &site, v, &now, reply);
-    else
-        answer(&site, v, &now, path, reply);
+    board_post(n->http_child.board, BOARD_VIEW, v, offsetof(struct view, status) + v->status_size);
 }
-
-/* The port may be in use, or the address may not exist yet. The lease does not wait for HTTP. */
-static void on_outcome(void *userdata, int error)
-{
-    const struct node *n = userdata;
-    const struct config *c = n->config;
-
-    if (error == 0)
-        log_info("http", "The HTTP server listens", NULL, "lease=%s listen=%s tls=%s", c->name,
-                 c->http_listen, c->http_tls_cert[0] ? "yes" : "no");
-    else
-        log_error("http",
-                  "Cannot set up HTTP, retrying. It is off, or keeps its previous certificate. The lease is "
-                  "not affected",
-                  "Check http_listen, http_tls_cert and http_tls_key",
-                  "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, c->http_listen,
-                  error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
-                                         : strerror(-error),
-                  HTTP_RETRY_S);
-}
-
-/* ---------------------------------------------------------------- in the loop */
 
 static void fill_leadership(const struct node *n, struct view *v)
 {
@@ -139,7 +90,7 @@ void http_view_step(struct node *n)
     fill_stall(n, v);
     fill_holder(n, v);
     v->counters = n->counters;
-    board_post(n->http_view.board, v);
+    post(n);
 }
 
 void http_view_answer(struct node *n, const struct client_answer *a)
@@ -165,7 +116,7 @@ void http_view_status(struct node *n, const char *text)
         return;
     v->status_size = size <= sizeof v->status ? size : 0;
     memcpy(v->status, text, v->status_size);
-    board_post(n->http_view.board, v);
+    post(n);
 }
 
 static void fill_database(const struct node *n, struct view *v)
@@ -217,30 +168,10 @@ static void fill_receivers(const struct node *n, struct view *v)
 
 void http_view_start(struct node *n)
 {
-    const struct config *c = n->config;
-    int r = 0;
-
-    dashboard_start(n);
-    if (c->http_listen[0] == '\0')
-        return;
-    n->http_view.board = board_new();
-    if (!n->http_view.board)
-        r = -ENOMEM;
+    http_child_init(n);
     clocks_sample(&n->clocks);
     http_view_step(n);
-    if (r == 0)
-        r = http_server_new(&(struct http_config){.listen = c->http_listen,
-                                                  .cert = c->http_tls_cert,
-                                                  .key = c->http_tls_key,
-                                                  .idle_ns = HTTP_IDLE_NS,
-                                                  .answer = on_request,
-                                                  .outcome = on_outcome,
-                                                  .userdata = n},
-                            &n->http_view.server);
-    if (r < 0)
-        log_error("http", "HTTP is off. The lease is not affected",
-                  "Check the limits on processes and open files, then restart the sidecar",
-                  "lease=%s error=\"%s\"", c->name, strerror(-r));
+    http_child_tick(n);
 }
 
 void http_view_tick(struct node *n)
@@ -256,13 +187,7 @@ void http_view_tick(struct node *n)
     v->lateness = *loop_lateness(n->loop);
     clocks_sample(&n->clocks);
     http_view_step(n);
-}
-
-void http_view_end(struct node *n)
-{
-    n->http_view.server = http_server_free(n->http_view.server);
-    n->http_view.board = board_free(n->http_view.board);
-    dashboard_end(n);
+    http_child_tick(n);
 }
 
 uint16_t http_view_port(const struct node *n)
@@ -270,8 +195,7 @@ uint16_t http_view_port(const struct node *n)
     struct sockaddr_storage address;
     socklen_t size;
 
-    if (!n->http_view.server || !http_server_serves(n->http_view.server) ||
-        parse_socket_address(n->config->http_listen, &address, &size) < 0)
+    if (!n->http_child.serves || parse_socket_address(n->config->http_listen, &address, &size) < 0)
         return 0;
     return ntohs(((struct sockaddr_in *)&address)->sin_port); /* in the same place for both families */
 }

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * The loop's side of HTTP. It fills and posts a view after every step of the core, before the commands are
- * performed. So /leader says no before a demote hook starts. Nothing here waits for the HTTP thread.
+ * performed. So /leader says no before a demote hook starts. Nothing here waits for the HTTP process.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -10,13 +10,10 @@
 #include "http/view.h"
 
 struct client_answer;
-struct http_server;
 struct node;
 
 struct http_view {
     struct view view; /* as posted last */
-    struct board *board;
-    struct http_server *server;
     uint64_t heard_fast_ns;
 };
 
@@ -26,7 +23,6 @@ void http_view_step(struct node *node);
 void http_view_answer(struct node *node, const struct client_answer *answer); /* of a lease statement */
 void http_view_status(struct node *node, const char *text);
 void http_view_tick(struct node *node); /* once a second */
-void http_view_end(struct node *node);
 
 /* For the member table; 0: none. */
 uint16_t http_view_port(const struct node *node);

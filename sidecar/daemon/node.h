@@ -16,6 +16,7 @@
 #include "daemon/guardian.h"
 #include "daemon/history.h"
 #include "daemon/hooks.h"
+#include "daemon/http_child.h"
 #include "daemon/http_view.h"
 #include "daemon/members.h"
 #include "daemon/monitors.h"
@@ -88,7 +89,8 @@ struct node {
     struct monitors monitors;
     struct counters counters;
     struct http_view http_view;
-    struct dashboard dashboard;
+    struct http_child http_child;
+    struct dashboard_news news;
     struct tracing tracing;
 };
 

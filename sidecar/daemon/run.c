@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "daemon/confinement.h"
 #include "daemon/daemon.h"
 #include "daemon/folders.h"
 #include "daemon/node.h"
@@ -152,7 +153,7 @@ static int prepare(struct node *n, struct lease_memory *memory)
 {
     const struct config *c = n->config;
 
-    if (!find_helpers(n))
+    if (!find_helpers(n) || !confinement_fits(c))
         return EXIT_RUN_CONFIG;
     service_tell("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
     int r = folders_take(c, &n->lock_fd);
@@ -210,7 +211,7 @@ static void end_run(struct node *n)
     status_write(n);
     notifications_end(&n->notifications);
     monitors_end(&n->monitors);
-    http_view_end(n);
+    http_child_end(n);
     say_last_words(n);
     tracing_end(&n->tracing);
     saver_free(n->saver);
@@ -238,7 +239,8 @@ int daemon_run(struct config *c, const char *trace)
 
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
     begin_log(c);
-    priority_raise();        /* before there are other threads */
+    priority_raise(); /* before there are other threads */
+    priority_protect();
     mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */
     /* libcurl's setup costs 0.3 MB, so do it only if needed. A reload changes neither option. */
     if ((c->health_url[0] || c->webhooks.count > 0) && http_client_init() < 0)

@@ -160,6 +160,13 @@ static void seek_marked(void)
         setenv("GALERA_LEASE_MARKED", pids, 1);
 }
 
+static bool is_fence(void)
+{
+    const char *hook = getenv("GALERA_LEASE_HOOK");
+
+    return hook && strcmp(hook, "fence") == 0;
+}
+
 struct order {
     const char *cgroup, *record;
     int page_fd, report_fd, nice;
@@ -230,6 +237,8 @@ int main(int argc, char *argv[])
         priority_raise_alone();
     else
         setpriority(PRIO_PROCESS, 0, o.nice); /* undo the supervisors' raised priority */
+    if (!is_fence())
+        priority_unprotect(); /* any other hook may leave a controller running */
     if (o.cgroup)
         join_cgroup(o.cgroup, o.page_fd >= 0);
     if (o.page_fd >= 0)

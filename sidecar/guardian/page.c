@@ -20,7 +20,7 @@
 #define DEADLINE_SHIFT 10
 #define DEADLINE_MASK  (~UINT64_C(0) << DEADLINE_SHIFT)
 
-int page_map(int fd, struct page **ret_page)
+static int map(int fd, int protection, struct page **ret_page)
 {
     struct stat st;
 
@@ -28,7 +28,7 @@ int page_map(int fd, struct page **ret_page)
         return -errno;
     if (st.st_size != (off_t)sizeof(struct page))
         return -EBADMSG;
-    struct page *page = mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    struct page *page = mmap(NULL, sizeof *page, protection, MAP_SHARED, fd, 0);
 
     if (page == MAP_FAILED)
         return -errno;
@@ -38,6 +38,16 @@ int page_map(int fd, struct page **ret_page)
     }
     *ret_page = page;
     return 0;
+}
+
+int page_map(int fd, struct page **ret_page)
+{
+    return map(fd, PROT_READ | PROT_WRITE, ret_page);
+}
+
+int page_map_read_only(int fd, const struct page **ret_page)
+{
+    return map(fd, PROT_READ, (struct page **)ret_page);
 }
 
 int page_create(const struct page_config *config, struct page **ret_page, int *ret_fd)

@@ -20,7 +20,7 @@
  * samples. So their clocks differ only by the sampling noise since the last renewal. The sidecar writes two
  * anchors alternately, so one is complete even if the sidecar dies during a write.
  *
- * Thread: any; processes: the sidecar and one guardian. No function blocks.
+ * Thread: any; processes: the sidecar and one guardian. The HTTP process only reads. No function blocks.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -88,6 +88,7 @@ struct page {
 
 int page_create(const struct page_config *config, struct page **ret_page, int *ret_fd);
 int page_map(int fd, struct page **ret_page); /* -EBADMSG: not such a page */
+int page_map_read_only(int fd, const struct page **ret_page);
 struct page *page_unmap(struct page *page);
 
 /* Sidecar. */

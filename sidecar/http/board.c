@@ -1,43 +1,85 @@
+#include "http/board.h"
+
+#include <errno.h>
 #include <stdatomic.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
-#include "http/view.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
 
-#define FRESH 4u /* the reader has not taken the middle copy yet */
-
-struct board {
-    struct view views[3];
-    unsigned writers, readers; /* index of the copy that each side owns */
-    atomic_uint between;
+struct copy {
+    size_t size;
+    char data[BOARD_PART_MAX]; /* only the pages in use cost memory */
 };
 
-struct board *board_new(void)
-{
-    struct board *b = calloc(1, sizeof *b);
+struct board {
+    _Atomic uint64_t versions[BOARD_PARTS]; /* copies[part][version % 2] is whole */
+    struct copy copies[BOARD_PARTS][2];
+};
 
-    if (b) {
-        b->readers = 1;
-        atomic_init(&b->between, 2);
-    }
-    return b;
+int board_create(struct board **ret, int *ret_fd)
+{
+    _cleanup_(closep) int fd = memfd_create("galera-lease-board", MFD_CLOEXEC);
+
+    if (fd < 0 || ftruncate(fd, sizeof(struct board)) < 0)
+        return -errno;
+    _cleanup_(closep) int read_only = fsio_reopen_read_only(fd);
+
+    if (read_only < 0)
+        return read_only;
+    struct board *b = mmap(NULL, sizeof *b, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+
+    if (b == MAP_FAILED)
+        return -errno;
+    *ret = b;
+    *ret_fd = steal_fd(&read_only);
+    return 0;
 }
 
-struct board *board_free(struct board *b)
+int board_map(int fd, const struct board **ret)
 {
-    free(b);
-    return NULL;
+    struct stat st;
+
+    if (fstat(fd, &st) < 0)
+        return -errno;
+    if (st.st_size != (off_t)sizeof(struct board))
+        return -EBADMSG;
+    const struct board *b = mmap(NULL, sizeof *b, PROT_READ, MAP_SHARED, fd, 0);
+
+    if (b == MAP_FAILED)
+        return -errno;
+    *ret = b;
+    return 0;
 }
 
-void board_post(struct board *b, const struct view *view)
+void board_post(struct board *b, enum board_part part, const void *data, size_t size)
 {
-    memcpy(&b->views[b->writers], view, offsetof(struct view, status) + view->status_size);
-    b->writers = atomic_exchange(&b->between, b->writers | FRESH) & ~FRESH;
+    /* A read-modify-write, so that the copy is not written before the last post is visible. */
+    uint64_t next = atomic_fetch_add(&b->versions[part], 0) + 1;
+    struct copy *copy = &b->copies[part][next % 2];
+
+    copy->size = size < BOARD_PART_MAX ? size : BOARD_PART_MAX;
+    memcpy(copy->data, data, copy->size);
+    atomic_store(&b->versions[part], next);
 }
 
-const struct view *board_look(struct board *b)
+bool board_take(const struct board *b, enum board_part part, uint64_t *version, void *buf, size_t room)
 {
-    if (atomic_load(&b->between) & FRESH)
-        b->readers = atomic_exchange(&b->between, b->readers) & ~FRESH;
-    return &b->views[b->readers];
+    uint64_t newest = atomic_load(&b->versions[part]);
+
+    if (newest == *version)
+        return false;
+    do {
+        const struct copy *copy = &b->copies[part][newest % 2];
+        size_t size = *(const volatile size_t *)&copy->size;
+
+        *version = newest;
+        memcpy(buf, copy->data, size < room ? size : room);
+        __sync_synchronize();
+        newest = atomic_load(&b->versions[part]);
+    } while (newest != *version);
+    return true;
 }

@@ -88,6 +88,9 @@ function notices(s) {
   const list = [];
   for (const a of s.alarms)
     list.push(["p", { class: "notice bad" }, ["strong", {}, `Alarm: ${a.what}`], ["span", {}, ` on ${a.member}, ${when(a.at, s.now)}${a.reason === a.what || a.reason === "none" ? "" : `: ${a.reason}`}. ${ALARMS[a.what] || ""}`]]);
+  if (s.history_read_s === null)
+    list.push(["p", { class: "notice warn" }, ["strong", {}, "Open alarms are unknown."],
+      ["span", {}, " The database has not given this sidecar the history yet."]]);
   if (s.alarms.length)
     list.push(["p", { class: "notice bad" }, ["span", {}, "When you have looked into it: "], command(`galera-lease alarm ack --lease ${s.lease} --reason "..."`)]);
   if (s.write_stall)

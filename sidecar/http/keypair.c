@@ -1,28 +1,74 @@
 #include "http/keypair.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 
+#include "http/server.h"
 #include "util/fsio.h"
+#include "util/thread.h"
 
-static bool same_file(const struct stat *a, const struct stat *b)
+struct keypair_reader {
+    struct keypair_config config;
+    struct thread thread;
+    bool has_posted;
+    int error; /* of the last try */
+    struct keypair read, posted;
+};
+
+static void look(struct keypair_reader *k)
 {
-    return a->st_ino == b->st_ino && a->st_dev == b->st_dev && a->st_size == b->st_size &&
-           a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
+    int r = fsio_read(k->config.cert, k->read.cert, sizeof k->read.cert, NULL);
+
+    if (r == 0)
+        r = fsio_read(k->config.key, k->read.key, sizeof k->read.key, NULL);
+    if (r == -ENOENT && k->has_posted) /* a renewal may be under way */
+        return;
+    if (r < 0 && r != k->error)
+        k->config.failed(k->config.userdata, r);
+    k->error = r;
+    if (r < 0 || (k->has_posted && strcmp(k->read.cert, k->posted.cert) == 0 &&
+                  strcmp(k->read.key, k->posted.key) == 0))
+        return;
+    /* strncpy() also wipes the rest of a longer key. */
+    strncpy(k->posted.cert, k->read.cert, sizeof k->posted.cert);
+    strncpy(k->posted.key, k->read.key, sizeof k->posted.key);
+    k->has_posted = true;
+    board_post(k->config.board, BOARD_KEYPAIR, &k->posted, sizeof k->posted);
 }
 
-bool keypair_renewed(const char *cert, const char *key, const struct keypair_files *files)
+static void work(void *userdata)
 {
-    struct stat c, k;
+    struct keypair_reader *k = userdata;
 
-    return stat(cert, &c) == 0 && stat(key, &k) == 0 &&
-           !(same_file(&c, &files->cert) && same_file(&k, &files->key));
+    for (bool stopping = false; !stopping;) {
+        look(k);
+        thread_lock(&k->thread);
+        thread_sleep(&k->thread, HTTP_RETRY_S * LEASE_NS_PER_S);
+        stopping = k->thread.stopping;
+        thread_unlock(&k->thread);
+    }
 }
 
-int keypair_read(const char *cert, const char *key, struct keypair *ret, struct keypair_files *ret_files)
+int keypair_reader_new(const struct keypair_config *config, struct keypair_reader **ret)
 {
-    if (stat(cert, &ret_files->cert) < 0 || stat(key, &ret_files->key) < 0)
-        return -errno;
-    int r = fsio_read(cert, ret->cert, sizeof ret->cert, NULL);
+    struct keypair_reader *k = calloc(1, sizeof *k);
 
-    return r < 0 ? r : fsio_read(key, ret->key, sizeof ret->key, NULL);
+    if (!k)
+        return -ENOMEM;
+    k->config = *config;
+    int r = thread_start(&k->thread, work, k, THREAD_DEFAULT_STACK);
+
+    if (r < 0)
+        free(k);
+    else
+        *ret = k;
+    return r;
+}
+
+struct keypair_reader *keypair_reader_free(struct keypair_reader *k)
+{
+    if (k)
+        thread_abandon(&k->thread, free);
+    return NULL;
 }

@@ -1,20 +1,26 @@
 #pragma once
-/* Reads the HTTP server's certificate and key, and detects when they are renewed. */
-#include <stdbool.h>
-#include <sys/stat.h>
+/*
+ * Reads the HTTP server's certificate and key every HTTP_RETRY_S, and posts them on the board when they have
+ * changed. This is the sidecar's job, because only root may be able to read them. It has a thread, because a
+ * disk may hang.
+ */
+#include "http/board.h"
 
-#include "http/server.h"
+#define KEYPAIR_FILE_MAX 65536
 
 struct keypair {
-    char cert[HTTP_SECRET_MAX], key[HTTP_SECRET_MAX]; /* PEM; the caller wipes them */
+    char cert[KEYPAIR_FILE_MAX], key[KEYPAIR_FILE_MAX]; /* PEM */
 };
 
-struct keypair_files {
-    struct stat cert, key;
+/* Texts and board are the caller's, and must outlive the thread. */
+struct keypair_config {
+    const char *cert, *key;
+    struct board *board;
+    void (*failed)(void *userdata, int error); /* runs in the thread, once for each new error */
+    void *userdata;
 };
 
-/* 0 or negative errno. @ret_files is for keypair_renewed(). */
-int keypair_read(const char *cert, const char *key, struct keypair *ret, struct keypair_files *ret_files);
+struct keypair_reader;
 
-/* Have the files changed since they were read? False while one of them is missing. */
-bool keypair_renewed(const char *cert, const char *key, const struct keypair_files *files);
+int keypair_reader_new(const struct keypair_config *config, struct keypair_reader **ret); /* 0 or -errno */
+struct keypair_reader *keypair_reader_free(struct keypair_reader *reader);                /* does not wait */

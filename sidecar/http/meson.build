@@ -12,5 +12,7 @@ http_dep = declare_dependency(link_with: libhttp, include_directories: inc_sidec
   dependencies: [handlers_dep, dep_microhttpd, dep_threads])
 
 # HTTP requests through libcurl, for threads that may wait.
-libhttp_client = static_library('http_client', 'client.c', include_directories: inc_sidecar, dependencies: dep_curl)
-http_client_dep = declare_dependency(link_with: libhttp_client, include_directories: inc_sidecar, dependencies: dep_curl)
+libhttp_client = static_library('http_client', 'client.c', include_directories: inc_sidecar,
+  dependencies: [dep_curl, dep_threads, util_dep])
+http_client_dep = declare_dependency(link_with: libhttp_client, include_directories: inc_sidecar,
+  dependencies: [dep_curl, dep_threads, util_dep])

@@ -3,26 +3,20 @@
 #include <errno.h>
 #include <microhttpd.h>
 #include <poll.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "http/keypair.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/parse.h"
-#include "util/thread.h"
 
 #define NEWCOMERS 8 /* accepted per iteration; all are answered before newer ones can evict them */
 #define SLOTS     (HTTP_PLACES + NEWCOMERS) /* a closing connection keeps its slot one more iteration */
 #define BACKLOG   128
-#define TURN_MS   1000
-#define NICE      5
+#define AGAIN_MS  10 /* for a request without a reply */
 #define CIPHERS   "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
 /* Without this flag, newer library versions queue added connections, as if another thread added them. */
@@ -36,17 +30,12 @@ struct slot {
     int fd;            /* -1: free. The library owns it; we only call shutdown() */
     uint64_t since_ns; /* time of the accept, or of the last completed request */
     bool closing;
+    struct MHD_Connection *waiting; /* suspended, because its request has no reply yet; else NULL */
 };
 
 struct http_server {
     struct http_config config;
-    int listen_fd, stop_fd;
     struct MHD_Daemon *daemon;
-    struct keypair_files pair; /* as read */
-    uint64_t opened_ns;        /* the last try */
-    int outcome;               /* last reported result; above zero: none yet */
-    atomic_bool serves;
-    struct thread thread;
     struct slot slots[SLOTS];
     struct http_counts counts;
     char body[HTTP_BODY_MAX];
@@ -82,6 +71,31 @@ static enum MHD_Result send_allowed(struct http_server *s, struct MHD_Connection
     return send_reply(connection, &r);
 }
 
+/* Finds the slot by descriptor: newer library versions may start a connection some time after we add it. */
+static struct slot *slot_of(struct http_server *s, struct MHD_Connection *connection)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+
+    for (unsigned i = 0; info && i < SLOTS; i++)
+        if (s->slots[i].fd == info->connect_fd)
+            return &s->slots[i];
+    return NULL;
+}
+
+/* Lets the request wait for the next turn. The other connections are served meanwhile. */
+static enum MHD_Result postpone(struct http_server *s, struct MHD_Connection *connection)
+{
+    struct slot *slot = slot_of(s, connection);
+
+    s->counts.requests--;
+    if (!slot || slot->closing)
+        return MHD_NO;
+    slot->waiting = connection;
+    MHD_suspend_connection(connection);
+    return MHD_YES;
+}
+
 /* The library calls first with the headers, then for each part of a body, then once more. */
 static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connection, const char *url,
                                   const char *method, const char *version, const char *upload,
@@ -104,7 +118,8 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
     if (!reads)
         return send_allowed(s, connection, 204);
     text_init(&r.body, s->body, sizeof s->body);
-    s->config.answer(s->config.userdata, url, &s->counts, &r);
+    if (!s->config.answer(s->config.userdata, url, &s->counts, &r))
+        return postpone(s, connection);
     return send_reply(connection, &r);
 }
 
@@ -121,18 +136,6 @@ static void on_completed(void *userdata, struct MHD_Connection *connection, void
 }
 
 /* ---------------------------------------------------------------- connections */
-
-/* Finds the slot by descriptor: newer library versions may start a connection some time after we add it. */
-static struct slot *slot_of(struct http_server *s, struct MHD_Connection *connection)
-{
-    const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
-
-    for (unsigned i = 0; info && i < SLOTS; i++)
-        if (s->slots[i].fd == info->connect_fd)
-            return &s->slots[i];
-    return NULL;
-}
 
 static void on_connection(void *userdata, struct MHD_Connection *connection, void **context,
                           enum MHD_ConnectionNotificationCode what)
@@ -187,7 +190,8 @@ static void take_newcomers(struct http_server *s)
 
         if (!slot)
             return;
-        int fd = accept4(s->listen_fd, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd =
+            accept4(s->config.listen_fd, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM))
             nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL); /* avoid a busy loop */
@@ -210,7 +214,7 @@ static void close_idle(struct http_server *s)
 
 /* ---------------------------------------------------------------- the port and the certificates */
 
-static int open_listener(const char *text, int *ret_fd)
+int http_listen(const char *text, int *ret_fd)
 {
     struct sockaddr_storage address;
     socklen_t size;
@@ -238,121 +242,74 @@ static struct MHD_Daemon *start_daemon(struct http_server *s, const char *cert, 
                                    {MHD_OPTION_END, 0, NULL}};
     struct MHD_OptionItem clear[] = {{MHD_OPTION_END, 0, NULL}};
 
-    return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | ONE_THREAD | (cert ? MHD_USE_TLS : 0),
+    return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME | ONE_THREAD |
+                                (cert ? MHD_USE_TLS : 0),
                             0, NULL, NULL, on_request, s, MHD_OPTION_CONNECTION_LIMIT, (unsigned)SLOTS,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, HTTP_MEMORY, MHD_OPTION_NOTIFY_COMPLETED,
                             on_completed, s, MHD_OPTION_NOTIFY_CONNECTION, on_connection, s, MHD_OPTION_ARRAY,
                             cert ? tls : clear, MHD_OPTION_END);
 }
 
-static bool has_tls(const struct http_server *s)
+static void resume_waiting(struct http_server *s)
 {
-    return s->config.cert && s->config.cert[0];
+    for (unsigned i = 0; i < SLOTS; i++)
+        if (s->slots[i].waiting)
+            MHD_resume_connection(steal_ptr(s->slots[i].waiting));
 }
 
-static int daemon_with_tls(struct http_server *s, struct MHD_Daemon **ret)
+static void stop_daemon(struct http_server *s)
 {
-    struct keypair *pair = malloc(sizeof *pair);
-
-    if (!pair)
-        return -ENOMEM;
-    int r = keypair_read(s->config.cert, s->config.key, pair, &s->pair);
-
-    if (r == 0)
-        *ret = start_daemon(s, pair->cert, pair->key);
-    explicit_bzero(pair, sizeof *pair);
-    free(pair);
-    if (!*ret)
-        s->pair =
-            (struct keypair_files){0}; /* not loaded: retry next time, even if the files are unchanged */
-    return r < 0 ? r : *ret ? 0 : -EKEYREJECTED;
-}
-
-/* Starts a new MHD daemon. It replaces the old daemon, whose connections are closed. */
-static int open_daemon(struct http_server *s)
-{
-    struct MHD_Daemon *daemon = NULL;
-    int r = 0;
-
-    if (has_tls(s))
-        r = daemon_with_tls(s, &daemon);
-    else if (!(daemon = start_daemon(s, NULL, NULL)))
-        r = -EMFILE;
-    if (!daemon)
-        return r;
+    resume_waiting(s); /* the library aborts otherwise */
     if (s->daemon)
         MHD_stop_daemon(s->daemon);
+}
+
+int http_server_open(struct http_server *s, const char *cert, const char *key)
+{
+    struct MHD_Daemon *daemon = start_daemon(s, cert, key);
+
+    if (!daemon)
+        return cert ? -EKEYREJECTED : -EMFILE;
+    stop_daemon(s);
     s->daemon = daemon;
     return 0;
 }
 
-/* Opens the port if needed, and loads renewed certificates. */
-static void open_what_is_due(struct http_server *s)
-{
-    uint64_t now = clocks_boot_ns();
-    bool late = now - s->opened_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
-    int r = 0;
-
-    if (s->opened_ns != 0 && !late)
-        return;
-    s->opened_ns = now;
-    if (s->daemon && !(has_tls(s) && keypair_renewed(s->config.cert, s->config.key, &s->pair)))
-        return;
-    if (s->listen_fd < 0)
-        r = open_listener(s->config.listen, &s->listen_fd);
-    if (r == 0)
-        r = open_daemon(s);
-    atomic_store(&s->serves, s->daemon != NULL);
-    if (r == 0 || r != s->outcome)
-        s->config.outcome(s->config.userdata, r);
-    s->outcome = r;
-}
-
-/* ---------------------------------------------------------------- the thread */
+/* ---------------------------------------------------------------- turns */
 
 /* How long to wait for something to happen. */
-static int patience_ms(struct http_server *s)
+static int due_ms(struct http_server *s, int patience_ms)
 {
-    MHD_UNSIGNED_LONG_LONG due_ms;
+    MHD_UNSIGNED_LONG_LONG library_ms;
 
-    if (s->daemon && MHD_get_timeout(s->daemon, &due_ms) == MHD_YES && due_ms < TURN_MS)
-        return (int)due_ms;
-    return TURN_MS;
+    for (unsigned i = 0; i < SLOTS; i++)
+        if (s->slots[i].waiting && patience_ms > AGAIN_MS)
+            patience_ms = AGAIN_MS;
+    if (s->daemon && MHD_get_timeout(s->daemon, &library_ms) == MHD_YES && library_ms < (unsigned)patience_ms)
+        return (int)library_ms;
+    return patience_ms;
 }
 
-static void work(void *userdata)
+bool http_server_turn(struct http_server *s, int patience_ms)
 {
-    struct http_server *s = userdata;
-    struct pollfd fds[3] = {{.fd = s->stop_fd, .events = POLLIN}};
+    const union MHD_DaemonInfo *info =
+        s->daemon ? MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
+    struct pollfd fds[] = {{.fd = s->config.stop_fd, .events = POLLIN},
+                           {.fd = info ? s->config.listen_fd : -1, .events = POLLIN},
+                           {.fd = info ? info->epoll_fd : -1, .events = POLLIN}};
 
-    setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
-    while (!(fds[0].revents & POLLIN)) {
-        open_what_is_due(s);
-        const union MHD_DaemonInfo *info =
-            s->daemon ? MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
-
-        fds[1] = (struct pollfd){.fd = info ? s->listen_fd : -1, .events = POLLIN};
-        fds[2] = (struct pollfd){.fd = info ? info->epoll_fd : -1, .events = POLLIN};
-        if (poll(fds, 3, patience_ms(s)) < 0 || !s->daemon)
-            continue;
-        if (fds[1].revents)
-            take_newcomers(s);
-        close_idle(s);
-        MHD_run(s->daemon);
-    }
+    poll(fds, 3, due_ms(s, patience_ms));
+    if (fds[0].revents || !s->daemon)
+        return !fds[0].revents;
+    if (fds[1].revents)
+        take_newcomers(s);
+    close_idle(s);
+    resume_waiting(s);
+    MHD_run(s->daemon);
+    return true;
 }
 
 /* ---------------------------------------------------------------- begin and end */
-
-static struct http_server *dispose(struct http_server *s)
-{
-    if (s->listen_fd >= 0)
-        close(s->listen_fd);
-    if (s->stop_fd >= 0)
-        close(s->stop_fd);
-    free(s);
-    return NULL;
-}
 
 int http_server_new(const struct http_config *config, struct http_server **ret)
 {
@@ -361,34 +318,16 @@ int http_server_new(const struct http_config *config, struct http_server **ret)
     if (!s)
         return -ENOMEM;
     s->config = *config;
-    s->listen_fd = -1;
-    s->outcome = 1;
     for (unsigned i = 0; i < SLOTS; i++)
         s->slots[i].fd = -1;
-    s->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = s->stop_fd < 0 ? -errno : thread_start(&s->thread, work, s, THREAD_DEFAULT_STACK);
-
-    if (r < 0) {
-        dispose(s);
-        return r;
-    }
     *ret = s;
     return 0;
 }
 
-bool http_server_serves(const struct http_server *s)
-{
-    return atomic_load(&s->serves);
-}
-
 struct http_server *http_server_free(struct http_server *s)
 {
-    uint64_t one = 1;
-
-    if (!s || write(s->stop_fd, &one, sizeof one) < 0)
-        return NULL; /* the write cannot fail; if it did, the join would hang */
-    thread_end(&s->thread, THREAD_FOREVER);
-    if (s->daemon)
-        MHD_stop_daemon(s->daemon);
-    return dispose(s);
+    if (s)
+        stop_daemon(s);
+    free(s);
+    return NULL;
 }

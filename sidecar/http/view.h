@@ -1,11 +1,8 @@
 #pragma once
 /*
- * A snapshot of the sidecar that the loop passes to the HTTP thread. It contains times on the loop's clocks,
+ * A snapshot of the sidecar that the loop passes to the HTTP process. It contains times on the loop's clocks,
  * not conclusions from them. The reader adds the time since `at` from its own clock readings. So the view of
  * a hung loop expires in time.
- *
- * The board is a triple buffer: each side owns one copy, and they exchange the third. Neither side waits, and
- * the reader's copy is always complete. Threads: one writer, one reader.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -77,14 +74,3 @@ struct view {
     size_t status_size;           /* 0: none yet */
     char status[VIEW_STATUS_MAX]; /* JSON; must be last: only what is used is copied */
 };
-
-struct board;
-
-struct board *board_new(void); /* NULL: no memory */
-struct board *board_free(struct board *board);
-
-/* Writer: the reader gets a copy of this from now on. */
-void board_post(struct board *board, const struct view *view);
-
-/* Reader: returns the newest view, never NULL. It is valid until the next call. */
-const struct view *board_look(struct board *board);

@@ -52,3 +52,24 @@ bool priority_raised(int *ret_nice)
     *ret_nice = nice_before;
     return raised;
 }
+
+/* Both scores end with a newline. */
+static void change_oom_score(const char *from, const char *to)
+{
+    char score[16] = "";
+    _cleanup_(closep) int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
+
+    if (fd >= 0 && read(fd, score, sizeof score - 1) > 0 && strcmp(score, from) == 0 &&
+        write(fd, to, strlen(to)) < 0)
+        errno = 0; /* no permission to lower it; raising it needs none */
+}
+
+void priority_protect(void)
+{
+    change_oom_score("0\n", PRIORITY_OOM_SCORE "\n");
+}
+
+void priority_unprotect(void)
+{
+    change_oom_score(PRIORITY_OOM_SCORE "\n", "0\n");
+}

@@ -19,3 +19,18 @@ void priority_raise_alone(void);
 
 /* True if this process has raised itself; @ret_nice is its nice value before. */
 bool priority_raised(int *ret_nice);
+
+/*
+ * The same processes must survive a lack of memory; of the hooks, only the fence. The OOM killer takes a
+ * process with this score last. It is also in the sidecar's unit, for a sidecar that is not root.
+ */
+#define PRIORITY_OOM_SCORE "-999"
+
+/*
+ * Protects the caller and its future children. Does nothing if the process lacks the permission, or if an
+ * administrator has chosen a score.
+ */
+void priority_protect(void);
+
+/* Ends that protection. Another score stays. */
+void priority_unprotect(void);

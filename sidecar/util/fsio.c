@@ -128,3 +128,13 @@ int fsio_mkdir_p(const char *path, unsigned mode)
         *p = end;
     }
 }
+
+int fsio_reopen_read_only(int fd)
+{
+    char path[32];
+
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    int copy = open(path, O_RDONLY | O_CLOEXEC);
+
+    return copy < 0 ? -errno : copy;
+}

@@ -20,3 +20,6 @@ int fsio_overwrite(const char *path, const char *text, size_t length);
 
 /* Creates @path and its missing parents, and syncs each folder that got a new entry. */
 int fsio_mkdir_p(const char *path, unsigned mode);
+
+/* Opens the file behind @fd again, close-on-exec. Returns the new descriptor, or a negative errno. */
+int fsio_reopen_read_only(int fd);

@@ -5,8 +5,9 @@ import json
 import re
 import time
 
+import pytest
 from sidecars import wait_for
-from test_http import TTL, three_served, web
+from test_http import TTL, add, code, three_served, web
 
 EVIL = "<script>alert(1)</script><img src=x onerror=\"alert('x')\">"
 
@@ -72,6 +73,20 @@ def test_what_it_shows(group):
     s = wait_for("the alarm", lambda: (lambda s: s if s["alarms"] and "m9" in names(s["members"]) else None)(shown(third)), 5)
     assert [(a["what"], a["member"], a["reason"]) for a in s["alarms"]] == [("rogue", "m9", EVIL)]
     assert [m["page"] for m in s["members"] if m["name"] == "m9"] == [""]
+
+
+@pytest.mark.deep
+def test_the_first_view_has_the_open_alarms(group):
+    """Also the first view after a pause, when the sidecar still has the history of the last viewer."""
+    m = add(group, 1)
+    group.init().start()
+    wait_for("its yes", lambda: code(m, "/leader") == 200, 15)
+    for count, pause in ((1, 0), (2, 5.5)):
+        m.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) "
+                     "VALUES (%s, %s, 'm9', 'rogue', 'none', UTC_TIMESTAMP(3), 1)", (group.lease, count))
+        time.sleep(pause)
+        first = shown(m)
+        assert first["history_read_s"] is not None and len(first["alarms"]) == count
 
 
 def test_without_a_database(group):

@@ -8,7 +8,7 @@ import subprocess
 import time
 
 import pytest
-from freezer import frozen
+from freezer import freeze, frozen
 from sidecars import BUILD, boottime_ns, wait_for
 from test_reload import reload
 from test_sidecar import hook_script
@@ -116,7 +116,7 @@ def test_no_before_the_demote_hook(group):
 
 
 def test_a_loop_that_hangs_is_not_believed(group):
-    """The event loop hangs, but the HTTP thread runs. It uses the deadline to answer no before the guardian fences."""
+    """The event loop hangs, but the HTTP process runs. It uses the deadline to answer no before the guardian fences."""
     three_served(group)
     leader = group.leader()
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
@@ -140,20 +140,43 @@ def test_a_loop_that_hangs_is_not_believed(group):
     wait_for("its yes", lambda: code(other, "/leader") == 200, 2)
 
 
+def http_process(member):
+    return int(subprocess.check_output(["pgrep", "-P", str(member.process.pid), "-xf", "galera-lease-http"]))
+
+
 def test_thawed_past_its_deadline(group):
-    """Asked while everything is frozen; the answers come at the thaw, maybe before the loop has looked at its clock."""
+    """Asked while everything is frozen. The HTTP process thaws first, and has only the leader's old view."""
     three_served(group)
     leader = group.leader()
+    wait_for("its yes", lambda: code(leader, "/leader") == 200, 3)
     leader.signal(signal.SIGSTOP)
+    freeze(http_process(leader))
     waiting = []
     for _ in range(20):
         waiting.append(dial(leader.node, (leader.node.address, PORT)))
         waiting[-1].sendall(b"GET /leader HTTP/1.1\r\nHost: x\r\n\r\n")
     group.wait_leader(15, other_than=leader)
     assert select.select(waiting, [], [], 0)[0] == []  # none was answered before, when it was true
-    leader.signal(signal.SIGCONT)
+    os.kill(http_process(leader), signal.SIGCONT)
     assert {read_reply(c).status for c in waiting} == {503}
+    leader.signal(signal.SIGCONT)
     wait_for("a follower", lambda: code(leader, "/follower") == 200, 10)
+
+
+@pytest.mark.deep
+def test_the_lease_does_not_need_the_http_process(group):
+    m = add(group, 1)
+    group.init().start()
+    wait_for("its yes", lambda: code(m, "/leader") == 200, 15)
+    first = http_process(m)
+    freeze(first)
+    assert m.cli("step-down").returncode == 0
+    wait_for("the next start", lambda: len(m.starts()) == 2, 15)
+    os.kill(first, signal.SIGKILL)
+    wait_for("a yes of the next one", lambda: code(m, "/leader") == 200, 10)
+    assert len(m.starts()) == 2
+    m.kill()
+    wait_for("no answer", lambda: code(m, "/leader") == 0, 1)
 
 
 def test_many_that_stall(group):
@@ -164,7 +187,7 @@ def test_many_that_stall(group):
     wait_for("its yes", lambda: code(m, "/leader") == 200, 3)
 
     def rss_kb():
-        return int(re.search(r"VmRSS:\s+(\d+)", open(f"/proc/{m.process.pid}/status").read()).group(1))
+        return int(re.search(r"VmRSS:\s+(\d+)", open(f"/proc/{http_process(m)}/status").read()).group(1))
     before = rss_kb()
     stalled = []
     for _ in range(500):

@@ -51,6 +51,10 @@ test('dashboard', executable('test_dashboard', 'test_dashboard.c', dependencies:
 test('start_check', executable('test_start_check', 'test_start_check.c',
   dependencies: [daemon_dep, dep_cmocka]), suite: 'unit')
 test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]), suite: 'unit', timeout: 60, priority: long)
+test('http_client', executable('test_http_client', 'test_http_client.c',
+  dependencies: [http_client_dep, util_dep, dep_cmocka]), suite: 'unit')
+test('confine', executable('test_confine', 'test_confine.c', dependencies: [proc_dep, dep_cmocka]),
+  suite: 'unit')
 test('page', executable('test_page', 'test_page.c', dependencies: [page_dep, dep_threads, dep_cmocka]), suite: 'unit')
 test('feed', executable('test_feed', 'test_feed.c', dependencies: [device_dep, dep_cmocka]), suite: 'unit')
 test('watchdog', executable('test_watchdog', 'test_watchdog.c', '../../sidecar/guardian/watchdog.c', dependencies: [device_dep, page_dep, dep_threads, dep_cmocka],
@@ -67,7 +71,7 @@ test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 
   dependencies: [doctor_dep, dep_cmocka]), suite: 'unit')
 # the program as people start it; pytest, because such tables read better in Python.
 foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_text', 'dashboard_texts', 'expiry',
-    'hook_conf', 'print_config', 'reload', 'replay', 'saved_files', 'start']
+    'hook_conf', 'http_process', 'print_config', 'reload', 'replay', 'saved_files', 'start']
   test(name, find_program('/usr/bin/python3'), args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', files('test_' + name + '.py')],
     suite: 'unit', env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [exe_galera_lease, exe_guardian, exe_launch,
     exe_process, lib_exit_probe], timeout: name == 'hook_conf' ? 300 : 180,

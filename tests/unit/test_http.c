@@ -1,7 +1,8 @@
-/* The HTTP server as a real thread on loopback, and clients that are slow, many, or rude. */
+/* The HTTP server on loopback, and clients that are slow, many, or rude. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -23,46 +25,36 @@
 #define IDLE_NS LEASE_NS_PER_S
 
 static struct http_server *server;
+static struct http_config config;
+static pthread_t thread;
 static struct http_counts last_counts;
-static atomic_int last_outcome;
+static atomic_uint postponed;
+static atomic_bool ready; /* /late has its reply */
 static char listen_text[32];
 static struct sockaddr_in server_address;
 
-static void answer_path(void *userdata, const char *path, const struct http_counts *counts,
+static bool answer_path(void *userdata, const char *path, const struct http_counts *counts,
                         struct handler_reply *reply)
 {
     (void)userdata;
     last_counts = *counts;
+    if (strcmp(path, "/late") == 0 && !ready) {
+        postponed++;
+        return false;
+    }
     reply->status = strcmp(path, "/hop") == 0 ? 307 : 200;
     reply->type = "text/plain";
     if (reply->status == 307)
         strcpy(reply->location, "http://elsewhere/");
     text_add(&reply->body, "you asked for %s\n", path);
+    return true;
 }
 
-static void on_outcome(void *userdata, int error)
+static void *serve(void *userdata)
 {
-    atomic_store((atomic_int *)userdata, error);
-}
-
-/* The result of the server's start: serving, or an error. */
-static int outcome(void)
-{
-    for (unsigned i = 0; i < 3000 && atomic_load(&last_outcome) > 0; i++)
-        poll(NULL, 0, 1);
-    return atomic_load(&last_outcome);
-}
-
-static int open_with(const struct http_config *config)
-{
-    struct http_config c = *config;
-
-    c.idle_ns = IDLE_NS;
-    c.answer = answer_path;
-    c.outcome = on_outcome;
-    c.userdata = &last_outcome;
-    atomic_store(&last_outcome, 1);
-    return http_server_new(&c, &server) < 0 ? -EAGAIN : outcome();
+    while (http_server_turn(server, 1000))
+        ;
+    return userdata;
 }
 
 /* Finds a port that is free now. */
@@ -82,13 +74,24 @@ static int open_server(void **state)
 {
     (void)state;
     snprintf(listen_text, sizeof listen_text, "127.0.0.1:%d", find_port());
-    return open_with(&(struct http_config){.listen = listen_text});
+    config = (struct http_config){.stop_fd = eventfd(0, 0), .idle_ns = IDLE_NS, .answer = answer_path};
+    ready = false;
+    postponed = 0;
+    assert_int_equal(http_listen(listen_text, &config.listen_fd), 0);
+    assert_int_equal(http_server_new(&config, &server), 0);
+    assert_int_equal(http_server_open(server, "no certificate", "no key"), -EKEYREJECTED);
+    assert_int_equal(http_server_open(server, NULL, NULL), 0);
+    return pthread_create(&thread, NULL, serve, NULL);
 }
 
 static int close_server(void **state)
 {
     (void)state;
+    eventfd_write(config.stop_fd, 1);
+    pthread_join(thread, NULL);
     server = http_server_free(server);
+    close(config.listen_fd);
+    close(config.stop_fd);
     return 0;
 }
 
@@ -260,86 +263,53 @@ static void test_slow(void **state)
     close(fd);
 }
 
-/* A failure to start serving is reported and retried later. The caller does not wait. */
-static void test_outcomes(void **state)
+static void test_a_port_that_cannot_be_opened(void **state)
 {
-    struct http_config c = {.listen = listen_text};
-    struct http_server *first = server;
-    char text[64];
-
-    assert_int_equal(open_with(&c), -EADDRINUSE);
-    assert_false(http_server_serves(server));
-    http_server_free(server);
-    c.listen = "localhost:80";
-    assert_int_equal(open_with(&c), -EINVAL);
-    http_server_free(server);
-    snprintf(text, sizeof text, "127.0.0.1:%d", find_port());
-    c.listen = text;
-    c.cert = c.key = "/dev/null";
-    assert_int_equal(open_with(&c), -EKEYREJECTED);
-    http_server_free(server);
-    c.key = "/nowhere/key";
-    assert_int_equal(open_with(&c), -ENOENT);
-    http_server_free(server);
-    server = first;
-    assert_true(http_server_serves(server));
-    (void)state;
-}
-
-/* ---- a renewal that fails at first ---- */
-
-static char cert_path[64], key_path[64];
-
-static void shell(const char *format, ...)
-{
-    char command[1024];
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(command, sizeof command, format, args);
-    va_end(args);
-    if (system(command) != 0)
-        fail_msg("%s", command);
-}
-
-static void issue(const char *folder, const char *name)
-{
-    shell("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=%s "
-          "-keyout %s/%s.key -out %s/%s.pem 2>&1 | cat >/dev/null",
-          name, folder, name, folder, name);
-}
-
-static int outcome_within_s(int wanted, int limit_s)
-{
-    for (int i = 0; i < limit_s * 100 && atomic_load(&last_outcome) != wanted; i++)
-        poll(NULL, 0, 10);
-    return atomic_load(&last_outcome);
-}
-
-/*
- * The new key is not readable yet. It becomes readable without a change of size or time, as after a chmod.
- * The server reports the fault once and uses the old pair. It uses the new pair within HTTP_RETRY_S.
- */
-static void test_renewal_that_fails_at_first(void **state)
-{
-    char folder[] = "/tmp/galera-lease-http-XXXXXX", text[64];
+    int fd;
 
     (void)state;
-    assert_non_null(mkdtemp(folder));
-    snprintf(cert_path, sizeof cert_path, "%s/cert", folder);
-    snprintf(key_path, sizeof key_path, "%s/key", folder);
-    issue(folder, "old");
-    issue(folder, "new");
-    shell("cd %s && cp old.pem cert && cp old.key key", folder);
-    snprintf(text, sizeof text, "127.0.0.1:%d", find_port());
-    assert_int_equal(open_with(&(struct http_config){.listen = text, .cert = cert_path, .key = key_path}), 0);
-    shell("cd %s && tr A-Za-z x <new.key >key && touch -r key time && cp new.pem cert", folder);
-    assert_int_equal(outcome_within_s(-EKEYREJECTED, HTTP_RETRY_S + 5), -EKEYREJECTED);
-    assert_true(http_server_serves(server));
-    shell("cd %s && cat new.key >key && touch -r time key", folder);
-    assert_int_equal(outcome_within_s(0, HTTP_RETRY_S + 5), 0);
-    shell("openssl s_client -connect %s </dev/null 2>&1 | grep -q 'subject=CN *= *new'", text);
-    shell("rm -r %s", folder);
+    assert_int_equal(http_listen(listen_text, &fd), -EADDRINUSE);
+    assert_int_equal(http_listen("localhost:80", &fd), -EINVAL);
+}
+
+static int ask_late(void)
+{
+    int fd = dial();
+
+    send_text(fd, "GET /late HTTP/1.1\r\nHost: h\r\n\r\n");
+    return fd;
+}
+
+/* More requests wait than there are places. Others are answered meanwhile. */
+static void test_replies_that_come_later(void **state)
+{
+    int waiting[2 * HTTP_PLACES];
+
+    (void)state;
+    for (unsigned i = 0; i < 2 * HTTP_PLACES; i++)
+        waiting[i] = ask_late();
+    assert_has(ask("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "you asked for /x\n");
+    for (unsigned i = 0; i < 2 * HTTP_PLACES; i++)
+        close(waiting[i]);
+    int fd = ask_late();
+
+    assert_string_equal(read_all(fd, 50), "");
+    assert_true(postponed > 0);
+    ready = true;
+    assert_has(read_to(fd, 2000, "/late\n"), "you asked for /late\n");
+    close(fd);
+}
+
+/* The library aborts if it is stopped with a suspended connection. */
+static void test_the_end_while_a_request_waits(void **state)
+{
+    int fd = ask_late();
+
+    (void)state;
+    for (unsigned i = 0; i < 2000 && postponed == 0; i++)
+        poll(NULL, 0, 1);
+    assert_true(postponed > 0);
+    close(fd);
 }
 
 int main(void)
@@ -350,8 +320,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_too_long, open_server, close_server),
         cmocka_unit_test_setup_teardown(test_stalled, open_server, close_server),
         cmocka_unit_test_setup_teardown(test_slow, open_server, close_server),
-        cmocka_unit_test_setup_teardown(test_outcomes, open_server, close_server),
-        cmocka_unit_test_teardown(test_renewal_that_fails_at_first, close_server),
+        cmocka_unit_test_setup_teardown(test_a_port_that_cannot_be_opened, open_server, close_server),
+        cmocka_unit_test_setup_teardown(test_replies_that_come_later, open_server, close_server),
+        cmocka_unit_test_setup_teardown(test_the_end_while_a_request_waits, open_server, close_server),
     };
     struct rlimit files = {4096, 4096};
 

@@ -6,9 +6,13 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include "http/board.h"
 #include "http/handler.h"
 
 #define S LEASE_NS_PER_S
@@ -368,26 +372,58 @@ static void test_histogram(void **state)
 
 /* ---------------------------------------------------------------- the board */
 
+static struct board *board;
+static const struct board *readers_board;
+
+static void make_board(void)
+{
+    int fd;
+
+    assert_int_equal(board_create(&board, &fd), 0);
+    assert_int_equal(board_map(fd, &readers_board), 0);
+    assert_ptr_equal(mmap(NULL, 1, PROT_WRITE, MAP_SHARED, fd, 0), MAP_FAILED);
+    close(fd);
+}
+
 static void test_board(void **state)
 {
-    struct board *b = board_new();
+    uint64_t version = 0;
+    char seen[8] = "";
 
     (void)state;
-    assert_int_equal(board_look(b)->epoch, 0);
-    for (unsigned i = 1; i <= 5; i++) {
-        view.epoch = i;
-        board_post(b, &view);
-    }
-    const struct view *seen = board_look(b);
+    make_board();
+    assert_false(board_take(readers_board, BOARD_VIEW, &version, seen, sizeof seen));
+    board_post(board, BOARD_VIEW, "first", 6);
+    board_post(board, BOARD_VIEW, "second", 7);
+    board_post(board, BOARD_NEWS, "other", 6);
+    assert_true(board_take(readers_board, BOARD_VIEW, &version, seen, sizeof seen));
+    assert_string_equal(seen, "second");
+    assert_false(board_take(readers_board, BOARD_VIEW, &version, seen, sizeof seen));
+}
 
-    assert_int_equal(seen->epoch, 5);
-    assert_ptr_equal(board_look(b), seen); /* nothing new */
-    view.epoch = 6;
-    board_post(b, &view);
-    board_post(b, &view);
-    assert_int_equal(seen->epoch, 5); /* the reader's, until it looks again */
-    assert_int_equal(board_look(b)->epoch, 6);
-    assert_null(board_free(b));
+/* Another process posts all the time, and each post is one byte repeated. */
+static void test_board_gives_whole_copies(void **state)
+{
+    static char data[65536];
+    uint64_t version = 0;
+    unsigned mixed = 0;
+
+    (void)state;
+    make_board();
+    pid_t writer = fork();
+
+    for (unsigned i = 0; writer == 0; i++) {
+        memset(data, (int)i, sizeof data);
+        board_post(board, BOARD_VIEW, data, sizeof data);
+    }
+    for (uint64_t end = clocks_boot_ns() + S / 2; version == 0 || clocks_boot_ns() < end;) {
+        board_take(readers_board, BOARD_VIEW, &(uint64_t){0}, data, sizeof data);
+        mixed += memcmp(data, data + 1, sizeof data - 1) != 0;
+        board_take(readers_board, BOARD_VIEW, &version, data, 0);
+    }
+    kill(writer, SIGKILL);
+    waitpid(writer, NULL, 0);
+    assert_int_equal(mixed, 0);
 }
 
 int main(void)
@@ -406,7 +442,8 @@ int main(void)
         cmocka_unit_test_setup(test_status, make_leader),
         cmocka_unit_test_setup(test_metrics, make_leader),
         cmocka_unit_test(test_histogram),
-        cmocka_unit_test_setup(test_board, make_leader),
+        cmocka_unit_test(test_board),
+        cmocka_unit_test(test_board_gives_whole_copies),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

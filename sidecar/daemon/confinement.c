@@ -1,0 +1,38 @@
+#include "daemon/confinement.h"
+
+#include <stdlib.h>
+#include <sys/statvfs.h>
+
+#include "config/sandbox.h"
+#include "util/log.h"
+
+#define HINT "Run galera-lease enable again, and restart the sidecar"
+
+static bool is_read_only(const char *folder)
+{
+    struct statvfs st;
+
+    return statvfs(folder, &st) == 0 && (st.f_flag & ST_RDONLY);
+}
+
+/* A custom fence may fail in the sandbox, and that would show only when it is needed. */
+bool confinement_fits(const struct config *c)
+{
+    const char *option = sandbox_own_driver(c);
+
+    if (!getenv(SANDBOX_VARIABLE))
+        return true;
+    if (!option && sandbox_writes_system(c) && is_read_only("/etc"))
+        option = "run_dir,state_dir";
+    if (option) {
+        log_error("sandbox",
+                  "The sidecar cannot start: the sandbox of its unit does not fit this option. This member "
+                  "does not lead",
+                  HINT, "lease=%s option=%s", c->name, option);
+        return false;
+    }
+    if (sandbox_own_program(c))
+        log_warning("sandbox", "This hook runs in the sandbox of the sidecar's unit, and may fail there",
+                    HINT, "lease=%s option=%s", c->name, sandbox_own_program(c));
+    return true;
+}

@@ -1,0 +1,319 @@
+#include "daemon/http_child.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "daemon/http_protocol.h"
+#include "daemon/node.h"
+#include "http/keypair.h"
+#include "http/server.h"
+#include "proc/confine.h"
+#include "proc/reap.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/log.h"
+
+#define REPORTS_MAX  1000 /* in a tick; more than the socket collects while the loop hangs */
+#define OUTCOMES_MAX 4    /* in a tick */
+#define STEADY_NS    (HTTP_RETRY_S * LEASE_NS_PER_S) /* after so long, it is restarted at once */
+#define HISTORY_NS   LEASE_NS_PER_S
+#define END_MS       200
+#define EXIT_NO_EXEC 127
+
+/* ---------------------------------------------------------------- reports */
+
+/* The port may be in use, or the address may not exist yet. Any thread. */
+static void log_failure(void *userdata, int error)
+{
+    const struct config *c = ((const struct node *)userdata)->config;
+
+    log_error("http",
+              "Cannot set up HTTP, retrying. It is off, or keeps its previous certificate. The lease is "
+              "not affected",
+              "Check http_listen, http_tls_cert and http_tls_key",
+              "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, c->http_listen,
+              error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
+                                     : strerror(-error),
+              HTTP_RETRY_S);
+}
+
+static void take_outcome(struct node *n, int error)
+{
+    struct http_child *h = &n->http_child;
+    const struct config *c = n->config;
+
+    if (error == 0)
+        log_info("http", "The HTTP server listens", NULL, "lease=%s listen=%s tls=%s", c->name,
+                 c->http_listen, c->http_tls_cert[0] ? "yes" : "no");
+    else if (error != h->outcome)
+        log_failure(n, error);
+    h->outcome = error;
+    if (error == 0 && !h->serves) {
+        h->serves = true;
+        members_heartbeat(n); /* it has the port */
+    }
+}
+
+static void take_gaps(struct node *n, int gaps)
+{
+    if (n->http_child.gaps_logged)
+        return;
+    n->http_child.gaps_logged = true;
+    if (gaps & CONFINE_STILL_ROOT)
+        log_warning("http", "The HTTP process cannot change its user. It runs as root, without capabilities",
+                    "Give the sidecar CAP_SETUID and CAP_SETGID, or run it as another user", "lease=%s",
+                    n->config->name);
+    if (gaps & CONFINE_NO_FILTER)
+        log_warning("http", "The HTTP process runs without a system call filter: this host has none for it",
+                    NULL, "lease=%s", n->config->name);
+}
+
+static void take_viewer(struct node *n)
+{
+    uint64_t now = clocks_boot_ns();
+
+    if (n->exiting || now - n->http_child.history_ns < HISTORY_NS)
+        return;
+    n->http_child.history_ns = now;
+    client_history(n->client); /* a read that is already running is enough */
+}
+
+/* False: our program does not send that. */
+static bool take_report(struct node *n, const struct http_report *r)
+{
+    struct http_child *h = &n->http_child;
+
+    if (++h->reports > REPORTS_MAX)
+        return false;
+    if (r->kind == HTTP_REPORT_VIEWER)
+        take_viewer(n);
+    else if (r->kind == HTTP_REPORT_GAPS)
+        take_gaps(n, r->value);
+    else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
+             ++h->outcomes <= OUTCOMES_MAX)
+        take_outcome(n, r->value);
+    else
+        return false;
+    return true;
+}
+
+static void close_watched(struct node *n, int *fd)
+{
+    if (*fd < 0)
+        return;
+    loop_unwatch(n->loop, *fd);
+    close(steal_fd(fd));
+}
+
+static void on_reports(void *userdata)
+{
+    struct node *n = userdata;
+    struct http_child *h = &n->http_child;
+    struct http_report r;
+    ssize_t size;
+
+    do
+        size = recv(h->report_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
+    while (size == sizeof r && take_report(n, &r));
+    if (size < 0 && errno == EAGAIN)
+        return;
+    kill(h->pid, SIGKILL); /* it is ending, or it misbehaves */
+    close_watched(n, &h->report_fd);
+}
+
+/* ---------------------------------------------------------------- start and restart */
+
+/* Runs in the child. Use only system calls: another thread may have held any lock during the fork. */
+static _Noreturn void become_http(const struct http_child *h, int report_fd, char *const envp[])
+{
+    int fds[HTTP_FD_END] = {[HTTP_BOARD_FD] = h->board_fd, h->page_fd, report_fd};
+
+    fds[0] = fds[1] = fds[2] = open("/dev/null", O_RDWR);
+    for (int i = 0; i < HTTP_FD_END; i++) /* out of the way first */
+        fds[i] = fcntl(fds[i], F_DUPFD, HTTP_FD_END);
+    for (int i = 0; i < HTTP_FD_END; i++)
+        if (dup2(fds[i], i) < 0)
+            _exit(EXIT_NO_EXEC);
+    if (close_range(HTTP_FD_END, ~0U, 0) == 0) /* after an upgrade this is still our own build */
+        execve("/proc/self/exe", (char *const[]){(char *)HTTP_PROGRAM, NULL}, envp);
+    _exit(EXIT_NO_EXEC);
+}
+
+/* Unlike posix_spawn(), this does not wait for the exec. Returns the pid, or a negative errno. */
+static pid_t spawn(const struct http_child *h, int report_fd)
+{
+    static const char libraries[] = "LD_LIBRARY_PATH=";
+    /* Not empty: a search for the controller would take that for a process in the middle of its exec. */
+    char *envp[] = {(char *)"LANG=C.UTF-8", NULL, NULL};
+    sigset_t all, before;
+
+    for (char **e = environ; *e; e++)
+        if (strncmp(*e, libraries, sizeof libraries - 1) == 0)
+            envp[1] = *e;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t pid = _Fork();
+
+    if (pid == 0)
+        become_http(h, report_fd, envp);
+    pid = pid < 0 ? -errno : pid;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return pid;
+}
+
+/* Forgets the process, and sets the time of the next start. */
+static void forget(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+    uint64_t now = clocks_boot_ns();
+
+    close_watched(n, &h->report_fd);
+    close_watched(n, &h->pidfd);
+    if (now - h->started_ns >= STEADY_NS)
+        h->pause_s = 0;
+    h->due_ns = now + h->pause_s * LEASE_NS_PER_S;
+    h->pause_s += h->pause_s + 1 < HTTP_RETRY_S; /* the next tick comes up to a second later */
+    h->pid = 0;
+    h->serves = false;
+}
+
+static void log_end(struct node *n, const char *how, const char *detail)
+{
+    char text[ERRORS_TEXT_SIZE];
+
+    snprintf(text, sizeof text, "the HTTP process: %s %s", how, detail);
+    if (!errors_logged_lately(n, text))
+        log_error(
+            "http",
+            "The HTTP process has ended or cannot start, retrying. HTTP is off until then. The lease is "
+            "not affected",
+            "If it repeats, check the limits on memory and processes, and restart the sidecar",
+            "lease=%s error=\"%s %s\"", n->config->name, how, detail);
+}
+
+static void start_if_due(struct node *n);
+
+static void on_end(void *userdata)
+{
+    struct node *n = userdata;
+    struct http_child *h = &n->http_child;
+    char number[16];
+    int status = 0;
+
+    if (h->report_fd >= 0)
+        on_reports(n);
+    waitpid(h->pid, &status, WNOHANG);
+    snprintf(number, sizeof number, "%d", WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+    if (h->serves || h->outcome == 0 || !WIFEXITED(status)) /* else it has reported why */
+        log_end(n, WIFEXITED(status) ? "exit" : "signal", number);
+    forget(n);
+    start_if_due(n);
+}
+
+static int start(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+    int ends[2];
+
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return -errno;
+    pid_t pid = spawn(h, ends[1]);
+
+    close(ends[1]);
+    h->report_fd = ends[0];
+    if (pid < 0)
+        return pid;
+    h->pid = pid;
+    h->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    int r = h->pidfd < 0 ? -errno : loop_watch(n->loop, h->pidfd, on_end, n);
+
+    return r < 0 ? r : loop_watch(n->loop, h->report_fd, on_reports, n);
+}
+
+static void start_if_due(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+
+    if (h->pid != 0 || clocks_boot_ns() < h->due_ns)
+        return;
+    h->started_ns = clocks_boot_ns();
+    int r = start(n);
+
+    if (r >= 0)
+        return;
+    if (h->pid > 0) {
+        kill(h->pid, SIGKILL);
+        reap_later(h->pid);
+    }
+    log_end(n, "start:", strerror(-r));
+    forget(n);
+}
+
+/* ---------------------------------------------------------------- begin and end */
+
+static void post_site(const struct config *c, struct board *board)
+{
+    struct http_site site = {.sidecar = getpid(), .tls = c->http_tls_cert[0] != '\0'};
+
+    strcpy(site.lease, c->name);
+    strcpy(site.member, c->member);
+    strcpy(site.listen, c->http_listen);
+    strcpy(site.redirect, c->http_redirect);
+    board_post(board, BOARD_SITE, &site, sizeof site);
+}
+
+void http_child_init(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+    const struct config *c = n->config;
+    struct keypair_config pair = {
+        .cert = c->http_tls_cert, .key = c->http_tls_key, .failed = log_failure, .userdata = n};
+
+    h->pidfd = h->report_fd = -1;
+    if (c->http_listen[0] == '\0')
+        return;
+    h->page_fd = fsio_reopen_read_only(n->guardian.page_fd);
+    int r = h->page_fd < 0 ? h->page_fd : board_create(&pair.board, &h->board_fd);
+
+    if (r == 0 && c->http_tls_cert[0])
+        r = keypair_reader_new(&pair, &h->keypair);
+    if (r < 0) {
+        log_error("http", "HTTP is off. The lease is not affected",
+                  "Check the limits on processes and open files, then restart the sidecar",
+                  "lease=%s error=\"%s\"", c->name, strerror(-r));
+        return;
+    }
+    h->board = pair.board;
+    post_site(c, h->board);
+}
+
+void http_child_tick(struct node *n)
+{
+    n->http_child.reports = n->http_child.outcomes = 0;
+    if (n->http_child.board)
+        start_if_due(n);
+}
+
+/* The loop has ended. The short wait frees the port for the next sidecar. */
+void http_child_end(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+
+    h->keypair = keypair_reader_free(h->keypair);
+    h->board = NULL; /* it stays mapped: the reader's thread may still post */
+    if (h->pid == 0)
+        return;
+    kill(h->pid, SIGKILL);
+    poll(&(struct pollfd){.fd = h->pidfd, .events = POLLIN}, 1, END_MS);
+    waitpid(h->pid, NULL, WNOHANG);
+    forget(n);
+}

@@ -1,0 +1,35 @@
+#pragma once
+/*
+ * Starts the HTTP process, and starts it again when it has ended. That process parses what any client sends,
+ * so nothing here trusts it or waits for it. Its reports can only cause a log line, a heartbeat or a read of
+ * the history, each at a limited rate.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "http/board.h"
+
+struct keypair_reader;
+struct node;
+
+struct http_child {
+    struct board *board;   /* NULL: HTTP is off */
+    int board_fd, page_fd; /* read-only */
+    struct keypair_reader *keypair;
+
+    pid_t pid; /* 0: none runs */
+    int pidfd, report_fd;
+    bool serves;
+    uint64_t started_ns, due_ns;
+    unsigned pause_s;           /* before the next start */
+    unsigned reports, outcomes; /* since the last tick */
+    int outcome;                /* the last that was reported */
+    bool gaps_logged;
+    uint64_t history_ns; /* the last read for a viewer */
+};
+
+/* Without http_listen all of these do nothing. */
+void http_child_init(struct node *node); /* makes the board */
+void http_child_tick(struct node *node); /* once a second, after a view is posted */
+void http_child_end(struct node *node);

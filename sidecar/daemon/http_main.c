@@ -1,0 +1,148 @@
+/* The HTTP process: it opens the port, gives up its privileges, and only then accepts connections. */
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/dashboard.h"
+#include "daemon/http_protocol.h"
+#include "guardian/page.h"
+#include "http/keypair.h"
+#include "http/server.h"
+#include "proc/confine.h"
+#include "proc/priority.h"
+#include "util/program.h"
+
+#define NICE          5 /* under load the lease comes first */
+#define TURN_MS       1000
+#define FIRST_TURN_MS 50 /* while it has no certificate */
+
+_Static_assert(sizeof(struct view) <= BOARD_PART_MAX && sizeof(struct keypair) <= BOARD_PART_MAX &&
+                   sizeof(struct dashboard_news) <= BOARD_PART_MAX,
+               "a part does not fit on the board");
+
+struct process {
+    const struct board *board;
+    const struct page *page;
+    struct http_site site;
+    struct http_server *server;
+    struct view view;
+    struct keypair pair;
+    struct dashboard_reader dashboard;
+    uint64_t view_version, pair_version;
+    uint64_t opened_ns; /* the last try */
+    int outcome;        /* of the last try; above zero: there was none */
+    bool serves;
+};
+
+static void report(enum http_report_kind kind, int value)
+{
+    const struct http_report r = {.kind = kind, .value = value};
+
+    send(HTTP_REPORT_FD, &r, sizeof r, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+/* Reads the clock for each request: the posted view may be old, and its times then show that. */
+static bool on_request(void *userdata, const char *path, const struct http_counts *counts,
+                       struct handler_reply *reply)
+{
+    struct process *p = userdata;
+    const struct handler_site site = {.lease = p->site.lease,
+                                      .member = p->site.member,
+                                      .version = GALERA_LEASE_VERSION,
+                                      .redirect_url = p->site.redirect,
+                                      .tls = p->site.tls};
+
+    board_take(p->board, BOARD_VIEW, &p->view_version, &p->view, sizeof p->view);
+    struct handler_now now = {.clocks = p->view.at,
+                              .wall_s = (int64_t)time(NULL),
+                              .old_build = program_replaced(getpid()),
+                              .requests = counts->requests,
+                              .connections = counts->connections,
+                              .dropped = counts->dropped};
+
+    clocks_sample(&now.clocks);
+    now.fencing = page_fencing(p->page);
+    if (strcmp(path, "/status.json") != 0) {
+        answer(&site, &p->view, &now, path, reply);
+        return true;
+    }
+    if (dashboard_wants_history(&p->dashboard))
+        report(HTTP_REPORT_VIEWER, 0);
+    return dashboard_reply(&p->dashboard, p->board, &site, &p->view, &now, reply);
+}
+
+/* Begins to serve, loads a renewed certificate, or repeats a try that has failed. */
+static void open_what_is_due(struct process *p)
+{
+    bool renewed = board_take(p->board, BOARD_KEYPAIR, &p->pair_version, &p->pair, sizeof p->pair);
+    bool first = p->outcome > 0 && !p->site.tls;
+    bool again = p->outcome < 0 && clocks_boot_ns() - p->opened_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
+
+    if (!renewed && !first && !again)
+        return;
+    int r = http_server_open(p->server, p->site.tls ? p->pair.cert : NULL, p->pair.key);
+
+    if (r == 0 || r != p->outcome)
+        report(HTTP_REPORT_OUTCOME, r);
+    p->opened_ns = clocks_boot_ns();
+    p->outcome = r;
+    p->serves = p->serves || r == 0;
+}
+
+static void leave_the_sidecar(void)
+{
+    sigset_t none;
+
+    prctl(PR_SET_NAME, HTTP_PROGRAM);
+    setsid(); /* it loses the terminal, and gets no signals for the sidecar's group */
+    setpriority(PRIO_PROCESS, 0, NICE);
+    priority_unprotect();
+    signal(SIGHUP, SIG_IGN); /* pidof galera-lease may list this process, too */
+    signal(SIGPIPE, SIG_IGN);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
+static int prepare(struct process *p)
+{
+    struct http_config config = {
+        .stop_fd = HTTP_REPORT_FD, .idle_ns = HTTP_IDLE_NS, .answer = on_request, .userdata = p};
+    int r = board_map(HTTP_BOARD_FD, &p->board);
+
+    if (r == 0)
+        r = page_map_read_only(HTTP_PAGE_FD, &p->page);
+    if (r < 0)
+        return r;
+    close(HTTP_BOARD_FD);
+    close(HTTP_PAGE_FD);
+    board_take(p->board, BOARD_SITE, &(uint64_t){0}, &p->site, sizeof p->site);
+    r = http_listen(p->site.listen, &config.listen_fd);
+    if (r == 0)
+        r = confine_self(p->site.sidecar);
+    if (r > 0)
+        report(HTTP_REPORT_GAPS, r);
+    return r < 0 ? r : http_server_new(&config, &p->server);
+}
+
+void http_main(void)
+{
+    static struct process p;
+
+    leave_the_sidecar();
+    int r = prepare(&p);
+
+    if (r < 0) {
+        report(HTTP_REPORT_OUTCOME, r);
+        _exit(1);
+    }
+    p.outcome = 1;
+    do
+        open_what_is_due(&p);
+    while (http_server_turn(p.server, p.serves ? TURN_MS : FIRST_TURN_MS));
+    _exit(0);
+}

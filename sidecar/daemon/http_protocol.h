@@ -1,0 +1,42 @@
+#pragma once
+/*
+ * What the sidecar (http_child.c) and its HTTP process (http_main.c) tell each other. The HTTP process is the
+ * sidecar's own program under another name, so both are always of the same build.
+ */
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "config/config.h"
+
+#define HTTP_PROGRAM "galera-lease-http"
+
+/* Its descriptors. The first three are /dev/null. */
+enum {
+    HTTP_BOARD_FD = 3, /* read-only */
+    HTTP_PAGE_FD,      /* the guardian's page, read-only */
+    HTTP_REPORT_FD,    /* a socket */
+    HTTP_FD_END
+};
+
+/* On the board: all that it learns of the configuration. A reload changes none of it. */
+struct http_site {
+    pid_t sidecar;
+    bool tls;
+    char lease[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
+    char listen[CONFIG_TEXT_MAX], redirect[CONFIG_TEXT_MAX];
+};
+
+enum http_report_kind {
+    HTTP_REPORT_OUTCOME, /* 0: it serves, or has loaded a renewed certificate. Else a negative errno */
+    HTTP_REPORT_GAPS,    /* enum confine_gap */
+    HTTP_REPORT_VIEWER,  /* the dashboard is open, and needs the history */
+};
+
+/* The only thing that the sidecar reads from it. */
+struct http_report {
+    uint32_t kind;
+    int32_t value;
+};
+
+/* The main() of HTTP_PROGRAM. */
+_Noreturn void http_main(void);

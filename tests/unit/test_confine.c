@@ -1,0 +1,66 @@
+/* What a confined process can no longer do. Each try succeeds without confine_self(). */
+#include <errno.h>
+#include <fcntl.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "proc/confine.h"
+
+enum { OPEN, SOCKET, EXEC, SIGNAL, SIGNAL_BY_FILE, OUTLIVE, TRIES };
+
+static int ends[2];
+
+static long attempt(int what)
+{
+    switch (what) {
+    case OPEN: return open("/dev/null", O_RDONLY);
+    case SOCKET: return socket(AF_UNIX, SOCK_STREAM, 0);
+    case EXEC: return execl("/bin/true", "true", (char *)NULL);
+    case SIGNAL: return kill(getpid(), 0);
+    case SIGNAL_BY_FILE: return fcntl(ends[0], F_SETOWN, getpid());
+    default: return prctl(PR_SET_PDEATHSIG, 0);
+    }
+}
+
+/* 0: it worked. Else the errno. */
+static int outcome(int what, bool confined)
+{
+    pid_t parent = getpid(), pid = fork();
+    int status;
+
+    if (pid == 0 && confined && confine_self(parent) != 0)
+        syscall(SYS_exit_group, EINVAL);
+    if (pid == 0)
+        syscall(SYS_exit_group, attempt(what) < 0 ? errno : 0);
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_true(WIFEXITED(status));
+    return WEXITSTATUS(status);
+}
+
+static void test_refused_calls(void **state)
+{
+    (void)state;
+    assert_int_equal(pipe(ends), 0);
+    for (int what = 0; what < TRIES; what++) {
+        assert_int_equal(outcome(what, false), 0);
+        assert_int_equal(outcome(what, true), EPERM);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_refused_calls)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,236 @@
+"""The process that serves HTTP: what it may do, and how it lives with its sidecar. No database is needed."""
+import ctypes
+import http.client
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+
+import pytest
+from program import BINARY, BUILD, GOOD, ROOT
+
+NOBODY, OTHER = 65534, 4711
+SECRET = "the-password-of-the-database"
+PIDFD_GETFD = 438
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+def wait_for(what, condition, seconds=20):
+    end = time.monotonic() + seconds
+    while not (found := condition()):
+        assert time.monotonic() < end, f"{what}: not within {seconds} s"
+        time.sleep(0.02)
+    return found
+
+
+def alive(pid):
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
+    except OSError:
+        return False
+
+
+class Sidecar:
+    """It has its own copy of the programs, in a folder that only its user can enter."""
+
+    def __init__(self, folder):
+        self.dir, self.process, self.tls = folder, None, False
+        shutil.copy(BINARY, folder)
+        shutil.copy(ROOT / "hooks/process", folder)
+        for name in ("guardian", "launch", "process"):
+            shutil.copy(BUILD / f"sidecar/guardian/galera-lease-{name}", folder)
+        (folder / "password").write_text(SECRET)
+        (folder / "password").chmod(0o600)
+
+    def start(self, *prefix, more="", user=0):
+        (self.dir / "conf").write_text(
+            GOOD.replace(str(ROOT / "hooks"), str(self.dir)) + more +
+            f'state_dir = "{self.dir}/state"; run_dir = "{self.dir}/run"; libexec_dir = "{self.dir}";\n'
+            f'cgroup = "off"; password_file = "{self.dir}/password"; http_listen = "127.0.0.1:80";\n')
+        for path in (self.dir, *self.dir.iterdir()):
+            os.chown(path, user, user)
+        with open(self.dir / "log", "w") as log, open(self.dir / "password") as inherited:
+            self.process = subprocess.Popen(
+                [*prefix, self.dir / "galera-lease", "run", "--config", self.dir / "conf"], stderr=log,
+                stdin=subprocess.DEVNULL, pass_fds=[inherited.fileno()], env=os.environ | {"PWD2": SECRET})
+        return self
+
+    def issue(self, name):
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
+                        "-nodes", "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem"],
+                       cwd=self.dir, check=True, capture_output=True)
+        return (self.dir / f"{name}.pem").read_text(), (self.dir / f"{name}.key").read_text()
+
+    def log(self):
+        return (self.dir / "log").read_text()
+
+    def get(self, path):
+        """(status, body); None: no answer."""
+        connection = http.client.HTTPConnection("127.0.0.1", 80, timeout=5)
+        try:
+            connection.request("GET", path)
+            reply = connection.getresponse()
+            return reply.status, reply.read().decode()
+        except (OSError, http.client.HTTPException):
+            return None
+        finally:
+            connection.close()
+
+    def child(self, other_than=None):
+        """The pid of the HTTP process, once it answers."""
+        def look():
+            said = subprocess.run(["pgrep", "-P", str(self.process.pid), "-xf", "galera-lease-http"],
+                                  capture_output=True, text=True).stdout.split()
+            return said and int(said[0]) != other_than and self.get("/leader") and int(said[0])
+        return wait_for("the HTTP process", look)
+
+    def end(self):
+        if self.process and self.process.poll() is None:
+            self.process.send_signal(signal.SIGCONT)
+            self.process.terminate()
+            self.process.wait(20)
+
+
+@pytest.fixture
+def sidecar():
+    """Each test has a network of its own, so port 80 is free."""
+    assert libc.unshare(0x40000000) == 0  # CLONE_NEWNET
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    with tempfile.TemporaryDirectory() as folder:
+        made = Sidecar(pathlib.Path(folder))
+        yield made
+        made.end()
+
+
+def status(pid):
+    lines = pathlib.Path(f"/proc/{pid}/status").read_text().splitlines()
+    return {name: value.split() for name, _, value in (line.partition(":") for line in lines)}
+
+
+def assert_confined(pid, uid):
+    said = status(pid)
+    assert said["Uid"] == said["Gid"] == [str(uid)] * 4
+    assert {int(said[f"Cap{kind}"][0], 16) for kind in ("Inh", "Prm", "Eff", "Amb")} == {0}
+    assert said["NoNewPrivs"] == ["1"]
+    assert int(said["Seccomp_filters"][0]) == int(status(os.getpid())["Seccomp_filters"][0]) + 1
+    assert os.stat(f"/proc/{pid}/mem").st_uid == 0  # the kernel's mark of a process that is not dumpable
+    assert os.getsid(pid) == pid
+
+
+def test_root_serves_port_80_as_nobody(sidecar):
+    pid = sidecar.start("setpriv", "--groups", "0,6").child()
+    assert_confined(pid, NOBODY)
+    assert status(pid)["Groups"] == []
+    assert sidecar.get("/leader") == (503, "not the leader\n")
+    for path in ("/", "/status.json", "/metrics", "/status"):
+        wait_for(path, lambda: sidecar.get(path)[0] == 200)
+    assert "level=warning event=http" not in sidecar.log()
+
+
+def test_its_own_account_is_preferred(sidecar):
+    (sidecar.dir / "passwd").write_text(f"galera-lease-http:x:{OTHER}:{OTHER}::/:/bin/false\n")
+    sidecar.start("unshare", "--mount", "sh", "-c", f'mount --bind {sidecar.dir}/passwd /etc/passwd; exec "$@"',
+                  "sh")
+    assert_confined(sidecar.child(), OTHER)
+
+
+def test_a_sidecar_that_is_not_root(sidecar):
+    sidecar.start("setpriv", f"--reuid={OTHER}", f"--regid={OTHER}", "--clear-groups",
+                  "--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service", user=OTHER)
+    assert_confined(sidecar.child(), OTHER)
+
+
+def test_root_that_may_not_change_its_user_says_so(sidecar):
+    assert_confined(sidecar.start("setpriv", "--bounding-set=-setuid,-setgid").child(), 0)
+    wait_for("the warning", lambda: "It runs as root, without capabilities" in sidecar.log())
+
+
+def test_it_inherits_nothing(sidecar):
+    pid = sidecar.start().child()
+    held = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir() if int(fd.name) < 3 or
+            not fd.is_socket() and fd.exists()}
+    assert {name for name in held if not name.startswith(("anon_inode:[event", "socket:"))} == {"/dev/null"}
+    assert SECRET.encode() not in pathlib.Path(f"/proc/{pid}/environ").read_bytes()
+    # "mw": it could make the mapping writable.
+    shared = re.findall(r"memfd:galera-lease-(\w+).*?VmFlags:([^\n]*)",
+                        pathlib.Path(f"/proc/{pid}/smaps").read_text(), re.S)
+    assert sorted(name for name, _ in shared) == ["board", "page"]
+    assert not any({"wr", "mw"} & set(flags.split()) for _, flags in shared)
+
+
+def test_it_is_restarted_from_the_running_build(sidecar):
+    first = sidecar.start().child()
+    (sidecar.dir / "new").write_text("#!/bin/sh\nexit 9\n")
+    (sidecar.dir / "new").chmod(0o755)
+    (sidecar.dir / "new").rename(sidecar.dir / "galera-lease")
+    os.kill(first, signal.SIGKILL)
+    assert_confined(sidecar.child(other_than=first), NOBODY)
+    assert 'error="signal 9" msg="The HTTP process has ended' in sidecar.log()
+    assert re.search(r"(?m)^galera_lease_old_build\S* 1$", sidecar.get("/metrics")[1])
+
+
+@pytest.mark.parametrize("end", [signal.SIGTERM, signal.SIGKILL])
+def test_it_ends_with_the_sidecar_even_if_it_hangs(sidecar, end):
+    pid = sidecar.start().child()
+    os.kill(pid, signal.SIGSTOP)
+    sidecar.process.send_signal(end)
+    sidecar.process.wait(20)
+    wait_for("its end", lambda: not alive(pid))
+    assert sidecar.get("/leader") is None
+
+
+def test_a_stopped_sidecar_is_reported(sidecar):
+    sidecar.start().child()
+    sidecar.process.send_signal(signal.SIGSTOP)
+    wait_for("the word about it", lambda: sidecar.get("/health") == (503, "the sidecar's loop hangs\n"))
+
+
+@pytest.mark.parametrize("reports", [[b"short"], [bytes(9)], [b"\xff" * 8], [bytes(8)] * 100],
+                         ids=["short", "long", "unknown", "too-many"])
+def test_a_wrong_report_ends_only_the_http_process(sidecar, reports):
+    pid = sidecar.start().child()
+    pidfd = os.pidfd_open(pid)
+    with socket.socket(fileno=libc.syscall(PIDFD_GETFD, pidfd, 5, 0)) as its:
+        os.close(pidfd)
+        try:
+            for report in reports:
+                its.send(report)
+        except OSError:
+            pass  # the sidecar has closed it already
+    sidecar.child(other_than=pid)
+    assert sidecar.log().count("The HTTP server listens") < 20
+
+
+def served_name():
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    try:
+        with context.wrap_socket(socket.create_connection(("127.0.0.1", 80), 5)) as connection:
+            return "new" if b"\x03new" in connection.getpeercert(binary_form=True) else "old"
+    except OSError:
+        return None
+
+
+def test_a_key_that_only_root_can_read_is_renewed(sidecar):
+    """The new key is wrong at first, and is then repaired without a change of size or time."""
+    (old_cert, old_key), (new_cert, new_key) = sidecar.issue("old"), sidecar.issue("new")
+    cert, key = sidecar.dir / "cert", sidecar.dir / "key"
+    cert.write_text(old_cert)
+    key.write_text(old_key)
+    key.chmod(0o600)
+    sidecar.start(more=f'http_tls_cert = "{cert}"; http_tls_key = "{key}";')
+    assert wait_for("TLS", served_name) == "old"
+    key.write_text("x" * len(new_key))
+    cert.write_text(new_cert)
+    wait_for("the error", lambda: "are no certificate and its key" in sidecar.log())
+    assert served_name() == "old"
+    written = key.stat().st_mtime_ns
+    key.write_text(new_key)
+    os.utime(key, ns=(written, written))
+    wait_for("the new pair", lambda: served_name() == "new")
