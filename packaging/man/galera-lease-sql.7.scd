@@ -20,7 +20,7 @@ display: no decision depends on them.
 
 *galera_lease.leader*
 	One row for each lease: lease, leader (NULL: nobody), state, epoch, address, port, since, renewed_at, ttl_ms, hold_until,
-	hold_reason.
+	hold_reason, stopped_at, stopped_by, stop_reason, retired_at, retired_by.
 
 *galera_lease.write_stalls*
 	One row for each lease whose writes do not arrive on this node: lease, age_s, leader, comment. The leader
@@ -94,6 +94,34 @@ CALL galera_lease.release_stopped('cmon', 42, 'its host is switched off');
 
 A wrong call fails with error 1644 (SQLSTATE 45000). The message begins with the procedure's name and says what to do. A reason is one line of at
 most 255 characters.
+
+# STOPPING AND RETIRING
+
+While a lease is stopped or retired, a trigger rejects every claim with error 1644. That also binds sidecars
+of earlier versions. The two states are independent. These procedures act at once, and can be repeated.
+
+*stop(*_lease_*,* _reason_*)*
+	The controller stops, and stays stopped on all hosts. Each renewal of a stopped lease files a
+	*step_down*, unless one is open. Returns _changed_ and _leader_. The controller has stopped once the view
+	*leader* shows no leader, unless the lease is retired.
+
+*start(*_lease_*)*
+	Ends a stop. Returns _changed_.
+
+*retire(*_lease_*,* _member_*)*
+	For *galera-lease disable*: the last member leaves, and its controller runs on without the lease. Returns
+	_retired_: 0 if the lease is stopped, or if another member holds it or has retired it.
+
+*revive(*_lease_*,* _member_*)*
+	For *galera-lease enable*: the member that retired the lease may claim it again. Its next claim or renewal
+	ends the retirement. With NULL the retirement ends at once: make sure first that its controller is
+	stopped.
+
+```
+CALL galera_lease.stop('cmon', 'upgrade to 2.4');
+SELECT leader, stopped_by, stop_reason FROM galera_lease.leader WHERE lease = 'cmon';
+CALL galera_lease.start('cmon');
+```
 
 # EVENTS AND ALARMS
 
@@ -186,6 +214,12 @@ request.
 *forgotten*
 	This member was taken out of the list with *forget*. The reason says by whom, and why.
 
+*lease_stopped*, *lease_started*
+	An operator has called *stop* or *start*. The reason says who, and why. Webhooks do not get these events.
+
+*retired*, *revived*
+	This member has retired the lease, or may claim it again. Webhooks do not get these events.
+
 *role*
 	Webhooks and the notify hook only: the role changed.
 
@@ -210,7 +244,7 @@ request.
 	The holder did not renew for a whole ttl: it, its host or its network is gone. Look at that host.
 
 *step-down*
-	An operator asked the leader to release the lease.
+	An operator asked the leader to release the lease, or stopped the lease.
 
 *switchover*
 	An operator named another leader.
@@ -286,9 +320,9 @@ In a write stall the leader pulses instead of renewing. Do not change these by h
 |  galera_lease_reader
 :  look at everything but _epoch_ and _guard_; change nothing
 |  galera_lease_operator
-:  the same, and call the procedures above
+:  the same, and call the procedures above, except *retire* and *revive*
 |  galera_lease_sidecar
-:  the same, and write what a sidecar writes: columns of existing lease rows, its member row, claims and outcomes, events
+:  the same, call those two, and write what a sidecar writes: columns of existing lease rows, its member row, claims and outcomes, events
 |  galera_lease_controller
 :  call *guard*; look at nothing
 

@@ -24,7 +24,8 @@ See *galera-lease.conf*(5) for the configuration, and *galera-lease-sql*(7) for 
 # VERBS
 
 Every verb takes *--help*. All except *replay* and *version* take *--lease* or *--config*. You need neither if /etc/galera-lease has only one
-configuration. The time shown after *--timeout* is the default. For *step-down* and *switchover*, *stop_timeout* is added to the default.
+configuration. The time shown after *--timeout* is the default. For *step-down*, *switchover* and *stop*,
+the default grows by *stop_timeout*.
 
 *run* [*--json*] [*--check-config*] [*--print-config*] [*--trace* _FILE_]
 	Runs the sidecar until SIGTERM. *--check-config* only reports configuration errors. It also checks this host's hooks, their configurations, the
@@ -88,6 +89,9 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 	_write_stall_ is null, or has _age_ms_, _leader_ (null: unknown), _pulsing_ (the leader keeps leading) and
 	_text_. _blocked_by_mark_ is true if only sidecars of an earlier version are left to take a marked lease.
 
+	It says who has stopped the lease and why, or which member has retired it. In JSON, _stopped_ is null, or
+	has _at_, _by_, _reason_ and _confirmed_. _retired_ is null, or has _at_, _by_ and _reviving_.
+
 	A crash loop (*restart_window* in *galera-lease.conf*(5)) is a warning that does not change the exit status.
 	In JSON, _crash_loop_ is null, or has the number of _crashes_, and _member_, _epoch_, _reason_ and _age_ms_
 	of the last one.
@@ -111,6 +115,7 @@ configuration. The time shown after *--timeout* is the default. For *step-down* 
 	On the leader, it shows the answer of _health_url_. If there is no leader, it shows the local sidecar's reason, and the last line printed by a
 	controller of the _process_ hook. A missing leader is a warning for as long as a takeover may take, and a failure after that.
 
+	A stopped or retired lease is a warning.
 	A write stall is a warning while the leader keeps leading, and a failure otherwise. If a future stall would
 	stop the controller, *check* and *enable* name the cause. That does not change the exit status.
 
@@ -137,6 +142,23 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	another member than _MEMBER_ took the lease, the command names it. Refused (exit 1) if _MEMBER_ is not alive: the message says when it was last
 	seen, and who could lead instead.
 	The old leader stands back until another one leads, for half a ttl at most; then it may lead again.
+
+*stop* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
+	Stops the controller, and keeps it stopped on all hosts until *start*. *--reason* is required. The stop is
+	stored in the database, so it survives reboots. It ends a hold. You can repeat the command.
+
+	Exit code 0 means that the leader has confirmed the stop, and has released the lease. With *--no-wait* it
+	only means that no member can take the lease. In all other cases the controller may still run. The exit
+	code is 5 if the leader needs more time. It is 1 if the holder is silent for a ttl: start its sidecar, or
+	use *release*. It is also 1 if the lease is retired, because that controller runs without the lease.
+
+	In JSON, _changed_ is false if the lease was stopped already, and _done_ is true once the stop is
+	confirmed. _holder_, _leader_ and _retired_by_ are names or null; _epoch_ is the lease's.
+
+*start* [*--timeout* _30s_] [*--json*] [*--wait*] [*--no-wait*]
+	Ends a stop, waits until a member leads, and names it. You can repeat the command. If no member leads in
+	time, it shows each member's reason and exits with 3. It does not revive a retired lease; *enable* does.
+	The JSON is that of *stop*; _done_ is true once a member leads.
 
 *hold* [*--timeout* _10s_] [*--json*] [*--for* _TIME_] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
 	Extends the lease for maintenance. During the hold, the controller keeps running even if the database is down. But no member takes over if the

@@ -124,6 +124,8 @@ history from the database only after a request for this route, and at most every
 :  as *galera-lease list --json* has them; *page* is the address of the member's own page
 |  *hold*
 :  null, or *until* when and the *reason*
+|  *stopped*, *retired_by*
+:  true if an operator has stopped the lease; null, or the member that has retired it
 |  *write_stall*
 :  as in *galera-lease list --json*
 |  *alarms*
@@ -150,6 +152,8 @@ in \_total are counters.
 :  1 while this member leads, as _/leader_ says
 |  *healthy*
 :  1 while the sidecar is healthy, as in _/health_
+|  *stopped*
+:  1: an operator has stopped the lease. 0 while the database does not answer
 |  *unstopped*
 :  1: the controller must be stopped, and its check hook does not confirm it
 |  *epoch*

@@ -25,7 +25,7 @@ groups:
         Run "galera-lease list --lease {{ $labels.lease }}" on each host that says it leads. If the answers differ, the database was bootstrapped twice: decide which
         half is the right one, and on the hosts of the other one run "systemctl stop galera-lease@{{ $labels.lease }}".
   - alert: GaleraLeaseNoLeader
-    expr: sum by (lease) (galera_lease_leader) == 0
+    expr: sum by (lease) (galera_lease_leader) == 0 unless max by (lease) (galera_lease_stopped) == 1
     for: 2m
     labels: {severity: critical}
     annotations:
@@ -114,6 +114,15 @@ groups:
     annotations:
       summary: "{{ $labels.lease }} has been on hold for an hour: there is no failover"
       action: Run "galera-lease list --lease {{ $labels.lease }}" to see who asked for it and why, and "galera-lease unhold --lease {{ $labels.lease }}" if the maintenance is over.
+  - alert: GaleraLeaseStoppedForLong
+    expr: max by (lease) (galera_lease_stopped) == 1
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.lease }} has been stopped for an hour: its controller runs nowhere"
+      action: >-
+        Run "galera-lease list --lease {{ $labels.lease }}" to see who stopped it and why, and
+        "galera-lease start --lease {{ $labels.lease }}" if the maintenance is over.
   - alert: GaleraLeaseFilesDiffer
     expr: galera_lease_drifted == 1
     for: 1h

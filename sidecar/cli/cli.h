@@ -38,7 +38,6 @@ struct cli_verb {
     const char *argument; /* NULL: it takes none */
     const char *exits;    /* its own exit codes; NULL: those of exit_codes.h */
     int usage;            /* exit code for a wrong command line; 0: CLI_USAGE */
-    const char *group;    /* title of a --help group; set on its first verb */
     bool stops;           /* stops the controller: stop_timeout is added to timeout_s */
     enum action action;   /* for verb_request() */
 };
@@ -54,6 +53,8 @@ int verb_list(const struct cli_options *options);
 int verb_check(const struct cli_options *options);
 int verb_status(const struct cli_options *options);
 int verb_request(const struct cli_options *options);
+int verb_stop(const struct cli_options *options);
+int verb_start(const struct cli_options *options);
 int verb_forget(const struct cli_options *options);
 int verb_history(const struct cli_options *options);
 int verb_replay(const struct cli_options *options);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "daemon/stall_status.h"
+#include "db/bar.h"
 #include "db/standing.h"
 
 #define CELL_MAX (2 * ROWS_TEXT_MAX + 128)
@@ -201,6 +202,22 @@ static size_t shown_alarms(const struct listing *l)
     return l->alarms->rows < LISTING_ALARMS ? l->alarms->rows : LISTING_ALARMS;
 }
 
+static void print_bar(const struct listing *l, FILE *f)
+{
+    char text[NOTICE_COLUMNS][CELL_MAX];
+
+    notice(l->bar, 0, text);
+    if (l->row->stopped) {
+        fprintf(f, "Stopped since %s (UTC) by %s: %s\n", text[0], text[1], text[2]);
+        if (l->row->state != LEASE_ROW_FREE)
+            fprintf(f, "%s has not confirmed the stop: its controller may still run\n", l->row->holder);
+        fprintf(f, "      do: " BAR_START_ADVICE "\n");
+    }
+    if (l->row->retired)
+        fprintf(f, "Since %s (UTC) %s\n      do: %s\n", text[3], bar_retired_text(l->row, text[0], CELL_MAX),
+                bar_retired_advice(l->row, text[1], CELL_MAX));
+}
+
 void listing_print_notices(const struct listing *l, FILE *f)
 {
     char text[NOTICE_COLUMNS][CELL_MAX];
@@ -210,13 +227,15 @@ void listing_print_notices(const struct listing *l, FILE *f)
         fprintf(f, "WARN  %s (last write %s ago)\n      do: " FRESHNESS_ADVICE "\n",
                 freshness_describe(&l->freshness, l->row, text[0], sizeof text[0]), text[1]);
     }
+    if (l->bar)
+        print_bar(l, f);
     if (mark_blocks(l))
         fprintf(f, "FAIL  " STANDING_MARK_TEXT "\n      do: " STANDING_MARK_ADVICE "\n");
     if (l->obstacle)
         fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->obstacle);
-    if (l->own_why)
+    if (l->own_why && !l->bar)
         fprintf(f, "Nobody leads. The sidecar of this host says: %s\n", l->own_why);
-    if (l->own_action && l->own_action[0])
+    if (l->own_action && l->own_action[0] && !l->bar)
         fprintf(f, "      do: %s\n", l->own_action);
     if (crash_loop_active(&l->crash_loop)) {
         crash_loop_describe(&l->crash_loop, text[0], sizeof text[0]);
@@ -247,6 +266,28 @@ static json_t *hold_json(const struct listing *l)
         return json_null();
     notice(l->hold, 0, text);
     return json_pack("{s:s, s:s}", "until", text[0], "reason", text[1]);
+}
+
+static json_t *stopped_json(const struct listing *l)
+{
+    char text[NOTICE_COLUMNS][CELL_MAX];
+
+    if (!l->bar || !l->row->stopped)
+        return json_null();
+    notice(l->bar, 0, text);
+    return json_pack("{s:s, s:s, s:s, s:b}", "at", text[0], "by", text[1], "reason", text[2], "confirmed",
+                     l->row->state == LEASE_ROW_FREE && !l->row->retired);
+}
+
+static json_t *retired_json(const struct listing *l)
+{
+    char text[NOTICE_COLUMNS][CELL_MAX];
+
+    if (!l->bar || !l->row->retired)
+        return json_null();
+    notice(l->bar, 0, text);
+    return json_pack("{s:s, s:s, s:b}", "at", text[3], "by", l->row->retired_by, "reviving",
+                     l->row->reviving);
 }
 
 static json_t *crash_loop_json(const struct crash_loop *loop)
@@ -299,6 +340,9 @@ int listing_print_json(const struct listing *l, FILE *f)
                               "obstacle", l->obstacle, "why_not_leader", l->own_why, "action", l->own_action,
                               "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
                               stall_status_json(&l->freshness, l->row), "blocked_by_mark", mark_blocks(l));
+
+    json_object_set_new(whole, "stopped", stopped_json(l));
+    json_object_set_new(whole, "retired", retired_json(l));
     int r = whole && json_dumpf(whole, f, JSON_INDENT(2)) == 0 ? 0 : -EIO;
 
     fprintf(f, "\n");

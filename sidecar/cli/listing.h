@@ -20,6 +20,7 @@ struct listing {
     const struct rows_member *members;
     size_t count;
     const struct table *hold;   /* hold_until and hold_reason; no row: none */
+    const struct table *bar;    /* stopped_at, stopped_by, stop_reason, retired_at; NULL: neither */
     const struct table *alarms; /* at, member, what, reason, epoch; up to LISTING_ALARMS + 1 of them */
     const char *obstacle;       /* why nobody can lead through @endpoint; NULL: none is known */
     const char *endpoint;

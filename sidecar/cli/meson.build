@@ -2,7 +2,7 @@
 libcli = static_library('cli', 'verbs.c', 'session.c', 'listing.c', 'verb_run.c', 'hook_conf.c', 'verb_enable.c', 'verb_disable.c', 'verb_forget.c', 'adopt.c', 'service.c', 'setup.c', 'setup_text.c', 'admin.c', 'print_config.c', 'times.c', 'verb_init.c', 'verb_list.c',
   'sandbox.c',
   'units.c', 'units_gate.c', 'snapshot.c', 'last_member.c',
-  'verb_status.c', 'verb_steer.c', 'outcome.c', 'successor.c', 'verb_history.c', 'verb_core.c', 'verb_replay.c', 'verb_check.c', include_directories: inc_sidecar,
+  'verb_status.c', 'verb_stop.c', 'verb_steer.c', 'outcome.c', 'successor.c', 'verb_history.c', 'verb_core.c', 'verb_replay.c', 'verb_check.c', include_directories: inc_sidecar,
   dependencies: [daemon_dep, doctor_dep, dep_smartcols, dep_jansson],
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir), '-DGALERA_LEASE_UNITDIR="@0@"'.format(unitdir)])
 cli_dep = declare_dependency(link_with: libcli, include_directories: inc_sidecar,

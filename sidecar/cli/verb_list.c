@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
+#include "db/bar.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 
@@ -35,6 +36,20 @@ static int read_notices(struct blocking *db, const char *lease, struct table **r
     return r != 0 ? session_failed("cannot read the alarms", r, &error) : CLI_OK;
 }
 
+static int read_bar(struct blocking *db, const char *lease, struct table **ret_bar)
+{
+    struct blocking_error error = {0};
+    char sql[256];
+
+    snprintf(
+        sql, sizeof sql,
+        "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.leader WHERE lease = '%s'",
+        lease);
+    int r = blocking_query(db, false, sql, ret_bar, &error);
+
+    return r != 0 ? session_failed("cannot read who stopped or retired the lease", r, &error) : CLI_OK;
+}
+
 /* Reads the local status. This sidecar may be the only member, and unable to write to the database. */
 static void ask_this_host(const struct config *config, struct listing *listing)
 {
@@ -55,13 +70,15 @@ static void ask_this_host(const struct config *config, struct listing *listing)
 static int look(const struct cli_options *o, const struct config *config)
 {
     _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
-    _cleanup_(table_freep) struct table *hold = NULL, *alarms = NULL;
+    _cleanup_(table_freep) struct table *hold = NULL, *alarms = NULL, *bar = NULL;
     struct blocking_error error = {0};
     int r = snapshot_read(o, config, &snapshot);
     struct blocking *db = snapshot.db;
 
     if (r == CLI_OK)
         r = read_notices(db, config->name, &hold, &alarms);
+    if (r == CLI_OK && bar_set(&snapshot.row))
+        r = read_bar(db, config->name, &bar);
     if (r != CLI_OK)
         return r;
 
@@ -70,6 +87,7 @@ static int look(const struct cli_options *o, const struct config *config)
     int code = listing_has_leader(&listing) ? CLI_OK : unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
 
     listing.hold = hold;
+    listing.bar = bar;
     listing.alarms = alarms;
     r = blocking_crash_loop(db, config->name, crash_loop_window(&config->timing, config->restart_window_ns),
                             &listing.crash_loop, &error);

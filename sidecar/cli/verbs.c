@@ -10,16 +10,19 @@
 #include "util/words.h"
 
 static const struct cli_verb verbs[] = {
-    {"list", "cltjLWi", 10, verb_list, "the members of the lease, and who leads", .group = "To inspect:"},
+    {"list", "cltjLWi", 10, verb_list, "the members of the lease, and who leads"},
     {"status", "cltj", 10, verb_status, "this host's sidecar: role, time left, why it does not lead"},
     {"check", "cltjH", 10, verb_check, "find current and future problems, and show how to fix them",
      .exits = "0 no problems, 1 warnings, 2 failures, 3 the check could not run", .usage = CHECK_UNKNOWN},
     {"history", "cltsj", 10, verb_history, "what happened to the lease, who asked for it and why"},
     {"step-down", "cltjrwn", 30, verb_request, "ask the leader to stop its controller and let another lead",
-     .stops = true, .group = "To control:", .action = ACTION_STEP_DOWN},
+     .stops = true, .action = ACTION_STEP_DOWN},
     {"switchover", "cltjTrwn", 30, verb_request,
      "ask the leader to hand the lease to the member named by --to", .stops = true,
      .action = ACTION_SWITCHOVER},
+    {"stop", "cltjrwn", 30, verb_stop, "stop the controller, and keep it stopped on all hosts",
+     .stops = true},
+    {"start", "cltjwn", 30, verb_start, "end a stop: a member starts the controller again"},
     {"hold", "cltjFrwn", 10, verb_request, "extend the lease, so that the database may be down for a time",
      .action = ACTION_HOLD},
     {"unhold", "cltjwn", 10, verb_request, "end a hold early", .action = ACTION_UNHOLD},
@@ -28,8 +31,7 @@ static const struct cli_verb verbs[] = {
     {"release", "cltjIrwn", 10, verb_request, "free the lease of a controller that you stopped yourself",
      .action = ACTION_RELEASE},
     {"forget", "cltjmr", 40, verb_forget, "remove a member that will not come back from the list"},
-    {"init", "cltjSupPANK", 60, verb_init, "create schema, lease row and account; safe to repeat",
-     .group = "To set up:"},
+    {"init", "cltjSupPANK", 60, verb_init, "create schema, lease row and account; safe to repeat"},
     {"enable", "clUXkMtSupANKeaxD", 30, verb_enable,
      "run the sidecar of this host as a service, also after a boot"},
     {"disable", "clSupD", 10, verb_disable, "undo enable: the controller moves to another member"},
@@ -41,12 +43,24 @@ static const struct cli_verb verbs[] = {
 /* The names that other programs use for our verbs. */
 static const struct {
     const char *word, *verb;
-} habits[] = {
-    {"failover", "switchover"}, {"promote", "switchover"}, {"move", "switchover"}, {"demote", "step-down"},
-    {"stop", "step-down"},      {"start", "enable"},       {"ls", "list"},         {"show", "list"},
-    {"members", "list"},        {"log", "history"},        {"logs", "history"},    {"events", "history"},
-    {"doctor", "check"},        {"pause", "hold"},         {"resume", "unhold"},   {"ack", "alarm ack"},
-    {"alarm", "alarm ack"},     {"alarms", "alarm ack"},   {"install", "init"},    {"setup", "init"}};
+} habits[] = {{"failover", "switchover"},
+              {"promote", "switchover"},
+              {"move", "switchover"},
+              {"demote", "step-down"},
+              {"ls", "list"},
+              {"show", "list"},
+              {"members", "list"},
+              {"log", "history"},
+              {"logs", "history"},
+              {"events", "history"},
+              {"doctor", "check"},
+              {"pause", "hold"},
+              {"resume", "unhold"},
+              {"ack", "alarm ack"},
+              {"alarm", "alarm ack"},
+              {"alarms", "alarm ack"},
+              {"install", "init"},
+              {"setup", "init"}};
 
 static const struct cli_option {
     char letter; /* how verbs[] names it; on the command line only the long name is taken */
@@ -114,11 +128,8 @@ static void exit_codes(const struct cli_verb *v)
 static void help(FILE *f)
 {
     fprintf(f, "usage: galera-lease VERB [--lease NAME | --config FILE] ...  (VERB --help: more)\n");
-    for (size_t i = 0; i < COUNT(verbs); i++) {
-        if (verbs[i].group)
-            fprintf(f, "%s\n", verbs[i].group);
+    for (size_t i = 0; i < COUNT(verbs); i++)
         fprintf(f, "  %-10s %s\n", verbs[i].name, verbs[i].help);
-    }
     fprintf(f, "%s", common_exits);
 }
 

@@ -91,6 +91,8 @@ static void absorb_write(struct lease *l, const struct lease_event *e, struct le
     l->op.id = 0;
     if (e->write.denied)
         roster_denied(l);
+    if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
+        l->settle = true; /* R16: only a read shows a bar */
     settle_answer(l, out, &op, e->write.answer, NULL);
 }
 

@@ -46,9 +46,11 @@ static enum lease_adoption obstacle(const struct lease *l)
 {
     if (l->stop_wanted || l->fencing)
         return LEASE_ADOPTION_INTERRUPTED;
+    if (barred(l))
+        return LEASE_ADOPTION_BARRED;
     if (l->row_known && l->row.state != LEASE_ROW_FREE)
         return LEASE_ADOPTION_CONTESTED;
-    if (has_rival(l))
+    if (has_rival(l) && !only_we_may_claim(l))
         return LEASE_ADOPTION_CONTESTED;
     if (l->config.priority == 0)
         return LEASE_ADOPTION_UNELECTABLE;
@@ -149,6 +151,7 @@ const char *lease_adoption_refusal(const struct lease *l)
     case LEASE_ADOPTION_UNELECTABLE: return "this member may not lead";
     case LEASE_ADOPTION_NOT_RUNNING: return "its check does not report it as running";
     case LEASE_ADOPTION_INTERRUPTED: return "the sidecar was told to end";
+    case LEASE_ADOPTION_BARRED: return "the lease is stopped or retired";
     case LEASE_ADOPTION_NONE:
     case LEASE_ADOPTION_CHECKING:
     case LEASE_ADOPTION_WAITING:

@@ -327,9 +327,11 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
         send_read(l, out, true, false);
     else if (l->claim_resume)
         send_write(l, out, LEASE_WRITE_RESUME);
-    else if (l->now.slow_ns >= takeable_slow_ns(l))
+    else if (barred(l) && !l->controller_stopped) /* R16: the adoption has failed */
+        leave(l, out, LEASE_REASON_STEP_DOWN);
+    else if (!barred(l) && l->now.slow_ns >= takeable_slow_ns(l))
         send_write(l, out, LEASE_WRITE_ACQUIRE);
-    else /* meanwhile the database was restarted, or lost its quorum: watch again (R4) */
+    else /* meanwhile the lease was barred (R16), or the database was restarted or lost its quorum (R4) */
         fence(l, out, LEASE_REASON_LOST);
 }
 
@@ -352,6 +354,10 @@ static void decide_acquiring(struct lease *l, struct lease_commands *out)
     }
     if (l->deadline_ns == 0 && l->now.slow_ns < trusted_slow_ns(l)) {
         fence(l, out, LEASE_REASON_LOST); /* R4: our claim in the row may hide a lost takeover */
+        return;
+    }
+    if (barred(l)) { /* R16: the bar came after our claim, so start nothing */
+        leave(l, out, LEASE_REASON_STEP_DOWN);
         return;
     }
     bool unconfirmed = l->deadline_ns == 0 || (l->start == LEASE_START_RENEW && l->retry);

@@ -128,7 +128,9 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
     l->row_ttl_ns = max_u64(l->row_ttl_ns, row_ttl(row));
     if (row->version.epoch >= l->epoch_seen && row->state != LEASE_ROW_FREE)
         l->held_ttl_ns = row_ttl(row);
+    watch_bar(l, row);
     l->row = *row;
+    l->row.retired_by[LEASE_NAME_MAX] = '\0';
     l->row.holder[LEASE_NAME_MAX] = '\0';
     l->row.target[LEASE_NAME_MAX] = '\0';
     l->row_known = true;
@@ -178,7 +180,7 @@ bool lease_waiting(const struct lease *l, uint64_t *ret_stood_ns, uint64_t *ret_
     *ret_stood_ns = sub_ns(now, l->row_since_slow_ns);
     *ret_left_ns = sub_ns(max_u64(takeable_slow_ns(l), pulse_expiry_slow_ns(l)), now);
     return l->role == LEASE_FOLLOWER && l->row_known && l->row.state != LEASE_ROW_FREE &&
-           *ret_stood_ns > 2 * l->config.timing.renew_ns && !pulse_seen(l);
+           *ret_stood_ns > 2 * l->config.timing.renew_ns && !pulse_seen(l) && !barred(l);
 }
 
 bool lease_alive(const struct lease *l, const struct lease_peer *p)
@@ -204,8 +206,9 @@ unsigned lease_rank(const struct lease *l)
         return 0;
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
-        bool other =
-            strcmp(p->member.name, l->config.member) != 0 && strcmp(p->member.name, l->row.holder) != 0;
+        /* The last holder has failed or wants to leave, unless a stop ended its reign. */
+        bool left = strcmp(p->member.name, l->row.holder) == 0 && l->unbarred_slow_ns == 0;
+        bool other = strcmp(p->member.name, l->config.member) != 0 && !left;
 
         if (other && p->member.priority != 0 && lease_alive(l, p) && before_us(l, &p->member))
             rank++;
@@ -227,11 +230,12 @@ static bool target_waits(const struct lease *l)
 /* When the row may be taken, plus the wait for our turn. */
 uint64_t attempt_slow_ns(const struct lease *l)
 {
-    uint64_t at = add_ns(max_u64(takeable_slow_ns(l), pulse_expiry_slow_ns(l)), lease_rank(l) * RANK_STEP_NS);
+    unsigned rank = lease_rank(l);
+    uint64_t at = add_ns(max_u64(takeable_slow_ns(l), pulse_expiry_slow_ns(l)), rank * RANK_STEP_NS);
 
     if (l->row.state == LEASE_ROW_FREE && target_waits(l))
         at = add_ns(at, l->config.timing.ttl_ns / 4);
-    return at;
+    return max_u64(at, turn_after_bar_slow_ns(l, rank));
 }
 
 /*
@@ -254,7 +258,7 @@ bool may_compete(const struct lease *l)
 {
     return l->role == LEASE_FOLLOWER && l->row_known && !l->row_missing && electable(l) && l->guardian_up &&
            !l->fencing && l->controller_stopped && !l->stop_wanted && l->now.fast_ns >= l->backoff_fast_ns &&
-           l->saved_erased && l->name == LEASE_NAME_OURS &&
+           l->saved_erased && l->name == LEASE_NAME_OURS && !barred(l) &&
            (!l->claim_open || version_equal(&l->row.version, &l->claim_expected) || claim_dead(l));
 }
 

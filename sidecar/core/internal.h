@@ -139,6 +139,12 @@ bool electable(const struct lease *l);
 void open_claim(struct lease *l, struct lease_commands *out);
 bool may_compete(const struct lease *l);
 
+/* bar.c: a stopped or retired lease (R16). */
+bool barred(const struct lease *l);
+bool only_we_may_claim(const struct lease *l);
+void watch_bar(struct lease *l, const struct lease_row *row);
+uint64_t turn_after_bar_slow_ns(const struct lease *l, unsigned rank);
+
 /* roster.c: probes, and the roster that surveys find (R15). */
 void send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
 void absorb_probe(struct lease *l, const struct lease_event *event, struct lease_commands *out);

@@ -35,6 +35,8 @@ static void check_commands(const struct lease *l, const struct lease_commands *o
         if (c->type == LEASE_COMMAND_WRITE)
             lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
                          c->write.wanted.version.epoch >= c->write.expected.epoch);
+        if (c->type == LEASE_COMMAND_WRITE && c->write.kind == LEASE_WRITE_ACQUIRE)
+            lease_assert(!barred(l)); /* R16 */
         if (c->type == LEASE_COMMAND_HOOK && c->hook.hook == LEASE_HOOK_PROMOTE)
             lease_assert(l->role == LEASE_PROMOTING);
         if (c->type == LEASE_COMMAND_EXIT)

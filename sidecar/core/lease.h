@@ -154,6 +154,7 @@ enum lease_adoption {
     LEASE_ADOPTION_UNELECTABLE,
     LEASE_ADOPTION_NOT_RUNNING,
     LEASE_ADOPTION_INTERRUPTED,
+    LEASE_ADOPTION_BARRED,
 };
 
 struct lease {
@@ -178,6 +179,7 @@ struct lease {
     uint64_t instance;            /* the server we read from ... */
     uint64_t instance_ok_slow_ns; /* ... and when it will have been up for a whole watch */
     uint64_t quorum_ok_slow_ns;   /* non-Primary was seen: no claim before this time */
+    uint64_t unbarred_slow_ns;    /* when we saw a stop or retirement of the free row end (R16); 0: none */
 
     /* our own lease */
     bool holding; /* our nonce is, or may be, in the row */
@@ -297,10 +299,12 @@ struct lease_now lease_wake(const struct lease *lease);
 bool lease_edge_legal(enum lease_role from, enum lease_role to);
 
 /* Why this member is not the leader, in one sentence; "" for a leader. Never NULL. */
-#define LEASE_WHY_UNFIT  "It is not fit to lead."
-#define LEASE_WHY_HELD   "Another member holds the lease."
-#define LEASE_WHY_UNREAD "It has not been able to read the lease from the database."
-#define LEASE_WHY_SILENT "The database has not answered for longer than a ttl."
+#define LEASE_WHY_UNFIT   "It is not fit to lead."
+#define LEASE_WHY_HELD    "Another member holds the lease."
+#define LEASE_WHY_UNREAD  "It has not been able to read the lease from the database."
+#define LEASE_WHY_SILENT  "The database has not answered for longer than a ttl."
+#define LEASE_WHY_STOPPED "The lease is stopped."
+#define LEASE_WHY_RETIRED "The lease is retired."
 const char *lease_why_not(const struct lease *lease);
 
 /*

@@ -55,6 +55,10 @@ struct lease_row {
     bool marked;                     /* its holder may extend it by pulses (R15) */
     uint32_t pulse_ttl_ms;           /* how long a pulse lasts, if less than ttl_ms; else 0 */
     uint64_t pulse;                  /* in a read: the answering node's counter; 0: it cannot be read */
+    bool stopped;                    /* in a read: no member may claim (R16) */
+    bool retired;                    /* ... the same, and the controller may run without the lease */
+    bool reviving;                   /* ... but retired_by may claim */
+    char retired_by[LEASE_NAME_MAX + 1];
 };
 
 /* How a statement ended (R3). UNKNOWN is a value: it never extends a deadline and never counts as lost. */

@@ -108,6 +108,8 @@ const char *lease_why_not(const struct lease *l)
         return LEASE_WHY_UNREAD;
     if (sub_ns(l->now.fast_ns, heard_fast_ns(l)) > l->config.timing.ttl_ns)
         return LEASE_WHY_SILENT;
+    if (barred(l))
+        return l->row.stopped ? LEASE_WHY_STOPPED : LEASE_WHY_RETIRED;
     if (!l->fit)
         return LEASE_WHY_UNFIT;
     if (l->name == LEASE_NAME_OPEN)

@@ -345,6 +345,8 @@ static json_t *whole(const struct scene *s)
     json_object_set_new(root, "history_read_s", read_age(s, s->d->history));
     json_object_set_new(root, "members", members_json(s));
     json_object_set_new(root, "hold", hold_json(s));
+    json_object_set_new(root, "stopped", json_boolean(s->v->row.stopped));
+    json_object_set_new(root, "retired_by", json_pack("s?", s->v->row.retired ? s->v->row.retired_by : NULL));
     json_object_set_new(root, "write_stall", stall_status_json(&s->stall, &s->v->row));
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));

@@ -11,6 +11,7 @@
 
 #include "daemon/node.h"
 #include "db/advice.h"
+#include "db/bar.h"
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/parse.h"
@@ -86,7 +87,7 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
 }
 
 /* The first thing to do about status_why_not(); "": nothing, or that text already has the advice. */
-static const char *what_to_do(const struct node *n)
+static const char *what_to_do(const struct node *n, char *buf, size_t size)
 {
     const char *advice = n->client ? client_advice(n->client) : NULL, *why = lease_why_not(&n->lease);
 
@@ -100,6 +101,10 @@ static const char *what_to_do(const struct node *n)
         return advice;
     if (strcmp(why, LEASE_WHY_UNFIT) == 0 && monitors_remedy(n))
         return monitors_remedy(n);
+    if (strcmp(why, LEASE_WHY_STOPPED) == 0)
+        return BAR_START_ADVICE;
+    if (strcmp(why, LEASE_WHY_RETIRED) == 0)
+        return bar_retired_advice(&n->lease.row, buf, size);
     return hook_is_odd(n) ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
                           : "";
 }
@@ -207,7 +212,7 @@ void status_write(struct node *n)
 
     if (!status)
         return;
-    json_object_set_new(status, "action", json_string(what_to_do(n)));
+    json_object_set_new(status, "action", json_string(what_to_do(n, why, sizeof why)));
     json_object_set_new(status, "starting", json_boolean(lease_starting(l)));
     json_object_set_new(status, "rank", json_integer(lease_rank(l)));
     json_object_set_new(status, "last_error_at", json_integer(n->errors.last_at));

@@ -1,6 +1,7 @@
 #include "db/answer.h"
 
 #include <stddef.h>
+#include <string.h>
 
 /*
  * This table lists only what is certain. "refused": the statement was not applied and never will be. Server
@@ -97,6 +98,13 @@ bool answer_closes(unsigned error)
         if (answers[i].error == error)
             return answers[i].closes;
     return error != 0;
+}
+
+bool answer_barred(unsigned error, const char *text)
+{
+    static const char begin[] = "galera_lease: the lease is "; /* as in sql/003_stop.sql */
+
+    return error == 1644 && strncmp(text, begin, strlen(begin)) == 0;
 }
 
 bool answer_full(unsigned error)

@@ -55,6 +55,9 @@ static inline bool answer_no_column(unsigned error)
     return error == 1054 || error == 1143;
 }
 
+/* The trigger has rejected a claim, because the lease is stopped or retired (R16). */
+bool answer_barred(unsigned error, const char *text);
+
 /* The server or the account has no free connection. */
 bool answer_full(unsigned error);
 

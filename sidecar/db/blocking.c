@@ -230,7 +230,7 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
                    bool *ret_found, struct blocking_error *ret_error)
 {
     __attribute__((cleanup(table_freep))) struct table *table = NULL;
-    char sql[1024];
+    char sql[2048];
 
     int r = statement_read(sql, sizeof(sql), lease, false);
     if (r < 0)
@@ -285,14 +285,15 @@ int blocking_members(struct blocking *db, bool causal, const char *lease, struct
     return BLOCKING_OK;
 }
 
-static int ask(struct blocking *db, const char *sql, uint64_t *ret_request, struct blocking_error *ret_error)
+int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
+                  struct blocking_error *ret_error)
 {
     __attribute__((cleanup(table_freep))) struct table *table = NULL;
 
     int r = query(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
     if (r != BLOCKING_OK)
         return r;
-    return table_u64(table, 0, 0, ret_request) ? BLOCKING_OK : BLOCKING_MALFORMED;
+    return table_u64(table, 0, 0, ret_number) ? BLOCKING_OK : BLOCKING_MALFORMED;
 }
 
 int blocking_request(struct blocking *db, const struct blocking_ask *wanted, uint64_t *ret_request,
@@ -317,7 +318,7 @@ int blocking_request(struct blocking *db, const struct blocking_ask *wanted, uin
         statement_quote(&s, wanted->why, ROWS_TEXT_MAX);
     }
     statement_add(&s, ")");
-    return statement_end(&s) < 0 ? statement_end(&s) : ask(db, sql, ret_request, ret_error);
+    return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
 }
 
 int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *why,
@@ -333,7 +334,7 @@ int blocking_forget_member(struct blocking *db, const char *lease, const char *m
     statement_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
     statement_quote(&s, why, ROWS_TEXT_MAX);
     statement_add(&s, ")");
-    return statement_end(&s) < 0 ? statement_end(&s) : ask(db, sql, &forgotten, ret_error);
+    return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &forgotten, ret_error);
 }
 
 void blocking_prolong(struct blocking *db, uint64_t limit_ns)

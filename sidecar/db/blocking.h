@@ -70,6 +70,10 @@ const char *blocking_endpoint(const struct blocking *db);
 int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
                    struct blocking_error *ret_error);
 
+/* A procedure that writes, and answers with a row that begins with a number. */
+int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
+                  struct blocking_error *ret_error);
+
 /* A statement without rows; @ret_changed may be NULL. */
 int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
                   struct blocking_error *ret_error);

@@ -75,7 +75,7 @@ static void answer_malformed(struct client_answer *answer)
     answer->text = "the row is malformed: edited by hand, or written by another program";
 }
 
-static void op_answer(struct client *client, size_t endpoint, struct worker_result *result)
+static void op_answer(struct client *client, size_t endpoint, struct worker_result *result, bool barred)
 {
     struct client_answer answer = {.kind = client->op.is_write ? CLIENT_WRITE : CLIENT_READ,
                                    .id = client->op.id,
@@ -89,10 +89,12 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
         else if (!rows_lease_decode(result->table, 0, &answer.row))
             answer_malformed(&answer);
     }
-    answer.denied = worker_error_blame(result->error) == WORKER_BLAME_DATABASE;
+    answer.denied = barred || worker_error_blame(result->error) == WORKER_BLAME_DATABASE;
     mark_answer(&client->mark, &answer, client->route.now_ns);
-    if (answer.kind == CLIENT_READ && answer.answer == LEASE_ANSWER_ROW)
+    if (answer.kind == CLIENT_READ && answer.answer == LEASE_ANSWER_ROW) {
         client->background.pulse_column = answer.row.pulse != 0;
+        client->bar_columns = rows_lease_has_bar(result->table);
+    }
     op_end(client);
     client->callback(&answer, client->userdata);
 }
@@ -135,7 +137,12 @@ static void on_lease_result(struct client *client, enum client_connection_role r
 {
     size_t endpoint = client->route.connections[role].endpoint;
     bool ours = client->op.active && client->op.role == role;
+    bool barred = answer_barred(result->error, result->text);
 
+    if (barred) { /* R16: the write is refused, and nothing is at fault */
+        result->error = 0;
+        result->text[0] = '\0';
+    }
     route_note(&client->route, endpoint, result);
     if (role == CLIENT_CONTROLLER)
         reach_result(&client->reach, result);
@@ -159,7 +166,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
             route_rest(&client->route);
     }
     if (ours)
-        op_answer(client, endpoint, result);
+        op_answer(client, endpoint, result, barred);
 }
 
 static void on_spare_result(struct client *client, struct worker_result *result)
@@ -184,7 +191,7 @@ static void op_failed(struct client *client)
     size_t endpoint = client->route.connections[client->op.role].endpoint;
 
     snprintf(result.text, sizeof(result.text), "no database thread could be started");
-    op_answer(client, endpoint, &result);
+    op_answer(client, endpoint, &result, false);
 }
 
 /* ------------------------------------------------------------------ dispatch and time */
@@ -309,7 +316,8 @@ int client_read(struct client *client, uint32_t id, bool causal, bool controller
 {
     if (client->op.active)
         return -EBUSY;
-    int r = statement_read(client->op.sql, sizeof(client->op.sql), client->config.lease, client->mark.used);
+    int r = statement_read(client->op.sql, sizeof(client->op.sql), client->config.lease,
+                           client->mark.used && client->bar_columns);
     return r < 0 ? r : op_start(client, id, false, causal, controller_endpoint);
 }
 

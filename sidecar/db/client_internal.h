@@ -32,6 +32,7 @@ struct client {
     struct background_queue background;
     struct probe probe;
     struct mark_state mark;
+    bool bar_columns; /* the last read found them in the schema */
 };
 
 static inline void client_kick(struct client *client)

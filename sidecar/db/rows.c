@@ -93,12 +93,29 @@ static bool decode_state(const char *text, enum lease_row_state *ret_state)
     return false;
 }
 
+/* Three digits and a name. An older schema has NULL. No value makes the row malformed. */
+static void decode_bar(const char *text, struct lease_row *row)
+{
+    if (strlen(text) < 3)
+        return;
+    row->stopped = text[0] == '1';
+    row->retired = text[1] == '1';
+    row->reviving = row->retired && text[2] == '1';
+    if (row->retired && rows_name_ok(text + 3))
+        strcpy(row->retired_by, text + 3);
+}
+
+bool rows_lease_has_bar(const struct table *table)
+{
+    return table_cell(table, 0, 10) != NULL;
+}
+
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row)
 {
     static const struct lease_nonce nobody = {};
     struct lease_row out = {};
 
-    if (!table || table->columns != 10 || !decode_version(table, row, 0, &out.version.epoch) ||
+    if (!table || table->columns != 11 || !decode_version(table, row, 0, &out.version.epoch) ||
         !decode_version(table, row, 1, &out.version.counter) ||
         !decode_nonce(table, row, 2, &out.version.nonce) ||
         !decode_u32(table, row, 3, UINT32_MAX, &out.ttl_ms) || out.ttl_ms == 0 ||
@@ -111,6 +128,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
         return false;
     if (!table_u64(table, row, 9, &out.pulse))
         out.pulse = 0;
+    decode_bar(table_text(table, row, 10), &out);
     /* The nonce identifies the holder. A row with a nonce is held, even if it was edited to "free". */
     if (memcmp(&out.version.nonce, &nobody, sizeof(nobody)) != 0 && out.state == LEASE_ROW_FREE)
         out.state = LEASE_ROW_HELD;

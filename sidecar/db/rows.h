@@ -64,4 +64,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member);
 bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);
 
+/* Does this read of the lease come from a schema that can stop and retire it (R16)? */
+bool rows_lease_has_bar(const struct table *table);
+
 const char *rows_state_name(enum lease_row_state state); /* as in the schema */

@@ -68,12 +68,13 @@ int statement_end(const struct statement *statement)
 
 #define LEASE_COLUMNS "epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table"
 #define MARK          "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
+#define BAR           "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
 
 /*
  * An older schema lacks some columns. A subquery then finds their names in the derived table "absent". That
  * text fits every revision, also when init runs while we are connected. It costs the server a quarter more.
  */
-int statement_read(char *buffer, size_t size, const char *lease, bool has_pulse)
+int statement_read(char *buffer, size_t size, const char *lease, bool current)
 {
     struct statement s;
 
@@ -83,16 +84,19 @@ int statement_read(char *buffer, size_t size, const char *lease, bool has_pulse)
     statement_add(
         &s,
         "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, ");
-    if (has_pulse) {
-        statement_add(&s, MARK ", " PULSE_READ " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'",
-                      lease, lease);
+    if (current) {
+        statement_add(
+            &s, MARK ", " PULSE_READ ", " BAR " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'",
+            lease, lease);
         return statement_end(&s);
     }
     statement_add(&s, "(SELECT " MARK " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ, lease,
                   lease);
+    statement_add(&s, ", (SELECT " BAR " FROM galera_lease.lease_and_epoch WHERE name = '%s')", lease);
     statement_add(&s,
                   " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
-                  "(SELECT NULL AS mark, NULL AS pulse_ttl_ms) absent",
+                  "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
+                  "NULL AS reviving, NULL AS retired_by) absent",
                   lease);
     return statement_end(&s);
 }

@@ -34,8 +34,9 @@ void statement_quote(struct statement *statement, const char *text, size_t max);
 void statement_nonce(struct statement *statement, const struct lease_nonce *nonce);
 int statement_end(const struct statement *statement);
 
-/* The lease row, for rows_lease_decode(). @has_pulse: the schema is known to have the columns of R15. */
-int statement_read(char *buffer, size_t size, const char *lease, bool has_pulse);
+/* The lease row, for rows_lease_decode(). @current: the schema is known to have the columns of R15 and R16.
+ */
+int statement_read(char *buffer, size_t size, const char *lease, bool current);
 
 enum statement_flag {
     STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */

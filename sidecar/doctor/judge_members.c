@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/bar.h"
 #include "db/standing.h"
 #include "doctor/judge.h"
 
@@ -142,6 +143,24 @@ static void judge_nobody(const struct doctor_facts *facts, size_t live, struct f
     }
 }
 
+/* A stop is meant to end, so it is a warning. So is a retirement: no member takes over. */
+static void judge_bar(const struct lease_row *row, struct findings *f)
+{
+    char text[BAR_TEXT_SIZE], advice[BAR_TEXT_SIZE];
+
+    if (row->stopped)
+        findings_add(
+            f, FINDING_WARN, "members", NULL, BAR_START_ADVICE,
+            "the lease is stopped, so nobody leads; galera-lease list shows who stopped it, and why");
+    if (row->stopped && row->state != LEASE_ROW_FREE)
+        findings_add(f, FINDING_WARN, "members", row->holder,
+                     "repeat galera-lease stop: it waits for the confirmation, or says what to do",
+                     "it has not confirmed the stop: its controller may still run");
+    if (row->retired)
+        findings_add(f, FINDING_WARN, "members", NULL, bar_retired_advice(row, advice, sizeof advice), "%s",
+                     bar_retired_text(row, text, sizeof text));
+}
+
 /* This host's sidecar leads, whether or not it may write its row. */
 static bool leads_here(const struct doctor_facts *facts, const struct rows_member *m)
 {
@@ -169,6 +188,10 @@ void judge_members(const struct doctor_facts *facts, struct findings *f)
             leader = m;
         else
             able += seen(facts, m) && m->member.priority > 0;
+    }
+    if (bar_set(&d->row)) {
+        judge_bar(&d->row, f);
+        return;
     }
     if (d->freshness.stale_ms > 0)
         return; /* old rows do not show who is alive: doctor_check_stall() reports that */

@@ -59,6 +59,14 @@ function verdict(s) {
   const check = ["span", {}, "Run ", command(`galera-lease check --lease ${s.lease}`), " on any host: it says what is wrong, and what to do."];
   const began = s.since && `began at ${when(s.since, s.now)} (${between(s.since, s.now)} ago)`;
   const facts = `Epoch ${s.epoch} ${began || "is the current one"}`;
+  if (s.state === "nobody" && typeof s.retired_by === "string")
+    return ["warn", "The lease is retired", [
+      `The controller may run on ${s.retired_by}, without the lease. To use the lease again, run there: `,
+      command(`galera-lease enable --lease ${s.lease}`)]];
+  if (s.stopped && ["nobody", "stopping", "silent"].includes(s.state))
+    return ["warn", "The lease is stopped", [
+      s.holder ? `${s.holder} has not confirmed that its controller has stopped. ` : null,
+      "No member leads until you run ", command(`galera-lease start --lease ${s.lease}`)]];
   switch (s.state) {
     case "leads":
       return [leader?.starting || s.write_stall ? "warn" : "good",

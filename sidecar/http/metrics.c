@@ -140,6 +140,8 @@ static void lease(struct metrics *m, const struct view *v, const struct handler_
     number(m, "leader", "gauge", handler_leads(v, now), "1: this member leads, as /leader says.");
     number(m, "healthy", "gauge", handler_unwell(v, now) == NULL,
            "1: the sidecar is healthy, as /health says.");
+    number(m, "stopped", "gauge", v->row.stopped && !handler_database_silent(v, now),
+           "1: an operator has stopped the lease, so no member may lead.");
     number(m, "unstopped", "gauge", v->unstopped,
            "1: the controller must be stopped, but its check hook does not confirm it.");
     number(m, "epoch", "gauge", v->epoch,

@@ -34,6 +34,7 @@ static void check_lease(const struct table *table)
         return;
     check_name(row.holder);
     check_name(row.target);
+    check_name(row.retired_by);
     FUZZ_MUST(row.version.epoch <= LEASE_EPOCH_MAX && row.version.counter <= LEASE_EPOCH_MAX);
     FUZZ_MUST(row.ttl_ms != 0 && row.state <= LEASE_ROW_HANDOVER);
     FUZZ_MUST(row.state != LEASE_ROW_FREE || memcmp(&row.version.nonce, &nobody, sizeof nobody) == 0);

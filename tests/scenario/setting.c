@@ -99,6 +99,10 @@ int verb_row(struct play *p, char *words[], unsigned count, const char **what)
     p->row_exists = !(count == 1 && strcmp(words[0], "gone") == 0);
     if (!p->row_exists)
         return 0;
+    if (count == 1 && strcmp(words[0], "started") == 0) {
+        p->row.stopped = false;
+        return 0;
+    }
     t.event = (struct lease_event){.type = LEASE_EVENT_READ};
     t.event.read.row = p->row;
     int r = verb_parse_over(&t, "read", words, count, what);

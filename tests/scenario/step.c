@@ -94,9 +94,23 @@ void play_feed(struct play *p, struct lease_event *e)
 void play_apply(struct play *p)
 {
     const struct lease_row *wanted = &p->lease.op.wanted;
+    const struct lease_row before = p->row;
 
     p->row = *wanted;
     p->row.epoch_table = wanted->version.epoch;
+    p->row.stopped = before.stopped;
+    p->row.retired = before.retired && !before.reviving;
+    memcpy(p->row.retired_by, before.retired_by, sizeof before.retired_by);
+}
+
+/* As the trigger does (R16). */
+static bool write_barred(const struct play *p)
+{
+    const struct lease_row *row = &p->row;
+    bool revives = row->reviving && strcmp(row->retired_by, p->config.member) == 0;
+
+    return (row->stopped || (row->retired && !revives)) &&
+           p->lease.op.wanted.version.epoch > row->version.epoch;
 }
 
 /* Does the row still have the version that the write compares? */
@@ -117,6 +131,7 @@ void play_answer(struct play *p, enum lease_answer answer, bool non_primary)
         e.type = LEASE_EVENT_WRITE;
         e.write.op = p->lease.op.id;
         e.write.answer = answer;
+        e.write.denied = answer == LEASE_ANSWER_REFUSED && write_barred(p);
         if (answer == LEASE_ANSWER_ROW)
             play_apply(p);
     } else {
@@ -173,6 +188,8 @@ static bool world_answers(struct play *p)
             play_answer(p, LEASE_ANSWER_REFUSED, true);
         else if (!l->op.is_write)
             play_answer(p, p->row_exists ? LEASE_ANSWER_ROW : LEASE_ANSWER_NO_ROW, false);
+        else if (write_matches(p) && write_barred(p))
+            play_answer(p, LEASE_ANSWER_REFUSED, false);
         else
             play_answer(p, write_matches(p) ? LEASE_ANSWER_ROW : LEASE_ANSWER_MISMATCH, false);
         return true;

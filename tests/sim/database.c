@@ -77,8 +77,10 @@ void db_keep(struct world *w, unsigned node, const struct lease_row *row)
 struct lease_row db_row(struct world *w, unsigned node, const struct write_set *view)
 {
     const struct node *n = &w->db.nodes[node];
+    struct lease_row row = n->own_until == view->commit + 1 ? n->own : view->row;
 
-    return n->own_until == view->commit + 1 ? n->own : view->row;
+    row.stopped = row.stopped && !w->healed; /* an operator repeats a start that was lost */
+    return row;
 }
 
 /* How long a commit or a causal read on @node waits before it tries again; 0: it need not wait. */

@@ -67,5 +67,6 @@ enum fault {
     FAULT_DOWNGRADE,
     FAULT_RELOAD,
     FAULT_LEADER_LOST,
+    FAULT_BAR,
     FAULTS
 };

@@ -75,6 +75,7 @@ static const char *const names[FAULTS] = {
     [FAULT_DOWNGRADE] = "sidecar replaced by another version",
     [FAULT_RELOAD] = "stall_timeout turned off or on",
     [FAULT_LEADER_LOST] = "leader's host lost, nothing else",
+    [FAULT_BAR] = "lease stopped",
 };
 
 const char *fault_name(enum fault fault)
@@ -337,6 +338,7 @@ bool fault_hurt(struct world *w, enum fault fault)
     case FAULT_DISK_LOST: return crash(w, h, fault == FAULT_DISK_LOST);
     case FAULT_HOLD_RESET: return reset_in_hold(w);
     case FAULT_ENABLE: return enable_prepare(w, h);
+    case FAULT_BAR: return bar_begin(w);
     case FAULT_CLONE: return host_clone(w, h);
     case FAULT_DISK_COPY: return host_copy_disk(w, h);
     case FAULT_CONTROLLER_DIES:
@@ -388,6 +390,8 @@ void fault_undo(struct world *w, const struct event *e)
         h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_WELL;
     else if (e->a == FAULT_ISOLATION)
         aim_end_isolation(w, h);
+    else if (e->a == FAULT_BAR)
+        bar_end(w);
     else if (e->a == FAULT_ENABLE)
         enable_host(w, h, e->arg);
     else

@@ -245,6 +245,10 @@ const struct profile profiles[] = {
      .weight = {PROCESS_FAULTS, NETWORK_FAULTS, NODE_FAULTS, LOSS_FAULTS, EDIT_FAULTS,
                 CLOCK_FAULTS, [FAULT_ENABLE] = 40, STALL_FAULTS},
      .members_max = 3},
+    {.name = "bars",
+     .aims = "R16: the lease is stopped and started, also during claims, restarts and adoptions",
+     .weight = {PROCESS_FAULTS, NETWORK_FAULTS, NODE_FAULTS, LOSS_FAULTS, PEOPLE_FAULTS,
+                STALL_FAULTS, [FAULT_ENABLE] = 10, [FAULT_BAR] = 40}},
     /* controls: what is not promised must be seen to break */
     {.name = "control-drift",
      .aims = "clocks far beyond epsilon",
@@ -298,7 +302,7 @@ const struct profile profiles[] = {
 };
 const unsigned profile_count = sizeof profiles / sizeof profiles[0];
 const unsigned profile_swarm = 16;
-const unsigned profile_controls = 23; /* the first of them */
+const unsigned profile_controls = 24; /* the first of them */
 
 const struct profile *profile_find(const char *name)
 {

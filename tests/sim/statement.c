@@ -277,7 +277,7 @@ static void read_row(struct world *w, unsigned id, const struct write_set *view)
     s->row = db_row(w, s->node, view);
     s->row.pulse = troubled(w, &w->hosts[s->host], FAULT_PULSE_UNREADABLE) ? 0 : w->db.nodes[s->node].pulse;
     if (s->released) {
-        s->row.marked = false;
+        s->row.marked = s->row.stopped = false;
         s->row.pulse = s->row.pulse_ttl_ms = 0;
     }
     if (s->row.state == LEASE_ROW_FREE && memcmp(&s->row.version.nonce, &(struct lease_nonce){{0}}, 16) != 0)
@@ -296,7 +296,8 @@ static bool refused(struct world *w, struct statement *s, const struct lease_row
     const struct node *n = &w->db.nodes[s->node];
 
     tally.marked_refusals += breaks_mark_check(s, seen);
-    s->denied = breaks_mark_check(s, seen) || troubled(w, &w->hosts[s->host], FAULT_DENIED);
+    s->denied =
+        breaks_mark_check(s, seen) || bar_rejects(s, seen) || troubled(w, &w->hosts[s->host], FAULT_DENIED);
     return s->denied || n->applied < n->locked;
 }
 
@@ -326,6 +327,7 @@ void stmt_arrives(struct world *w, unsigned id)
         answer(w, id, LEASE_ANSWER_REFUSED);
         return;
     }
+    s->row.stopped = seen.stopped; /* no write of a sidecar changes it */
     if (!s->guarded && w->db.nodes[s->node].keeps_writes) {
         db_keep(w, s->node, &s->row);
         answer(w, id, LEASE_ANSWER_ROW);

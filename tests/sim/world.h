@@ -416,3 +416,8 @@ void enable_claim_committed(struct world *w, const struct lease_row *row);
 /* clone.c */
 bool host_clone(struct world *w, struct host *from);
 bool host_copy_disk(struct world *w, struct host *from);
+
+/* bar.c */
+bool bar_begin(struct world *w);
+void bar_end(struct world *w);
+bool bar_rejects(const struct statement *s, const struct lease_row *seen);

@@ -7,7 +7,7 @@ from program import GOOD, run
 HELD = ("--reason", "x")
 VERBS = {  # verb: its required arguments, except --config
     "run": ("--check-config",), "enable": ("--dry-run",), "disable": ("--dry-run",), "init": ("--print-sql",),
-    "list": (), "status": (), "step-down": (), "switchover": (),
+    "list": (), "status": (), "step-down": (), "switchover": (), "stop": HELD, "start": (),
     "hold": ("--for", "10m", *HELD), "unhold": (), "history": (), "alarm ack": HELD, "release": ("--i-stopped-it", *HELD),
     "forget": ("--member", "node3"), "replay": None, "version": None}
 ARGUMENTS = {"replay": ("recording",)}

@@ -32,7 +32,7 @@ def verbs():
 
 def test_verbs():
     assert complete("") == sorted({v.split()[0] for v in verbs()} | {"--help", "--version"})
-    assert complete("s") == ["status", "step-down", "switchover"]
+    assert complete("s") == ["start", "status", "step-down", "stop", "switchover"]
     assert complete("alarm", "") == ["ack"]
     assert complete("elect", "") == ["--help"]
 

@@ -153,6 +153,13 @@ static void test_who_leads(void **state)
     view.row.state = LEASE_ROW_FREE;
     assert_state("nobody");
     assert_string_equal(text_of(shown, "holder"), "");
+    assert_true(json_is_false(json_object_get(shown, "stopped")));
+    assert_true(json_is_null(json_object_get(shown, "retired_by")));
+    view.row.stopped = view.row.retired = true;
+    strcpy(view.row.retired_by, "m3");
+    assert_state("nobody");
+    assert_true(json_is_true(json_object_get(shown, "stopped")));
+    assert_string_equal(text_of(shown, "retired_by"), "m3");
     /* The loop hangs, or the database is silent. */
     now.clocks.fast_ns += HANDLER_LOOP_NS + 1;
     assert_state("unknown");

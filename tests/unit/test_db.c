@@ -125,18 +125,18 @@ static struct table make_table(struct table_cell *cells, const char *const *text
 
 static bool decode_lease(const char *const *good, size_t change, const char *with, struct lease_row *ret_row)
 {
-    const char *texts[10];
-    struct table_cell cells[10];
+    const char *texts[11];
+    struct table_cell cells[11];
     memcpy(texts, good, sizeof(texts));
-    if (change < 10)
+    if (change < 11)
         texts[change] = with;
-    struct table table = make_table(cells, texts, 10);
+    struct table table = make_table(cells, texts, 11);
     return rows_lease_decode(&table, 0, ret_row);
 }
 
 static void test_lease_row(void **state)
 {
-    static const char *const good[10] = {"4611686018427387903", "7", HEX, "20000", "held", "node1", "", "41"};
+    static const char *const good[11] = {"4611686018427387903", "7", HEX, "20000", "held", "node1", "", "41"};
     static const char long_name[] =
         "a123456789012345678901234567890123456789012345678901234567890123"; /* 64 */
     static const struct {
@@ -181,10 +181,15 @@ static void test_lease_row(void **state)
     assert_true(decode_lease(good, 8, "4000", &row) && row.pulse_ttl_ms == 4000);
     assert_false(decode_lease(good, 8, "x", &row));
     assert_true(decode_lease(good, 9, "17", &row) && row.pulse == 17);
+    assert_true(!row.stopped && !row.retired); /* an older schema */
+    assert_true(decode_lease(good, 10, "100", &row) && row.stopped && !row.retired);
+    assert_true(decode_lease(good, 10, "011node2", &row) && !row.stopped && row.retired && row.reviving);
+    assert_string_equal(row.retired_by, "node2");
+    assert_true(decode_lease(good, 10, "010a b", &row) && row.retired && !row.reviving && !row.retired_by[0]);
     /* "free" under a living nonce is an edit by hand: still held */
     assert_true(decode_lease(good, 4, "free", &row));
     assert_int_equal(row.state, LEASE_ROW_HELD);
-    static const char *const freed[10] = {"1", "7", ZERO, "20000", "free", "", "", "1"};
+    static const char *const freed[11] = {"1", "7", ZERO, "20000", "free", "", "", "1"};
     assert_true(decode_lease(freed, 99, NULL, &row));
     assert_int_equal(row.state, LEASE_ROW_FREE);
 }

@@ -426,6 +426,18 @@ static void test_board_gives_whole_copies(void **state)
     assert_int_equal(mixed, 0);
 }
 
+/* The lease may have been started since, and an old value would silence the alert for no leader. */
+static void test_stopped_only_while_the_database_answers(void **state)
+{
+    (void)state;
+    view.row.stopped = true;
+    assert_int_equal(ask("/metrics"), 200);
+    assert_line("galera_lease_stopped{lease=\"cmon\"} 1");
+    live_ns(60 * S);
+    assert_int_equal(ask("/metrics"), 200);
+    assert_line("galera_lease_stopped{lease=\"cmon\"} 0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -441,6 +453,7 @@ int main(void)
         cmocka_unit_test(test_redirect_urls),
         cmocka_unit_test_setup(test_status, make_leader),
         cmocka_unit_test_setup(test_metrics, make_leader),
+        cmocka_unit_test_setup(test_stopped_only_while_the_database_answers, make_follower),
         cmocka_unit_test(test_histogram),
         cmocka_unit_test(test_board),
         cmocka_unit_test(test_board_gives_whole_copies),

@@ -1,0 +1,319 @@
+/* stop and start (R16): the database bars all claims, and these verbs wait for the effect. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "cli/cli.h"
+#include "cli/snapshot.h"
+#include "db/bar.h"
+#include "db/statement.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+
+#define POLL_NS      (100 * LEASE_NS_PER_MS)
+#define LOOK_MOST_NS (10 * LEASE_NS_PER_S) /* then another node is asked */
+
+#define ERROR_NO_PROCEDURE 1305
+#define ERROR_NO_EXECUTE   1370 /* also for a missing procedure, if the account lacks rights */
+
+struct job {
+    const char *verb;
+    const struct cli_options *options;
+    const struct config *config;
+    uint64_t until_ns; /* CLOCK_BOOTTIME */
+    bool changed;      /* by this call */
+    bool known;        /* @seen was read after the call */
+    struct snapshot seen;
+    unsigned failures; /* of reads: each moves us to the next endpoint */
+};
+
+static void job_deinit(struct job *job)
+{
+    snapshot_deinit(&job->seen);
+}
+
+static int refused(const struct job *job, int r, const struct blocking_error *error)
+{
+    if (r == BLOCKING_FAILED && (error->error == ERROR_NO_PROCEDURE || error->error == ERROR_NO_EXECUTE)) {
+        fprintf(stderr,
+                "galera-lease %s: nothing was changed. The schema is from an earlier version, or this "
+                "account is not an operator: run galera-lease init once, then repeat this\n",
+                job->verb);
+        return CLI_FAILED;
+    }
+    if (error->answer == LEASE_ANSWER_UNKNOWN) {
+        fprintf(stderr, "galera-lease %s: %s: %s: it is unknown whether that took effect: repeat it\n",
+                job->verb, error->endpoint, error->text);
+        return CLI_TIMEOUT;
+    }
+    return session_failed("nothing was changed", r, error);
+}
+
+/* Calls the procedure that has the verb's name. @reason NULL: it takes none. */
+static int call(struct job *job, const char *reason)
+{
+    struct blocking_error error = {0};
+    struct statement s;
+    char sql[1024];
+    uint64_t changed = 0;
+    int r = session_open(job->options, job->config, true, &job->seen.db);
+
+    if (r == CLI_OK)
+        r = session_lease(job->seen.db, false, job->config->name, &job->seen.row);
+    if (r != CLI_OK)
+        return r;
+    statement_init(&s, sql, sizeof sql);
+    statement_add(&s, "CALL galera_lease.%s('%s'", job->verb, job->config->name);
+    if (reason) {
+        statement_add(&s, ", ");
+        statement_quote(&s, reason, ROWS_TEXT_MAX);
+    }
+    statement_add(&s, ")");
+    do /* renewals write the same row */
+        r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(job->seen.db, sql, &changed, &error);
+    while (r == BLOCKING_FAILED && blocking_conflict(&error));
+    job->changed = changed != 0;
+    return r == BLOCKING_OK ? CLI_OK : refused(job, r, &error);
+}
+
+/* Reads causally: a lagging node may show a free row that is held by now. */
+static void look(struct job *job)
+{
+    struct snapshot *s = &job->seen;
+    struct cli_options share = *job->options;
+    struct blocking_error error = {0};
+    uint64_t now_ns = clocks_boot_ns();
+    uint64_t left_ns = job->until_ns > now_ns + LEASE_NS_PER_S ? job->until_ns - now_ns : LEASE_NS_PER_S;
+    bool found = false;
+
+    share.timeout_ns = left_ns < LOOK_MOST_NS ? left_ns : LOOK_MOST_NS;
+    for (size_t i = 0; !s->db && i < job->config->endpoint_count; i++)
+        session_open_endpoint(&share, job->config, (i + job->failures) % job->config->endpoint_count, &s->db);
+    free(s->members);
+    s->members = NULL;
+    s->count = 0;
+    if (s->db)
+        blocking_prolong(s->db, share.timeout_ns);
+    job->known = s->db && blocking_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 &&
+                 found &&
+                 blocking_members(s->db, false, job->config->name, &s->members, &s->count, &error) == 0;
+    if (!job->known) {
+        s->db = blocking_close(s->db);
+        job->failures++;
+    }
+}
+
+/* False: the time is over. */
+static bool look_again(struct job *job)
+{
+    if (clocks_boot_ns() + POLL_NS >= job->until_ns)
+        return false;
+    nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
+    look(job);
+    return true;
+}
+
+static bool leads(const struct job *job)
+{
+    const struct listing listing = snapshot_listing(&job->seen, job->config);
+
+    return job->known && job->seen.row.state == LEASE_ROW_HELD && listing_has_leader(&listing);
+}
+
+/* @code: the exit code if the output can be written. */
+static int print_json(const struct job *job, bool done, int code)
+{
+    const struct lease_row *row = &job->seen.row;
+    json_auto_t *j =
+        json_pack("{s:s, s:b, s:b, s:s?, s:s?, s:I, s:s?}", "lease", job->config->name, "changed",
+                  job->changed, "done", done, "holder", row->state != LEASE_ROW_FREE ? row->holder : NULL,
+                  "leader", leads(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
+                  "retired_by", row->retired ? row->retired_by : NULL);
+    int r = j ? json_dumpf(j, stdout, JSON_INDENT(2)) : -1;
+
+    putchar('\n');
+    return r == 0 ? code : CLI_FAILED;
+}
+
+static int unread(const struct job *job)
+{
+    fprintf(stderr,
+            "galera-lease %s: the lease cannot be read now, so it is unknown whether the controller "
+            "runs. Repeat this, or run galera-lease check\n",
+            job->verb);
+    return CLI_UNREACHABLE;
+}
+
+/* ------------------------------------------------------------------ stop */
+
+/* Waits for the release (R6). False: the holder has not renewed for a whole ttl. */
+static bool await_release(struct job *job)
+{
+    const struct lease_row *row = &job->seen.row;
+    uint64_t counter = row->version.counter, since_ns = clocks_boot_ns();
+
+    while (!job->known || (row->stopped && row->state != LEASE_ROW_FREE)) {
+        if (!job->known || row->version.counter != counter) {
+            counter = row->version.counter;
+            since_ns = clocks_boot_ns();
+        }
+        if (clocks_boot_ns() - since_ns > lease_timing_watch_ns(job->config->timing.ttl_ns))
+            return false;
+        if (!look_again(job))
+            break;
+    }
+    return true;
+}
+
+static int judge_stop(const struct job *job, bool holder_alive)
+{
+    const struct lease_row *row = &job->seen.row;
+    char text[BAR_TEXT_SIZE];
+
+    if (!job->known)
+        return unread(job);
+    if (!row->stopped) {
+        fprintf(stderr, "galera-lease stop: the lease was started again meanwhile, so the controller may "
+                        "run: galera-lease history shows who did that\n");
+        return CLI_FAILED;
+    }
+    if (row->retired) {
+        fprintf(stderr, "galera-lease stop: %s. Stop it there yourself\n",
+                bar_retired_text(row, text, sizeof text));
+        return CLI_FAILED;
+    }
+    if (row->state == LEASE_ROW_FREE)
+        return CLI_OK;
+    if (holder_alive) {
+        fprintf(stderr,
+                "galera-lease stop: %s has not confirmed the stop within the time limit, so its controller "
+                "may still run. Repeat this to wait longer, or run galera-lease status there\n",
+                row->holder);
+        return CLI_TIMEOUT;
+    }
+    fprintf(stderr,
+            "galera-lease stop: %s holds the lease and is silent, so it cannot confirm that its controller "
+            "has stopped. Start its sidecar, and repeat this. Or make sure that the controller is stopped "
+            "there, and run galera-lease release --i-stopped-it --reason TEXT\n",
+            row->holder);
+    return CLI_FAILED;
+}
+
+/* They repeat their rejected claim, and that cuts off the check for a rogue controller (R13). */
+static void warn_of_old_members(const struct job *job)
+{
+    const struct listing listing = snapshot_listing(&job->seen, job->config);
+
+    for (size_t i = 0; i < listing.count; i++) {
+        const struct rows_member *m = &listing.members[i];
+
+        if (m->pulse_column && !m->member.reads_pulse && listing_sign(&listing, m) != '-')
+            fprintf(stderr,
+                    "galera-lease stop: %s runs an earlier version. It starts no controller, but may not "
+                    "stop one that a package or a person starts there: upgrade it\n",
+                    m->member.name);
+    }
+}
+
+int verb_stop(const struct cli_options *o)
+{
+    static struct config config;
+    _cleanup_(job_deinit) struct job job = {.verb = "stop", .options = o, .config = &config};
+
+    if (!o->reason || !o->reason[0]) {
+        fprintf(stderr, "galera-lease stop: give --reason TEXT: the controller stops on all hosts, and "
+                        "galera-lease list shows why. To move it to another host, use step-down\n");
+        return CLI_USAGE;
+    }
+    int r = session_config(o, false, &config);
+
+    job.until_ns = clocks_boot_ns() + o->timeout_ns + (o->timeout_given ? 0 : config.stop_timeout_ns);
+    if (r == CLI_OK)
+        r = call(&job, o->reason);
+    if (r != CLI_OK)
+        return r;
+    if (!o->json) {
+        printf("the lease %s %s: no member starts the controller until galera-lease start\n", config.name,
+               job.changed ? "is stopped" : "was stopped already");
+        fflush(stdout); /* the rest may take a while */
+    }
+    look(&job);
+    warn_of_old_members(&job);
+    if (o->wait || (job.known && job.seen.row.retired))
+        r = judge_stop(&job, !o->wait || await_release(&job));
+    bool done = r == CLI_OK && job.known && job.seen.row.stopped && job.seen.row.state == LEASE_ROW_FREE;
+
+    if (o->json)
+        return print_json(&job, done, r);
+    if (done)
+        printf("the controller is stopped\n");
+    else if (r == CLI_OK)
+        printf("the controller may still run: repeat this without --no-wait to be sure\n");
+    return r;
+}
+
+/* ------------------------------------------------------------------ start */
+
+static bool stays_barred(const struct job *job)
+{
+    const struct lease_row *row = &job->seen.row;
+
+    return job->known && (row->stopped || (row->retired && !row->reviving));
+}
+
+static int judge_start(const struct job *job)
+{
+    const struct listing listing = snapshot_listing(&job->seen, job->config);
+    char text[2 * ROWS_TEXT_MAX + 128], advice[BAR_TEXT_SIZE];
+
+    if (!job->known)
+        return unread(job);
+    if (listing.row->stopped) {
+        fprintf(stderr, "galera-lease start: the lease was stopped again meanwhile: galera-lease list shows "
+                        "who did that\n");
+        return CLI_FAILED;
+    }
+    if (leads(job))
+        return CLI_OK;
+    if (listing.row->retired) {
+        fprintf(stderr, "galera-lease start: nobody leads, because %s\n      do: %s\n",
+                bar_retired_text(listing.row, text, sizeof text),
+                bar_retired_advice(listing.row, advice, sizeof advice));
+        return CLI_NO_LEADER;
+    }
+    fprintf(stderr, "galera-lease start: nobody leads yet: galera-lease list will show the new leader\n");
+    for (size_t i = 0; i < listing.count; i++) {
+        listing_comment(&listing, &listing.members[i], text, sizeof text);
+        fprintf(stderr, "  %s: %s\n", listing.members[i].member.name, text);
+    }
+    return CLI_NO_LEADER;
+}
+
+int verb_start(const struct cli_options *o)
+{
+    static struct config config;
+    _cleanup_(job_deinit) struct job job = {
+        .verb = "start", .options = o, .config = &config, .until_ns = clocks_boot_ns() + o->timeout_ns};
+    int r = session_config(o, false, &config);
+
+    if (r == CLI_OK)
+        r = call(&job, NULL);
+    if (r != CLI_OK)
+        return r;
+    if (!o->json) {
+        printf("the lease %s %s\n", config.name, job.changed ? "is started" : "was not stopped");
+        fflush(stdout);
+    }
+    look(&job);
+    while (o->wait && !leads(&job) && !stays_barred(&job) && look_again(&job)) {
+    }
+    if (o->wait || stays_barred(&job))
+        r = judge_start(&job);
+    if (o->json)
+        return print_json(&job, r == CLI_OK && leads(&job), r);
+    if (r == CLI_OK && leads(&job))
+        printf("%s leads with epoch %" PRIu64 "\n", job.seen.row.holder, job.seen.row.version.epoch);
+    return r;
+}

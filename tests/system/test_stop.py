@@ -1,0 +1,149 @@
+"""stop and start, and a retired lease, with running sidecars (R16). test_stop_sql.py has the database."""
+import json
+import time
+
+import pytest
+from observer import stopped, watched
+from sidecars import wait_for
+from test_adoption import offer
+from test_releases import TTL_S, current, init, pair, release, released, start_follower, start_leader, verb
+from test_sidecar import hook_script
+
+pytestmark = pytest.mark.deep
+__all__ = ["current", "offer", "pair", "release", "released"]
+
+WHY = ("--reason", "vendor's upgrade")
+
+
+def stop(member):
+    done = member.cli("stop", *WHY, timeout=90)
+    assert done.returncode == 0 and done.stdout.endswith("the controller is stopped\n"), done
+    return done.stdout
+
+
+def call(group, procedure, *arguments):
+    places = ", ".join(["%s"] * (1 + len(arguments)))
+    return group.lab.nodes[0].insist(f"CALL galera_lease.{procedure}({places})", (group.lease, *arguments))
+
+
+def wait_barred(members, why):
+    wait_for(why, lambda: all(m.status().get("why_not_leader") == why for m in members), 15)
+
+
+def assert_no_claims(group, seconds):
+    """Neither a claim nor a complaint about the database."""
+    logged = [len(m.log_text()) for m in group.members]
+    time.sleep(seconds)
+    for member, length in zip(group.members, logged):
+        assert "event=role" not in member.log_text()[length:] and "error=1644" not in member.log_text()
+    assert not group.observer.watched
+
+
+def test_the_controller_stays_stopped_until_start(group):
+    first, second = group.add(1), group.add(2)
+    first.hook["demote"] = hook_script(first, "demote", '[ "$GALERA_LEASE_REASON" = start ] || sleep 1\n'
+                                                        f'exec {first.hook["demote"]} "$@"\n')
+    group.init()
+    start_leader(first)
+    start_follower(second)
+    assert first.cli("hold", "--for", "10m", "--reason", "disks").returncode == 0
+    assert " is stopped: " in stop(second)
+    assert not group.observer.watched and "reason=step-down" in first.log_text()
+    assert "was stopped already" in stop(first)
+    assert first.terminate() == 0
+    wait_barred([first.start(), second], "The lease is stopped.")
+    assert_no_claims(group, 2)
+
+    listed = second.cli("list")
+    assert listed.returncode == 3 and "Nobody leads" not in listed.stdout
+    assert "by sidecar@localhost: vendor's upgrade\n      do: when the controller may" in listed.stdout
+    shown = json.loads(second.cli("list", "--json").stdout)
+    assert shown["stopped"]["reason"] == WHY[1] and shown["stopped"]["confirmed"] and not shown["retired"]
+    wait_for("their rows", lambda: second.cli("list").stdout.count("The lease is stopped.") == 2, 10)
+    assert "galera-lease start" in second.cli("status").stdout
+    assert "WARN  members: the lease is stopped" in second.cli("check").stdout
+
+    started = json.loads(second.cli("start", "--json").stdout)
+    assert (started["changed"], started["done"], started["epoch"]) == (True, True, 2)
+    assert started["leader"] == group.wait_leader(5).name
+    assert second.cli("start").stdout.endswith(f"was not stopped\n{started['leader']} leads with epoch 2\n")
+    watched(group)
+
+
+def test_a_sidecar_that_restarts_during_the_stop_ends_it_in_order(group):
+    member = group.add(1)
+    group.init()
+    start_leader(member)
+    member.kill()
+    call(group, "stop", "upgrade")
+    member.start()
+    stop(member)
+    assert "reason=resume" in member.log_text() and "to=fenced" not in member.log_text()
+    assert not group.observer.watched
+
+
+@pytest.mark.full
+def test_a_dead_holder_confirms_nothing(group):
+    dead, other = group.add(1), group.add(2)
+    group.init()
+    start_leader(dead)
+    start_follower(other)
+    dead.kill()
+    done = other.cli("stop", *WHY)
+    assert done.returncode == 1 and "m1 holds the lease and is silent" in done.stderr
+    assert "m1 has not confirmed the stop" in other.cli("list").stdout
+    stopped(group, 10)
+    assert_no_claims(group, 2)
+    assert other.cli("release", "--i-stopped-it", "--reason", "as advised").returncode == 0
+    stop(other)
+    assert other.cli("start").stdout.endswith("m2 leads with epoch 2\n")
+
+
+@pytest.mark.full
+def test_a_stop_survives_a_restart_of_everything(three, lab):
+    stop(three.members[0])
+    three.end()
+    for node in lab.nodes:
+        node.stop()
+    lab.repair()
+    wait_barred(three.start().members, "The lease is stopped.")
+    assert_no_claims(three, 8)
+    assert three.members[1].cli("start", timeout=60).returncode == 0
+
+
+def test_a_retired_lease_waits_for_its_last_member(group, offer):
+    last, other = group.add(1), group.add(2)
+    group.init()
+    call(group, "retire", last.name)
+    controller = offer(last, observed=False)
+    wait_barred([other.start()], "The lease is retired.")
+    for words in (("list",), ("status",), ("check",)):
+        assert "run galera-lease enable on m1" in other.cli(*words).stdout
+    done = other.cli("stop", *WHY)
+    assert done.returncode == 1 and "may run on m1, outside the lease's control" in done.stderr
+    done = other.cli("start")
+    assert done.returncode == 3 and "run galera-lease enable on m1" in done.stderr
+    call(group, "revive", last.name)
+    assert_no_claims(group, 1)
+    last.start()
+    assert group.wait_leader(20) is last and last.status()["reason"] == "adopt" and controller.poll() is None
+    assert json.loads(other.cli("list", "--json").stdout)["retired"] is None
+
+
+@pytest.mark.full
+def test_released_sidecars_obey_a_stop(group, pair):
+    old, new = pair
+    init(old)
+    start_leader(old)
+    done = new.cli("stop", *WHY)
+    assert done.returncode == 1 and "run galera-lease init once" in done.stderr
+    init(new)
+    verb(old, "hold", "--for", "10m", "--reason", "disks")
+    assert "m1 runs an earlier version" in verb(new, "stop", *WHY)
+    assert not group.observer.watched and "reason=step-down" in old.log_text()
+    init(old)
+    wait_for("a rejected claim", lambda: "the lease is stopped" in old.log_text(), 20)
+    time.sleep(1.5 * TTL_S)  # it gives up after a ttl, and begins again
+    assert len(group.observer.spans()) == 1 and "ALARM" not in new.cli("list").stdout
+    assert verb(new, "start").endswith("m1 leads with epoch 2\n")
+    watched(group)
