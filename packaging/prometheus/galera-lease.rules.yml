@@ -107,6 +107,15 @@ groups:
     annotations:
       summary: "The sidecar of {{ $labels.lease }} on {{ $labels.instance }} is not well, and cannot take over"
       action: Open /health there for the reason, or run "galera-lease check --lease {{ $labels.lease }}" on that host.
+  - alert: GaleraLeaseWatchdogFault
+    expr: galera_lease_watchdog_fault == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} cannot use the watchdog of {{ $labels.lease }}: {{ $labels.fault }}"
+      action: >-
+        Run "galera-lease check --lease {{ $labels.lease }}" on that host, and follow its advice. Until then
+        the member does not lead (watchdog = "required"), or leads without a watchdog ("automatic").
   - alert: GaleraLeaseHeldForLong
     expr: max by (lease) (galera_lease_hold_remaining_seconds) > 0
     for: 1h
