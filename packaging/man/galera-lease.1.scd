@@ -29,7 +29,8 @@ the default grows by *stop_timeout*.
 
 *run* [*--json*] [*--check-config*] [*--print-config*] [*--trace* _FILE_]
 	Runs the sidecar until SIGTERM. *--check-config* only reports configuration errors. It also checks this host's hooks, their configurations, the
-	password file and the certificates, as the calling user. *--print-config* only prints every value, its source, and how the times are
+	password file, the certificates and the watchdog, as the calling user.
+	*--print-config* only prints every value, its source, and how the times are
 	calculated. *--json* applies to these two options. *--trace* writes every decision to a trace.
 
 *init* [*--timeout* _60s_] [*--json*] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--account-host* _HOST_] [*--change-password*] [*--accept-cluster*] [*--print-sql*]

@@ -215,7 +215,7 @@ in \_total are counters.
 |  *watchdog_armed*
 :  1: the kernel's watchdog runs: it resets this host if the controller cannot be stopped
 |  *watchdog_fault*
-:  1 while the configured watchdog cannot be used, by _fault_: missing, denied, busy, nowayout, no-magic-close, too-slow, failed, run-dir, untried
+:  1 while the configured watchdog cannot be used, by _fault_: missing, denied, busy, nowayout, no-magic-close, too-slow, undescribed, failed, run-dir, untried
 |  *loop_stall_max_seconds*
 :  the longest time that one callback blocked the event loop
 |  *loop_lateness_seconds*
@@ -649,13 +649,37 @@ Any other answer is final; redirects are not followed. *galera-lease status* cou
 	both killed or hang, or when the kernel does not let the controller exit. "automatic": use a watchdog if there is one; otherwise the log
 	and *check* warn. "required": this member leads only with a watchdog, and steps down when the device is lost.
 
-	The guardian starts the device before each start of the controller, and stops it when the stop is confirmed. If a fence fails, the reset comes between *margin*
-	and 0.1s before the end of the lease, so *margin* is at least 1.3s: the shortest time-out of a device, 1s, and 300ms. A slower device needs a longer
-	*margin*, and twice its shortest time-out and 300ms must fit into *ttl* less 1 % and *renew*. If the guardian is dead or frozen, the reset can come earlier: at most 60s after the last feeding, also in a hold.
+	The guardian starts the device before each start of the controller, and stops it when the stop is
+	confirmed. If a fence fails, the reset comes between *margin* and 0.1s before the end of the lease. If the
+	guardian is dead or frozen, the reset can come earlier: at most 60s after the last feeding, also in a
+	hold.
 
-	A device is not used if it cannot be stopped again (nowayout), if another program has it (systemd's _RuntimeWatchdogSec_, sbd, the sidecar of
-	another lease), or if it stops when its program is killed. The log, *status*, *check* and the metric _watchdog_fault_ say so. The kernel must describe
-	the device in _/sys/class/watchdog_. A device that failed while it was open is tried again after a restart of the sidecar.
+	A device counts only if its reset is known to come in time. With a shortest time-out of _T_, most devices
+	need a *margin* of _T_ + 300ms, and 2 _T_ + 300ms must fit into *ttl* less 1 % and *renew*. So *margin* is
+	at least 1.3s. iTCO_wdt and wdat_wdt may reset the host only at the second expiry. They need 3 _T_ + 300ms
+	and 4 _T_ + 300ms. For iTCO_wdt, _T_ counts as 5s: set _margin = "15300ms"_ and _ttl = "46s"_.
+	ipmi_watchdog is not used, because the kernel must describe the device in _/sys/class/watchdog_.
+
+	A device is not used either if it cannot be stopped again (nowayout), if another program has it (systemd's
+	_RuntimeWatchdogSec_, sbd, the sidecar of another lease), or if it stops when its program is killed. The
+	log, *status*, *check* and the metric _watchdog_fault_ say so. *status*, *check* and *run \--check-config*
+	name the times or the driver that would fit. The last two read sysfs, and need no sidecar. Two faults show
+	only when the device is opened for a start: a shortest time-out that sysfs hides, and a device that stops
+	with its program. A device that failed while it was open is tried again after a restart of the sidecar.
+
+	softdog fits the default times, but needs a kernel that still runs its timers. Do not set its
+	_soft_noboot_ or _soft_reboot_cmd_. To use it in place of iTCO_wdt, type this while the member follows:
+
+	```
+	echo blacklist iTCO_wdt >/etc/modprobe.d/watchdog.conf
+	echo softdog >/etc/modules-load.d/watchdog.conf
+	modprobe -r iTCO_wdt && modprobe softdog
+	```
+
+	If the old driver cannot be unloaded, reboot. Where softdog is blacklisted, systemd does not load it at
+	boot: run _modprobe softdog_ from a unit.
+
+	A pretimeout, such as that of hpwdt, is off while the guardian has the device, and is then restored.
 
 	A hypervisor that pauses a guest also pauses its watchdog. A guardian that is paused for seconds, as in a debugger, causes a reset.
 

@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
 #include "cli/print_config.h"
+#include "config/watchdog.h"
 #include "db/worker.h"
 
 /* Warns about settings that are allowed but risky. */
@@ -42,11 +43,13 @@ static int print_mistakes(const char *path, const struct config *c, const struct
     return r < 0 ? CLI_FAILED : errors->count + errors->flaw_count == 0 ? CLI_OK : CLI_USAGE;
 }
 
-static void check_hooks(const struct config *c, struct config_errors *errors)
+/* What only this host can tell. */
+static void check_host(const struct config *c, struct config_errors *errors)
 {
     size_t flaws = errors->flaw_count, warnings = errors->warning_count;
 
     hook_conf_look(c, errors);
+    config_watchdog_check(c, errors);
     for (size_t i = flaws; i < errors->flaw_count; i++)
         fprintf(stderr, "%s\n", errors->flaws[i]);
     for (size_t i = warnings; i < errors->warning_count; i++)
@@ -61,7 +64,7 @@ static int check_config(const struct cli_options *o)
     int r = session_load(o, true, &config, &errors);
 
     if (r == CLI_OK)
-        check_hooks(c, &errors);
+        check_host(c, &errors);
     if (o->json && o->config_path[0])
         return print_mistakes(o->config_path, c, &errors);
     if (r != CLI_OK || errors.flaw_count > 0)

@@ -128,11 +128,14 @@ static void error_line(const json_t *s)
 static void watchdog_line(const json_t *w)
 {
     const char *fault = json_string_value(json_object_get(w, "fault"));
+    const char *advice = json_string_value(json_object_get(w, "advice"));
 
     if (fault && fault[0])
         printf("%-12s%s\n", "watchdog:", fault);
     else if (w)
         printf("%-12s%s\n", "watchdog:", json_is_true(json_object_get(w, "armed")) ? "armed" : "ready");
+    if (advice && advice[0])
+        printf("%-12s%s\n", "", advice);
 }
 
 /* An old status file is no evidence that a member keeps leading. */

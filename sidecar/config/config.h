@@ -26,6 +26,7 @@
 #define CONFIG_ERRORS_MAX    64
 #define CONFIG_WARNINGS_MAX  16
 #define CONFIG_OPTIONS_MAX   96
+#define CONFIG_ADVICE_MAX    448
 
 /* Where an option's value was read. */
 struct config_origin {
@@ -124,6 +125,9 @@ const char *config_libexec_dir(const struct config *config);
 
 /* Is the promote hook the shipped hook @name, such as "systemd"? */
 bool config_promotes_with(const struct config *config, const char *name);
+
+/* The times of @config with another ttl. Explicit times stay; the others derive from the new ttl. */
+void config_timing_with_ttl(const struct config *config, uint64_t ttl_ns, struct lease_timing *ret);
 
 /* Is a watchdog configured? Is it required for leading? */
 bool config_wants_watchdog(const struct config *config);

@@ -7,7 +7,7 @@
 
 #include "config/pem.h"
 #include "config/reader.h"
-#include "guardian/feed.h"
+#include "config/watchdog.h"
 #include "hook/hook.h"
 #include "http/redirect.h"
 #include "util/parse.h"
@@ -31,12 +31,24 @@ static void timing_text(const struct lease_timing *t, char *buf, size_t size)
 void config_default_times(const config_t *file, uint64_t ttl_ns, struct lease_timing *ret)
 {
     const char *watchdog = "off";
-    uint64_t margin_ns = feed_margin_ns(WATCHDOG_LEAST_S);
+    uint64_t margin_ns = feed_margin_ns(WATCHDOG_LEAST_S, 1);
 
     lease_timing_defaults(ttl_ns, ret);
     config_lookup_string(file, "watchdog", &watchdog);
     if (strcmp(watchdog, "off") != 0 && ret->margin_ns < margin_ns)
         ret->margin_ns = margin_ns;
+}
+
+void config_timing_with_ttl(const struct config *c, uint64_t ttl_ns, struct lease_timing *ret)
+{
+    lease_timing_defaults(ttl_ns, ret);
+    for (size_t i = 0; i < option_row_count; i++) {
+        const struct option_row *o = &option_rows[i];
+        size_t at = o->offset - offsetof(struct config, timing);
+
+        if ((o->flags & OPTION_TIMING) && c->origins[i].line != 0 && strcmp(o->name, "ttl") != 0)
+            memcpy((char *)ret + at, (const char *)&c->timing + at, o->size);
+    }
 }
 
 /*
@@ -90,10 +102,11 @@ static void check_watchdog_ttl(struct config_reader *r, const config_t *file)
 {
     const struct lease_timing *t = &r->config->timing;
     uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
+    const struct feed_lease lease = config_watchdog_lease(t);
     char left[32], early[32];
 
     /* A renew that is longer than the lease has its own message. */
-    if (valid_ns <= t->renew_ns || feed_least_s(t->margin_ns, valid_ns - t->renew_ns) > 0)
+    if (valid_ns <= t->renew_ns || feed_least_s(&lease, 1) > 0)
         return;
     format_duration(valid_ns - t->renew_ns, left, sizeof left);
     format_duration(FEED_EARLY_NS, early, sizeof early);
@@ -107,7 +120,7 @@ static void check_watchdog_ttl(struct config_reader *r, const config_t *file)
 static void check_watchdog(struct config_reader *r, const config_t *file)
 {
     const struct config *c = r->config;
-    uint64_t needed_ns = feed_margin_ns(WATCHDOG_LEAST_S);
+    uint64_t needed_ns = feed_margin_ns(WATCHDOG_LEAST_S, 1);
     char margin[32], needed[32], early[32];
 
     if (!config_wants_watchdog(c))

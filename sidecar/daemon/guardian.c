@@ -7,10 +7,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "config/watchdog.h"
 #include "daemon/folders.h"
 #include "daemon/node.h"
 #include "guardian/device.h"
-#include "guardian/feed.h"
 #include "util/log.h"
 
 #define GUARDIAN_RETRY_NS (100 * LEASE_NS_PER_MS)
@@ -37,8 +37,7 @@ static int make_page(struct node *n)
     snprintf(p.watchdog_device, sizeof p.watchdog_device, "%s", c->watchdog_device);
     if (config_wants_watchdog(c))
         p.watchdog = config_needs_watchdog(c) ? PAGE_WATCHDOG_REQUIRED : PAGE_WATCHDOG_AUTOMATIC;
-    p.watchdog_least_s =
-        feed_least_s(c->timing.margin_ns, c->timing.ttl_ns - c->timing.ttl_ns / 100 - c->timing.renew_ns);
+    p.watchdog_lease = config_watchdog_lease(&c->timing);
     return page_create(&p, &n->guardian.page, &n->guardian.page_fd);
 }
 
@@ -116,8 +115,8 @@ static void say_watchdog(struct node *n)
                     config_needs_watchdog(c)
                         ? "The watchdog cannot be used: this member does not lead"
                         : "The watchdog cannot be used: a host that cannot stop its controller is not reset",
-                    "See watchdog in galera-lease.conf(5)", "lease=%s device=%s armed=no why=\"%s\"", c->name,
-                    c->watchdog_device, fault);
+                    "Run galera-lease check. See watchdog in galera-lease.conf(5)",
+                    "lease=%s device=%s armed=no why=\"%s\"", c->name, c->watchdog_device, fault);
     else
         log_info("watchdog", "The watchdog is usable", NULL, "lease=%s device=%s armed=%s", c->name,
                  c->watchdog_device, guardian_watchdog_armed(n) ? "yes" : "no");
@@ -259,6 +258,15 @@ const char *guardian_watchdog_fault(const struct node *n)
 const char *guardian_watchdog_fault_name(const struct node *n)
 {
     return guardian_watchdog_fault(n) ? device_state_name(watchdog_state(n)) : "";
+}
+
+void guardian_watchdog_advice(const struct node *n, char *buf, size_t size)
+{
+    const struct page *page = n->guardian.page;
+    enum device_state state = watchdog_state(n); /* first: the guardian writes it last */
+
+    config_watchdog_advice(n->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
+                           atomic_load(&page->watchdog_least_s), buf, size);
 }
 
 void guardian_nothing_left(struct node *n)

@@ -38,5 +38,7 @@ bool guardian_watchdog_armed(const struct node *node);
 /* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
 const char *guardian_watchdog_fault(const struct node *node);
 const char *guardian_watchdog_fault_name(const struct node *node); /* one word; empty: no fault */
+/* The times or the driver that would fit; empty: the device fits, or has another fault. */
+void guardian_watchdog_advice(const struct node *node, char *buf, size_t size);
 /* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
 void guardian_nothing_left(struct node *node);

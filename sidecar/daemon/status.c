@@ -169,9 +169,11 @@ static void tell_service(struct node *n, const char *why)
 static json_t *watchdog_status(const struct node *n)
 {
     const char *fault = guardian_watchdog_fault(n);
+    char advice[CONFIG_ADVICE_MAX];
 
-    return json_pack("{s:s, s:b, s:s}", "device", n->config->watchdog_device, "armed",
-                     guardian_watchdog_armed(n), "fault", fault ? fault : "");
+    guardian_watchdog_advice(n, advice, sizeof advice);
+    return json_pack("{s:s, s:b, s:s, s:s}", "device", n->config->watchdog_device, "armed",
+                     guardian_watchdog_armed(n), "fault", fault ? fault : "", "advice", advice);
 }
 
 /* `enable` waits for this (cli/adopt.c). */

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "config/config.h"
+#include "config/watchdog.h"
 #include "systemd/shape.h"
 #include "systemd/startable.h"
 #include "db/crash_loop.h"
@@ -126,8 +127,9 @@ struct doctor_host {
     char printed[DOCTOR_TEXT_MAX];   /* ... and its last line; empty: none */
     long long age_s, pid;            /* from the status file */
     bool guardian_up, regression;
-    char watchdog[DOCTOR_TEXT_MAX];    /* why the watchdog is unusable; empty: usable, or not configured */
-    bool guardian_file, launcher_file; /* both can be run */
+    struct config_watchdog watchdog;      /* as the running sidecar reports it */
+    struct config_watchdog next_watchdog; /* as this build and this configuration would find it */
+    bool guardian_file, launcher_file;    /* both can be run */
     char libexec_dir[CONFIG_PATH_MAX];
     bool old_build; /* the sidecar's program has been replaced since it started */
     size_t unit_count;

@@ -45,5 +45,6 @@ uint64_t judge_ttl_needed_s(const struct config *config, uint64_t stall_ns);
 /* Provider options that limit the stall after a node's death to @silent_ns; false: no safe values exist. */
 bool judge_evs_needed(uint64_t silent_ns, char *buf, size_t size);
 
-/* A part of judge_host(). */
+/* Parts of judge_host(). */
+void judge_watchdog(const struct doctor_facts *facts, struct findings *f);
 void judge_units(const struct doctor_facts *facts, struct findings *f);

@@ -51,19 +51,6 @@ static void judge_silent(const struct doctor_facts *facts, struct findings *f)
                      h->pid, h->age_s);
 }
 
-static void judge_watchdog(const struct doctor_facts *facts, struct findings *f)
-{
-    const struct config *c = facts->config;
-    bool needed = config_needs_watchdog(c);
-
-    if (facts->host.watchdog[0])
-        findings_add(f, needed ? FINDING_FAIL : FINDING_WARN, "watchdog", c->watchdog_device,
-                     "fix that, set another watchdog_device, or set watchdog = \"off\"",
-                     "it cannot be used: %s. %s", facts->host.watchdog,
-                     needed ? "This member does not lead"
-                            : "This host is not reset if its controller cannot be stopped");
-}
-
 static void judge_sidecar(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
@@ -87,7 +74,6 @@ static void judge_sidecar(const struct doctor_facts *facts, struct findings *f)
         findings_add(f, FINDING_WARN, "sidecar", NULL,
                      "restart it: on a follower at once, on the leader after galera-lease step-down",
                      "another build is installed: this sidecar runs the old one until it is restarted");
-    judge_watchdog(facts, f);
     if (!h->guardian_up)
         findings_add(f, FINDING_FAIL, "guardian", NULL, "check the sidecar's log, then restart it",
                      "the sidecar runs without its guardian: it does not lead");
@@ -185,6 +171,7 @@ void judge_host(const struct doctor_facts *facts, struct findings *f)
 {
     judge_files(facts, f);
     judge_state_dir(facts, f);
+    judge_watchdog(facts, f);
     judge_sidecar(facts, f);
     judge_units(facts, f);
     judge_check(facts, f);

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "config/options.h"
 #include "doctor/judge.h"
 #include "doctor/provider.h"
 #include "util/parse.h"
@@ -45,26 +44,13 @@ bool judge_stall_ns(const char *provider, uint64_t *ret_ns)
     return true;
 }
 
-/* The times of @c with another ttl. Explicit times stay; the others derive from the new ttl. */
-static void with_ttl(const struct config *c, uint64_t ttl_ns, struct lease_timing *ret)
-{
-    lease_timing_defaults(ttl_ns, ret);
-    for (size_t i = 0; i < option_row_count; i++) {
-        const struct option_row *o = &option_rows[i];
-        size_t at = o->offset - offsetof(struct config, timing);
-
-        if ((o->flags & OPTION_TIMING) && c->origins[i].line != 0 && strcmp(o->name, "ttl") != 0)
-            memcpy((char *)ret + at, (const char *)&c->timing + at, o->size);
-    }
-}
-
 /* Adds 10 %, because a renewal must still succeed after the stall. */
 uint64_t judge_ttl_needed_s(const struct config *c, uint64_t stall_ns)
 {
     struct lease_timing t;
 
     for (uint64_t s = 1; s <= TTL_MAX_S; s++) {
-        with_ttl(c, s * LEASE_NS_PER_S, &t);
+        config_timing_with_ttl(c, s * LEASE_NS_PER_S, &t);
         if (lease_timing_check(&t) == LEASE_TIMING_OK &&
             lease_timing_silent_ns(&t) >= stall_ns + stall_ns / 10)
             return s;

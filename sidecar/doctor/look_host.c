@@ -34,7 +34,8 @@ static void look_status(struct doctor_facts *facts)
     copy_text(s, "role", h->role, sizeof h->role);
     copy_text(s, "why_not_leader", h->why, sizeof h->why);
     copy_text(s, "action", h->action, sizeof h->action);
-    copy_text(json_object_get(s, "watchdog"), "fault", h->watchdog, sizeof h->watchdog);
+    copy_text(json_object_get(s, "watchdog"), "fault", h->watchdog.fault, sizeof h->watchdog.fault);
+    copy_text(json_object_get(s, "watchdog"), "advice", h->watchdog.advice, sizeof h->watchdog.advice);
     const json_t *health = json_object_get(s, "health_url");
 
     if (strcmp(status_file_text(health, "state"), "unhealthy") == 0)
@@ -113,6 +114,7 @@ void look_host(struct doctor_facts *facts)
     look_files(facts);
     look_state_dir(facts);
     look_units(facts);
+    config_watchdog_look(facts->config, &facts->host.next_watchdog);
 }
 
 /* ---- the check hook ---- */

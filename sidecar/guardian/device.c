@@ -15,10 +15,36 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
-#define MARK       "watchdog" /* in run_dir: the path of the device that was started */
-#define MISC_MAJOR 10         /* /dev/watchdog is another name of /dev/watchdog0 */
+#define MARK       "watchdog"          /* in run_dir: the path of the device that was started */
+#define SETTINGS   "watchdog.settings" /* in run_dir: "TIMEOUT PRETIMEOUT" of that device before its start */
+#define MISC_MAJOR 10                  /* /dev/watchdog is another name of /dev/watchdog0 */
 #define MISC_MINOR 130
 #define MOST_S     60 /* some devices count longer times in minutes */
+
+/*
+ * Intel's TCO timer resets the host at its second expiry, and iTCO_wdt allows for that only on the oldest
+ * chips. Its shortest time-out is 3 to 5 s, by the version of the chip; sysfs shows neither. The firmware
+ * behind wdat_wdt may use the same timer.
+ */
+static const struct {
+    const char *module; /* also its identity in sysfs */
+    uint32_t least_s, expiries;
+} drivers[DEVICE_DRIVERS] = {
+    [DEVICE_OTHER] = {NULL, 1, 1},
+    [DEVICE_ITCO] = {"iTCO_wdt", 5, 2},
+    [DEVICE_WDAT] = {"wdat_wdt", 1, 2},
+    [DEVICE_IPMI] = {"ipmi_watchdog", 1, 1},
+};
+
+const char *device_driver_module(enum device_driver driver)
+{
+    return drivers[(unsigned)driver < DEVICE_DRIVERS ? driver : DEVICE_OTHER].module;
+}
+
+uint32_t device_driver_expiries(enum device_driver driver)
+{
+    return drivers[(unsigned)driver < DEVICE_DRIVERS ? driver : DEVICE_OTHER].expiries;
+}
 
 /* ---------------------------------------------------------------- the mark */
 
@@ -33,6 +59,37 @@ static bool is_marked(const char *run_dir, const char *device)
 
     mark_path(run_dir, path);
     return fsio_read(path, text, sizeof text, NULL) >= 0 && strcmp(text, device) == 0;
+}
+
+/* ---------------------------------------------------------------- the pretimeout */
+
+/*
+ * A pretimeout, such as hpwdt's 9 s, panics the host that long before the reset. So it cannot stay on with
+ * our short time-outs, and the kernel switches it off. The next user of the device must find it again.
+ */
+static void save_settings(const char *run_dir, const struct device_facts *facts)
+{
+    char path[PATH_MAX], text[32];
+
+    snprintf(path, sizeof path, "%s/" SETTINGS, run_dir);
+    snprintf(text, sizeof text, "%u %u", facts->timeout_s, facts->pretimeout_s);
+    if (facts->pretimeout_s > 0)
+        fsio_replace(path, text, strlen(text), 0600, false);
+}
+
+static void restore_settings(int fd, const char *run_dir)
+{
+    char path[PATH_MAX], text[32], *rest;
+
+    snprintf(path, sizeof path, "%s/" SETTINGS, run_dir);
+    if (fsio_read(path, text, sizeof text, NULL) < 0)
+        return;
+    int timeout_s = (int)strtol(text, &rest, 10);
+    int pretimeout_s = (int)strtol(rest, NULL, 10);
+
+    if (ioctl(fd, WDIOC_SETTIMEOUT, &timeout_s) == 0)
+        ioctl(fd, WDIOC_SETPRETIMEOUT, &pretimeout_s);
+    unlink(path);
 }
 
 /* ---------------------------------------------------------------- sysfs */
@@ -58,19 +115,53 @@ static uint32_t count(unsigned number, const char *name, uint32_t otherwise)
     return value > 0 && value < UINT32_MAX ? (uint32_t)value : otherwise;
 }
 
-static enum device_state judge(unsigned number, uint32_t least_s, const struct device_facts *facts, bool ours)
+static bool exists(const char *path)
 {
     char text[32];
 
-    attribute(number, "nowayout", text, sizeof text);
-    if (text[0] == '\0')
+    return fsio_read(path, text, sizeof text, NULL) >= 0;
+}
+
+static enum device_driver driver_of(const char *identity)
+{
+    for (enum device_driver driver = DEVICE_OTHER + 1; driver < DEVICE_DRIVERS; driver++)
+        if (strcmp(identity, drivers[driver].module) == 0)
+            return driver;
+    return DEVICE_OTHER;
+}
+
+static void describe(unsigned number, struct device_facts *facts)
+{
+    struct feed_device *t = &facts->times;
+
+    attribute(number, "identity", facts->name, sizeof facts->name);
+    facts->driver = driver_of(facts->name);
+    facts->timeout_s = count(number, "timeout", 0);
+    facts->pretimeout_s = count(number, "pretimeout", 0);
+    t->expiries = drivers[facts->driver].expiries;
+    t->least_s = count(number, "min_timeout", 1);
+    if (t->least_s < drivers[facts->driver].least_s)
+        t->least_s = drivers[facts->driver].least_s;
+    uint32_t most_s = MOST_S / t->expiries;
+
+    t->most_s = count(number, "max_timeout", most_s);
+    if (t->most_s > most_s)
+        t->most_s = t->least_s > most_s ? t->least_s : most_s;
+}
+
+/* An old driver serves /dev/watchdog by itself. A device file may also be left without any driver. */
+static enum device_state judge_undescribed(unsigned number, struct device_facts *facts)
+{
+    char text[32];
+
+    attribute(number, "dev", text, sizeof text);
+    if (text[0] != '\0')
+        return DEVICE_UNDESCRIBED; /* a kernel without CONFIG_WATCHDOG_SYSFS */
+    if (number != 0 || !exists("/sys/class/misc/watchdog/dev"))
         return DEVICE_MISSING;
-    if (strcmp(text, "0") != 0)
-        return DEVICE_STAYS_ON;
-    attribute(number, "state", text, sizeof text);
-    if (strcmp(text, "active") == 0 && !ours)
-        return DEVICE_BUSY;
-    return facts->least_s > least_s ? DEVICE_TOO_LONG : DEVICE_USABLE;
+    if (exists("/sys/module/ipmi_watchdog/parameters/action"))
+        facts->driver = DEVICE_IPMI;
+    return DEVICE_UNDESCRIBED;
 }
 
 /* False if the device is not a watchdog. We must not open or write to such a device. */
@@ -87,23 +178,29 @@ static bool find_number(dev_t device, unsigned *ret)
     return strcmp(text, wanted) == 0;
 }
 
-enum device_state device_look(const char *device, const char *run_dir, uint32_t least_s,
+enum device_state device_look(const char *device, const char *run_dir, const struct feed_lease *lease,
                               struct device_facts *ret)
 {
     struct stat st;
     unsigned number;
+    char text[32];
 
-    *ret = (struct device_facts){.least_s = 1, .most_s = MOST_S};
+    *ret = (struct device_facts){.times = {.least_s = 1, .most_s = MOST_S, .expiries = 1}};
     if (stat(device, &st) < 0 || !S_ISCHR(st.st_mode) || !find_number(st.st_rdev, &number))
         return DEVICE_MISSING;
+    attribute(number, "nowayout", text, sizeof text);
+    if (text[0] == '\0')
+        return judge_undescribed(number, ret);
+    describe(number, ret);
+    /* The times come first: every user can judge them, also while a sidecar has the device. */
+    if (ret->times.least_s > feed_least_s(lease, ret->times.expiries))
+        return DEVICE_TOO_LONG;
     if (access(device, W_OK) < 0)
         return DEVICE_DENIED;
-    attribute(number, "identity", ret->name, sizeof ret->name);
-    ret->least_s = count(number, "min_timeout", ret->least_s);
-    ret->most_s = count(number, "max_timeout", ret->most_s);
-    if (ret->most_s > MOST_S && ret->least_s <= MOST_S)
-        ret->most_s = MOST_S;
-    return judge(number, least_s, ret, is_marked(run_dir, device));
+    if (strcmp(text, "0") != 0)
+        return DEVICE_STAYS_ON;
+    attribute(number, "state", text, sizeof text);
+    return strcmp(text, "active") == 0 && !is_marked(run_dir, device) ? DEVICE_BUSY : DEVICE_USABLE;
 }
 
 static const struct {
@@ -126,6 +223,8 @@ static const struct {
     [DEVICE_FAILED] = {"failed", "it does not take its time-out"},
     [DEVICE_DENIED] = {"denied", "this user may not open it"},
     [DEVICE_UNMARKED] = {"run-dir", "its mark cannot be written in run_dir"},
+    [DEVICE_UNDESCRIBED] = {"undescribed",
+                            "/sys/class/watchdog does not describe it, so the time of its reset is unknown"},
 };
 
 const char *device_state_text(enum device_state state)
@@ -150,16 +249,16 @@ bool device_feed(int fd, uint32_t timeout_s)
 }
 
 /* Some drivers do not show their shortest time-out in sysfs. Find it now, not when the lease ends. */
-static enum device_state try_out(int fd, uint32_t least_s, struct device_facts *facts)
+static enum device_state try_out(int fd, uint32_t least_s, struct feed_device *times)
 {
     struct watchdog_info info = {0};
 
     if (ioctl(fd, WDIOC_GETSUPPORT, &info) < 0 || !(info.options & WDIOF_MAGICCLOSE))
         return DEVICE_STOPS_ALONE;
-    for (; facts->least_s <= least_s; facts->least_s++)
-        if (device_feed(fd, facts->least_s))
-            return DEVICE_ARMED;
-    return DEVICE_TOO_LONG;
+    for (; times->least_s <= times->most_s; times->least_s++)
+        if (device_feed(fd, times->least_s))
+            return times->least_s <= least_s ? DEVICE_ARMED : DEVICE_TOO_LONG;
+    return DEVICE_FAILED;
 }
 
 int device_open(const char *device, const char *run_dir, uint32_t least_s, struct device_facts *facts,
@@ -181,7 +280,9 @@ int device_open(const char *device, const char *run_dir, uint32_t least_s, struc
             unlink(mark);
         return -1;
     }
-    *ret_state = try_out(fd, least_s, facts);
+    if (!inherited)
+        save_settings(run_dir, facts);
+    *ret_state = try_out(fd, least_s, &facts->times);
     if (*ret_state == DEVICE_ARMED)
         return fd;
     device_stop(fd, run_dir);
@@ -192,6 +293,7 @@ void device_stop(int fd, const char *run_dir)
 {
     char mark[PATH_MAX];
 
+    restore_settings(fd, run_dir);
     mark_path(run_dir, mark);
     if (write(fd, "V", 1) != 1)
         errno = 0; /* the device is gone */

@@ -9,16 +9,17 @@ static uint32_t within(uint64_t value, uint32_t least, uint32_t most)
     return value < least ? least : value > most ? most : (uint32_t)value;
 }
 
-struct feed feed_plan(uint64_t left_ns, uint32_t least_s, uint32_t most_s)
+struct feed feed_plan(uint64_t left_ns, const struct feed_device *d)
 {
     uint64_t left = left_ns > FEED_EARLY_NS ? left_ns - FEED_EARLY_NS : 0;
-    uint64_t last = 2 * S_NS * least_s; /* a kill after the last feeding adds one more time-out */
+    uint64_t second = S_NS * d->expiries;    /* how long a second of the time-out may last */
+    uint64_t last = 2 * second * d->least_s; /* a kill after the last feeding starts the time again */
 
     if (left + LATE_NS < last)
         return (struct feed){.next_ns = LOOK_NS};
-    /* One second less than would fit, so that the time-out need not be shortened at once. */
-    uint32_t timeout_s = within(left / S_NS > 0 ? left / S_NS - 1 : 0, least_s, most_s);
-    uint64_t until = timeout_s * S_NS > last ? timeout_s * S_NS : last;
+    /* The time-out shrinks with the lease, and is the shortest one at the last feeding. */
+    uint32_t timeout_s = within(d->least_s + (left > last ? left - last : 0) / second, d->least_s, d->most_s);
+    uint64_t until = timeout_s * second > last ? timeout_s * second : last;
     uint64_t next = left > until + LOOK_NS ? left - until : LOOK_NS;
 
     /* With a long lease, feed well before the time-out expires. */
@@ -27,15 +28,21 @@ struct feed feed_plan(uint64_t left_ns, uint32_t least_s, uint32_t most_s)
     return (struct feed){.timeout_s = timeout_s, .next_ns = next};
 }
 
-uint64_t feed_margin_ns(uint32_t least_s)
+/* From the last feeding to the deadline, less the first expiry: that one may already reset the host. */
+static uint64_t time_outs_in_margin(uint32_t expiries)
 {
-    return least_s * S_NS + FEED_EARLY_NS;
+    return 2 * (uint64_t)expiries - 1;
 }
 
-uint32_t feed_least_s(uint64_t margin_ns, uint64_t healthy_ns)
+uint64_t feed_margin_ns(uint32_t least_s, uint32_t expiries)
 {
-    if (margin_ns < FEED_EARLY_NS || healthy_ns < FEED_EARLY_NS)
+    return time_outs_in_margin(expiries) * least_s * S_NS + FEED_EARLY_NS;
+}
+
+uint32_t feed_least_s(const struct feed_lease *lease, uint32_t expiries)
+{
+    if (lease->margin_ns < FEED_EARLY_NS || lease->healthy_ns < FEED_EARLY_NS)
         return 0;
-    return within((healthy_ns - FEED_EARLY_NS) / (2 * S_NS), 0,
-                  (uint32_t)((margin_ns - FEED_EARLY_NS) / S_NS));
+    return within((lease->healthy_ns - FEED_EARLY_NS) / (2 * S_NS * expiries), 0,
+                  (uint32_t)((lease->margin_ns - FEED_EARLY_NS) / (S_NS * time_outs_in_margin(expiries))));
 }

@@ -5,8 +5,11 @@
  * A device resets the host a whole number of seconds after it was fed. When the last process that has it open
  * is killed, the kernel feeds it once more. So the current time-out must always be shorter than the rest of
  * the lease. The time-out is long after a renewal, and shrinks every second while no renewal is confirmed.
- * The last time-out is the device's shortest. It expires no earlier than deadline - FEED_EARLY_NS - that
- * time-out. By then the guardian has tried to fence the controller.
+ * The last time-out is the device's shortest. It expires no earlier than deadline - feed_margin_ns(). By then
+ * the guardian has tried to fence the controller.
+ *
+ * Some chips reset the host at the first expiry or at the second, and their driver does not say which. The
+ * plan holds for both: the deadline counts with the second expiry, and the margin with the first.
  *
  * Not covered: processes that are frozen first, and then killed before the reset. The reset then comes one
  * time-out later.
@@ -21,14 +24,24 @@ struct feed {
     uint64_t next_ns;   /* look again then, at the latest */
 };
 
-/* @left_ns: time until the deadline. @least_s, @most_s: the device's range of time-outs. */
-struct feed feed_plan(uint64_t left_ns, uint32_t least_s, uint32_t most_s);
+struct feed_device {
+    uint32_t least_s, most_s; /* its range of time-outs */
+    uint32_t expiries;        /* the reset comes after so many time-outs at the latest */
+};
+
+struct feed_lease {
+    uint64_t margin_ns;
+    uint64_t healthy_ns; /* the least lease time that a healthy leader has left */
+};
+
+/* @left_ns: time until the deadline. */
+struct feed feed_plan(uint64_t left_ns, const struct feed_device *device);
 
 /* The margin M that gives a fence its full K before the host is reset. */
-uint64_t feed_margin_ns(uint32_t least_s);
+uint64_t feed_margin_ns(uint32_t least_s, uint32_t expiries);
 
 /*
  * The upper limit for a device's shortest time-out. That time-out must fit into the margin. It must also
- * allow feeding at @healthy_ns, the least lease time that a healthy leader has left. 0: no device fits.
+ * allow a healthy leader to feed the device. 0: no device fits.
  */
-uint32_t feed_least_s(uint64_t margin_ns, uint64_t healthy_ns);
+uint32_t feed_least_s(const struct feed_lease *lease, uint32_t expiries);

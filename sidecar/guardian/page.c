@@ -9,7 +9,7 @@
 #include "proc/kill.h"
 #include "util/cleanup.h"
 
-#define MAGIC        UINT32_C(0x676c7035)
+#define MAGIC        UINT32_C(0x676c7036)
 #define ANCHOR_TRIES 8
 
 /* The word: deadline in us (rounded down; 0: none), 8 bits of turn, stopped, fencing. */

@@ -27,6 +27,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "guardian/feed.h"
 #include "util/clocks.h"
 
 #define PAGE_TEXT_MAX 64
@@ -62,7 +63,7 @@ struct page_config {
     char unit[PAGE_PATH_MAX * 8]; /* a list; empty: the controller is no systemd unit */
     enum page_watchdog watchdog;
     char watchdog_device[PAGE_PATH_MAX];
-    uint32_t watchdog_least_s; /* upper limit for the device's shortest time-out */
+    struct feed_lease watchdog_lease;
 };
 
 struct page_anchor {
@@ -82,6 +83,8 @@ struct page {
     _Atomic uint64_t attempts;
     /* enum device_state, and the turn that it is for; changed by the guardian only */
     _Atomic uint64_t watchdog;
+    /* enum device_driver and the device's shortest time-out, for advice; changed by the guardian only */
+    _Atomic uint32_t watchdog_driver, watchdog_least_s;
     /* The sidecar has confirmed that nothing of an earlier start runs. */
     atomic_bool nothing_left;
 };

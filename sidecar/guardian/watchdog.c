@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -33,6 +34,8 @@ struct watchdog {
 /* The sidecar writes the log: this thread must not wait for a disk. */
 static void tell(struct watchdog *w, const struct page_view *view, enum device_state state)
 {
+    atomic_store(&w->page->watchdog_driver, w->facts.driver);
+    atomic_store(&w->page->watchdog_least_s, w->facts.times.least_s);
     page_set_watchdog(w->page, view, state);
     if (state != w->said)
         eventfd_write(w->notify_fd, 1);
@@ -43,10 +46,14 @@ static void tell(struct watchdog *w, const struct page_view *view, enum device_s
 static enum device_state look(struct watchdog *w)
 {
     const struct page_config *c = &w->page->config;
-    enum device_state state = device_look(c->watchdog_device, c->run_dir, c->watchdog_least_s, &w->facts);
+    struct device_facts facts;
+    enum device_state state = device_look(c->watchdog_device, c->run_dir, &c->watchdog_lease, &facts);
 
-    if (state == DEVICE_MISSING)
+    if (state == DEVICE_MISSING || strcmp(facts.name, w->facts.name) != 0)
         w->flaw = DEVICE_UNTRIED;
+    if (w->flaw == DEVICE_TOO_LONG)
+        facts.times = w->facts.times; /* only the trial has shown them */
+    w->facts = facts;
     return state == DEVICE_USABLE && w->flaw != DEVICE_UNTRIED ? w->flaw : state;
 }
 
@@ -57,15 +64,16 @@ static uint64_t arm(struct watchdog *w, const struct page_view *view)
     enum device_state state = look(w);
 
     if (state == DEVICE_USABLE) {
-        /* Opening the device may feed it for watchdog_least_s. */
-        struct feed plan = feed_plan(view->left_ns, c->watchdog_least_s, c->watchdog_least_s);
+        /* Opening the device may feed it for the longest time-out that fits. */
+        uint32_t expiries = w->facts.times.expiries, least_s = feed_least_s(&c->watchdog_lease, expiries);
+        struct feed plan = feed_plan(view->left_ns, &(struct feed_device){least_s, least_s, expiries});
 
         if (plan.timeout_s == 0)
             return plan.next_ns;
-        w->device_fd = device_open(c->watchdog_device, c->run_dir, c->watchdog_least_s, &w->facts, &state);
+        w->device_fd = device_open(c->watchdog_device, c->run_dir, least_s, &w->facts, &state);
         if (w->device_fd >= 0)
             return 0; /* opening took time: read the page again before the first feeding */
-        if (state == DEVICE_STOPS_ALONE || state == DEVICE_TOO_LONG)
+        if (state == DEVICE_STOPS_ALONE || state == DEVICE_TOO_LONG || state == DEVICE_FAILED)
             w->flaw = state;
     }
     tell(w, view, state);
@@ -75,7 +83,7 @@ static uint64_t arm(struct watchdog *w, const struct page_view *view)
 /* Returns the time until the next look. */
 static uint64_t feed(struct watchdog *w, const struct page_view *view)
 {
-    struct feed plan = feed_plan(view->left_ns, w->facts.least_s, w->facts.most_s);
+    struct feed plan = feed_plan(view->left_ns, &w->facts.times);
 
     if (plan.timeout_s == 0)
         return plan.next_ns;

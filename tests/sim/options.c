@@ -123,8 +123,8 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     o->hook_ns = draw(&r, 20 * MS, ttl / 10);
     if (p->edge)
         tighten(seed, o);
-    if (p->watchdog && o->timing.margin_ns < feed_margin_ns(1))
-        o->timing.margin_ns = feed_margin_ns(1);
+    if (p->watchdog && o->timing.margin_ns < feed_margin_ns(1, 1))
+        o->timing.margin_ns = feed_margin_ns(1, 1);
     o->chaos_ns = draw(&r, 600, 900) * S;
     o->fault_gap_ns = o->chaos_ns / draw(&r, 15, 60);
     o->hidden = o->supervised && (draw(&r, 0, 1) == 0 || p->hidden);

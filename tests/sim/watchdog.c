@@ -48,7 +48,7 @@ void watchdog_look(struct world *w, const struct event *e)
             d->runs = d->open = d->left_over = false;
         return;
     }
-    struct feed plan = feed_plan(view.left_ns, LEAST_S, MOST_S);
+    struct feed plan = feed_plan(view.left_ns, &(struct feed_device){LEAST_S, MOST_S, 1});
 
     if (plan.timeout_s > 0) {
         d->open = true;

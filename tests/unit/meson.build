@@ -67,7 +67,7 @@ test('cli', executable('test_cli', files('cli/main.c', 'cli/kit.c', 'cli/list.c'
   dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
 test('setup', executable('test_setup', 'test_setup.c', dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
 test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 'doctor/verdicts.c',
-  'doctor/provider.c', 'doctor/stall.c'),
+  'doctor/provider.c', 'doctor/stall.c', 'doctor/watchdog.c'),
   dependencies: [doctor_dep, dep_cmocka]), suite: 'unit')
 # the program as people start it; pytest, because such tables read better in Python.
 foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_text', 'dashboard_texts', 'expiry',

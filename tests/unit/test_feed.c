@@ -12,21 +12,42 @@
 #define S_NS  UINT64_C(1000000000)
 #define MS_NS UINT64_C(1000000)
 
-enum { LEAST_S = 1, MOST_S = 60 };
+/* A chip behind a driver. */
+static const struct chip {
+    struct feed_device device;
+    uint32_t expiries; /* what the chip really does */
+} chips[] = {
+    {{1, 60, 1}, 1}, {{2, 60, 1}, 1}, {{3, 60, 1}, 1}, {{3, 4, 1}, 1},
+    {{2, 30, 2}, 1}, {{2, 30, 2}, 2}, {{5, 30, 2}, 1}, {{5, 30, 2}, 2},
+};
+
+enum { CHIPS = sizeof chips / sizeof chips[0] };
 
 struct run {
+    const struct chip *chip;
     uint64_t deadline, now, fires; /* fires: 0 while it was never fed */
     uint32_t timeout_s;
 };
 
+static uint64_t reset_after(const struct run *r, uint64_t fed)
+{
+    return fed + r->timeout_s * S_NS * r->chip->expiries;
+}
+
+/* The shortest lease that lets a healthy leader feed the chip. */
+static uint64_t shortest_lease(const struct chip *c)
+{
+    return 2 * S_NS * c->device.least_s * c->device.expiries + FEED_EARLY_NS;
+}
+
 /* One look, and the time until the next; the guardian is @late. */
 static void look(struct run *r, uint64_t late)
 {
-    struct feed f = feed_plan(r->deadline - r->now, LEAST_S, MOST_S);
+    struct feed f = feed_plan(r->deadline - r->now, &r->chip->device);
 
     if (f.timeout_s > 0) {
         r->timeout_s = f.timeout_s;
-        r->fires = r->now + f.timeout_s * S_NS;
+        r->fires = reset_after(r, r->now);
     }
     r->now += f.next_ns + late;
 }
@@ -34,34 +55,36 @@ static void look(struct run *r, uint64_t late)
 static void test_left_alone(void **state)
 {
     (void)state;
-    for (uint64_t left = 3 * S_NS; left < 20 * S_NS; left += 7 * MS_NS) {
-        struct run r = {.deadline = left};
+    for (const struct chip *c = chips; c < chips + CHIPS; c++)
+        for (uint64_t left = shortest_lease(c); left < 50 * S_NS; left += 37 * MS_NS) {
+            struct run r = {.chip = c, .deadline = left};
 
-        while (r.fires == 0 || r.now < r.fires)
-            look(&r, 10 * MS_NS);
-        assert_true(r.fires < r.deadline);
-        assert_true(r.fires + feed_margin_ns(LEAST_S) >= r.deadline);
-    }
+            while (r.fires == 0 || r.now < r.fires)
+                look(&r, 10 * MS_NS);
+            assert_true(r.fires < r.deadline);
+            assert_true(r.fires + feed_margin_ns(c->device.least_s, c->device.expiries) >= r.deadline);
+        }
 }
 
 /* The kernel feeds it once more when the last process that has it open is killed. */
 static void test_killed_at_any_time(void **state)
 {
     (void)state;
-    for (uint64_t killed = 10 * MS_NS; killed < 10 * S_NS; killed += 13 * MS_NS) {
-        struct run r = {.deadline = 10 * S_NS};
+    for (const struct chip *c = chips; c < chips + CHIPS; c++)
+        for (uint64_t killed = 10 * MS_NS; killed < 45 * S_NS; killed += 13 * MS_NS) {
+            struct run r = {.chip = c, .deadline = 45 * S_NS};
 
-        while (r.now < killed && (r.fires == 0 || r.now < r.fires))
-            look(&r, 0);
-        if (killed < r.fires)
-            r.fires = killed + r.timeout_s * S_NS;
-        assert_true(r.fires < r.deadline);
-    }
+            while (r.now < killed && (r.fires == 0 || r.now < r.fires))
+                look(&r, 0);
+            if (killed < r.fires)
+                r.fires = reset_after(&r, killed);
+            assert_true(r.fires < r.deadline);
+        }
 }
 
 static void test_renewed_every_half_second(void **state)
 {
-    struct run r = {.deadline = 0};
+    struct run r = {.chip = &chips[0]};
 
     (void)state;
     for (uint64_t renewed = 0; renewed < 100 * S_NS; renewed += S_NS / 2) {
@@ -76,17 +99,18 @@ static void test_renewed_every_half_second(void **state)
 static void test_slow_devices(void **state)
 {
     (void)state;
-    assert_int_equal(feed_least_s(1300 * MS_NS, 9400 * MS_NS), 1);
-    assert_int_equal(feed_least_s(0, 9400 * MS_NS), 0);
-    for (uint64_t healthy = S_NS; healthy < 30 * S_NS; healthy += 70 * MS_NS)
-        for (uint64_t margin = 0; margin < healthy; margin += 110 * MS_NS) {
-            uint32_t least_s = feed_least_s(margin, healthy);
+    assert_int_equal(feed_least_s(&(struct feed_lease){1300 * MS_NS, 9400 * MS_NS}, 1), 1);
+    assert_int_equal(feed_least_s(&(struct feed_lease){0, 9400 * MS_NS}, 1), 0);
+    for (uint32_t expiries = 1; expiries <= 2; expiries++)
+        for (uint64_t healthy = S_NS; healthy < 30 * S_NS; healthy += 70 * MS_NS)
+            for (uint64_t margin = 0; margin < healthy; margin += 110 * MS_NS) {
+                uint32_t least_s = feed_least_s(&(struct feed_lease){margin, healthy}, expiries);
 
-            if (least_s == 0)
-                continue;
-            assert_true(feed_margin_ns(least_s) <= margin);
-            assert_true(feed_plan(healthy, least_s, MOST_S).timeout_s > 0);
-        }
+                if (least_s == 0)
+                    continue;
+                assert_true(feed_margin_ns(least_s, expiries) <= margin);
+                assert_true(feed_plan(healthy, &(struct feed_device){least_s, 60, expiries}).timeout_s > 0);
+            }
 }
 
 int main(void)

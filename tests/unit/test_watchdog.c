@@ -30,8 +30,11 @@
     }
 
 static struct driver {
-    atomic_int least_s, most_s, timeout_s, feedings, refusals;
+    atomic_int least_s, most_s, timeout_s, feedings, refusals, pretimeout_s;
+    atomic_int told_least_s; /* 0: sysfs does not show it */
     atomic_bool magic, nowayout, active;
+    _Atomic(const char *) identity;
+    bool undescribed, ipmi;
     dev_t number;
 } driver;
 static struct page_config config;
@@ -61,6 +64,8 @@ int __wrap_ioctl(int fd, unsigned long request, void *argument)
     (void)fd;
     if (request == WDIOC_GETSUPPORT)
         ((struct watchdog_info *)argument)->options = driver.magic ? WDIOF_MAGICCLOSE : 0;
+    if (request == WDIOC_SETPRETIMEOUT && *(int *)argument < driver.timeout_s)
+        driver.pretimeout_s = *(int *)argument;
     if (request != WDIOC_SETTIMEOUT)
         return 0;
     int timeout_s = *(int *)argument;
@@ -69,15 +74,28 @@ int __wrap_ioctl(int fd, unsigned long request, void *argument)
         driver.refusals++;
         return -1;
     }
+    if (timeout_s <= driver.pretimeout_s)
+        driver.pretimeout_s = 0;
     driver.timeout_s = timeout_s;
     driver.feedings++;
     return 0;
 }
 
-/* It does not tell its shortest time-out. */
 int __wrap_fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
 {
-    if (strcmp(path, SYSFS "nowayout") == 0)
+    if (driver.undescribed && strncmp(path, SYSFS, strlen(SYSFS)) == 0)
+        return -ENOENT;
+    if (driver.ipmi && (strstr(path, "/class/misc/watchdog/") || strstr(path, "/module/ipmi_watchdog/")))
+        snprintf(buf, size, "\n");
+    else if (strcmp(path, SYSFS "identity") == 0)
+        snprintf(buf, size, "%s\n", driver.identity);
+    else if (strcmp(path, SYSFS "min_timeout") == 0)
+        snprintf(buf, size, "%d\n", driver.told_least_s);
+    else if (strcmp(path, SYSFS "timeout") == 0)
+        snprintf(buf, size, "%d\n", driver.timeout_s);
+    else if (strcmp(path, SYSFS "pretimeout") == 0)
+        snprintf(buf, size, "%d\n", driver.pretimeout_s);
+    else if (strcmp(path, SYSFS "nowayout") == 0)
         snprintf(buf, size, "%d\n", driver.nowayout);
     else if (strcmp(path, SYSFS "state") == 0)
         snprintf(buf, size, "%s\n", driver.active ? "active" : "inactive");
@@ -104,8 +122,10 @@ static int set_up(void **state)
 
     (void)state;
     assert_non_null(mkdtemp(dir));
-    driver = (struct driver){.least_s = 1, .most_s = 2046, .magic = true, .number = makedev(247, 0)};
-    config = (struct page_config){.watchdog = PAGE_WATCHDOG_REQUIRED, .watchdog_least_s = 1};
+    driver = (struct driver){
+        .least_s = 1, .most_s = 2046, .magic = true, .identity = "any", .number = makedev(247, 0)};
+    config = (struct page_config){.watchdog = PAGE_WATCHDOG_REQUIRED,
+                                  .watchdog_lease = {1300 * MS_NS, 40000 * MS_NS}};
     snprintf(config.run_dir, sizeof config.run_dir, "%s", dir);
     snprintf(config.watchdog_device, sizeof config.watchdog_device, "%s/device", dir);
     snprintf(mark, sizeof mark, "%s/watchdog", dir);
@@ -275,15 +295,24 @@ static void test_untold_least_too_long(void **state)
 {
     (void)state;
     driver.least_s = 3;
-    assert_refused(DEVICE_TOO_LONG);
+    lease_left(30000);
+    SOON(says(DEVICE_TOO_LONG));
     assert_true(disarmed());
+    page_disarm(page);
+    settle();
+    assert_true(says(DEVICE_TOO_LONG));
+    assert_int_equal(driver.feedings, 1);
+    assert_int_equal(page->watchdog_least_s, 3);
+    driver.identity = "Software Watchdog"; /* as advised */
+    wake();
+    SOON(says(DEVICE_USABLE));
 }
 
 static void test_untold_least_fits(void **state)
 {
     (void)state;
     driver.least_s = 3;
-    page->config.watchdog_least_s = 4;
+    page->config.watchdog_lease.margin_ns = 4300 * MS_NS;
     lead();
     lease_left(3000);
     settle();
@@ -321,6 +350,88 @@ static void test_broken_during_a_fence(void **state)
     assert_false(disarmed());
 }
 
+/* ---------------------------------------------------------------- the drivers */
+
+static enum device_state look_with(uint64_t margin_ms, struct device_facts *ret)
+{
+    return device_look(config.watchdog_device, config.run_dir,
+                       &(struct feed_lease){margin_ms * MS_NS, 40000 * MS_NS}, ret);
+}
+
+/* Without opening the device, so before an election. */
+static void test_margin_of_each_driver(void **state)
+{
+    static const struct {
+        const char *identity;
+        int told_least_s;
+        uint64_t margin_ms;
+    } rows[] = {
+        {"iTCO_wdt", 0, 15300},
+        {"wdat_wdt", 2, 6300},
+        {"wdat_wdt", 3, 9300},
+        {"HPE iLO2+ HW Watchdog Timer", 0, 1300},
+        {"SP5100 TCO timer", 1, 1300},
+        {"Software Watchdog", 1, 1300},
+        {"any", 0, 1300},
+        {"any", 3, 3300},
+    };
+    struct device_facts facts;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        driver.identity = rows[i].identity;
+        driver.told_least_s = rows[i].told_least_s;
+        assert_int_equal(look_with(rows[i].margin_ms, &facts), DEVICE_USABLE);
+        assert_int_equal(look_with(rows[i].margin_ms - 1, &facts), DEVICE_TOO_LONG);
+    }
+}
+
+static void test_second_expiry_is_in_time(void **state)
+{
+    (void)state;
+    driver.identity = "iTCO_wdt";
+    driver.least_s = 3;
+    page->config.watchdog_lease.margin_ns = 15300 * MS_NS;
+    lead();
+    assert_int_equal(driver.timeout_s, 30);
+    lease_left(40000);
+    SOON(driver.timeout_s < 20);
+}
+
+static void test_driver_without_sysfs(void **state)
+{
+    struct device_facts facts;
+
+    (void)state;
+    driver.number = makedev(10, 130);
+    driver.undescribed = true;
+    assert_int_equal(look_with(1300, &facts), DEVICE_MISSING); /* only a device file */
+    driver.ipmi = true;
+    assert_refused(DEVICE_UNDESCRIBED);
+    assert_int_equal(page->watchdog_driver, DEVICE_IPMI);
+}
+
+/* hpwdt. The guardian that stops the device need not be the one that has started it. */
+static void test_pretimeout_comes_back(void **state)
+{
+    struct device_facts facts;
+    enum device_state opened;
+
+    (void)state;
+    driver.timeout_s = 30;
+    driver.pretimeout_s = 9;
+    assert_int_equal(look_with(1300, &facts), DEVICE_USABLE);
+    assert_int_equal(close(device_open(config.watchdog_device, config.run_dir, 1, &facts, &opened)), 0);
+    driver.active = true;
+    lead();
+    assert_int_equal(driver.pretimeout_s, 0); /* it would panic a healthy host */
+    page_disarm(page);
+    wake();
+    SOON(disarmed());
+    assert_int_equal(driver.timeout_s, 30);
+    assert_int_equal(driver.pretimeout_s, 9);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -338,6 +449,10 @@ int main(void)
         TEST(test_short_longest_time_out),
         TEST(test_broken_on_a_healthy_host),
         TEST(test_broken_during_a_fence),
+        TEST(test_margin_of_each_driver),
+        TEST(test_second_expiry_is_in_time),
+        TEST(test_driver_without_sysfs),
+        TEST(test_pretimeout_comes_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@ lab, group, pytest_runtest_makereport = _module.lab, _module.group, _module.pyte
 _module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # a guest under emulation keeps a whole CPU busy
 
 from guest import Guest, fetch_kernel
+from member import TTL_S, Member
 
 
 @pytest.fixture(scope="session")
@@ -25,3 +26,10 @@ def guest(kernel, lab, tmp_path):
     if guest.process:
         print(guest.console)  # shown with a failure
     guest.end()
+
+
+@pytest.fixture
+def member(group, guest):
+    group.add(2, ttl=f"{TTL_S}s")
+    group.init()
+    return Member(group, guest, "required", group.lease, 8001)

@@ -1,21 +1,33 @@
-"""A host whose kernel watchdog really resets it: a small guest under QEMU with an emulated i6300esb.
+"""A host whose kernel watchdog really resets it: a small guest under QEMU with an emulated device.
 
 Its system is this host's: Debian's kernel, busybox, and the programs under test with their libraries, all in memory. It runs in the
 network of a node of the lab, and reaches the database by its address. What is typed at its serial console runs there as root.
 """
 import fcntl
+import hashlib
 import json
 import os
 import re
 import shutil
+import struct
 import subprocess
 import threading
 import time
 
 from sidecars import BINARY, BUILD, LIBEXEC, ROOT, TICKER, wait_for
 
-KERNEL = BUILD / "guest-kernel"
-MODULES = ("watchdog", "i6300esb", "e1000", "loop", "crc16", "mbcache", "jbd2", "crc32c_generic", "ext4")
+BASE_MODULES = ("watchdog", "e1000", "loop", "crc16", "mbcache", "jbd2", "crc32c_generic", "ext4")
+Q35 = ("-M", "q35", "-global", "ICH9-LPC.noreboot=false")
+# For each driver: QEMU's options, and the modules that the guest loads.
+DEVICES = {
+    "i6300esb": (("-device", "i6300esb"), ("i6300esb",)),
+    "iTCO_wdt": (Q35, ("lpc_ich", "iTCO_vendor_support", "intel_pmc_bxt", "iTCO_wdt")),
+    "wdat_wdt": ((*Q35, "-acpitable", "sig=WDAT,data=wdat"), ("wdat_wdt",)),
+    "ipmi_watchdog": (("-device", "ipmi-bmc-sim,id=bmc", "-device", "isa-ipmi-kcs,bmc=bmc"),
+                      ("ipmi_msghandler", "ipmi_si", "ipmi_watchdog")),
+}
+MODULES = (*BASE_MODULES, "softdog", *(module for _, modules in DEVICES.values() for module in modules))
+KERNEL = BUILD / f"guest-kernel-{hashlib.sha256(' '.join(MODULES).encode()).hexdigest()[:8]}"
 INIT = """#!/bin/busybox sh
 /bin/busybox --install -s /bin
 mkdir -p /proc /sys /dev /run /tmp /var/lib /data
@@ -72,6 +84,23 @@ def pack(folder):
                           capture_output=True).stdout
 
 
+def wdat_table() -> bytes:
+    """The body of an ACPI table that describes the TCO timer of q35, with its ticks of 600 ms."""
+    def register(space: int, size: int, address: int) -> bytes:
+        return struct.pack("<BBBBQ", space, 4 << size, 0, size, address)
+
+    reload, control, timer = (register(1, 2, port) for port in (0x660, 0x668, 0x672))
+    halt, write, write_time, preserve = 0x800, 2, 3, 0x80
+    actions = [(1, write, reload, 1, 0x3ff),  # feed
+               (6, write_time | preserve, timer, 0, 0x3ff),  # set the time-out
+               (9, write | preserve, control, 0, halt),  # start
+               (9, write, reload, 1, 0x3ff),
+               (11, write | preserve, control, halt, halt),  # stop
+               (17, write | preserve, register(0, 3, 0xfed1f410), 0, 0x20)]  # clear NO_REBOOT
+    head = struct.pack("<IHBBB3xIIIB3xI", 32, 0xff, 0xff, 0xff, 0xff, 600, 0x3ff, 4, 0x81, len(actions))
+    return head + b"".join(struct.pack("<BB2x12sII", *action) for action in actions)
+
+
 class Guest:
     def __init__(self, directory, node):
         self.dir = directory
@@ -91,7 +120,6 @@ class Guest:
         self.put(ROOT / "hooks/process", "/opt/hooks/process")
         for module in MODULES:
             self.put(KERNEL / f"{module}.ko", f"/modules/{module}.ko")
-        self.write("/init", INIT.replace("MODULES", " ".join(MODULES)), 0o755)
         self.write("/etc/passwd", "root:x:0:0:root:/:/bin/sh\n")
 
     def put(self, source, path):
@@ -111,16 +139,25 @@ class Guest:
         target.write_text(text)
         target.chmod(mode)
 
-    def boot(self):
+    def boot(self, driver="i6300esb", blacklist=(), load=()):
+        """Can be repeated after end()."""
+        options, drivers = DEVICES[driver]
+        modules = [module for module in (*BASE_MODULES, *drivers, *load) if module not in blacklist]
+        self.console, self.events = "", {}
+        self.write("/init", INIT.replace("MODULES", " ".join(modules)), 0o755)
+        (self.dir / "wdat").write_bytes(wdat_table())
         (self.dir / "initrd").write_bytes(pack(self.root))
         for end in ("in", "out"):
+            (self.dir / f"qmp.{end}").unlink(missing_ok=True)
             os.mkfifo(self.dir / f"qmp.{end}")
         self.process = subprocess.Popen(
             [*self.node.inside(), "qemu-system-x86_64", "-accel", "tcg", "-m", "512", "-display", "none", "-serial", "stdio",
-             "-nic", "user,model=e1000", "-device", "i6300esb", "-action", "watchdog=reset", "-no-reboot", "-kernel", str(KERNEL / "vmlinuz"),
+             "-nic", "user,model=e1000", *options, "-action", "watchdog=reset", "-no-reboot",
+             "-kernel", str(KERNEL / "vmlinuz"),
              "-initrd", str(self.dir / "initrd"), "-append", "console=ttyS0 quiet panic=-1 cryptomgr.notests no_timer_check",
              "-chardev", f"pipe,id=qmp,path={self.dir}/qmp",
-             "-mon", "chardev=qmp,mode=control"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+             "-mon", "chardev=qmp,mode=control"],
+            cwd=self.dir, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         threading.Thread(target=self._listen, daemon=True).start()
         threading.Thread(target=self._note_events, daemon=True).start()
         wait_for("the guest", lambda: "the-guest-is-up" in self.console or self.process.poll() is not None, 60)

@@ -34,5 +34,6 @@ void print_all(void);
 int doctor_verdicts(void);
 int doctor_provider(void);
 int doctor_stall(void);
+int doctor_watchdog(void);
 
 #endif

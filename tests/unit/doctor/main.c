@@ -3,5 +3,5 @@
 
 int main(void)
 {
-    return doctor_verdicts() + doctor_provider() + doctor_stall();
+    return doctor_verdicts() + doctor_provider() + doctor_stall() + doctor_watchdog();
 }

@@ -1,0 +1,116 @@
+#include "config/watchdog.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "util/parse.h"
+
+#define TTL_MAX_S 3600
+#define SILENT_NS (10 * LEASE_NS_PER_S) /* outlasts the loss of a node at default timeouts */
+
+struct feed_lease config_watchdog_lease(const struct lease_timing *t)
+{
+    uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
+
+    return (struct feed_lease){.margin_ns = t->margin_ns,
+                               .healthy_ns = valid_ns > t->renew_ns ? valid_ns - t->renew_ns : 0};
+}
+
+/*
+ * The shortest margin and ttl for the device. The database may then be silent for as long as before, up to
+ * SILENT_NS: otherwise the advice would cost the leader its lease when a node dies. False: there are none.
+ */
+static bool times_needed(const struct config *c, uint32_t least_s, uint32_t expiries,
+                         struct lease_timing *ret)
+{
+    uint64_t margin_ns = feed_margin_ns(least_s, expiries), silent_ns = lease_timing_silent_ns(&c->timing);
+
+    if (margin_ns < c->timing.margin_ns)
+        margin_ns = c->timing.margin_ns;
+    if (silent_ns > SILENT_NS)
+        silent_ns = SILENT_NS;
+    for (uint64_t s = (c->timing.ttl_ns + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S; s <= TTL_MAX_S; s++) {
+        config_timing_with_ttl(c, s * LEASE_NS_PER_S, ret);
+        ret->margin_ns = margin_ns;
+        const struct feed_lease lease = config_watchdog_lease(ret);
+
+        if (lease_timing_check(ret) == LEASE_TIMING_OK && lease_timing_silent_ns(ret) >= silent_ns &&
+            feed_least_s(&lease, expiries) >= least_s)
+            return true;
+    }
+    return false;
+}
+
+/*
+ * The old driver must go: with two of them, their order at boot decides which one is /dev/watchdog. It cannot
+ * be unloaded if the firmware has left its timer running.
+ */
+static void advise_driver(const char *verb, enum device_driver driver, char *buf, size_t size)
+{
+    const char *module = device_driver_module(driver);
+
+    snprintf(
+        buf, size,
+        "%s softdog: blacklist %s, load softdog at boot, and reboot. galera-lease.conf(5) has the commands",
+        verb, module ? module : "this device's driver");
+}
+
+void config_watchdog_advice(const struct config *c, enum device_state state, enum device_driver driver,
+                            uint32_t least_s, char *buf, size_t size)
+{
+    uint32_t expiries = device_driver_expiries(driver);
+    const char *module = device_driver_module(driver);
+    struct lease_timing t;
+    char margin[32], other[192];
+
+    buf[0] = '\0';
+    if (state != DEVICE_TOO_LONG && state != DEVICE_UNDESCRIBED && state != DEVICE_STOPS_ALONE)
+        return;
+    if (state != DEVICE_TOO_LONG || !times_needed(c, least_s, expiries, &t)) {
+        advise_driver("Use", driver, other, sizeof other);
+        snprintf(buf, size, "%s%s", other,
+                 state == DEVICE_UNDESCRIBED && !module ? ". The kernel needs CONFIG_WATCHDOG_SYSFS" : "");
+        return;
+    }
+    format_duration(t.margin_ns, margin, sizeof margin);
+    advise_driver("Or use", driver, other, sizeof other);
+    snprintf(buf, size,
+             "Set margin = \"%s\" and ttl = \"%" PRIu64 "s\" on all members, and restart their sidecars: %s "
+             "may need %" PRIu64 "s for a reset. %s",
+             margin, t.ttl_ns / LEASE_NS_PER_S, module ? module : "the device", (uint64_t)least_s * expiries,
+             other);
+}
+
+void config_watchdog_look(const struct config *c, struct config_watchdog *ret)
+{
+    const struct feed_lease lease = config_watchdog_lease(&c->timing);
+    struct device_facts facts;
+
+    *ret = (struct config_watchdog){0};
+    if (!config_wants_watchdog(c))
+        return;
+    enum device_state state = device_look(c->watchdog_device, c->run_dir, &lease, &facts);
+
+    if (state == DEVICE_DENIED)
+        return;
+    snprintf(ret->fault, sizeof ret->fault, "%s", device_state_text(state));
+    config_watchdog_advice(c, state, facts.driver, facts.times.least_s, ret->advice, sizeof ret->advice);
+}
+
+void config_watchdog_check(const struct config *c, struct config_errors *e)
+{
+    struct config_watchdog w;
+
+    config_watchdog_look(c, &w);
+    bool needed = config_needs_watchdog(c), flaw = needed && w.advice[0];
+    size_t *count = flaw ? &e->flaw_count : &e->warning_count;
+    char(*list)[sizeof e->flaws[0]] = flaw ? e->flaws : e->warnings;
+
+    if (!w.fault[0] || *count == CONFIG_WARNINGS_MAX)
+        return;
+    snprintf(list[(*count)++], sizeof list[0], "%s: %swatchdog: %s cannot be used: %s. %s%s%s", c->file,
+             flaw ? "" : "warning: ", c->watchdog_device, w.fault,
+             needed ? "A sidecar that starts now does not lead"
+                    : "A sidecar that starts now leads without it",
+             w.advice[0] ? ". " : "", w.advice);
+}

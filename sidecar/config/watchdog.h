@@ -1,0 +1,22 @@
+#pragma once
+/* Does this host's watchdog fit the configured times? If not, which times or which driver would? */
+#include "config/config.h"
+#include "guardian/device.h"
+
+struct config_watchdog {
+    char fault[CONFIG_TEXT_MAX];    /* why it cannot be used; empty: it can, or none is configured */
+    char advice[CONFIG_ADVICE_MAX]; /* the times or the driver that would fit; empty: none helps */
+};
+
+/* Reads sysfs, and does not open the device. Ignores faults that depend on the calling user. */
+void config_watchdog_look(const struct config *config, struct config_watchdog *ret);
+
+/* For --check-config. A required device that does not fit is a flaw. Every other fault is a warning. */
+void config_watchdog_check(const struct config *config, struct config_errors *errors);
+
+/* The rest is pure. */
+struct feed_lease config_watchdog_lease(const struct lease_timing *timing);
+
+/* Empty, unless @state asks for other times or another driver. @least_s: the device's shortest time-out. */
+void config_watchdog_advice(const struct config *config, enum device_state state, enum device_driver driver,
+                            uint32_t least_s, char *buf, size_t size);

@@ -1,0 +1,30 @@
+/* The watchdog: for the sidecar that runs, and for the one that starts next. */
+#include "doctor/judge.h"
+
+static void report(const struct config *c, const struct config_watchdog *w, const char *when,
+                   struct findings *f)
+{
+    bool needed = config_needs_watchdog(c);
+
+    findings_add(
+        f, needed ? FINDING_FAIL : FINDING_WARN, "watchdog", c->watchdog_device,
+        w->advice[0] ? w->advice : "fix that, set another watchdog_device, or set watchdog = \"off\"",
+        "it cannot be used%s: %s. %s", when, w->fault,
+        needed ? "This member does not lead" : "This host is not reset if its controller cannot be stopped");
+}
+
+void judge_watchdog(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_host *h = &facts->host;
+    const struct config_watchdog *now = &h->watchdog, *next = &h->next_watchdog;
+
+    if (!h->sidecar || !h->answers) {
+        if (next->fault[0])
+            report(facts->config, next, "", f);
+    } else if (next->advice[0]) {
+        /* The running sidecar may have an earlier build or other times. */
+        report(facts->config, next, now->fault[0] ? "" : " after a restart of the sidecar", f);
+    } else if (now->fault[0]) {
+        report(facts->config, now, "", f);
+    }
+}

@@ -1,0 +1,142 @@
+/* A watchdog that does not fit: the advice, and what `check` makes of it. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "kit.h"
+
+static void load(const char *times)
+{
+    static struct config_errors errors;
+    char path[] = "/tmp/test_doctor.XXXXXX";
+    FILE *file = fdopen(mkstemp(path), "w");
+
+    assert_non_null(file);
+    fprintf(file,
+            "name = \"cmon\"; user = \"u\"; endpoints = (\"unix:/run/db.sock\"); controller_command = "
+            "\"/bin/c\";\n"
+            "watchdog = \"required\"; %s\n",
+            times);
+    fclose(file);
+    int r = config_load(path, NULL, &config, &errors);
+
+    unlink(path);
+    if (r != 0)
+        fail_msg("%s: %s", times, errors.list[0]);
+}
+
+static void follow_advice(const char *ttl_text, const char *others, enum device_driver driver,
+                          uint32_t least_s)
+{
+    char times[256], advice[CONFIG_ADVICE_MAX], margin[32], longer[32];
+
+    snprintf(times, sizeof times, "ttl = \"%s\"; %s", ttl_text, others);
+    load(times);
+    const struct lease_timing before = config.timing;
+
+    config_watchdog_advice(&config, DEVICE_TOO_LONG, driver, least_s, advice, sizeof advice);
+    assert_int_equal(sscanf(advice, "Set margin = %31s and ttl = %31s", margin, longer), 2);
+    assert_non_null(strstr(advice, "has the commands")); /* it is whole */
+    snprintf(times, sizeof times, "ttl = %s; margin = %s; %s", longer, margin, others);
+    load(times);
+    const struct feed_lease lease = config_watchdog_lease(&config.timing);
+    uint64_t silent_ns = lease_timing_silent_ns(&config.timing);
+
+    assert_true(feed_least_s(&lease, device_driver_expiries(driver)) >= least_s);
+    assert_true(config.timing.ttl_ns >= before.ttl_ns);
+    assert_true(silent_ns >= lease_timing_silent_ns(&before) || silent_ns >= 10 * LEASE_NS_PER_S);
+}
+
+static void test_advised_times_fit(void **state)
+{
+    static const char *const ttls[] = {"6s", "10s", "10500ms", "20s", "1m", "10m"};
+    static const char *const others[] = {"", "renew = \"1s\"; kill_budget = \"1500ms\";"};
+
+    (void)state;
+    for (size_t t = 0; t < sizeof ttls / sizeof ttls[0]; t++)
+        for (size_t o = 0; o < sizeof others / sizeof others[0]; o++)
+            for (uint32_t least_s = 1; least_s <= 60; least_s++) {
+                follow_advice(ttls[t], others[o], DEVICE_OTHER, least_s);
+                follow_advice(ttls[t], others[o], DEVICE_WDAT, least_s);
+            }
+}
+
+/* The changelog and the manual name these. */
+static void test_advice_for_the_default_times(void **state)
+{
+    char advice[CONFIG_ADVICE_MAX];
+
+    (void)state;
+    load("");
+    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_ITCO, 5, advice, sizeof advice);
+    assert_non_null(strstr(advice, "margin = \"15300ms\" and ttl = \"46s\""));
+    assert_non_null(strstr(advice, "Or use softdog: blacklist iTCO_wdt"));
+    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_WDAT, 1, advice, sizeof advice);
+    assert_non_null(strstr(advice, "margin = \"3300ms\" and ttl = \"24s\""));
+    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_WDAT, 2, advice, sizeof advice);
+    assert_non_null(strstr(advice, "margin = \"6300ms\" and ttl = \"30s\""));
+    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_WDAT, 3, advice, sizeof advice);
+    assert_non_null(strstr(advice, "margin = \"9300ms\" and ttl = \"35s\""));
+}
+
+static void test_no_times_help(void **state)
+{
+    char advice[CONFIG_ADVICE_MAX];
+
+    (void)state;
+    load("");
+    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_WDAT, 1000, advice, sizeof advice);
+    assert_ptr_equal(strstr(advice, "Use softdog: blacklist wdat_wdt"), advice);
+    config_watchdog_advice(&config, DEVICE_UNDESCRIBED, DEVICE_IPMI, 1, advice, sizeof advice);
+    assert_ptr_equal(strstr(advice, "Use softdog: blacklist ipmi_watchdog"), advice);
+    config_watchdog_advice(&config, DEVICE_BUSY, DEVICE_ITCO, 5, advice, sizeof advice);
+    assert_string_equal(advice, "");
+}
+
+static void assert_finding(enum finding_level level, const char *text, const char *fix)
+{
+    memset(&f, 0, sizeof f);
+    judge_watchdog(&x, &f);
+    assert_int_equal(f.count, 1);
+    assert_int_equal(f.list[0].level, level);
+    assert_non_null(strstr(f.list[0].text, text));
+    assert_string_equal(f.list[0].fix, fix);
+}
+
+/* After an upgrade, the running sidecar still accepts the device. */
+static void test_check_warns_before_the_restart(void **state)
+{
+    (void)state;
+    healthy();
+    strcpy(config.watchdog, "required");
+    x.host.next_watchdog = (struct config_watchdog){"slow", "times"};
+    assert_finding(FINDING_FAIL, "after a restart of the sidecar: slow", "times");
+    x.host.sidecar = false;
+    assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
+    strcpy(config.watchdog, "automatic");
+    assert_finding(FINDING_WARN, "This host is not reset", "times");
+}
+
+/* Only the guardian has opened the device. */
+static void test_check_repeats_the_sidecar(void **state)
+{
+    (void)state;
+    healthy();
+    strcpy(config.watchdog, "required");
+    x.host.watchdog = (struct config_watchdog){"slow", "times"};
+    assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
+}
+
+int doctor_watchdog(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_advised_times_fit),
+        cmocka_unit_test(test_advice_for_the_default_times),
+        cmocka_unit_test(test_no_times_help),
+        cmocka_unit_test(test_check_warns_before_the_restart),
+        cmocka_unit_test(test_check_repeats_the_sidecar),
+    };
+
+    return cmocka_run_group_tests_name("watchdog", tests, NULL, NULL);
+}

@@ -1,0 +1,69 @@
+"""Real drivers that do not fit. The member says so before an election, and its advice leads to a reset in
+time. Drivers that no emulator has: unit/test_watchdog.c."""
+import re
+
+import pytest
+from member import assert_reset_before_the_deadline, device, row
+from sidecars import wait_for
+
+CHECK_CONFIG = "run --check-config"
+
+
+def refusal(member, group, fault: str) -> str:
+    """Starts the sidecar. Returns the advice, which --check-config, status and check must agree on."""
+    before = member.cli(CHECK_CONFIG)
+    assert member.exit_code() == 2 and "does not lead. " in before, before
+    advice = before.partition("does not lead. ")[2].splitlines()[0]
+    assert advice in member.cli("check")
+    member.start().assert_says(fault, advice)
+    assert row(group, "epoch") == 0
+    return advice
+
+
+def set_advised_times(member, advice: str) -> tuple[float, int]:
+    """Returns margin and ttl, in seconds."""
+    found = re.search(r'margin = "(\d+)ms" and ttl = "(\d+)s"', advice)
+    assert found, advice
+    member.stop()
+    member.guest.run(f"sed -i '/^ttl/d' {member.dir}/conf; "
+                     f"echo '{found[0].replace(' and', ';')};' >>{member.dir}/conf")
+    assert "watchdog" not in member.cli(CHECK_CONFIG) and member.exit_code() == 0
+    member.start().leads()
+    return int(found[1]) / 1000, int(found[2])
+
+
+@pytest.mark.parametrize("driver", ["iTCO_wdt", pytest.param("wdat_wdt", marks=pytest.mark.full)])
+def test_advised_times_then_both_are_killed(member, guest, group, driver):
+    """This chip resets the host at the second expiry of its time-out."""
+    guest.boot(driver)
+    assert device(guest, "identity") == driver
+    _, ttl_s = set_advised_times(member, refusal(member, group, "too-slow"))
+    guest.type(member.signal_both("KILL"))
+    assert_reset_before_the_deadline(guest, group, ttl_s)
+
+
+@pytest.mark.full
+def test_itco_leaves_the_fence_its_time(member, guest, group):
+    """The controller hangs in a disk write, and the database is lost."""
+    guest.boot("iTCO_wdt")
+    guest.run("dd if=/dev/zero of=/disk bs=1M count=8; mke2fs -F /disk; mount -o loop /disk /data")
+    margin_s, ttl_s = set_advised_times(member, member.cli(CHECK_CONFIG))
+    guest.run(f"fsfreeze --freeze /data; ip route add unreachable {guest.node.address}")
+    assert assert_reset_before_the_deadline(guest, group, ttl_s) < margin_s
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("driver, fault", [("iTCO_wdt", "too-slow"), ("ipmi_watchdog", "undescribed")])
+def test_advised_driver_then_both_are_killed(member, guest, group, driver, fault):
+    guest.boot(driver)
+    found = re.search(r"blacklist (\S+), load (\S+) at boot, and reboot", refusal(member, group, fault))
+    assert found
+    member.stop()
+    guest.end()
+    guest.boot(driver, blacklist=[found[1]], load=[found[2]])
+    member.start().leads()
+    assert device(guest, "identity") == "Software Watchdog"
+    guest.type(member.signal_both("KILL"))
+    # QEMU takes softdog's reset for a reboot.
+    guest.events["WATCHDOG"] = wait_for("the reset", lambda: guest.events.get("SHUTDOWN"), 30)
+    assert_reset_before_the_deadline(guest, group)
