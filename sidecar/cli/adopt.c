@@ -55,7 +55,7 @@ static bool print_watch(const json_t *status)
     return true;
 }
 
-static void await_outcome(const struct config *c, const char *service, const char *name)
+static void await_outcome(const struct config *c, const char *name)
 {
     /* The claim may take a ttl. The second ttl is for the sidecar's start. */
     uint64_t until = clocks_boot_ns() + lease_adoption_wait_ns(&c->timing) + 2 * c->timing.ttl_ns;
@@ -72,18 +72,25 @@ static void await_outcome(const struct config *c, const char *service, const cha
             if (print_outcome(status, name))
                 return;
             watch_printed = watch_printed || print_watch(status);
-        } else if (!service_is_active(service)) {
+        } else if (!service_read(c).running) {
             break;
         }
     }
     printf("%s is not controlled by the lease yet: galera-lease status says why\n", name);
 }
 
-int adopt_and_start(const struct cli_options *o, const struct config *c, const char *service,
-                    const char *controller_name)
+static int start(const char *service)
+{
+    char line[CONFIG_PATH_MAX + 32];
+
+    snprintf(line, sizeof line, "systemctl enable --now %s", service);
+    return plan_command_now(line);
+}
+
+int adopt_and_start(const struct config *c, const char *service, const char *controller_name)
 {
     if (sidecar_runs(c))
-        return service_manage(o, "enable", "--now", service);
+        return start(service);
     int r = adoption_request(c->run_dir);
 
     if (r < 0) {
@@ -93,9 +100,9 @@ int adopt_and_start(const struct cli_options *o, const struct config *c, const c
                 c->run_dir, strerror(-r), controller_name);
         return CLI_FAILED;
     }
-    r = service_manage(o, "enable", "--now", service);
+    r = start(service);
     if (r == CLI_OK)
-        await_outcome(c, service, controller_name);
+        await_outcome(c, controller_name);
     else
         fprintf(stderr,
                 "galera-lease: the sidecar did not start, so %s is stopped or runs without a lease. "

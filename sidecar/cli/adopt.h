@@ -7,5 +7,4 @@
 #include "cli/cli.h"
 
 /* Enables and starts the sidecar's @service. CLI_OK, also if the controller is stopped, or CLI_FAILED. */
-int adopt_and_start(const struct cli_options *o, const struct config *c, const char *service,
-                    const char *controller_name);
+int adopt_and_start(const struct config *config, const char *service, const char *controller_name);

@@ -3,20 +3,29 @@
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
-#include <spawn.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/sandbox.h"
+#include "doctor/status_file.h"
+#include "systemd/unit_info.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/words.h"
 
-#define NEEDRESTART "/etc/needrestart/conf.d"
+#define NEEDRESTART "/etc/needrestart"
+#define EXEMPTION   NEEDRESTART "/conf.d/galera-lease-%s.conf"
 #define LOCAL_UNITS "/usr/local/lib/systemd/system"
 #define TEMPLATE    "/galera-lease@.service"
+#define ANSWER_NS   (30 * LEASE_NS_PER_S)
+#define START_NS    (5 * LEASE_NS_PER_S)
+#define POLL_MS     100
+#define CGROUP_MAX  4096
 
-int service_config(const struct cli_options *o, bool verify, struct config *ret, char *service, size_t size)
+int service_config(const struct cli_options *o, bool verify, struct config *ret)
 {
     char path[CONFIG_PATH_MAX];
     int r = session_config(o, verify, ret);
@@ -34,61 +43,44 @@ int service_config(const struct cli_options *o, bool verify, struct config *ret,
         fprintf(stderr, "galera-lease: only root may do that; --dry-run says what would be done\n");
         return CLI_FAILED;
     }
-    snprintf(service, size, "galera-lease@%s.service", ret->name);
     return CLI_OK;
 }
 
-/* CLI_OK or CLI_FAILED. */
-static int run(char *const argv[])
+struct service service_read(const struct config *c)
 {
-    int status;
-    pid_t pid;
-    int r = posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ);
+    _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + ANSWER_NS};
+    _cleanup_(unit_info_free) struct unit_info unit = {0};
+    struct service s = {0};
 
-    if (r != 0) {
-        fprintf(stderr, "galera-lease: %s cannot be run: %s\n", argv[0], strerror(r));
-        return CLI_FAILED;
-    }
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? CLI_OK : CLI_FAILED;
+    snprintf(s.name, sizeof s.name, "galera-lease@%s.service", c->name);
+    if (unit_info_read(&m, s.name, &unit) < 0)
+        return s;
+    s.enabled = strcmp(unit.unit_file_state, "enabled") == 0;
+    s.running = !unit_info_inactive(&unit) || unit.job != 0;
+    s.need_daemon_reload = unit.need_daemon_reload;
+    return s;
 }
 
-int service_manage(const struct cli_options *o, const char *verb, const char *more, const char *unit)
+/* It may run in a shell, or in a custom unit from before the package. */
+int service_refuse_other_sidecar(const struct config *c, const struct service *service)
 {
-    char *const argv[] = {(char *)"systemctl", (char *)verb, (char *)(more ? more : unit),
-                          (char *)(more ? unit : NULL), NULL};
+    char path[64], cgroup[CGROUP_MAX] = "";
+    long long age;
+    bool answers;
+    json_auto_t *status = status_file_read(c, &age, &answers);
+    long long pid = json_integer_value(json_object_get(status, "pid"));
 
-    printf("systemctl %s%s%s%s%s\n", verb, more ? " " : "", more ? more : "", unit ? " " : "",
-           unit ? unit : "");
-    fflush(stdout);
-    return o->dry_run ? CLI_OK : run(argv);
-}
-
-bool service_is_active(const char *unit)
-{
-    char *const argv[] = {(char *)"systemctl", (char *)"is-active", (char *)"--quiet", (char *)unit, NULL};
-
-    return run(argv) == CLI_OK;
-}
-
-bool service_write_file(const char *path, const char *text)
-{
-    char folder[PATH_MAX];
-
-    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
-    int r = fsio_mkdir_p(folder, 0755);
-
-    if (r == 0)
-        r = fsio_replace(path, text, strlen(text), 0644, true);
-    if (r < 0)
-        fprintf(stderr, "galera-lease: %s cannot be written: %s\n", path, strerror(-r));
-    return r == 0;
-}
-
-static void needrestart_path(const struct config *c, char *buf, size_t size)
-{
-    snprintf(buf, size, NEEDRESTART "/galera-lease-%s.conf", c->name);
+    if (!status || !answers)
+        return CLI_OK;
+    snprintf(path, sizeof path, "/proc/%lld/cgroup", pid);
+    if (fsio_read(path, cgroup, sizeof cgroup, NULL) < 0 || strstr(cgroup, service->name))
+        return CLI_OK;
+    fprintf(stderr,
+            "galera-lease: the sidecar of this lease runs already, as process %lld, but not as %s. Nothing "
+            "was changed. Stop and disable what runs it (systemctl status %lld names its unit), then try "
+            "again\n",
+            pid, service->name, pid);
+    return CLI_FAILED;
 }
 
 /* Escapes @text for a Perl regular expression. */
@@ -104,76 +96,133 @@ static void quote_perl(const char *text, char *buf, size_t size)
     buf[length] = '\0';
 }
 
-void service_spare(const struct config *c, const char *units)
+/* Also without needrestart: it may be installed later. */
+static void plan_exemption(struct plan *plan, const struct config *c, const char *units)
 {
     char path[PATH_MAX], text[4 * CONFIG_UNITS_SIZE], name[2 * CONFIG_PATH_MAX];
 
-    if (access(NEEDRESTART, F_OK) < 0)
-        return;
-    needrestart_path(c, path, sizeof path);
+    snprintf(path, sizeof path, EXEMPTION, c->name);
     quote_perl(c->name, name, sizeof name);
-    int n = snprintf(
-        text, sizeof text,
-        "# Written by galera-lease enable: a restart of these would move the controller to another host.\n"
-        "$nrconf{override_rc}{qr(^galera-lease\\@%s\\.service$)} = 0;\n",
-        name);
+    int n =
+        snprintf(text, sizeof text,
+                 PLAN_FILE_HEADER "enable: a restart of these would move the controller to another host.\n"
+                                  "$nrconf{override_rc}{qr(^galera-lease\\@%s\\.service$)} = 0;\n",
+                 name);
     WORDS_FOREACH (unit, units) {
         quote_perl(unit.word, name, sizeof name);
         n += snprintf(text + n, sizeof text - (size_t)n, "$nrconf{override_rc}{qr(^%s$)} = 0;\n", name);
     }
-    service_write_file(path, text);
+    plan_write(plan, path, text);
 }
 
-void service_spare_no_more(const struct config *c)
+static bool template_is_installed(const struct config *c)
 {
-    char path[PATH_MAX];
-
-    needrestart_path(c, path, sizeof path);
-    unlink(path);
-}
-
-/* Does the unit file exist? */
-static bool is_installed(const char *unit)
-{
-    static const char *const folders[] = {
-        "/etc/systemd/system",         "/run/systemd/system",           "/run/systemd/generator",
-        "/run/systemd/generator.late", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system",
-        "/lib/systemd/system"};
-    char path[PATH_MAX];
-    const char *at = strchr(unit, '@'), *type = strrchr(unit, '.');
+    static const char *const folders[] = {"/etc/systemd/system", "/run/systemd/system", LOCAL_UNITS,
+                                          "/usr/lib/systemd/system", "/lib/systemd/system"};
+    char template[PATH_MAX], instance[PATH_MAX];
 
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
-        snprintf(path, sizeof path, "%s/%s", folders[i], unit);
-        if (access(path, F_OK) == 0)
-            return true;
-        if (at && type) /* an instance of a template */
-            snprintf(path, sizeof path, "%s/%.*s%s", folders[i], (int)(at + 1 - unit), unit, type);
-        if (access(path, F_OK) == 0)
+        snprintf(template, sizeof template, "%s" TEMPLATE, folders[i]);
+        snprintf(instance, sizeof instance, "%s/galera-lease@%s.service", folders[i], c->name);
+        if (access(template, F_OK) == 0 || access(instance, F_OK) == 0)
             return true;
     }
     return false;
 }
 
 /* Not into /etc: "systemctl disable" of one lease would remove the link for all leases. */
-int service_link(const struct cli_options *o, const char *service)
+static int link_template(void *context)
 {
-    static const char file[] = GALERA_LEASE_UNITDIR TEMPLATE, path[] = LOCAL_UNITS TEMPLATE;
-
-    if (is_installed(service))
-        return CLI_OK;
-    if (access(file, F_OK) < 0) {
-        fprintf(stderr, "galera-lease: %s is missing: install the package, or run ninja install\n", file);
-        return o->dry_run ? CLI_OK : CLI_FAILED;
-    }
-    printf("link %s to %s\n", path, file);
-    if (o->dry_run)
-        return CLI_OK;
     int r = fsio_mkdir_p(LOCAL_UNITS, 0755);
 
-    unlink(path); /* a link into a prefix that is gone */
-    if (r == 0 && symlink(file, path) < 0)
+    (void)context;
+    unlink(LOCAL_UNITS TEMPLATE); /* a link into a prefix that is gone */
+    if (r == 0 && symlink(GALERA_LEASE_UNITDIR TEMPLATE, LOCAL_UNITS TEMPLATE) < 0)
         r = -errno;
     if (r < 0)
-        fprintf(stderr, "galera-lease: %s cannot be written: %s\n", path, strerror(-r));
+        fprintf(stderr, "galera-lease: " LOCAL_UNITS TEMPLATE " cannot be written: %s\n", strerror(-r));
     return r == 0 ? CLI_OK : CLI_FAILED;
+}
+
+/* For a prefix that systemd does not search. */
+static bool plan_link(struct plan *plan, const struct config *c, bool dry_run)
+{
+    if (template_is_installed(c))
+        return false;
+    if (access(GALERA_LEASE_UNITDIR TEMPLATE, F_OK) == 0) {
+        plan_call(plan, link_template, NULL, "link %s to %s", LOCAL_UNITS TEMPLATE,
+                  GALERA_LEASE_UNITDIR TEMPLATE);
+        return true;
+    }
+    fprintf(stderr, "galera-lease: %s is missing: install the package, or run ninja install\n",
+            GALERA_LEASE_UNITDIR TEMPLATE);
+    plan->refused = plan->refused || !dry_run;
+    return false;
+}
+
+bool service_plan_files(struct plan *plan, const struct config *c, const char *units, bool dry_run)
+{
+    char path[PATH_MAX], text[SANDBOX_TEXT_SIZE];
+    bool linked = plan_link(plan, c, dry_run);
+
+    plan_exemption(plan, c, units);
+    snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
+    return (sandbox_text(c, text, sizeof text) ? plan_write(plan, path, text) : plan_remove(plan, path)) ||
+           linked;
+}
+
+static int remove_empty_needrestart(void *context)
+{
+    (void)context;
+    (void)rmdir(NEEDRESTART);
+    return CLI_OK;
+}
+
+bool service_plan_no_files(struct plan *plan, const struct config *c)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, EXEMPTION, c->name);
+    if (plan_remove(plan, path))
+        plan_call_quietly(plan, remove_empty_needrestart, NULL);
+    snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
+    return plan_remove(plan, path);
+}
+
+const char *service_role(const struct config *c, char ret[ROWS_WORD_MAX + 1])
+{
+    long long age;
+    bool answers;
+    json_auto_t *status = status_file_read(c, &age, &answers);
+
+    snprintf(ret, ROWS_WORD_MAX + 1, "%s", status && answers ? status_file_text(status, "role") : "");
+    return ret;
+}
+
+/* systemd reports the sidecar as started before it has checked its configuration, name and database. */
+int service_await_start(const struct config *c)
+{
+    uint64_t boot_until = clocks_boot_ns() + START_NS;
+    uint64_t name_until = boot_until + lease_timing_peer_patience_ns(&c->timing);
+
+    for (;; poll(NULL, 0, POLL_MS)) {
+        long long age;
+        bool answers;
+        json_auto_t *status = status_file_read(c, &age, &answers);
+        bool boots = !status || strcmp(status_file_text(status, "role"), "boot") == 0;
+        bool name_open = json_is_false(json_object_get(status, "name_confirmed"));
+
+        if ((!boots && !name_open) || clocks_boot_ns() > (name_open ? name_until : boot_until))
+            break;
+    }
+    char role[ROWS_WORD_MAX + 1];
+    struct service s = service_read(c);
+
+    if (s.running && service_role(c, role)[0])
+        return CLI_OK;
+    fprintf(stderr,
+            "galera-lease: the sidecar %s, so this host does not compete for the lease: journalctl -u %s "
+            "says why\n",
+            s.running ? "does not get through its start" : "has exited", s.name);
+    return CLI_FAILED;
 }

@@ -1,31 +1,35 @@
 #pragma once
-/* Manages the sidecar's service. */
+/* The sidecar's service, and the files that belong to it. */
 #include "config/config.h"
 #include "cli/cli.h"
+#include "cli/plan.h"
 
 #define SERVICE_FOLDER "/etc/galera-lease/"
 
-/* The configuration that the service reads, and the service's name. CLI_OK, or an exit code after a line on
- * stderr. */
-int service_config(const struct cli_options *options, bool verify_hooks, struct config *ret, char *service,
-                   size_t size);
+struct service {
+    char name[CONFIG_PATH_MAX];
+    bool enabled, running; /* running: also while it starts, stops or waits for its restart */
+    bool need_daemon_reload;
+};
+
+/* Loads the configuration that the service reads. CLI_OK, or an exit code after a line on stderr. */
+int service_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
+
+/* If systemd does not answer, the service counts as disabled and stopped. */
+struct service service_read(const struct config *config);
+
+/* Refuses a sidecar of this lease that runs outside the service. CLI_OK or CLI_FAILED. */
+int service_refuse_other_sidecar(const struct config *config, const struct service *service);
 
 /*
- * Prints a systemctl command and runs it, unless --dry-run. @more: an option, or NULL. CLI_OK or CLI_FAILED.
+ * Plans the service's files: a link to its unit, its sandbox, and an exemption from needrestart for it and
+ * for the list @units. True: systemd must reload.
  */
-int service_manage(const struct cli_options *options, const char *verb, const char *more, const char *unit);
+bool service_plan_files(struct plan *plan, const struct config *config, const char *units, bool dry_run);
+bool service_plan_no_files(struct plan *plan, const struct config *config);
 
-bool service_is_active(const char *unit);
+/* Waits until the sidecar has checked its name and this host. CLI_FAILED: it has exited. */
+int service_await_start(const struct config *config);
 
-/* Also makes its directory. False after a line on stderr. */
-bool service_write_file(const char *path, const char *text);
-
-/* Links the sidecar's unit if it is in a prefix that systemd does not search. CLI_OK or CLI_FAILED. */
-int service_link(const struct cli_options *options, const char *service);
-
-/*
- * Keeps needrestart from restarting the services after a library upgrade: that would move the controller.
- * @units: the list of the controller's units.
- */
-void service_spare(const struct config *config, const char *units);
-void service_spare_no_more(const struct config *config);
+/* The role in the status of the local sidecar; "": none answers. */
+const char *service_role(const struct config *config, char ret[ROWS_WORD_MAX + 1]);

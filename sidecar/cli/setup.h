@@ -9,6 +9,9 @@
 #include "cli/cli.h"
 #include "cli/units.h"
 
+#define SETUP_USER     "galera_lease"
+#define SETUP_PASSWORD "/etc/galera-lease/password"
+
 /* The program of a command: its first word, or a path after it, such as a script after its interpreter. */
 void setup_program(const char *command, char *buf, size_t size);
 
@@ -31,8 +34,40 @@ struct setup {
 /* The text of the file; false: it does not fit. */
 bool setup_text(const struct setup *setup, char *buf, size_t size);
 
-/* Makes @options->config_path and prepares the database. CLI_OK, or an exit code after a line on stderr. */
-int setup_first_host(const struct cli_options *options, const struct units *units);
+/* The state of the steps. The caller sets the first two fields, and closes @db. */
+struct first_host {
+    const struct cli_options *options;
+    struct config *config;
+    struct blocking *db; /* as the administrator */
+    struct setup setup;
+    char name[LEASE_NAME_MAX + 1], ca_path[CONFIG_PATH_MAX], cluster[WORKER_CLUSTER_SIZE];
+    bool made_password;
+};
 
-/* --dry-run: prints the steps of enable that follow the setup. */
-int setup_rest(const struct cli_options *options, const struct units *units);
+/*
+ * Plans the steps that make options->config_path and prepare the database. Fills in @first->config as it will
+ * be. CLI_OK, or an exit code after a line on stderr.
+ */
+int setup_plan(struct plan *plan, struct first_host *first, const struct units *units);
+
+/* The rest is in setup_survey.c. */
+
+/* Finds the server, and fills in endpoints, network and ttl. @ca: the file with the servers' CA; "": none. */
+int setup_survey(const struct cli_options *options, struct setup *setup, struct blocking **ret_db, char *ca,
+                 size_t size);
+
+/* The accounts of @user: how many log in with the password on this host, and how many with another one. */
+struct setup_logins {
+    size_t all, same, other;
+};
+
+struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file);
+
+/* Says how to copy the configuration of the first host. Returns CLI_FAILED. */
+int setup_refuse_second_host(struct blocking *db);
+
+/* @address as the host in a command line, or "HOST" if it is no plain name or address. Returns @ret. */
+const char *setup_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2]);
+
+/* Does it belong to root or to the server's user? Otherwise its owner would get the administrator's login. */
+bool setup_trusts_socket(const char *path);

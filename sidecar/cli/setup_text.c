@@ -48,8 +48,8 @@ bool setup_text(const struct setup *s, char *buf, size_t size)
     fprintf(f, ");\n");
     if (s->endpoint_count > 1)
         fprintf(f, "own_node_first = true;\n");
-    fprintf(f, "user = \"galera_lease\";\n"
-               "password_file = \"/etc/galera-lease/password\";\n");
+    fprintf(f, "user = \"" SETUP_USER "\";\n"
+               "password_file = \"" SETUP_PASSWORD "\";\n");
     if (s->tls_ca)
         add_quoted(f, "tls_ca", s->tls_ca);
     if (s->clear)

@@ -155,3 +155,22 @@ bool units_active(const struct units *units)
             return true;
     return false;
 }
+
+bool units_running(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set) {
+        enum unit_role role = unit_set_role(&units->set, u);
+
+        if (role != UNIT_JOB && role != UNIT_WORKER && role != UNIT_SLICE && !unit_info_active(u))
+            return false;
+    }
+    return units_active(units);
+}
+
+bool units_loaded(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (!unit_info_loaded(u))
+            return false;
+    return true;
+}

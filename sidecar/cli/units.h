@@ -3,7 +3,10 @@
  * Puts the controller's units under the lease, and takes them out again. Functions that return an int return
  * CLI_OK, or an exit code after a message on stderr.
  */
+#include <limits.h>
+
 #include "cli/cli.h"
+#include "cli/plan.h"
 #include "systemd/unit_set.h"
 
 /* Begins as zero. */
@@ -11,6 +14,7 @@ struct units {
     struct unit_set set;
     char names[UNIT_SET_NAMES_SIZE]; /* the members, as systemd names them */
     bool tolerated;                  /* today's rules would refuse the units, but 0.1.0 has enabled them */
+    const struct config *config;     /* for the steps of units_plan_gate() */
 };
 
 void units_free(struct units *units);
@@ -31,11 +35,33 @@ const struct unit_info *units_find_config(const struct units *units, const char 
 /* Does any member run? */
 bool units_active(const struct units *units);
 
-/* Installs the drop-ins. Units that run keep working. */
-int units_gate(const struct cli_options *options, const struct config *config, const struct units *units);
+/* Do all members run, but the jobs and the workers that may rest? */
+bool units_running(const struct units *units);
+bool units_loaded(const struct units *units);
 
-/* Stops and disables the units, and then removes their drop-ins. */
-int units_ungate(const struct cli_options *options, const struct config *config, const struct units *units);
+/* The drop-ins (units_drop_in.c). Each unit has one: the gate of enable, or the block of disable. */
+bool units_gated(const struct config *config, const struct units *units);
+bool units_blocked(const struct config *config, const struct units *units);
 
-/* Enables and starts the units without a lease. */
-int units_start(const struct cli_options *options, const struct units *units);
+/* The one drop-in whose removal lifts the block for all units. Returns @ret. */
+const char *units_block_path(const struct units *units, char ret[PATH_MAX]);
+
+/* Lists the members and former members that are not under another lease. */
+void units_list_own(const struct config *config, const struct units *units, char ret[UNIT_SET_NAMES_SIZE]);
+
+/* Units that run keep working. Also plans the reload, if the gates or an earlier step (@reload) need one. */
+void units_plan_gate(struct plan *plan, const struct config *config, struct units *units, bool reload);
+
+/* These return true if systemd must reload. */
+bool units_plan_block(struct plan *plan, const struct config *config, const struct units *units);
+bool units_plan_no_drop_ins(struct plan *plan, const struct config *config, const struct units *units);
+
+/* Starts and stops without the sidecar (units_control.c). */
+
+/* Enables the units, so that they start at boot. */
+void units_plan_boot(struct plan *plan, const struct units *units);
+void units_plan_start(struct plan *plan, const struct units *units);
+
+/* @may_start: a sidecar may still start them before this step. */
+void units_plan_stop(struct plan *plan, const struct config *config, const struct units *units,
+                     bool may_start);

@@ -1,102 +1,301 @@
 /*
- * disable: this host no longer competes for the lease. If other members are alive, the controller moves to
- * one of them, and its unit stays stopped here. On the last member, the controller runs on without a lease.
+ * disable: this host no longer competes for the lease. While another member may lead, the controller's units
+ * are stopped and blocked here. The last member retires the lease, and its units run on without it.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/admin.h"
-#include "cli/last_member.h"
+#include "cli/departure.h"
 #include "cli/service.h"
 #include "cli/units.h"
+#include "controller/unit.h"
+#include "db/schema.h"
+#include "doctor/status_file.h"
 #include "util/cleanup.h"
+#include "util/words.h"
 
-/* Without the row no member can take the lease, not even a host that is off now and returns later. */
-static int remove_lease(const struct cli_options *o, const struct config *c)
+#define PLAN_AGAIN (-1) /* a step has found that the state has changed */
+#define SCHEMA_NS  (60 * LEASE_NS_PER_S)
+
+struct disable {
+    const struct cli_options *options;
+    struct config config;
+    struct units units;
+    struct service service;
+    struct departure_facts facts;
+    enum departure departure;
+    struct silent_members silent;
+    bool sidecar_detaches; /* it is new enough to leave the units alone */
+    bool unelectable;      /* the sidecar said so before its end */
+    bool retire_failed;
+};
+
+static int read_host(struct disable *d)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    char sql[256];
-    struct blocking_error error = {0};
-    uint64_t changed = 0;
+    const struct config *c = &d->config;
+    char role[ROWS_WORD_MAX + 1];
+    long long age;
+    bool answers;
+    json_auto_t *status = status_file_read(c, &age, &answers);
 
-    printf("remove the lease %s from the database; galera-lease init creates it again\n", c->name);
-    if (o->dry_run)
-        return CLI_OK;
-    int r = admin_open(o, c, &db);
+    units_free(&d->units);
+    int r = c->controller_unit[0] ? units_read(d->options, c->controller_unit, &d->units) : CLI_OK;
 
     if (r != CLI_OK)
         return r;
-    snprintf(sql, sizeof sql, "DELETE FROM galera_lease.lease WHERE name = '%s' AND state = 'free'", c->name);
-    r = blocking_exec(db, sql, &changed, &error);
-    if (r != BLOCKING_OK)
-        return session_failed("cannot remove the lease", r, &error);
-    if (changed == 0)
-        fprintf(stderr,
-                "galera-lease: the lease is held: another member has it, or it could not be released\n");
-    return changed == 1 ? CLI_OK : CLI_FAILED;
+    d->service = service_read(c);
+    d->sidecar_detaches = !status || json_object_get(status, "units");
+    d->facts =
+        (struct departure_facts){.member = c->member,
+                                 .has_units = d->units.set.count > 0,
+                                 .enabled = d->service.enabled || d->service.running,
+                                 .gated = units_gated(c, &d->units),
+                                 .blocked = units_blocked(c, &d->units),
+                                 .detached = unit_is_detached(c->run_dir),
+                                 .leads = words_contain("promoting leader demoting", service_role(c, role)),
+                                 .may_lead = c->priority > 0 && !d->unelectable && units_loaded(&d->units)};
+    return service_refuse_other_sidecar(c, &d->service);
 }
 
-/* Check before anything is stopped: the last member needs administrator rights to keep its controller. */
+/* Without an answer from the database, disable still works: another member may lead then. */
+static int decide(struct disable *d)
+{
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct departure_facts *f = &d->facts;
+    int r = read_host(d);
+
+    if (r != CLI_OK)
+        return r;
+    f->answered = f->has_units && !f->blocked && session_open(d->options, &d->config, true, &db) == CLI_OK &&
+                  session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
+                  membership_read(db, &d->config, &f->lease) == CLI_OK;
+    if (!f->answered)
+        f->lease = (struct membership){0};
+    d->unelectable = d->unelectable || (f->lease.unelectable && d->service.running && !f->leads);
+    f->lease.unelectable = d->unelectable; /* the row of a sidecar that has crashed is out of date */
+    if (departure_decide(f) == DEPARTURE_WATCH)
+        f->successors = membership_watch_successors(db, d->options, &d->config, &d->silent);
+    d->departure = departure_decide(f);
+    if (d->departure == DEPARTURE_LAST && d->retire_failed)
+        d->departure = DEPARTURE_UNKNOWN;
+    return CLI_OK;
+}
+
+/* Changes no account. */
+static int upgrade_schema(void *context)
+{
+    const struct disable *d = context;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    const struct schema_plan plan = {.standalone = d->config.standalone};
+    struct blocking_error error = {0};
+    char step[128] = "";
+    int r = admin_open(d->options, &d->config, &db);
+
+    if (r == CLI_OK) {
+        blocking_prolong(db, SCHEMA_NS);
+        if (schema_apply(db, &plan, step, &error) == SCHEMA_OK)
+            return CLI_OK;
+    }
+    fprintf(stderr,
+            "galera-lease: this is the last member, but the schema is too old to retire the lease, and "
+            "cannot be upgraded%s%s. Give an administrator's --user and --password-file, or run galera-lease "
+            "init. Then disable again\n",
+            error.text[0] ? ": " : "", error.text);
+    return r == CLI_OK ? CLI_FAILED : r;
+}
+
+static int retire(void *context)
+{
+    struct disable *d = context;
+    bool retired = false;
+    int r = membership_retire(d->options, &d->config, &retired);
+
+    if (r != CLI_OK) {
+        fputs("galera-lease: the lease may be retired or not, and this host is as it was. Run disable again, "
+              "or enable to stay a member\n",
+              stderr);
+        return r;
+    }
+    d->retire_failed = !retired;
+    return retired ? CLI_OK : PLAN_AGAIN;
+}
+
+static int detach(void *context)
+{
+    const struct disable *d = context;
+    int r = unit_detach(d->config.run_dir);
+
+    if (r < 0)
+        fprintf(stderr, "galera-lease: warning: %s cannot be written: %s. The controller is restarted\n",
+                d->config.run_dir, strerror(-r));
+    return CLI_OK;
+}
+
+static int attach(void *context)
+{
+    const struct disable *d = context;
+
+    unit_attach(d->config.run_dir);
+    return CLI_OK;
+}
+
+static int forget_units(void *context)
+{
+    const struct disable *d = context;
+
+    unit_forget(d->config.run_dir);
+    return CLI_OK;
+}
+
+/* Hosts that are disabled at the same time have seen each other alive. One of them must be the last. */
+static int decide_again(void *context)
+{
+    struct disable *d = context;
+    int r = decide(d);
+
+    return r == CLI_OK && d->departure == DEPARTURE_LAST ? PLAN_AGAIN : r;
+}
+
+/* The sidecar of an earlier version stops the units, and so may a demote hook of the user. */
+static int require_running(void *context)
+{
+    const struct disable *d = context;
+    _cleanup_(units_free) struct units now = {0};
+    int r = units_read(d->options, d->config.controller_unit, &now);
+
+    return r == CLI_OK && units_running(&d->units) && !units_running(&now) ? PLAN_AGAIN : r;
+}
+
+static void plan_sidecar_off(struct plan *plan, const struct disable *d)
+{
+    if (d->facts.enabled)
+        plan_systemctl(plan, "disable --now %s", d->service.name);
+}
+
+/* The mark of detach() stays until the last step. So a second run knows that the first one did not finish. */
+static void plan_last(struct plan *plan, struct disable *d)
+{
+    const struct membership *lease = &d->facts.lease;
+
+    if (d->facts.answered && !lease->can_retire)
+        plan_call(plan, upgrade_schema, d, "upgrade the schema");
+    if (lease->retired)
+        plan_call_quietly(plan, retire, d); /* undoes an enable that did not finish */
+    else if (d->facts.answered)
+        plan_call(plan, retire, d, "retire the lease %s: no other member can lead", d->config.name);
+    if (d->sidecar_detaches)
+        plan_call_quietly(plan, detach, d);
+    plan_sidecar_off(plan, d);
+    plan_call_quietly(plan, detach, d);
+    plan_call_quietly(plan, require_running, d);
+    units_plan_boot(plan, &d->units);
+    bool reload = service_plan_no_files(plan, &d->config);
+
+    if (units_plan_no_drop_ins(plan, &d->config, &d->units) || reload)
+        plan_systemctl(plan, "daemon-reload");
+    units_plan_start(plan, &d->units);
+    plan_call_quietly(plan, forget_units, d);
+}
+
+static void plan_leave(struct plan *plan, struct disable *d)
+{
+    bool blocks = d->departure != DEPARTURE_NONE;
+
+    plan_call_quietly(plan, attach, d);
+    plan_sidecar_off(plan, d);
+    if (blocks && d->facts.enabled)
+        plan_call_quietly(plan, decide_again, d);
+    bool reload = service_plan_no_files(plan, &d->config) || d->service.need_daemon_reload;
+
+    if ((blocks && units_plan_block(plan, &d->config, &d->units)) || reload)
+        plan_systemctl(plan, "daemon-reload");
+    if (!blocks)
+        return;
+    units_plan_stop(plan, &d->config, &d->units, d->facts.enabled);
+    plan_call_quietly(plan, forget_units, d);
+}
+
+static const char *who_runs_it(enum departure departure)
+{
+    switch (departure) {
+    case DEPARTURE_SUCCESSOR: return " Another member can run it.";
+    case DEPARTURE_STOPPED: return " The lease is stopped, so no host runs it until galera-lease start.";
+    case DEPARTURE_RETIRED: return " The last member runs it without the lease.";
+    case DEPARTURE_UNABLE: return " This host could not lead: galera-lease list shows whether another does.";
+    case DEPARTURE_UNKNOWN: return " It is not known whether another member runs it: see galera-lease list.";
+    case DEPARTURE_WATCH:
+    case DEPARTURE_NONE:
+    case DEPARTURE_LAST:
+    case DEPARTURE_BLOCKED: break;
+    }
+    return "";
+}
+
+static void print_result(const struct disable *d, bool changed)
+{
+    const char *unit = d->units.set.units[0].id, *lease = d->config.name;
+    char path[PATH_MAX];
+
+    if (!changed)
+        printf("Nothing to change: this host does not compete for the lease %s\n", lease);
+    if (changed && d->options->dry_run)
+        return;
+    if (d->departure == DEPARTURE_LAST)
+        printf("%s keeps running here without a lease: no other member was there to take it. No member can "
+               "lead until galera-lease enable is run on this host\n",
+               unit);
+    else if (d->departure != DEPARTURE_NONE)
+        printf("%s is stopped and disabled here: nothing can start it, also after a boot or a purge.%s\n"
+               "To run it without the lease, make sure that no other host does, and remove %s\n",
+               unit, who_runs_it(d->departure), units_block_path(&d->units, path));
+    else if (changed)
+        printf("This host no longer competes for the lease %s%s\n", lease,
+               d->facts.has_units ? "" : ", and its controller is stopped here");
+}
+
+/* The administrator is needed only for an old schema. A mistake in these options is refused in any case. */
 static int check_administrator(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    int r = admin_open(o, c, &db);
+    int r = o->socket || o->user || o->password_file ? admin_open(o, c, &db) : CLI_OK;
 
-    if (r != CLI_OK)
-        fprintf(stderr, "galera-lease: no other member is alive, so the controller would keep running here "
-                        "without the lease. Only a database administrator can remove the lease: give --user "
-                        "and --password-file. Nothing was changed\n");
+    if (r == CLI_OK || (r != CLI_USAGE && session_open(o, c, false, &db) != CLI_OK))
+        return CLI_OK; /* without a database they cannot be checked */
+    fputs("galera-lease: nothing was changed. Correct --socket, --user and --password-file, or leave them "
+          "out\n",
+          stderr);
     return r;
-}
-
-static int let_go(const struct cli_options *o, const struct config *c, const struct units *units, bool keeps)
-{
-    const char *unit = units->set.units[0].id;
-
-    keeps = keeps && unit_info_loaded(&units->set.units[0]) && remove_lease(o, c) == CLI_OK;
-    int r = units_ungate(o, c, units);
-
-    if (r == CLI_OK && keeps)
-        r = units_start(o, units);
-    if (r != CLI_OK || o->dry_run)
-        return r;
-    if (keeps)
-        printf("%s keeps running here without a lease: no other member was there to take it\n", unit);
-    else
-        printf(
-            "%s is stopped and disabled here. Start it without the lease only when no other host runs it\n",
-            unit);
-    return CLI_OK;
 }
 
 int verb_disable(const struct cli_options *o)
 {
-    static struct config config;
-    _cleanup_(units_free) struct units units = {0};
-    char service[CONFIG_PATH_MAX];
-    int r = service_config(o, false, &config, service, sizeof service);
+    static struct disable d;
+    bool changed = false;
 
-    if (r == CLI_OK && config.controller_unit[0])
-        r = units_read(o, config.controller_unit, &units);
-    if (r != CLI_OK)
-        return r;
-    bool has_unit = units.set.count > 0;
-    bool may_keep = has_unit && config.priority > 0;
-    size_t gone = 0;
+    d = (struct disable){.options = o};
+    int r = service_config(o, false, &d.config);
 
-    if (may_keep && units_active(&units) && last_member(o, &config, &gone))
-        r = check_administrator(o, &config);
     if (r == CLI_OK)
-        r = service_manage(o, "disable", "--now", service);
-    if (r != CLI_OK)
-        return r;
-    if (!o->dry_run)
-        service_spare_no_more(&config);
-    /* Check again: hosts that are disabled at the same time have all seen each other alive. */
-    if (has_unit)
-        return let_go(o, &config, &units, may_keep && last_member(o, &config, &gone));
-    if (!o->dry_run)
-        printf("The controller of %s is stopped here, and this host no longer competes for the lease\n",
-               config.name);
-    return CLI_OK;
+        r = check_administrator(o, &d.config);
+    /* This ends: the sidecar stops only once, and a refused retirement is not tried again. */
+    while (r == CLI_OK && (r = decide(&d)) == CLI_OK) {
+        _cleanup_(plan_free) struct plan plan = {0};
+
+        if (d.departure == DEPARTURE_LAST)
+            plan_last(&plan, &d);
+        else
+            plan_leave(&plan, &d);
+        changed = changed || plan_has_changes(&plan);
+        r = plan_run(&plan, o->dry_run);
+        if (r != PLAN_AGAIN)
+            break;
+        puts("the state has changed meanwhile, so the plan changes");
+        r = CLI_OK;
+    }
+    if (r == CLI_OK)
+        print_result(&d, changed);
+    units_free(&d.units);
+    silent_members_free(&d.silent);
+    return r;
 }

@@ -1,50 +1,35 @@
 /* enable: this host competes for the lease from now on, after each boot, too. */
-#include <ctype.h>
-#include <dirent.h>
-#include <errno.h>
-#include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/adopt.h"
+#include "cli/enable_options.h"
+#include "cli/membership.h"
 #include "cli/service.h"
 #include "cli/setup.h"
+#include "cli/stray_command.h"
+#include "controller/unit.h"
 #include "doctor/judge.h"
 #include "doctor/look.h"
-#include "doctor/status_file.h"
 #include "util/cleanup.h"
-#include "util/fsio.h"
+#include "util/clocks.h"
 #include "util/words.h"
 
-#define LOOK_MS       100
-#define TAKES_PART_MS 5000
-#define ARGUMENTS_MAX 4096
-#define SURVEY_NS     (3 * LEASE_NS_PER_S)
-#define CGROUP_MAX    4096
+#define POLL_MS   100
+#define SURVEY_NS (3 * LEASE_NS_PER_S)
 
-static int check_options(const struct cli_options *o)
-{
-    const char *wrong = NULL;
-
-    if (o->units[0] && o->command)
-        wrong = "--unit or --command: give one of them";
-    else if (o->command && (o->excluded[0] || o->accept_risk))
-        wrong = "--exclude-unit and --accept-risk are for units, not for --command";
-    else if (o->config_path[0] == '\0' && !o->units[0] && !o->command)
-        wrong = "/etc/galera-lease has no configuration, or several (then give --lease NAME).\n"
-                "On the first host name the controller: galera-lease enable --unit NAME.service\n"
-                "If another host has been enabled, copy its configuration first: scp -rp "
-                "HOST:/etc/galera-lease /etc/";
-    WORDS_FOREACH (unit, o->excluded)
-        if (words_contain(o->units, unit.word))
-            wrong = "--unit and --exclude-unit name the same unit";
-    if (wrong)
-        fprintf(stderr, "galera-lease enable: %s\n", wrong);
-    return wrong ? CLI_USAGE : CLI_OK;
-}
+struct enable {
+    struct cli_options options;
+    struct config config;
+    struct units chosen; /* by --unit */
+    struct units units;  /* by the configuration */
+    struct first_host first_host;
+    struct service service;
+    struct membership lease;
+    bool first; /* there is no configuration yet */
+};
 
 static int check_other_leases(const struct cli_options *o, const struct units *units)
 {
@@ -59,193 +44,241 @@ static int check_other_leases(const struct cli_options *o, const struct units *u
     return unit ? CLI_USAGE : CLI_OK;
 }
 
-/* Sets the path, and makes the file on the first host. @given: the units of --unit. */
-static int choose_config(struct cli_options *o, struct units *given, bool *ret_first)
+/* Sets the path of the configuration. On the first host also completes the set of units. */
+static int choose_config(struct enable *e)
 {
+    struct cli_options *o = &e->options;
     char name[CONFIG_TEXT_MAX];
-    int r = check_options(o);
+    int r = enable_options_check(o);
 
     if (r == CLI_OK && o->units[0])
-        r = units_read(o, o->units, given);
+        r = units_read(o, o->units, &e->chosen);
     if (r != CLI_OK)
         return r;
-    if (o->config_path[0] == '\0' && !units_find_config(given, "", o->config_path)) {
+    if (o->config_path[0] == '\0' && !units_find_config(&e->chosen, "", o->config_path)) {
         setup_lease_name(o, name, sizeof name);
         snprintf(o->config_path, sizeof o->config_path, SERVICE_FOLDER "%s.conf", name);
     }
-    *ret_first = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
-                 strncmp(o->config_path, SERVICE_FOLDER, strlen(SERVICE_FOLDER)) == 0;
-    if (*ret_first && o->units[0])
-        r = units_choose(o, given);
+    e->first = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
+               strncmp(o->config_path, SERVICE_FOLDER, strlen(SERVICE_FOLDER)) == 0;
+    if (e->first && o->units[0])
+        r = units_choose(o, &e->chosen);
+    return r == CLI_OK ? check_other_leases(o, &e->chosen) : r;
+}
+
+static int read_host(struct enable *e)
+{
+    const struct cli_options *o = &e->options;
+    const struct config *c = &e->config;
+    int r = c->controller_unit[0] ? units_read(o, c->controller_unit, &e->units) : CLI_OK;
+
+    e->service = service_read(c);
+    if (r == CLI_OK && !e->first)
+        r = enable_options_compare(o, c, &e->units);
     if (r == CLI_OK)
-        r = check_other_leases(o, given);
-    return r == CLI_OK && *ret_first ? setup_first_host(o, given) : r;
-}
-
-static int refuse_given(const struct config *c, const char *key, const char *has, const char *option,
-                        const char *given)
-{
-    fprintf(stderr,
-            "%s: controller_%s = \"%s\", not \"%s\": change it there on every host, or leave out --%s. "
-            "Nothing was changed\n",
-            c->file, key, has, given, option);
-    return CLI_USAGE;
-}
-
-/* Refuses options for the controller that differ from the configuration. */
-static int check_given(const struct cli_options *o, const struct config *c, const struct units *units)
-{
-    if (o->command && strcmp(o->command, c->controller_command) != 0)
-        return refuse_given(c, "command", c->controller_command, "command", o->command);
-    WORDS_FOREACH (unit, o->units)
-        if (!unit_set_find(&units->set, unit.word))
-            return refuse_given(c, "unit", c->controller_unit, "unit", unit.word);
-    WORDS_FOREACH (unit, o->excluded)
-        if (!unit_names_contain(c->controller_exclude, unit.word))
-            return refuse_given(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
-    if (!o->accept_risk || c->controller_accept_risk)
-        return CLI_OK;
-    fprintf(stderr,
-            "%s: --accept-risk does not change this file: set controller_accept_risk = true in it, on every "
-            "host. Nothing was changed\n",
-            c->file);
-    return CLI_USAGE;
-}
-
-static int check_controller(const struct cli_options *o, const struct config *c, struct units *units,
-                            bool first)
-{
-    units_free(units);
-    int r = c->controller_unit[0] ? units_read(o, c->controller_unit, units) : CLI_OK;
-
+        r = check_other_leases(o, &e->units);
+    if (r == CLI_OK && c->controller_unit[0])
+        r = units_verify(c, &e->units, e->first);
     if (r == CLI_OK)
-        r = check_given(o, c, units);
-    if (r == CLI_OK)
-        r = check_other_leases(o, units);
-    return r == CLI_OK && c->controller_unit[0] ? units_verify(c, units, first) : r;
-}
-
-/*
- * Checks that the lease can be read. Otherwise a running controller would stop, and no member could start it.
- */
-static int ask_lease(const struct cli_options *o, const struct config *c)
-{
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct lease_row row;
-    int r = session_open(o, c, false, &db);
-
-    return r == CLI_OK ? session_lease(db, true, c->name, &row) : r;
-}
-
-/* Copies the role from the local sidecar's status; "": the sidecar does not answer. */
-static void role_of(const struct config *c, char *buf, size_t size)
-{
-    long long age;
-    bool answers;
-    json_auto_t *status = status_file_read(c, &age, &answers);
-    const char *role = json_string_value(json_object_get(status, "role"));
-
-    snprintf(buf, size, "%s", answers && role ? role : "");
-}
-
-/* systemd reports the sidecar as started before it has checked its configuration, name and database. */
-static int wait_until_it_takes_part(const struct config *c, const char *service)
-{
-    char role[32] = "";
-
-    for (int ms = 0; ms < TAKES_PART_MS && (!role[0] || strcmp(role, "boot") == 0); ms += LOOK_MS) {
-        poll(NULL, 0, LOOK_MS);
-        role_of(c, role, sizeof role);
-    }
-    if (service_is_active(service))
-        return CLI_OK;
-    fprintf(stderr,
-            "galera-lease: the sidecar has exited, so this host does not compete for the lease: journalctl "
-            "-u %s says why\n",
-            service);
-    return CLI_FAILED;
-}
-
-/* Is @program what process @pid runs, by itself or by an interpreter? */
-static bool runs(const char *pid, const char *program)
-{
-    char path[64], arguments[ARGUMENTS_MAX] = "";
-    size_t size = 0;
-
-    snprintf(path, sizeof path, "/proc/%.20s/cmdline", pid);
-    int r = fsio_read(path, arguments, sizeof arguments, &size);
-
-    if (r == -EFBIG)
-        size = sizeof arguments - 1; /* the beginning was read */
-    const char *second = arguments + strlen(arguments) + 1;
-
-    return size > 0 &&
-           (strcmp(arguments, program) == 0 || (second < arguments + size && strcmp(second, program) == 0));
-}
-
-/* hooks/process knows only what it has started itself. */
-static int check_command(const struct config *c, const char *service)
-{
-    char program[CONFIG_TEXT_MAX];
-    DIR *processes = service_is_active(service) ? NULL : opendir("/proc");
-    int r = CLI_OK;
-
-    setup_program(c->controller_command, program, sizeof program);
-    for (struct dirent *e; r == CLI_OK && processes && (e = readdir(processes));) {
-        if (!isdigit((unsigned char)e->d_name[0]) || !runs(e->d_name, program))
-            continue;
-        fprintf(stderr,
-                "galera-lease: %s runs already, as process %s. Stop it, and disable its automatic start: "
-                "from now on only galera-lease starts it. Then enable again\n",
-                program, e->d_name);
-        r = CLI_FAILED;
-    }
-    if (processes)
-        closedir(processes);
+        r = service_refuse_other_sidecar(c, &e->service);
+    if (r == CLI_OK && c->controller_command[0] && !e->service.running)
+        r = stray_command_refuse(c->controller_command);
     return r;
 }
 
-/*
- * A sidecar may already run in a shell, or in a custom unit from before the package. Our service would then
- * wait for its lock.
- */
-static int check_sidecar(const struct config *c, const char *service)
+static bool retired_here(const struct enable *e)
 {
-    char path[64], cgroup[CGROUP_MAX] = "";
-    long long age;
-    bool answers;
-    json_auto_t *status = status_file_read(c, &age, &answers);
-    long long pid = json_integer_value(json_object_get(status, "pid"));
+    return e->lease.retired && strcmp(e->lease.retired_by, e->config.member) == 0;
+}
 
-    if (!status || !answers)
+static int check_retirement(const struct enable *e)
+{
+    if (!e->lease.retired || retired_here(e) || e->options.stopped_it)
         return CLI_OK;
-    snprintf(path, sizeof path, "/proc/%lld/cgroup", pid);
-    if (fsio_read(path, cgroup, sizeof cgroup, NULL) < 0 || strstr(cgroup, service))
-        return CLI_OK;
-    fprintf(
-        stderr,
-        "galera-lease: the sidecar of this lease runs already, as process %lld, but not as %s. Nothing was "
-        "changed. Stop and disable what runs it (systemctl status %lld names its unit), then enable again\n",
-        pid, service, pid);
+    fprintf(stderr,
+            "galera-lease: the lease %s is retired: its last member, %s, runs the controller without it. "
+            "Nothing was changed\n"
+            "      do: run galera-lease enable on that host first. If that host is gone, or you have stopped "
+            "and disabled the controller there, add --i-stopped-it here\n",
+            e->config.name, e->lease.retired_by);
     return CLI_FAILED;
 }
 
-static int start(const struct cli_options *o, const struct config *c, const char *service,
-                 const struct units *units)
+/* The sidecar would exit (R10), but only after it has stopped a controller that runs here. */
+static int check_name(const struct enable *e, struct blocking *db)
 {
-    if (check_sidecar(c, service) != CLI_OK || service_link(o, service) != CLI_OK)
-        return CLI_FAILED;
-    int r = c->controller_command[0] ? check_command(c, service) : CLI_OK;
+    const struct config *c = &e->config;
 
+    if (e->service.running || !e->lease.exists ||
+        membership_watch_own_name(db, &e->options, c) != LIVENESS_ALIVE)
+        return CLI_OK;
+    fprintf(stderr,
+            "galera-lease: a sidecar on another host has this member's name, %s. Nothing was changed\n"
+            "      do: set member to another name in %s\n",
+            c->member, c->file);
+    return CLI_DOUBLE;
+}
+
+/* Without a lease that it can read, the sidecar would stop a running controller, and nobody would start it.
+ */
+static int read_lease(struct enable *e, struct plan *plan)
+{
+    _cleanup_(blocking_closep) struct blocking *own = NULL;
+    struct lease_row row;
+    int r = e->first ? CLI_OK : enable_options_plan_init(plan, &e->options, &e->config, &own);
+
+    if (r == CLI_OK && !e->first && !own) {
+        r = session_open(&e->options, &e->config, false, &own);
+        if (r == CLI_OK)
+            r = session_lease(own, true, e->config.name, &row);
+    }
+    struct blocking *db = e->first ? e->first_host.db : own;
+
+    if (r == CLI_OK)
+        r = membership_read(db, &e->config, &e->lease);
+    if (r == CLI_OK)
+        r = check_retirement(e);
+    return r == CLI_OK ? check_name(e, db) : r;
+}
+
+/* After init: the administrator could read the lease, but the sidecar must. */
+static int require_lease(void *context)
+{
+    const struct enable *e = context;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct lease_row row;
+    int r = session_open(&e->options, &e->config, false, &db);
+
+    return r == CLI_OK ? session_lease(db, true, e->config.name, &row) : r;
+}
+
+static int attach(void *context)
+{
+    const struct enable *e = context;
+
+    unit_attach(e->config.run_dir);
+    return CLI_OK;
+}
+
+static int adopt(void *context)
+{
+    const struct enable *e = context;
+
+    return adopt_and_start(&e->config, e->service.name, e->units.set.units[0].id);
+}
+
+static int await_start(void *context)
+{
+    const struct enable *e = context;
+
+    return service_await_start(&e->config);
+}
+
+static int revive_for_this_member(void *context)
+{
+    const struct enable *e = context;
+
+    return membership_revive(&e->options, &e->config, false);
+}
+
+static int revive_for_all(void *context)
+{
+    const struct enable *e = context;
+
+    return membership_revive(&e->options, &e->config, true);
+}
+
+/* Other members may claim only once this sidecar has adopted the controller, or has confirmed its stop. */
+static int revive_when_controlled(void *context)
+{
+    const struct enable *e = context;
+    const struct config *c = &e->config;
+    uint64_t until = clocks_boot_ns() + c->stop_timeout_ns + c->timing.ttl_ns;
+    char role[ROWS_WORD_MAX + 1];
+
+    for (; clocks_boot_ns() < until; poll(NULL, 0, POLL_MS))
+        if (words_contain("follower promoting leader", service_role(c, role)))
+            return revive_for_all(context);
+    fputs(
+        "galera-lease: the sidecar has neither taken over nor stopped the controller, so no other member may "
+        "lead yet. galera-lease status says why. Then enable again\n",
+        stderr);
+    return CLI_TIMEOUT;
+}
+
+static void plan_files(struct plan *plan, struct enable *e)
+{
+    const struct config *c = &e->config;
+    bool reload = service_plan_files(plan, c, e->units.names, e->options.dry_run);
+
+    if (reload && e->service.running)
+        printf("a change of the sidecar's sandbox takes effect at its next restart\n");
+    reload = reload || e->service.need_daemon_reload;
     if (c->controller_unit[0])
-        r = units_gate(o, c, units);
-    if (r != CLI_OK)
-        return r;
-    if (!o->dry_run)
-        service_spare(c, units->names);
-    if (!o->dry_run && units_active(units))
-        return adopt_and_start(o, c, service, units->set.units[0].id);
-    return service_manage(o, "enable", "--now", service);
+        units_plan_gate(plan, c, &e->units, reload);
+    else if (reload)
+        plan_systemctl(plan, "daemon-reload");
+}
+
+static void plan_host(struct plan *plan, struct enable *e)
+{
+    const struct config *c = &e->config;
+
+    if (plan_has_changes(plan))
+        plan_call_quietly(plan, require_lease, e);
+    if (e->service.running && unit_is_detached(c->run_dir)) { /* a disable did not finish */
+        plan_systemctl(plan, "stop %s", e->service.name);
+        e->service.running = false;
+    }
+    plan_call_quietly(plan, attach, e);
+    plan_files(plan, e);
+    bool adopts = !e->service.running && !e->lease.stopped && units_active(&e->units);
+
+    if (retired_here(e) && adopts)
+        plan_call_quietly(plan, revive_for_this_member, e);
+    if (e->lease.retired && !retired_here(e))
+        plan_call(plan, revive_for_all, e, "revive the lease %s", c->name);
+    if (adopts)
+        plan_call(plan, adopt, e, "systemctl enable --now %s", e->service.name);
+    else if (!e->service.running || !e->service.enabled)
+        plan_systemctl(plan, "enable --now %s", e->service.name);
+    plan_call_quietly(plan, await_start, e);
+    if (retired_here(e))
+        plan_call(plan, revive_when_controlled, e, "revive the lease %s", c->name);
+}
+
+/* What the plan does to the controller, if the operator may not expect it. */
+static void warn_before(const struct enable *e)
+{
+    const struct config *c = &e->config;
+    const char *controller = c->controller_unit[0] ? e->units.set.units[0].id : "the controller";
+
+    if (e->service.running)
+        return;
+    if (e->lease.stopped)
+        fprintf(stderr, "galera-lease: warning: the lease %s is stopped, so %s %s until galera-lease start\n",
+                c->name, controller, units_active(&e->units) ? "is stopped here, too," : "does not run");
+    else if (!e->lease.held && !e->lease.others && !units_active(&e->units) && c->priority > 0)
+        fprintf(stderr,
+                "galera-lease: warning: %s does not run here, and no other host is enabled. This host will "
+                "start it. If it runs on another host, two run until you enable that host, too\n",
+                controller);
+}
+
+/* @units: as they were before the plan. */
+static void warn_about_two(const struct enable *e, const struct units *units)
+{
+    _cleanup_(units_free) struct units now = {0};
+    char role[ROWS_WORD_MAX + 1];
+
+    if (!units_active(units) || retired_here(e) || (e->config.name[0] && service_role(&e->config, role)[0]) ||
+        units_read(&e->options, units->names, &now) != CLI_OK || !units_active(&now))
+        return;
+    fprintf(stderr,
+            "galera-lease: WARNING: %s runs on this host, and the lease does not control it. If another host "
+            "is enabled, TWO CONTROLLERS MAY RUN NOW. Fix the above and enable again at once, or: systemctl "
+            "stop %s\n",
+            now.set.units[0].id, now.names);
 }
 
 /* Prints what `check` would report about write stalls. */
@@ -285,35 +318,46 @@ static void say_next(const struct config *c, bool first)
                "  4. There: galera-lease enable\n");
 }
 
+static int enable(struct enable *e)
+{
+    _cleanup_(plan_free) struct plan plan = {0};
+    const struct cli_options *o = &e->options;
+    int r = e->first ? setup_plan(&plan, &e->first_host, &e->chosen) : service_config(o, true, &e->config);
+
+    if (r == CLI_OK)
+        r = read_host(e);
+    if (r == CLI_OK)
+        r = read_lease(e, &plan);
+    if (r != CLI_OK)
+        return r;
+    plan_host(&plan, e);
+    if (!plan.refused)
+        warn_before(e);
+    r = plan_run(&plan, o->dry_run);
+    if (r == CLI_OK && !(e->first && o->dry_run))
+        warn_about_stalls(&e->config);
+    if (r == CLI_OK && !plan_has_changes(&plan))
+        printf("Nothing to change: this host competes for the lease %s\n", e->config.name);
+    else if (r == CLI_OK && !o->dry_run)
+        say_next(&e->config, e->first);
+    return r;
+}
+
 int verb_enable(const struct cli_options *given)
 {
-    static struct config config;
-    _cleanup_(units_free) struct units units = {0};
-    struct cli_options o = *given;
-    char service[CONFIG_PATH_MAX];
-    bool first = false;
+    static struct enable e;
 
-    if (geteuid() != 0 && !o.dry_run) {
+    if (geteuid() != 0 && !given->dry_run) {
         fprintf(stderr, "galera-lease: only root may do that; --dry-run says what would be done\n");
         return CLI_FAILED;
     }
-    int r = choose_config(&o, &units, &first);
+    e = (struct enable){.options = *given, .first_host = {.options = &e.options, .config = &e.config}};
+    int r = choose_config(&e);
 
-    if (r == CLI_OK && first && o.dry_run)
-        return setup_rest(&o, &units);
-    if (r == CLI_OK)
-        r = service_config(&o, true, &config, service, sizeof service);
-    if (r == CLI_OK)
-        r = check_controller(&o, &config, &units, first);
-    if (r == CLI_OK)
-        r = ask_lease(&o, &config);
-    if (r == CLI_OK)
-        r = start(&o, &config, service, &units);
-    if (r == CLI_OK && !o.dry_run)
-        r = wait_until_it_takes_part(&config, service);
-    if (r == CLI_OK)
-        warn_about_stalls(&config);
-    if (r == CLI_OK && !o.dry_run)
-        say_next(&config, first);
+    if (r == CLI_OK && (r = enable(&e)) != CLI_OK)
+        warn_about_two(&e, e.units.set.count > 0 ? &e.units : &e.chosen);
+    blocking_close(e.first_host.db);
+    units_free(&e.chosen);
+    units_free(&e.units);
     return r;
 }

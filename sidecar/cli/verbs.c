@@ -32,7 +32,7 @@ static const struct cli_verb verbs[] = {
      .action = ACTION_RELEASE},
     {"forget", "cltjmr", 40, verb_forget, "remove a member that will not come back from the list"},
     {"init", "cltjSupPANK", 60, verb_init, "create schema, lease row and account; safe to repeat"},
-    {"enable", "clUXkMtSupANKeaxD", 30, verb_enable,
+    {"enable", "clUXkMtSupANKeaxID", 30, verb_enable,
      "run the sidecar of this host as a service, also after a boot"},
     {"disable", "clSupD", 10, verb_disable, "undo enable: the controller moves to another member"},
     {"run", "clRCVj", 0, verb_run, "run the sidecar until SIGTERM; --check-config: check its files"},

@@ -126,6 +126,15 @@ void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *esca
     }
 }
 
+void escaped_forget(const char *run_dir)
+{
+    char path[PATH_MAX];
+    _cleanup_(closedirp) DIR *notes = opendir(notes_path(run_dir, path));
+
+    for (const struct dirent *e; notes && (e = readdir(notes));)
+        unlinkat(dirfd(notes), e->d_name, 0);
+}
+
 bool escaped_alive(const char *run_dir)
 {
     _cleanup_(pids_free) struct pids pids = {0};

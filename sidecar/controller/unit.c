@@ -20,6 +20,7 @@
 #include "util/fsio.h"
 
 #define SUSPENDED_GATE "unit.suspended-gate"
+#define DETACHED       "unit.detached"
 #define FOLLOW_NS      UINT64_C(100000000) /* the search for escaped processes delays a kill by this at most */
 
 static const char *path_of(const char *run_dir, const char *name, char ret[PATH_MAX])
@@ -100,6 +101,8 @@ enum controller_state unit_probe_processes(const char *run_dir)
 /* The gate comes first: behind a closed gate, an empty cgroup stays without work. */
 enum controller_state unit_probe(const char *run_dir)
 {
+    if (unit_is_detached(run_dir))
+        return CONTROLLER_STOPPED;
     return unit_gate_is_open(run_dir) ? CONTROLLER_RUNNING : unit_probe_processes(run_dir);
 }
 
@@ -152,6 +155,8 @@ static void signal_all(const char *run_dir, int signal)
 
 void unit_kill(const char *run_dir)
 {
+    if (unit_is_detached(run_dir))
+        return;
     unit_gate_close(run_dir);
     signal_all(run_dir, SIGKILL);
 }
@@ -170,10 +175,35 @@ void unit_forget(const char *run_dir)
 {
     char path[PATH_MAX];
 
+    unit_gate_close(run_dir);
     if (unit_probe(run_dir) != CONTROLLER_STOPPED)
         return;
     unlink(path_of(run_dir, UNIT_OLD_RECORD, path));
     unlink(path_of(run_dir, UNIT_RECORD, path));
+    escaped_forget(run_dir);
+    unit_attach(run_dir);
+}
+
+int unit_detach(const char *run_dir)
+{
+    char path[PATH_MAX];
+    int r = fsio_mkdir_p(run_dir, 0755);
+
+    return r < 0 ? r : fsio_replace(path_of(run_dir, DETACHED, path), "", 0, 0644, false);
+}
+
+bool unit_is_detached(const char *run_dir)
+{
+    char path[PATH_MAX];
+
+    return access(path_of(run_dir, DETACHED, path), F_OK) == 0;
+}
+
+void unit_attach(const char *run_dir)
+{
+    char path[PATH_MAX];
+
+    unlink(path_of(run_dir, DETACHED, path));
 }
 
 int unit_gate_open(const char *run_dir, uint64_t epoch)

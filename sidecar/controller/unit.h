@@ -42,8 +42,16 @@ void unit_terminate(const char *run_dir);
 /* Notes the processes that have left the cgroups, while their parents still show them. */
 void unit_follow(const char *run_dir);
 
-/* Removes the records of stopped units, so that no later kill reaches them. */
+/* Closes the gate. Removes the records of stopped or detached units, so that no later kill reaches them. */
 void unit_forget(const char *run_dir);
+
+/*
+ * Detached units are no longer the controller: they count as stopped, and no kill reaches them. `disable`
+ * detaches them only after it has retired the lease, so no member can start another. 0 or a negative errno.
+ */
+int unit_detach(const char *run_dir);
+bool unit_is_detached(const char *run_dir);
+void unit_attach(const char *run_dir);
 
 /* Opens the gate for all units. 0 or a negative errno. */
 int unit_gate_open(const char *run_dir, uint64_t epoch);

@@ -216,6 +216,7 @@ void status_write(struct node *n)
         return;
     json_object_set_new(status, "action", json_string(what_to_do(n, why, sizeof why)));
     json_object_set_new(status, "starting", json_boolean(lease_starting(l)));
+    json_object_set_new(status, "name_confirmed", json_boolean(l->name == LEASE_NAME_OURS));
     json_object_set_new(status, "rank", json_integer(lease_rank(l)));
     json_object_set_new(status, "last_error_at", json_integer(n->errors.last_at));
     json_object_set_new(status, "drift", json_string(n->monitors.drifted));

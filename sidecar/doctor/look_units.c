@@ -91,7 +91,7 @@ static void copy_members(const struct config *c, struct manager *m, const struct
     const struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk};
     char gated[UNIT_SET_NAMES_SIZE] = "";
 
-    drop_in_list(c->run_dir, gated);
+    drop_in_list(c->name, gated);
     WORDS_FOREACH (name, gated)
         if (!unit_set_find(set, name.word))
             strcpy(h->former_member, name.word);

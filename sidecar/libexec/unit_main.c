@@ -2,6 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controller/unit.h"
+#include "hook/hook.h"
 #include "libexec/unit_hook.h"
 #include "util/clocks.h"
 #include "util/parse.h"
@@ -25,6 +27,15 @@ const char *unit_hook_variable(const char *name)
     const char *value = getenv(key);
 
     return value ? value : "";
+}
+
+/* The last member's disable leaves the units running, and ends the sidecar. */
+static int run_detached(const struct unit_hook *h, const char *hook)
+{
+    if (strcmp(hook, "check") == 0)
+        return strcmp(h->role, "leader") == 0 ? 0 : HOOK_CHECK_STOPPED;
+    printf("galera-lease disable has taken %s out of the lease's control\n", h->names);
+    return strcmp(hook, "promote") == 0;
 }
 
 int main(void)
@@ -52,6 +63,8 @@ int main(void)
         return 1;
     }
     h.budget_ns = budget_ms * 1000000;
+    if (unit_is_detached(h.run_dir))
+        return run_detached(&h, unit_hook_variable("HOOK"));
     for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++)
         if (strcmp(hooks[i].name, unit_hook_variable("HOOK")) == 0)
             return hooks[i].run(&h);

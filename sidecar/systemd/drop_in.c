@@ -12,8 +12,10 @@
 #include "util/fsio.h"
 #include "util/words.h"
 
-#define DIRECTORY   "/etc/systemd/system/"
-#define ACCEPT_RISK "X-GaleraLeaseAcceptRisk=yes\n"
+#define DIRECTORY    "/etc/systemd/system/"
+#define GATE_HEADER  "# Written by galera-lease enable: "
+#define BLOCK_HEADER "# Written by galera-lease disable: "
+#define ACCEPT_RISK  "X-GaleraLeaseAcceptRisk=yes\n"
 
 void drop_in_path(const char *unit, char ret[PATH_MAX])
 {
@@ -46,13 +48,13 @@ void drop_in_text(const struct drop_in_settings *s, const struct unit_set *set, 
     if (!f)
         return;
     fprintf(f,
-            "# Written by galera-lease enable: this unit runs only where the lease %s is held.\n"
-            "# Move it with galera-lease step-down. galera-lease disable removes this file.\n"
-            "[Unit]\n"
-            "Documentation=man:galera-lease(1)\n"
-            "ConditionPathExists=!%s/" UNIT_STARTED "/%%n\n"
-            "ConditionPathExists=%s/" UNIT_GATE "\n"
-            "%s",
+            GATE_HEADER "this unit runs only where the lease %s is held.\n"
+                        "# Move it with galera-lease step-down. galera-lease disable undoes this.\n"
+                        "[Unit]\n"
+                        "Documentation=man:galera-lease(1)\n"
+                        "ConditionPathExists=!%s/" UNIT_STARTED "/%%n\n"
+                        "ConditionPathExists=%s/" UNIT_GATE "\n"
+                        "%s",
             s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK : "");
     if (unit_name_is(u->id, "service"))
         print_service(f, s, unit_set_role(set, u));
@@ -69,6 +71,36 @@ static bool read_drop_in(const char *unit, char ret[DROP_IN_SIZE])
 
     drop_in_path(unit, path);
     return fsio_read(path, ret, DROP_IN_SIZE, NULL) == 0;
+}
+
+void drop_in_block_text(const char *lease, const char *key, char ret[DROP_IN_SIZE])
+{
+    snprintf(ret, DROP_IN_SIZE,
+             BLOCK_HEADER "another host may run this unit, where the lease %s is held.\n"
+                          "# galera-lease enable replaces this file. To run the unit without the lease, make "
+                          "sure that no other\n"
+                          "# host does, and remove the file that the condition names.\n"
+                          "[Unit]\n"
+                          "ConditionPathExists=!%s\n",
+             lease, key);
+}
+
+/* The first line names the lease, also in the drop-in of 0.1.0. */
+enum drop_in_file drop_in_file(const char *unit, const char *lease)
+{
+    char text[DROP_IN_SIZE], words[128];
+
+    if (!read_drop_in(unit, text))
+        return DROP_IN_FILE_NONE;
+    bool block = strncmp(text, BLOCK_HEADER, strlen(BLOCK_HEADER)) == 0;
+
+    if (!block && strncmp(text, GATE_HEADER, strlen(GATE_HEADER)) != 0)
+        return DROP_IN_FILE_NONE;
+    text[strcspn(text, "\n")] = '\0';
+    snprintf(words, sizeof words, " the lease %s is held", lease);
+    if (!strstr(text, words))
+        return DROP_IN_FILE_OTHER_LEASE;
+    return block ? DROP_IN_FILE_BLOCK : DROP_IN_FILE_GATE;
 }
 
 bool drop_in_up_to_date(const struct drop_in_settings *s, const struct unit_set *set,
@@ -141,18 +173,19 @@ const char *drop_in_overridden(const struct unit_set *set, const struct unit_inf
     return NULL;
 }
 
-void drop_in_list(const char *run_dir, char names[UNIT_SET_NAMES_SIZE])
+void drop_in_list(const char *lease, char names[UNIT_SET_NAMES_SIZE])
 {
-    char gate[PATH_MAX], text[DROP_IN_SIZE], unit[UNIT_NAME_SIZE];
+    char unit[UNIT_NAME_SIZE];
     _cleanup_(globfree) glob_t found = {0};
 
-    snprintf(gate, sizeof gate, "=%s/" UNIT_GATE "\n", run_dir);
     glob(DIRECTORY "*.d/" DROP_IN_NAME, 0, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         const char *name = found.gl_pathv[i] + strlen(DIRECTORY);
 
         snprintf(unit, sizeof unit, "%.*s", (int)(strlen(name) - strlen(".d/" DROP_IN_NAME)), name);
-        if (read_drop_in(unit, text) && strstr(text, gate))
+        enum drop_in_file file = drop_in_file(unit, lease);
+
+        if (file == DROP_IN_FILE_GATE || file == DROP_IN_FILE_BLOCK)
             words_add(names, UNIT_SET_NAMES_SIZE, unit);
     }
 }

@@ -1,5 +1,10 @@
 #pragma once
-/* The drop-in that puts a unit behind the gate (controller/unit.h). A slice gets none: it runs nothing. */
+/*
+ * The drop-in that puts a unit behind the gate (controller/unit.h). A slice gets none: it runs nothing.
+ *
+ * On a host that has left, a block replaces it under the same name, so the unit is never without one. A block
+ * needs nothing of galera-lease, and so outlasts a purge.
+ */
 #include <limits.h>
 
 #include "systemd/unit_set.h"
@@ -24,7 +29,15 @@ void drop_in_path(const char *unit, char ret[PATH_MAX]);
 void drop_in_text(const struct drop_in_settings *settings, const struct unit_set *set,
                   const struct unit_info *member, char ret[DROP_IN_SIZE]);
 
-/* Does the file have that text? */
+/* A block holds while the file @key exists. That is the block of the set's first unit. */
+void drop_in_block_text(const char *lease, const char *key, char ret[DROP_IN_SIZE]);
+
+enum drop_in_file { DROP_IN_FILE_NONE, DROP_IN_FILE_GATE, DROP_IN_FILE_BLOCK, DROP_IN_FILE_OTHER_LEASE };
+
+/* What galera-lease has written for @unit, as seen from @lease. */
+enum drop_in_file drop_in_file(const char *unit, const char *lease);
+
+/* Does the file have the text of drop_in_text()? */
 bool drop_in_up_to_date(const struct drop_in_settings *settings, const struct unit_set *set,
                         const struct unit_info *member);
 
@@ -41,8 +54,8 @@ bool drop_in_accepts_risk(const struct unit_info *unit);
 const char *drop_in_overridden(const struct unit_set *set, const struct unit_info *member, char *ret_path,
                                size_t size);
 
-/* Adds to the list @names the units whose drop-in names the gate in @run_dir. */
-void drop_in_list(const char *run_dir, char names[UNIT_SET_NAMES_SIZE]);
+/* Adds to the list @names the units that have a gate or a block of @lease. */
+void drop_in_list(const char *lease, char names[UNIT_SET_NAMES_SIZE]);
 
 /*
  * A timer catches up on the times since its stamp, but the previous leader may have run them. A timer without

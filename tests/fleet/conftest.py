@@ -56,6 +56,8 @@ ssl-mode=DISABLED
 """
 DISABLED = ("mariadb.service", "mariadb.socket", "haproxy", "cron", "atd", "monit", "supervisor",
             "beanstalkd.service", "beanstalkd.socket")
+DROP_IN = "/etc/systemd/system/cmon.service.d/zz-galera-lease.conf"
+FORGET = f"rm -rf /etc/galera-lease /var/lib/galera-lease {DROP_IN}; systemctl daemon-reload"
 SCHEMA_OF_NOBODY = "DROP DATABASE IF EXISTS galera_lease; " + "; ".join(
     f"DROP ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")) + \
     "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost"
@@ -101,6 +103,25 @@ def controller(machine):
     return machine.run("systemctl show -p MainPID --value cmon").stdout.strip()
 
 
+def assert_no_sidecar(machine):
+    assert machine.run("systemctl list-units --plain --no-legend --state=active 'galera-lease@*'").stdout == ""
+    assert machine.run("systemctl is-enabled galera-lease@cmon", check=False).stdout != "enabled\n"
+    assert machine.run("pgrep -a galera-lease", check=False).stdout == ""
+
+
+def assert_free(machine):
+    """The unit is no longer tied to the lease, so it starts normally."""
+    assert_no_sidecar(machine)
+    assert "galera-lease" not in machine.run("systemctl cat cmon").stdout
+
+
+def assert_blocked(machine):
+    """The host has left, and cannot start the controller."""
+    assert_no_sidecar(machine)
+    machine.run("systemctl start cmon")
+    assert controller(machine) == "0"
+
+
 class Hosts:
     """The three machines and their leader."""
 
@@ -137,7 +158,7 @@ class Hosts:
 
     def purge(self):
         """Nothing of galera-lease is left, also in the database, and no controller runs."""
-        self.together(lambda m: m.run("apt-get purge -qy galera-lease; systemctl disable --now cmon; rm -rf /etc/galera-lease /var/lib/galera-lease"))
+        self.together(lambda m: m.run(f"apt-get purge -qy galera-lease; systemctl disable --now cmon; {FORGET}"))
         self.machines[0].run(f'mariadb -e "{SCHEMA_OF_NOBODY}"')
         self.forget_acts()
 
@@ -243,9 +264,21 @@ def hosts(fleet):
         hosts.renew()  # only this test fails, not all later tests
         raise
     for machine in fleet.machines:
-        machine.run("systemctl enable --quiet cmon")  # disable has disabled it
+        machine.run("systemctl enable --quiet cmon")  # the gate must hold at a boot, too
     yield hosts
     hosts.judge()
+
+
+@pytest.fixture
+def bare(hosts):
+    """Hosts that have only the programs of galera-lease."""
+    hosts.also_without_lease = True
+    for machine in hosts.machines:
+        machine.run("galera-lease disable", timeout=120)
+        machine.run(f"systemctl stop cmon; {FORGET}")
+    hosts.machines[0].run(f'mariadb -e "{SCHEMA_OF_NOBODY}"')
+    hosts.judge()
+    return hosts
 
 
 @pytest.fixture

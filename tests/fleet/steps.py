@@ -1,4 +1,5 @@
 """Small steps that fixtures and tests share."""
+import contextlib
 import re
 import time
 
@@ -24,3 +25,15 @@ def switch_over(leader, successor, lease="cmon"):
     wait_for(f"{successor.name} as follower",
              lambda: follows.search(leader.run(f"galera-lease list --lease {lease}", check=False).stdout), 60)
     leader.run(f"galera-lease switchover --lease {lease} --to {successor.name}")
+
+
+@contextlib.contextmanager
+def changes_of(machine):
+    """Yields a set. Afterwards it has the files and processes that have changed meanwhile."""
+    def snapshot():
+        return set(machine.run("find /etc/galera-lease /etc/systemd/system /etc/needrestart -printf '%p %T@\\n'; "
+                               "systemctl show -p InvocationID galera-lease@cmon").stdout.splitlines())
+
+    changed, before = set(), snapshot()
+    yield changed
+    changed.update(before ^ snapshot())

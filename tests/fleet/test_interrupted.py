@@ -3,9 +3,8 @@ import itertools
 import shutil
 
 import pytest
-from conftest import HERE, controller
+from conftest import HERE, assert_blocked, assert_free, controller
 from steps import wait_for
-from test_package import is_stopped_and_free
 
 KILLED = 137
 
@@ -22,7 +21,7 @@ def interrupted():
             call, when = step // 2 + 1, ("before", "after")[step % 2]
             ended = machine.run(f"echo {call} {when} >/run/killer; {command}; ended=$?; rm /run/killer; exit $ended", check=False).returncode
             if ended != KILLED:
-                assert ended == 0 and call > 2, (call, when, ended)
+                assert ended == 0 and call > 1, (call, when, ended)
                 return
             yield f"{command}: killed {when} call {call} of systemctl"
 
@@ -38,7 +37,7 @@ def test_enable(hosts, interrupted):
     for step in interrupted(machine, "galera-lease enable"):
         print(step)
         machine.run("galera-lease disable")
-        is_stopped_and_free(machine)
+        assert_blocked(machine)
     hosts.wait_whole()
 
 
@@ -50,7 +49,7 @@ def test_disable_on_the_leader(hosts, interrupted):
         machine = next(m for m in hosts.machines if (m.root / "usr/local/sbin/systemctl").exists())
         if number % 2:
             machine.run("galera-lease disable")
-            is_stopped_and_free(machine)
+            assert_blocked(machine)
         machine.run("galera-lease enable")
         hosts.wait_whole()
         if hosts.leader() is not machine:
@@ -58,3 +57,24 @@ def test_disable_on_the_leader(hosts, interrupted):
             wait_for("its controller", lambda: controller(machine) != "0", 15)
     machine.run("galera-lease enable")  # the last one went through
     hosts.wait_whole()
+
+
+@pytest.mark.full
+def test_disable_on_the_last_member(hosts, interrupted):
+    """Whether disable or enable follows, the controller runs on with the same process."""
+    last, others = hosts.leader(), hosts.followers()
+    wait_for("its controller", lambda: controller(last) != "0", 15)
+    runs = controller(last)
+    for machine in others:
+        machine.run("galera-lease disable")
+    for again in (True, False):
+        for step in interrupted(last, "galera-lease disable"):
+            print(step)
+            if again:
+                last.run("galera-lease disable")
+                assert_free(last)
+            last.run("galera-lease enable")
+            assert hosts.wait_leader() is last and controller(last) == runs
+        last.run("galera-lease enable")
+    for machine in others:
+        machine.run("galera-lease enable")

@@ -5,7 +5,7 @@ import subprocess
 import acts
 import product
 import pytest
-from conftest import UNIT, controller
+from conftest import DROP_IN, UNIT, assert_blocked, assert_free, controller
 from steps import switch_over, wait_for, write
 
 LEFT = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
@@ -13,18 +13,6 @@ LEFT = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/pr
 
 def apt(machine, words):
     return machine.run(f"cd && apt-get {words} -qy 2>&1").stdout
-
-
-def is_free(machine):
-    """The unit is no longer tied to the lease, so it starts normally."""
-    assert "galera-lease" not in machine.run("systemctl cat cmon").stdout
-    assert machine.run("systemctl list-units --plain --no-legend 'galera-lease@*'").stdout == ""
-    assert machine.run("pgrep -a galera-lease", check=False).stdout == ""
-
-
-def is_stopped_and_free(machine):
-    is_free(machine)
-    assert machine.run("systemctl is-active cmon; systemctl is-enabled cmon", check=False).stdout == "inactive\ndisabled\n"
 
 
 def wait_controller(machine):
@@ -57,34 +45,36 @@ def test_removed_host_by_host(hosts):
     runs = controller(leader)
 
     apt(follower, "remove galera-lease")
-    is_stopped_and_free(follower)
+    assert_blocked(follower)
     assert controller(leader) == runs
     apt(leader, "remove galera-lease")
-    is_stopped_and_free(leader)
+    assert_blocked(leader)
     assert hosts.wait_leader() is last
     wait_controller(last)
     assert "keeps running here without a lease" in apt(last, "remove galera-lease")
-    is_free(last)
+    assert_free(last)
     assert last.run("systemctl is-active cmon; systemctl is-enabled cmon").stdout == "active\nenabled\n"
+
+    apt(last, "purge galera-lease")
+    assert last.run(LEFT).stdout == ""
     last.run("systemctl disable --now cmon")
     for machine in (leader, follower):
-        machine.run("systemctl start cmon")
-        assert controller(machine) != "0"
-        machine.run("systemctl stop cmon")
-
-    for machine in hosts.machines:
         apt(machine, "purge galera-lease")
-        assert machine.run(LEFT).stdout == ""
+        assert machine.run(LEFT).stdout == DROP_IN + "\n"
+        assert_blocked(machine)
+        machine.run(f"rm {DROP_IN}; systemctl start cmon")
+        assert controller(machine) != "0"
+        machine.run("systemctl disable --now cmon; systemctl daemon-reload")
     first = hosts.machines[0]
     first.run("systemctl enable --now cmon")
     runs = controller(first)
     apt(first, "install ./build-deb/galera-lease_*.deb")
     assert controller(first) == runs
-    is_free(first)
+    assert_free(first)
 
     enable = "galera-lease enable --unit cmon.service"
     assert "add --change-password here" in first.run(enable, check=False).stderr  # the purge has left the account in the database
-    first.run(enable + " --change-password")
+    first.run(enable + " --change-password --i-stopped-it")
     assert controller(first) == runs
     for machine in hosts.machines[1:]:
         apt(machine, "install ./build-deb/galera-lease_*.deb")
@@ -101,7 +91,7 @@ def test_removed_while_the_database_is_away(hosts):
     leader.run("systemctl stop mariadb")
     try:
         apt(leader, "remove galera-lease")
-        is_stopped_and_free(leader)
+        assert_blocked(leader)
         wait_controller(hosts.wait_leader(60, other_than=leader))
     finally:
         leader.plug(True)
@@ -112,14 +102,14 @@ def test_removed_while_the_database_is_away(hosts):
 
 
 def test_removed_with_a_mistake_in_the_configuration(hosts):
-    """disable refuses: the package stops and frees the unit without it."""
+    """disable refuses: the package stops the unit without it, and leaves its gate."""
     leader = hosts.leader()
     wait_controller(leader)
     config = leader.root / "etc/galera-lease/cmon.conf"
     good = config.read_text()
     config.write_text(good + "nonsense = 1;\n")
     assert "could not be given up in order" in apt(leader, "remove galera-lease")
-    is_stopped_and_free(leader)
+    assert_blocked(leader)
     wait_controller(hosts.wait_leader(other_than=leader))
     config.write_text(good)
     apt(leader, "install ./build-deb/galera-lease_*.deb")
@@ -154,13 +144,29 @@ def test_built_from_a_clone_into_another_prefix(hosts, built_for_opt):
         subprocess.run(["cp", "-a", built_for_opt / "opt", machine.root], check=True)
         machine.run("mv /opt/lease/lib /opt/lease/away")
         assert "galera-lease@.service is missing" in machine.run(f"{program} enable", check=False).stderr
-        is_free(machine)
+        assert_blocked(machine)
         machine.run(f"mv /opt/lease/away /opt/lease/lib && {program} enable")
         switch_over(leader, machine)
         wait_controller(machine)
         machine.run(f"{program} disable")
-        is_stopped_and_free(machine)
+        assert_blocked(machine)
     finally:
         machine.run("systemctl disable --now galera-lease@cmon; rm -rf /opt/lease /usr/local/lib/systemd/system/galera-lease@.service")
         machine.run("cd && dpkg --install build-deb/galera-lease_*.deb && galera-lease enable")
     hosts.wait_whole()
+
+
+def test_purge_keeps_the_files_of_the_operator(hosts):
+    machine = hosts.followers()[0]
+    own = {"/etc/galera-lease/queue-hook": "#!/bin/sh\n", "/var/lib/galera-lease/cmon/process.conf": "LOG=/x\n",
+           "/etc/galera-lease/queue.cfg": 'password_file = "/etc/galera-lease/password";\n'}
+    for path, text in own.items():
+        write(machine, path[1:], text)
+    try:
+        machine.run("dpkg --purge galera-lease")
+        left = machine.run("find /etc/galera-lease /var/lib/galera-lease -type f").stdout.split()
+        assert sorted(left) == sorted([*own, "/etc/galera-lease/password"])
+        assert_blocked(machine)
+    finally:
+        machine.run(f"rm -f {' '.join(own)}; cd && dpkg --install build-deb/galera-lease_*.deb")
+        hosts.join([machine], hosts.leader())

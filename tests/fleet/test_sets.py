@@ -177,22 +177,29 @@ def test_fence_with_init_frozen(install, shape):
 
 @pytest.mark.parametrize("shape", [shapes.target("freed"), *(
     pytest.param(make(f"freed-{make.__name__}"), marks=pytest.mark.full)
-    for make in (shapes.timer, shapes.monit, shapes.beanstalkd))], ids=lambda s: s.name)
+    for make in (shapes.timer, shapes.monit, shapes.beanstalkd, shapes.cron, shapes.with_workers,
+                 shapes.container))], ids=lambda s: s.name)
 def test_disable_frees_every_member(install, shape):
-    """The leader hands over. The last member keeps the set running."""
+    """The leader hands over, and is blocked. The last member keeps the set running, without a restart."""
     lease = install(shape)
     lease.adopt()
     assert all(lease.drop_in(m, unit).exists() for m in lease.machines for unit in lease.shape.units)
     enabled = f"systemctl is-enabled {shape.units[0]}"
-    lease.run(lease.first, "disable")
-    states = lease.first.run(f"systemctl is-active {lease.units}", check=False).stdout.split()
+    said = lease.run(lease.first, "disable").stdout
+    start = f"systemctl start {lease.units}; systemctl is-active {lease.units}"
+    states = lease.first.run(start, check=False).stdout.split()
     assert states and set(states) <= {"inactive", "failed"}
-    assert lease.first.run(enabled, check=False).stdout == "disabled\n"
     lease.wait_work(lease.second)
-    wait_for("the end of the other member",
-             lambda: "remove the lease" in lease.run(lease.second, "disable --dry-run").stdout, 30)
-    lease.run(lease.second, "disable")
+    lease.wait_role(lease.second, "leader")
+    runs = [span.run for span in lease.spans(lease.second)]
+    assert "keeps running" in lease.run(lease.second, "disable").stdout
     assert lease.second.run(enabled).stdout == "enabled\n"
     lease.wait_work(lease.second)
-    for machine in lease.machines:
-        assert "galera-lease" not in machine.run(f"systemctl cat {lease.units}").stdout
+    assert [span.run for span in lease.spans(lease.second)] == runs
+    assert "galera-lease" not in lease.second.run(f"systemctl cat {lease.units}").stdout
+
+    for log in lease.second.root.glob(f"var/log/work/{lease.name}.*"):
+        log.unlink()  # the work exits
+    lease.second.run(f"systemctl stop {lease.units}")
+    lease.first.run(f"rm {said.split()[-1]}; systemctl start {shape.units[0]}")  # one file lifts all blocks
+    lease.wait_work(lease.first)

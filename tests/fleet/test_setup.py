@@ -3,7 +3,7 @@ import concurrent.futures
 import json
 
 import pytest
-from conftest import SCHEMA_OF_NOBODY, controller
+from conftest import controller
 from machines import ADDRESS
 from steps import switch_over, wait_for, write
 
@@ -51,18 +51,6 @@ def test_list_page_and_haproxy(hosts):
         client.run("systemctl stop haproxy")
 
 
-@pytest.fixture
-def bare(hosts):
-    """Hosts that have only the programs of galera-lease."""
-    hosts.also_without_lease = True
-    for machine in hosts.machines:
-        machine.run("galera-lease disable", timeout=120)
-        machine.run("systemctl stop cmon; rm -rf /etc/galera-lease /var/lib/galera-lease")
-    hosts.machines[0].run(f'mariadb -e "{SCHEMA_OF_NOBODY}"')
-    hosts.judge()
-    return hosts
-
-
 @pytest.mark.full
 def test_first_host_is_interrupted(bare):
     """enable is killed with -9 at any point. A second run continues the work."""
@@ -104,21 +92,3 @@ def test_two_hosts_at_the_same_moment(bare):
     assert refused.returncode == 1 and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr, refused.stderr
     bare.join([m for m in bare.machines if m is not first], first)
     bare.wait_whole()
-
-
-@pytest.mark.full
-def test_last_member_keeps_its_controller(hosts):
-    hosts.also_without_lease = True
-    leader = hosts.leader()
-    for machine in hosts.followers():
-        machine.run("galera-lease disable")
-    wait_for("the end of the others", lambda: "remove the lease" in leader.run("galera-lease disable --dry-run").stdout, 30)
-    assert "keeps running here without a lease" in leader.run("galera-lease disable").stdout
-    assert leader.run("systemctl is-active cmon").stdout == "active\n"
-    follower = next(m for m in hosts.machines if m is not leader)
-    assert "there is no lease" in follower.run("galera-lease enable", check=False).stderr
-    leader.run("galera-lease init --socket /run/mysqld/mysqld.sock")
-    assert "keeps running" in leader.run("galera-lease enable").stdout
-    for machine in hosts.machines:
-        machine.run("galera-lease enable")
-    hosts.wait_whole()

@@ -30,7 +30,7 @@ def test_disable_waits_for_late_heartbeats(hosts):
             machine.run(f"systemctl kill --kill-who=main --signal={name} galera-lease@cmon")
 
     def is_last():
-        return "remove the lease" in leader.run("galera-lease disable --dry-run").stdout
+        return "retire the lease" in leader.run("galera-lease disable --dry-run").stdout
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
         signal_followers("STOP")

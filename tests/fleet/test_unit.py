@@ -5,6 +5,7 @@ import time
 
 import acts
 import pytest
+from conftest import DROP_IN, assert_blocked
 from steps import switch_over, wait_for
 
 REASON = "only-galera-lease-starts-it"
@@ -134,11 +135,8 @@ def test_disabled_and_enabled(hosts):
     said = leader.run("galera-lease disable").stdout
     assert "cmon.service is stopped and disabled here" in said
     wait_started(hosts.wait_leader(10, other_than=leader), 1)
-    assert leader.run("systemctl is-enabled cmon galera-lease@cmon", check=False).stdout == "disabled\ndisabled\n"
-    assert not (leader.root / "etc/systemd/system/cmon.service.d/zz-galera-lease.conf").exists()
-    planned = leader.run("galera-lease enable --dry-run").stdout
-    assert "write /etc/systemd/system/cmon.service.d/zz-galera-lease.conf" in planned
-    assert not (leader.root / "etc/systemd/system/cmon.service.d").exists() or not any((leader.root / "etc/systemd/system/cmon.service.d").iterdir())
+    assert f"remove {DROP_IN}" in said
+    assert_blocked(leader)
     leader.run("galera-lease enable")
     hosts.wait_whole()
 
@@ -147,7 +145,7 @@ def test_another_one_runs_when_it_is_enabled(hosts):
     """Two controllers ran before the lease existed. The second host stops its controller."""
     leader = hosts.leader()
     other = hosts.followers()[0]
-    other.run("galera-lease disable; systemctl enable --now cmon")
+    other.run(f"galera-lease disable; rm {DROP_IN}; systemctl daemon-reload; systemctl enable --now cmon")
     assert "is stopped now" in other.run("galera-lease enable").stdout
     hosts.wait_whole()
     assert hosts.leader() is leader

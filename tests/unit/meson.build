@@ -66,6 +66,10 @@ test('guardian', executable('test_guardian', files('guardian/main.c', 'guardian/
 test('cli', executable('test_cli', files('cli/main.c', 'cli/kit.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c'),
   dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
 test('setup', executable('test_setup', 'test_setup.c', dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
+foreach name : ['departure', 'plan']
+  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [cli_dep, dep_cmocka]),
+    suite: 'unit')
+endforeach
 test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 'doctor/verdicts.c',
   'doctor/provider.c', 'doctor/stall.c', 'doctor/watchdog.c'),
   dependencies: [doctor_dep, dep_cmocka]), suite: 'unit')

@@ -155,12 +155,44 @@ static void test_what_is_written_can_be_read(void **state)
     assert_false(setup_text(&s, text, 100));
 }
 
+static void test_only_a_plain_address_goes_into_a_command(void **state)
+{
+    static const char *const cases[][2] = {{"db-1.example", "db-1.example"},
+                                           {"fd00::1", "[fd00::1]"},
+                                           {"a; reboot #", "HOST"},
+                                           {"$(id)", "HOST"},
+                                           {"-oProxyCommand", "HOST"},
+                                           {"/etc", "HOST"},
+                                           {"", "HOST"}};
+    char host[CONFIG_TEXT_MAX + 2];
+    (void)state;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        assert_string_equal(setup_scp_host(cases[i][0], host), cases[i][1]);
+}
+
+static void test_socket_of_another_user_is_not_trusted(void **state)
+{
+    char path[] = "/tmp/galera-lease-setup-XXXXXX";
+    (void)state;
+
+    close(mkstemp(path));
+    bool own = setup_trusts_socket(path), given = chown(path, 54321, 0) == 0;
+    bool foreign = setup_trusts_socket(path);
+
+    unlink(path);
+    assert_int_equal(own, given); /* only root can give it away */
+    assert_false(foreign);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_own_node_comes_first),
         cmocka_unit_test(test_members_without_a_server_spread),
         cmocka_unit_test(test_address_in_a_network),
+        cmocka_unit_test(test_only_a_plain_address_goes_into_a_command),
+        cmocka_unit_test(test_socket_of_another_user_is_not_trusted),
         cmocka_unit_test(test_name_of_the_lease),
         cmocka_unit_test(test_what_is_written_can_be_read),
     };

@@ -133,6 +133,26 @@ static void test_only_stopped_units_are_forgotten(void **state)
     assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
 }
 
+static void test_detached_units_are_left_alone(void **state)
+{
+    (void)state;
+    uint64_t inside = spawn("a.service", SLEEPER), escaped = spawn("session-1.scope", SLEEPER);
+
+    record(RECORD_DAEMON, escaped);
+    unit_follow(run_dir);
+    assert_int_equal(unit_gate_open(run_dir, 7), 0);
+    assert_int_equal(unit_detach(run_dir), 0);
+    unit_kill(run_dir);
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
+    assert_true(unit_gate_is_open(run_dir)); /* its jobs must start until the drop-ins are gone */
+    unit_forget(run_dir);
+    assert_false(unit_is_detached(run_dir));
+    assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
+    unit_kill(run_dir);
+    poll(NULL, 0, 50);
+    assert_true(kill_alive(inside) && kill_alive(escaped));
+}
+
 static void test_damaged_record_is_unknown(void **state)
 {
     (void)state;
@@ -189,6 +209,7 @@ int driver_tests(void)
         TEST(test_administrators_session_is_spared),
         TEST(test_unit_without_process_needs_its_stop_command),
         TEST(test_only_stopped_units_are_forgotten),
+        TEST(test_detached_units_are_left_alone),
         TEST(test_damaged_record_is_unknown),
         TEST(test_hook_fences_by_the_old_record),
         TEST(test_record_of_another_unit_proves_nothing),

@@ -1,0 +1,17 @@
+#pragma once
+/*
+ * The copy of the CA certificates in the configuration folder, so that this folder is all that other hosts
+ * need. Everybody may read the copy. So it gets only the certificates, and no key that lies beside them.
+ */
+#include "config/config.h"
+#include "cli/plan.h"
+
+/*
+ * Plans the copy of @from as ca.pem in @folder, which ends with a slash. If that file has other certificates,
+ * it may serve another lease: the copy is then LEASE-ca.pem. CLI_OK, or CLI_FAILED after a line on stderr.
+ */
+int ca_file_plan(struct plan *plan, const char *folder, const char *lease, const char *from,
+                 char ret_path[CONFIG_PATH_MAX]);
+
+/* Do both files have certificates, and the same ones? */
+bool ca_file_same(const char *a, const char *b);

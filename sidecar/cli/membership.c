@@ -1,0 +1,225 @@
+#include "cli/membership.h"
+
+#include <mysqld_error.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "util/cleanup.h"
+#include "util/clocks.h"
+
+#define WATCH_STEP_MS   250
+#define COMMIT_LIMIT_NS (2 * LEASE_NS_PER_S)
+#define CONFLICT_TRIES  5
+#define ALIVE_ANYWAY    "The members count as alive"
+
+#define READ_LEASE(columns)                                                                                  \
+    "SELECT state <> 'free' OR nonce <> UNHEX(REPEAT('0', 32)), holder" columns                              \
+    " FROM galera_lease.lease WHERE name = '%s'"
+
+static bool is_true(const struct table *t, size_t column)
+{
+    return strcmp(table_text(t, 0, column), "1") == 0;
+}
+
+static int read_lease(struct blocking *db, const struct config *c, struct membership *m)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    char sql[512];
+
+    snprintf(sql, sizeof sql, READ_LEASE(", stopped_at IS NOT NULL, retired_at IS NOT NULL, retired_by"),
+             c->name);
+    int r = blocking_query(db, true, sql, &t, &error);
+    bool can_retire = r == BLOCKING_OK;
+
+    if (r == BLOCKING_FAILED && error.error == ER_BAD_FIELD_ERROR) {
+        snprintf(sql, sizeof sql, READ_LEASE(""), c->name);
+        r = blocking_query(db, true, sql, &t, &error);
+    }
+    if (r == BLOCKING_FAILED && error.error == ER_NO_SUCH_TABLE)
+        return CLI_OK;
+    if (r != BLOCKING_OK)
+        return session_failed("cannot read the lease", r, &error);
+    if (t->rows == 0)
+        return CLI_OK;
+    *m = (struct membership){.exists = true,
+                             .can_retire = can_retire,
+                             .held = is_true(t, 0),
+                             .stopped = is_true(t, 2),
+                             .retired = is_true(t, 3)};
+    table_sanitise(m->holder, sizeof m->holder, table_text(t, 0, 1));
+    table_sanitise(m->retired_by, sizeof m->retired_by, table_text(t, 0, 4));
+    return CLI_OK;
+}
+
+static int read_members(struct blocking *db, const struct config *c, struct rows_member **ret, size_t *count)
+{
+    struct blocking_error error = {0};
+    int r = blocking_members(db, true, c->name, ret, count, &error);
+
+    return r == BLOCKING_OK ? CLI_OK : session_failed("cannot read the members", r, &error);
+}
+
+static bool has_ended(const struct rows_member *m)
+{
+    return strcmp(m->role, "ended") == 0;
+}
+
+static bool has_own_name(const struct config *c, const struct rows_member *m)
+{
+    return !has_ended(m) && strcmp(m->member.name, c->member) == 0;
+}
+
+/* R11: a member that cannot lead publishes priority 0. */
+static bool is_candidate(const struct config *c, const struct rows_member *m)
+{
+    return !has_ended(m) && !has_own_name(c, m) && m->member.priority > 0;
+}
+
+int membership_read(struct blocking *db, const struct config *c, struct membership *ret)
+{
+    _cleanup_(freep) struct rows_member *members = NULL;
+    size_t count = 0;
+
+    *ret = (struct membership){0};
+    int r = read_lease(db, c, ret);
+
+    if (r == CLI_OK && ret->exists)
+        r = read_members(db, c, &members, &count);
+    for (size_t i = 0; r == CLI_OK && i < count; i++)
+        if (has_own_name(c, &members[i]))
+            ret->unelectable = members[i].member.priority == 0;
+        else
+            ret->others = ret->others || !has_ended(&members[i]);
+    return r;
+}
+
+void silent_members_free(struct silent_members *silent)
+{
+    free(silent->list);
+    *silent = (struct silent_members){0};
+}
+
+typedef bool (*member_filter)(const struct config *c, const struct rows_member *m);
+
+static bool is_unchanged(const struct silent_members *before, const struct lease_member *m)
+{
+    for (size_t i = 0; i < before->count; i++) {
+        const struct lease_member *b = &before->list[i].member;
+
+        if (strcmp(b->name, m->name) == 0)
+            return b->heartbeat == m->heartbeat &&
+                   memcmp(&b->incarnation, &m->incarnation, sizeof b->incarnation) == 0;
+    }
+    return false;
+}
+
+/* Counts the members that pass @filter, and whose heartbeat is not the one in @before. */
+static size_t count_changed(const struct config *c, member_filter filter, const struct silent_members *now,
+                            const struct silent_members *before)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < now->count; i++)
+        count += filter(c, &now->list[i]) && !is_unchanged(before, &now->list[i].member);
+    return count;
+}
+
+/* Silence counts only while writes commit. */
+static enum liveness watch(struct blocking *db, const struct cli_options *o, const struct config *c,
+                           member_filter filter, struct silent_members *silent)
+{
+    _cleanup_(silent_members_free) struct silent_members first = {0};
+    uint64_t until = clocks_boot_ns() + lease_timing_peer_patience_ns(&c->timing);
+    struct blocking_error error = {0};
+
+    if (read_members(db, c, &first.list, &first.count) != CLI_OK)
+        return LIVENESS_UNKNOWN;
+    if (count_changed(c, filter, &first, silent) == 0)
+        return LIVENESS_NONE;
+    for (bool last = false; !last;) {
+        _cleanup_(silent_members_free) struct silent_members now = {0};
+
+        poll(NULL, 0, WATCH_STEP_MS);
+        last = clocks_boot_ns() >= until;
+        blocking_prolong(db, o->timeout_ns);
+        if (session_require_fresh(db, c, ALIVE_ANYWAY) != CLI_OK ||
+            read_members(db, c, &now.list, &now.count) != CLI_OK)
+            return LIVENESS_UNKNOWN;
+        if (count_changed(c, filter, &now, &first) > 0)
+            return LIVENESS_ALIVE;
+        if (count_changed(c, filter, &now, silent) == 0) /* they have ended meanwhile */
+            return LIVENESS_NONE;
+    }
+    int r = blocking_replicates(db, COMMIT_LIMIT_NS, &error);
+
+    if (r != BLOCKING_OK) {
+        session_failed("a test write failed. " ALIVE_ANYWAY, r, &error);
+        return LIVENESS_UNKNOWN;
+    }
+    silent_members_free(silent);
+    *silent = (struct silent_members){steal_ptr(first.list), first.count};
+    return LIVENESS_NONE;
+}
+
+enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *o,
+                                          const struct config *c, struct silent_members *silent)
+{
+    return watch(db, o, c, is_candidate, silent);
+}
+
+enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *o,
+                                        const struct config *c)
+{
+    _cleanup_(silent_members_free) struct silent_members silent = {0};
+
+    return watch(db, o, c, has_own_name, &silent);
+}
+
+/* Both procedures can be repeated. A renewal through another node may conflict with them. */
+static int call(const struct cli_options *o, const struct config *c, const char *sql, const char *failure)
+{
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct blocking_error error = {0};
+    int r = session_open(o, c, true, &db), tries = 0;
+
+    if (r != CLI_OK)
+        return r;
+    do
+        r = blocking_exec(db, sql, NULL, &error);
+    while (r == BLOCKING_FAILED && blocking_conflict(&error) && ++tries < CONFLICT_TRIES);
+    return r == BLOCKING_OK ? CLI_OK : session_failed(failure, r, &error);
+}
+
+int membership_retire(const struct cli_options *o, const struct config *c, bool *ret_retired)
+{
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    char sql[256];
+    int r = session_open(o, c, true, &db), tries = 0;
+
+    if (r != CLI_OK)
+        return r;
+    snprintf(sql, sizeof sql, "CALL galera_lease.retire('%s', '%s')", c->name, c->member);
+    do
+        r = blocking_query(db, false, sql, &t, &error);
+    while (r == BLOCKING_FAILED && blocking_conflict(&error) && ++tries < CONFLICT_TRIES);
+    *ret_retired = r == BLOCKING_OK && is_true(t, 0);
+    /* Galera also answers OK to a write that it does not replicate (R3). */
+    if (*ret_retired)
+        r = blocking_replicates(db, COMMIT_LIMIT_NS, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_failed("cannot retire the lease", r, &error);
+}
+
+int membership_revive(const struct cli_options *o, const struct config *c, bool for_all)
+{
+    char sql[256];
+
+    if (for_all)
+        snprintf(sql, sizeof sql, "CALL galera_lease.revive('%s', NULL)", c->name);
+    else
+        snprintf(sql, sizeof sql, "CALL galera_lease.revive('%s', '%s')", c->name, c->member);
+    return call(o, c, sql, "cannot revive the lease");
+}

@@ -1,0 +1,44 @@
+#pragma once
+/* What enable and disable need from the database: the state of the lease, and which members are alive. */
+#include "cli/cli.h"
+
+struct membership {
+    bool exists;     /* the lease row; the other fields are zero without it */
+    bool can_retire; /* the schema is new enough */
+    bool held, stopped, retired;
+    char holder[LEASE_NAME_MAX + 1], retired_by[LEASE_NAME_MAX + 1];
+    bool others;      /* another member is listed, and has not ended */
+    bool unelectable; /* this member runs, and says that it cannot lead */
+};
+
+/* CLI_OK, or an exit code after a line on stderr. */
+int membership_read(struct blocking *db, const struct config *config, struct membership *ret);
+
+enum liveness { LIVENESS_UNWATCHED, LIVENESS_ALIVE, LIVENESS_NONE, LIVENESS_UNKNOWN };
+
+/* The members that an earlier watch has found silent. Begins as zero. */
+struct silent_members {
+    struct rows_member *list;
+    size_t count;
+};
+
+void silent_members_free(struct silent_members *silent);
+
+/*
+ * A member is alive if its heartbeat changes while we watch, so no wall clock decides. That takes a second or
+ * two, and about a ttl for a silent member. LIVENESS_UNKNOWN: the database does not answer, or writes stall.
+ */
+enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *options,
+                                          const struct config *config, struct silent_members *silent);
+
+/* The same for a sidecar that has this member's name. */
+enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *options,
+                                        const struct config *config);
+
+/* These connect as the sidecar does. CLI_OK, or an exit code after a line on stderr. */
+
+/* @ret_retired is false if the lease is stopped, or another member has taken or retired it. */
+int membership_retire(const struct cli_options *options, const struct config *config, bool *ret_retired);
+
+/* @for_all false: only this member may claim the lease, and its claim ends the retirement. */
+int membership_revive(const struct cli_options *options, const struct config *config, bool for_all);

@@ -1,0 +1,237 @@
+#include "cli/plan.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <spawn.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include "cli/exit_codes.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/words.h"
+
+struct plan_step {
+    enum { STEP_CALL, STEP_COMMAND, STEP_WRITE, STEP_REMOVE } kind;
+    char *line; /* NULL: the step is quiet */
+    char *path, *text;
+    plan_fn fn;
+    void *context;
+};
+
+static void step_free(struct plan_step *step)
+{
+    free(step->line);
+    free(step->path);
+    free(step->text);
+}
+
+void plan_free(struct plan *plan)
+{
+    for (size_t i = 0; i < plan->count; i++)
+        step_free(&plan->steps[i]);
+    free(plan->steps);
+    *plan = (struct plan){0};
+}
+
+/* Takes the texts of @step. @complete: all of them could be allocated. */
+static void add(struct plan *plan, struct plan_step step, bool complete)
+{
+    struct plan_step *steps = complete ? reallocarray(plan->steps, plan->count + 1, sizeof step) : NULL;
+
+    if (!steps) {
+        fputs("galera-lease: out of memory. Nothing was changed\n", stderr);
+        step_free(&step);
+        plan->refused = true;
+        return;
+    }
+    plan->steps = steps;
+    steps[plan->count++] = step;
+}
+
+static char *join(const char *first, const char *second)
+{
+    char *text;
+
+    return second && asprintf(&text, "%s %s", first, second) >= 0 ? text : NULL;
+}
+
+__attribute__((format(printf, 1, 0))) static char *format_line(const char *format, va_list arguments)
+{
+    char *line;
+
+    return vasprintf(&line, format, arguments) >= 0 ? line : NULL;
+}
+
+void plan_call(struct plan *plan, plan_fn fn, void *context, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    char *line = format_line(format, arguments);
+
+    va_end(arguments);
+    add(plan, (struct plan_step){STEP_CALL, line, .fn = fn, .context = context}, line != NULL);
+}
+
+void plan_call_quietly(struct plan *plan, plan_fn fn, void *context)
+{
+    add(plan, (struct plan_step){STEP_CALL, .fn = fn, .context = context}, true);
+}
+
+void plan_systemctl(struct plan *plan, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    _cleanup_(freep) char *words = format_line(format, arguments);
+
+    va_end(arguments);
+    char *line = join("systemctl", words);
+
+    add(plan, (struct plan_step){STEP_COMMAND, line}, line != NULL);
+}
+
+static bool is_absent(const char *path)
+{
+    struct stat st;
+
+    return lstat(path, &st) < 0 && errno == ENOENT;
+}
+
+static bool is_ours(const char *path)
+{
+    struct stat st;
+    char head[sizeof PLAN_FILE_HEADER];
+    _cleanup_(fclosep) FILE *f = lstat(path, &st) == 0 && S_ISREG(st.st_mode) ? fopen(path, "re") : NULL;
+
+    return f && fgets(head, sizeof head, f) && strcmp(head, PLAN_FILE_HEADER) == 0;
+}
+
+static bool has_text(const char *path, const char *text)
+{
+    size_t size = strlen(text) + 1;
+    _cleanup_(freep) char *found = malloc(size);
+
+    return found && fsio_read(path, found, size, NULL) == 0 && strcmp(found, text) == 0;
+}
+
+bool plan_write(struct plan *plan, const char *path, const char *text)
+{
+    if (has_text(path, text))
+        return false;
+    if (!is_absent(path) && !is_ours(path)) {
+        fprintf(stderr,
+                "galera-lease: %s exists, and galera-lease did not write it. Give it another name, then try "
+                "again. Nothing was changed\n",
+                path);
+        plan->refused = true;
+        return false;
+    }
+    struct plan_step step = {STEP_WRITE, join("write", path), strdup(path), strdup(text)};
+
+    add(plan, step, step.line && step.path && step.text);
+    return true;
+}
+
+bool plan_remove(struct plan *plan, const char *path)
+{
+    if (!is_ours(path))
+        return false;
+    struct plan_step step = {STEP_REMOVE, join("remove", path), strdup(path)};
+
+    add(plan, step, step.line && step.path);
+    return true;
+}
+
+bool plan_has_changes(const struct plan *plan)
+{
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->steps[i].line)
+            return true;
+    return false;
+}
+
+static const char *directory_of(const char *path, char ret[PATH_MAX])
+{
+    snprintf(ret, PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path);
+    return ret;
+}
+
+int plan_write_now(const char *path, const char *text, unsigned mode)
+{
+    char directory[PATH_MAX];
+    int r = fsio_mkdir_p(directory_of(path, directory), 0755);
+
+    if (r == 0)
+        r = fsio_replace(path, text, strlen(text), mode, true);
+    if (r < 0)
+        fprintf(stderr, "galera-lease: %s cannot be written: %s\n", path, strerror(-r));
+    return r < 0 ? CLI_FAILED : CLI_OK;
+}
+
+static int remove_now(const char *path)
+{
+    char directory[PATH_MAX];
+
+    if (unlink(path) < 0 && errno != ENOENT) {
+        fprintf(stderr, "galera-lease: %s cannot be removed: %s\n", path, strerror(errno));
+        return CLI_FAILED;
+    }
+    (void)rmdir(directory_of(path, directory)); /* unless others' files are in it */
+    return CLI_OK;
+}
+
+int plan_command_now(const char *line)
+{
+    _cleanup_(freep) char *words = strdup(line);
+    _cleanup_(freep) char **argv = calloc(words_count(line) + 1, sizeof *argv);
+    int status = -1, error = ENOMEM;
+    pid_t pid;
+
+    if (words && argv) {
+        char *rest = NULL, **next = argv;
+
+        for (char *word = strtok_r(words, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
+            *next++ = word;
+        error = posix_spawnp(&pid, words, NULL, NULL, argv, environ);
+    }
+    if (error != 0) {
+        fprintf(stderr, "galera-lease: %s cannot be run: %s\n", line, strerror(error));
+        return CLI_FAILED;
+    }
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        ;
+    if (status == 0)
+        return CLI_OK;
+    fprintf(stderr, "galera-lease: %s has failed. The earlier steps stay; a second run does the rest\n",
+            line);
+    return CLI_FAILED;
+}
+
+static int apply(const struct plan_step *step)
+{
+    switch (step->kind) {
+    case STEP_COMMAND: return plan_command_now(step->line);
+    case STEP_WRITE: return plan_write_now(step->path, step->text, 0644);
+    case STEP_REMOVE: return remove_now(step->path);
+    case STEP_CALL: break;
+    }
+    return step->fn(step->context);
+}
+
+int plan_run(const struct plan *plan, bool dry_run)
+{
+    int r = plan->refused ? CLI_FAILED : CLI_OK;
+
+    for (size_t i = 0; r == CLI_OK && i < plan->count; i++) {
+        if (plan->steps[i].line)
+            puts(plan->steps[i].line);
+        fflush(stdout); /* before the output of the step */
+        if (!dry_run)
+            r = apply(&plan->steps[i]);
+    }
+    return r;
+}

@@ -1,0 +1,267 @@
+/* What the first host learns from the database server. Changes nothing. */
+#include <ctype.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/admin.h"
+#include "cli/setup.h"
+#include "db/cluster.h"
+#include "db/login.h"
+#include "doctor/judge.h"
+#include "util/address.h"
+#include "util/cleanup.h"
+
+#define TTL_LEAST 4 /* s: what was measured on tuned clusters */
+
+bool setup_trusts_socket(const char *path)
+{
+    const struct passwd *server = getpwnam("mysql");
+    struct stat st;
+
+    return lstat(path, &st) == 0 && (st.st_uid == 0 || (server && st.st_uid == server->pw_uid));
+}
+
+/* Where Debian and others have the socket of a server on this host. */
+static bool find_server(const struct cli_options *o, char *buf, size_t size)
+{
+    static const char *const sockets[] = {"/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock",
+                                          "/tmp/mysql.sock"};
+
+    if (o->endpoint || o->socket) {
+        snprintf(buf, size, "%s%s", o->endpoint ? "" : "unix:", o->endpoint ? o->endpoint : o->socket);
+        return true;
+    }
+    for (size_t i = 0; i < sizeof sockets / sizeof sockets[0]; i++) {
+        if (access(sockets[i], F_OK) < 0)
+            continue;
+        snprintf(buf, size, "unix:%s", sockets[i]);
+        if (strncmp(sockets[i], "/tmp/", strlen("/tmp/")) != 0 || setup_trusts_socket(sockets[i]))
+            return true;
+        fprintf(stderr,
+                "galera-lease: %s belongs neither to root nor to mysql, and any user can create it. If it is "
+                "your server's, add --socket %s\n",
+                sockets[i], sockets[i]);
+        return false;
+    }
+    fprintf(
+        stderr,
+        "galera-lease: no MariaDB server runs on this host: start it, or name a node of the Galera cluster: "
+        "--endpoint HOST:3306 --tls-ca FILE\n");
+    return false;
+}
+
+static int ask_text(struct blocking *db, const char *sql, size_t column, char *buf, size_t size)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error;
+    int r = blocking_query(db, false, sql, &t, &error);
+
+    buf[0] = '\0';
+    if (r != BLOCKING_OK)
+        return session_failed("cannot query the database", r, &error);
+    if (t->rows > 0)
+        table_sanitise(buf, size, table_text(t, 0, column));
+    return CLI_OK;
+}
+
+struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    char password[ACCESS_PASSWORD_MAX + 1], sql[256];
+    struct blocking_error error;
+    struct setup_logins found = {0};
+
+    snprintf(sql, sizeof sql, "SELECT Host FROM mysql.global_priv WHERE User = '%s'", user);
+    if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
+        return found; /* init says what is wrong */
+    found.all = t->rows;
+    if (password_file[0] && access_password_read(password_file, password) != ACCESS_OK)
+        return found;
+    for (size_t i = 0; i < t->rows; i++) {
+        enum login login = login_compare(db, user, table_text(t, i, 0), password_file[0] ? password : NULL);
+
+        found.same += login == LOGIN_SAME;
+        found.other += login == LOGIN_OTHER;
+    }
+    explicit_bzero(password, sizeof password);
+    return found;
+}
+
+/* Every member can write its address, and root pastes the command. */
+const char *setup_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2])
+{
+    bool plain = isalnum((unsigned char)address[0]) || address[0] == ':';
+
+    for (const char *c = address; *c; c++)
+        plain = plain && (isalnum((unsigned char)*c) || strchr(".:_-", *c));
+    if (plain && strchr(address, ':'))
+        snprintf(ret, CONFIG_TEXT_MAX + 2, "[%s]", address);
+    else
+        snprintf(ret, CONFIG_TEXT_MAX + 2, "%s", plain ? address : "HOST");
+    return ret;
+}
+
+int setup_refuse_second_host(struct blocking *db)
+{
+    char address[CONFIG_TEXT_MAX] = "", host[CONFIG_TEXT_MAX + 2];
+
+    ask_text(db,
+             "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1",
+             0, address, sizeof address);
+    fprintf(stderr,
+            "galera-lease: another host of this cluster has been enabled, and has the sidecars' password. "
+            "Copy its configuration and enable this host with it:\n"
+            "  scp -rp %s:/etc/galera-lease /etc/\n"
+            "  galera-lease enable\n"
+            "If no host uses that password any more, add --change-password here\n",
+            setup_scp_host(address, host));
+    return CLI_FAILED;
+}
+
+/* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
+static int check_first(const struct cli_options *o, struct blocking *db)
+{
+    struct setup_logins logins = setup_compare_logins(db, SETUP_USER, SETUP_PASSWORD);
+
+    if (logins.all == 0 || o->change_password)
+        return CLI_OK;
+    return access(SETUP_PASSWORD, F_OK) == 0 && (logins.same > 0 || logins.other == 0)
+               ? CLI_OK
+               : setup_refuse_second_host(db);
+}
+
+/* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
+static int check_cluster(const struct cli_options *o, struct blocking *db)
+{
+    char accepted[WORKER_CLUSTER_SIZE];
+
+    return o->accept_cluster || !cluster_is_other(db, accepted) ? CLI_OK : admin_refuse_cluster(db, accepted);
+}
+
+static void add_endpoint(struct setup *s, const char *text)
+{
+    struct access_endpoint e;
+
+    for (size_t i = 0; i < s->endpoint_count; i++)
+        if (strcmp(s->endpoints[i], text) == 0)
+            return;
+    if (s->endpoint_count < CONFIG_ENDPOINTS_MAX && access_endpoint_parse(text, &e) == ACCESS_OK)
+        strcpy(s->endpoints[s->endpoint_count++], text);
+}
+
+/* If all nodes are in one network, each member finds its own address by that network. */
+static void find_network(struct setup *s)
+{
+    struct access_endpoint e;
+    struct address network, node;
+    unsigned bits = 0;
+
+    for (size_t i = 0; i < s->endpoint_count && !s->network[0]; i++) {
+        access_endpoint_parse(s->endpoints[i], &e);
+        if (!e.socket[0])
+            address_network_of(e.host, s->network, sizeof s->network);
+    }
+    if (!address_parse_network(s->network, &network, &bits))
+        return;
+    for (size_t i = 0; i < s->endpoint_count; i++) {
+        access_endpoint_parse(s->endpoints[i], &e);
+        if (!e.socket[0] && !(address_parse(e.host, &node) && address_in(&node, &network, bits)))
+            s->network[0] = '\0';
+    }
+}
+
+/* The CA that the server trusts has usually signed the certificates of the other nodes too. */
+static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, size_t size)
+{
+    if (o->tls_ca) {
+        snprintf(buf, size, "%s", o->tls_ca);
+        return CLI_OK;
+    }
+    return ask_text(db, "SELECT COALESCE(@@global.ssl_ca, '')", 0, buf, size);
+}
+
+static int find_nodes(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
+                      size_t size)
+{
+    char addresses[TABLE_CELL_MAX], port[16], text[CONFIG_TEXT_MAX];
+    int r =
+        ask_text(db, "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'", 1, addresses, sizeof addresses);
+
+    if (r == CLI_OK)
+        r = ask_text(db, "SELECT @@global.port", 0, port, sizeof port);
+    if (r == CLI_OK)
+        r = find_ca(o, db, ca, size);
+    if (r != CLI_OK)
+        return r;
+    if (!ca[0] && !o->no_tls)
+        return CLI_OK;
+    s->clear = o->no_tls;
+    for (char *rest = addresses, *one; (one = strsep(&rest, ", "));) {
+        char *end = strrchr(one, ':');
+
+        if (end &&
+            strcmp(end, ":0") == 0) { /* wsrep_node_incoming_address is AUTO: it does not tell the port */
+            snprintf(text, sizeof text, "%.*s:%s", (int)(end - one), one, port);
+            one = text;
+        }
+        if (one[0] && strcmp(one, "AUTO") != 0)
+            add_endpoint(s, one);
+    }
+    find_network(s);
+    return CLI_OK;
+}
+
+static int find_ttl(struct blocking *db, struct setup *s)
+{
+    static const struct config nothing_given;
+    char options[2 * TABLE_CELL_MAX];
+    uint64_t stall_ns = 0;
+    int r = ask_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000)", 0, options,
+                     TABLE_CELL_MAX);
+
+    if (r == CLI_OK)
+        r = ask_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)", 0,
+                     options + strlen(options), TABLE_CELL_MAX);
+
+    s->ttl_s = judge_stall_ns(options, &stall_ns) ? judge_ttl_needed_s(&nothing_given, stall_ns) : 0;
+    if (s->ttl_s == 0)
+        s->ttl_s = 20;
+    if (s->ttl_s < TTL_LEAST)
+        s->ttl_s = TTL_LEAST;
+    return r;
+}
+
+int setup_survey(const struct cli_options *o, struct setup *s, struct blocking **ret_db, char *ca,
+                 size_t size)
+{
+    static struct config login;
+
+    if (!find_server(o, s->endpoints[0], sizeof s->endpoints[0]))
+        return CLI_USAGE;
+    s->endpoint_count = 1;
+    strcpy(login.endpoints[0], s->endpoints[0]);
+    login.tls = !o->no_tls;
+    snprintf(login.tls_ca, sizeof login.tls_ca, "%s", o->tls_ca ? o->tls_ca : "");
+    int r = admin_open(o, &login, ret_db);
+
+    if (r != CLI_OK)
+        return r;
+    struct blocking *db = *ret_db;
+
+    if (!blocking_facts(db)->galera) {
+        fprintf(stderr,
+                "galera-lease: %s is not a member of a Galera cluster. Nothing was changed. The controller's "
+                "own database must be in the cluster: name one of its nodes with --endpoint HOST:3306 "
+                "--tls-ca FILE\n",
+                blocking_endpoint(db));
+        return CLI_FAILED;
+    }
+    r = check_cluster(o, db);
+    if (r == CLI_OK)
+        r = check_first(o, db);
+    if (r == CLI_OK)
+        r = find_nodes(o, db, s, ca, size);
+    return r == CLI_OK ? find_ttl(db, s) : r;
+}

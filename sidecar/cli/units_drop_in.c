@@ -1,0 +1,222 @@
+/* Plans the drop-ins. Only they keep a second controller from starting on this host. */
+#include <string.h>
+
+#include "cli/units.h"
+#include "controller/unit.h"
+#include "doctor/status_file.h"
+#include "state/state.h"
+#include "systemd/drop_in.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/words.h"
+
+static bool takes_drop_in(const struct unit_info *u)
+{
+    return !unit_name_is(u->id, "slice");
+}
+
+static const char *first_with_drop_in(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (takes_drop_in(u))
+            return u->id;
+    return "";
+}
+
+const char *units_block_path(const struct units *units, char ret[PATH_MAX])
+{
+    drop_in_path(first_with_drop_in(units), ret);
+    return ret;
+}
+
+bool units_gated(const struct config *c, const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (drop_in_file(u->id, c->name) == DROP_IN_FILE_GATE)
+            return true;
+    return false;
+}
+
+bool units_blocked(const struct config *c, const struct units *units)
+{
+    return drop_in_file(first_with_drop_in(units), c->name) == DROP_IN_FILE_BLOCK;
+}
+
+/* An earlier run may have ended before its reload. */
+static bool needs_reload(const struct unit_info *u, enum drop_in_state wanted)
+{
+    return unit_info_loaded(u) && (u->need_daemon_reload || drop_in_state(u) != wanted);
+}
+
+/*
+ * Units that run without a lease must still start their jobs, and reload. The starting sidecar adopts them,
+ * or closes the gate. The lock proves that no sidecar or guardian relies on a closed gate.
+ */
+static int open_gate_for_adoption(void *context)
+{
+    const struct units *units = context;
+    const struct config *c = units->config;
+    _cleanup_(closep) int lock = -1;
+    int r = fsio_mkdir_p(c->state_dir, 0700);
+
+    if (r == 0 && state_lock(c->state_dir, &lock) != STATE_OK)
+        return CLI_OK;
+    if (r == 0)
+        r = fsio_mkdir_p(c->run_dir, 0755);
+    if (r == 0)
+        r = unit_gate_open(c->run_dir, 0);
+    if (r < 0) {
+        fprintf(stderr, "galera-lease: %s or %s cannot be written: %s\n", c->state_dir, c->run_dir,
+                strerror(-r));
+        return CLI_FAILED;
+    }
+    UNIT_SET_FOREACH (u, &units->set)
+        if (unit_info_active(u) && unit_set_role(&units->set, u) == UNIT_DAEMON)
+            unit_gate_mark_started(c->run_dir, u->id);
+    return CLI_OK;
+}
+
+static bool runs_without_gate(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (unit_info_active(u) && takes_drop_in(u) && drop_in_state(u) == DROP_IN_NONE)
+            return true;
+    return false;
+}
+
+static void refuse_other_lease(struct plan *plan, const char *unit, const char *path)
+{
+    fprintf(stderr,
+            "galera-lease: %s belongs to another lease, so another host may run %s. If none does, remove "
+            "that file, and enable again. Nothing was changed\n",
+            path, unit);
+    plan->refused = true;
+}
+
+static bool plan_gate_files(struct plan *plan, const struct config *c, const struct units *units)
+{
+    const struct drop_in_settings settings = {c->name, c->run_dir,
+                                              c->controller_accept_risk || units->tolerated};
+    char path[PATH_MAX], text[DROP_IN_SIZE];
+    bool reload = false;
+
+    UNIT_SET_FOREACH (u, &units->set) {
+        if (!takes_drop_in(u))
+            continue;
+        if (strcmp(u->load_state, "not-found") == 0)
+            printf("%s is not installed here. This host cannot run the controller until you install it\n",
+                   u->id);
+        drop_in_path(u->id, path);
+        drop_in_text(&settings, &units->set, u, text);
+        if (drop_in_file(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
+            refuse_other_lease(plan, u->id, path);
+        reload = plan_write(plan, path, text) || needs_reload(u, DROP_IN_CURRENT) || reload;
+    }
+    return reload;
+}
+
+/* Only the administrator knows whether a former member may run on every host. */
+static void report_former_members(const struct config *c, const struct unit_set *set)
+{
+    char names[UNIT_SET_NAMES_SIZE] = "", path[PATH_MAX];
+
+    drop_in_list(c->name, names);
+    WORDS_FOREACH (name, names)
+        if (!unit_set_find(set, name.word)) {
+            drop_in_path(name.word, path);
+            fprintf(
+                stderr,
+                "galera-lease: warning: %s is not in controller_unit, so nothing stops it. Add it there, or "
+                "remove %s\n",
+                name.word, path);
+        }
+}
+
+/* True: the drop-in of 0.1.0 must stay for now. */
+static bool keeps_old_drop_in(const struct config *c, const struct units *units, bool old_sidecar)
+{
+    if (units->tolerated && units->set.count == 1) {
+        printf("the drop-in of the earlier version stays until these warnings are fixed\n");
+        return true;
+    }
+    if (old_sidecar && drop_in_any_old(&units->set)) {
+        printf("the sidecar of the earlier version still runs, so its drop-in stays. To finish the upgrade: "
+               "systemctl restart galera-lease@%s, then enable again\n",
+               c->name);
+        return true;
+    }
+    return false;
+}
+
+static int resume_gate(void *context)
+{
+    const struct units *units = context;
+
+    unit_gate_resume(units->config->run_dir);
+    return CLI_OK;
+}
+
+void units_plan_gate(struct plan *plan, const struct config *c, struct units *units, bool reload)
+{
+    long long age;
+    bool answers;
+    json_auto_t *status = status_file_read(c, &age, &answers);
+    const char *controlled = json_string_value(json_object_get(status, "units"));
+    bool writes = !keeps_old_drop_in(c, units, status && !controlled);
+
+    units->config = c;
+    if (writes && runs_without_gate(units))
+        plan_call_quietly(plan, open_gate_for_adoption, units);
+    if ((writes && plan_gate_files(plan, c, units)) || reload)
+        plan_systemctl(plan, "daemon-reload");
+    if (!writes)
+        return;
+    if (controlled)
+        plan_call_quietly(plan, resume_gate, units);
+    report_former_members(c, &units->set);
+    if (status && (!controlled || strcmp(controlled, c->controller_unit) != 0))
+        printf(
+            "the running sidecar does not control these units yet. Type: systemctl restart galera-lease@%s\n",
+            c->name);
+}
+
+void units_list_own(const struct config *c, const struct units *units, char ret[UNIT_SET_NAMES_SIZE])
+{
+    ret[0] = '\0';
+    UNIT_SET_FOREACH (u, &units->set)
+        if (takes_drop_in(u) && drop_in_file(u->id, c->name) != DROP_IN_FILE_OTHER_LEASE)
+            words_add(ret, UNIT_SET_NAMES_SIZE, u->id);
+    drop_in_list(c->name, ret);
+}
+
+/* The first unit comes first: its block is the key of all. */
+bool units_plan_block(struct plan *plan, const struct config *c, const struct units *units)
+{
+    char names[UNIT_SET_NAMES_SIZE], path[PATH_MAX], text[DROP_IN_SIZE];
+    bool reload = false;
+
+    units_list_own(c, units, names);
+    drop_in_block_text(c->name, units_block_path(units, path), text);
+    WORDS_FOREACH (name, names) {
+        const struct unit_info *u = unit_set_find(&units->set, name.word);
+
+        drop_in_path(name.word, path);
+        reload = plan_write(plan, path, text) || (u && needs_reload(u, DROP_IN_NONE)) || reload;
+    }
+    return reload;
+}
+
+bool units_plan_no_drop_ins(struct plan *plan, const struct config *c, const struct units *units)
+{
+    char names[UNIT_SET_NAMES_SIZE], path[PATH_MAX];
+    bool reload = false;
+
+    units_list_own(c, units, names);
+    WORDS_FOREACH (name, names) {
+        const struct unit_info *u = unit_set_find(&units->set, name.word);
+
+        drop_in_path(name.word, path);
+        reload = plan_remove(plan, path) || (u && needs_reload(u, DROP_IN_NONE)) || reload;
+    }
+    return reload;
+}

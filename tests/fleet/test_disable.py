@@ -1,0 +1,145 @@
+"""disable blocks a host while others may lead. The last member retires the lease, and keeps its controller."""
+import pytest
+from conftest import UNIT, assert_blocked, assert_free, controller
+from steps import changes_of, wait_for, write
+
+SIDECAR = "galera-lease@cmon"
+
+
+def running_controller(machine):
+    return wait_for(f"the controller on {machine.name}", lambda: (pid := controller(machine)) != "0" and pid, 30)
+
+
+def is_last(machine):
+    return "retire the lease" in machine.run("galera-lease disable --dry-run").stdout
+
+
+def enable_all(hosts, first):
+    for machine in sorted(hosts.machines, key=lambda m: m is not first):
+        machine.run("galera-lease enable")
+    hosts.wait_whole()
+
+
+def test_last_member_and_returning_members(hosts):
+    """The others are down while it leaves. They return, and cannot lead until it is enabled again."""
+    last, others = hosts.leader(), hosts.followers()
+    runs = running_controller(last)
+    for machine in others:
+        machine.run(f"systemctl stop {SIDECAR}")
+    assert "keeps running here without a lease" in last.run("galera-lease disable").stdout
+    assert_free(last)
+    with changes_of(last) as changed:
+        assert last.run("galera-lease disable").stdout.startswith("Nothing to change")
+    assert not changed and controller(last) == runs
+
+    for machine in others:
+        machine.run(f"systemctl start {SIDECAR}; galera-lease init; galera-lease start")
+        assert f"its last member, {last.name}," in machine.run("! galera-lease enable").stderr
+    wait_for("the reason", lambda: all("retired" in m.run("galera-lease status").stdout for m in others), 30)
+    assert hosts.leader() is None and controller(last) == runs
+    assert "The last member runs it" in others[0].run("galera-lease disable").stdout
+    assert_blocked(others[0])
+
+    assert "revive the lease" in last.run("galera-lease enable").stdout
+    enable_all(hosts, last)
+
+
+@pytest.mark.full
+def test_last_member_is_gone_for_good(hosts):
+    last, others = hosts.leader(), hosts.followers()
+    running_controller(last)
+    for machine in (*others, last):
+        machine.run("galera-lease disable")
+    last.run("systemctl stop cmon")
+    assert "add --i-stopped-it" in others[0].run("! galera-lease enable").stderr
+    others[0].run("galera-lease enable --i-stopped-it")
+    running_controller(others[0])
+    enable_all(hosts, others[0])
+
+
+def test_only_a_member_that_can_lead_is_a_successor(hosts):
+    leader, (spare, masked) = hosts.leader(), hosts.followers()
+    config = spare.root / "etc/galera-lease/cmon.conf"
+    text = config.read_text()
+    try:
+        config.write_text(text + "priority = 0;\n")
+        spare.run(f"systemctl restart {SIDECAR}")
+        assert not is_last(leader)
+        masked.run("mv /usr/local/sbin/vendor /root")
+        wait_for("no successor", lambda: is_last(leader), 60)
+    finally:
+        masked.run("mv /root/vendor /usr/local/sbin", check=False)
+        config.write_text(text)
+        spare.run(f"systemctl restart {SIDECAR}")
+    wait_for("a successor", lambda: not is_last(leader), 60)
+
+
+@pytest.mark.full
+def test_wall_clocks_do_not_decide_who_is_last(hosts):
+    """The followers' heartbeats carry a time of yesterday, as from a node whose clock is wrong."""
+    leader = hosts.leader()
+    leader.run(f"""mariadb galera_lease -e "CREATE TRIGGER late BEFORE UPDATE ON member FOR EACH ROW
+        SET NEW.seen_at = NEW.seen_at - INTERVAL (NEW.name <> '{leader.name}') DAY" """)
+    try:
+        wait_for("old times", lambda: leader.run("galera-lease list").stdout.count("Not seen") == 2, 30)
+        assert not is_last(leader)
+    finally:
+        leader.run("mariadb galera_lease -e 'DROP TRIGGER late'")
+
+
+@pytest.mark.full
+def test_all_hosts_at_once(hosts):
+    hosts.also_without_lease = True
+    hosts.together(lambda m: m.run("galera-lease disable"))
+    [last] = [m for m in hosts.machines if controller(m) != "0"]
+    for machine in hosts.machines:
+        (assert_free if machine is last else assert_blocked)(machine)
+    enable_all(hosts, last)
+
+
+def test_nothing_starts_during_a_stop(hosts):
+    first = hosts.machines[0]
+    first.run("galera-lease stop --reason 'a new version'")
+    try:
+        for machine in hosts.machines:
+            assert "The lease is stopped" in machine.run("galera-lease disable").stdout
+            assert_blocked(machine)
+        assert "does not run until galera-lease start" in first.run("galera-lease enable").stderr
+        assert controller(first) == "0"
+    finally:
+        first.run("galera-lease enable; galera-lease start")
+    enable_all(hosts, first)
+
+
+@pytest.mark.full
+def test_wanted_unit_stays_blocked_after_a_boot(hosts):
+    machine = hosts.followers()[0]
+    write(machine, "etc/systemd/system/ui.service",
+          "[Unit]\nWants=cmon.service\n[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
+    machine.run("systemctl enable --now ui; galera-lease disable")
+    machine.reboot()
+    machine.wait_up()
+    wait_for("the other unit", lambda: machine.run("systemctl is-active ui", check=False).returncode == 0, 60)
+    assert_blocked(machine)
+    hosts.wait_database()
+    machine.run("systemctl disable --now ui; rm /etc/systemd/system/ui.service; galera-lease enable")
+
+
+@pytest.mark.full
+def test_linked_unit_file_stays(hosts):
+    """systemctl disable would remove the link, and with it the unit."""
+    link = "etc/systemd/system/cmon.service"
+    last, others = hosts.leader(), hosts.followers()
+    runs = running_controller(last)
+    hosts.together(lambda m: m.run(f"mv /{link} /opt; ln -s /opt/cmon.service /{link}; systemctl daemon-reload"))
+    try:
+        for machine in (*others, last):
+            machine.run("galera-lease disable")
+            assert machine.run("systemctl show -p LoadState --value cmon").stdout == "loaded\n"
+        assert controller(last) == runs
+    finally:
+        for machine in hosts.machines:
+            machine.run(f"rm -f /{link} /opt/cmon.service")
+            write(machine, link, UNIT)
+            machine.run("systemctl daemon-reload")
+    enable_all(hosts, last)

@@ -1,0 +1,148 @@
+/* Plans on real files, and the copy of a CA file. Each test runs in a folder of its own. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "cli/ca_file.h"
+#include "cli/exit_codes.h"
+#include "util/cleanup.h"
+
+#define OURS PLAN_FILE_HEADER "enable\n"
+#define MAKE_CA(name)                                                                                        \
+    "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=" name              \
+    " -keyout " name ".key -out " name ".crt 2>/dev/null"
+
+static struct plan plan;
+static char folder[64];
+
+static void shell(const char *command)
+{
+    assert_int_equal(system(command), 0); // NOLINT(cert-env33-c): a fixed command of the test
+}
+
+static int enter_folder(void **state)
+{
+    (void)state;
+    strcpy(folder, "/tmp/galera-lease-plan-XXXXXX");
+    return mkdtemp(folder) ? chdir(folder) : -1;
+}
+
+static int leave_folder(void **state)
+{
+    char command[128];
+
+    (void)state;
+    plan_free(&plan);
+    snprintf(command, sizeof command, "rm -r %s", folder);
+    shell(command);
+    return chdir("/");
+}
+
+static int run(bool dry_run)
+{
+    int r = plan_run(&plan, dry_run);
+
+    plan_free(&plan);
+    return r;
+}
+
+static void test_files_converge(void **state)
+{
+    (void)state;
+    assert_true(plan_write(&plan, "d/file", OURS "a\n"));
+    assert_int_equal(run(true), CLI_OK);
+    shell("test ! -e d");
+    assert_true(plan_write(&plan, "d/file", OURS "a\n"));
+    assert_int_equal(run(false), CLI_OK);
+    assert_false(plan_write(&plan, "d/file", OURS "a\n"));
+    assert_false(plan_has_changes(&plan));
+    assert_true(plan_write(&plan, "d/file", OURS));
+    assert_true(plan_remove(&plan, "d/file"));
+    assert_int_equal(run(false), CLI_OK);
+    shell("test ! -e d");
+    assert_false(plan_remove(&plan, "d/file"));
+}
+
+static void test_foreign_files_stay(void **state)
+{
+    static const char *const paths[] = {"./text", "./empty", "./masked", "./dangling"};
+
+    (void)state;
+    shell("echo mine >text; : >empty; ln -s /dev/null masked; ln -s nowhere dangling");
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        assert_false(plan_remove(&plan, paths[i]));
+        plan_write(&plan, "./first", OURS);
+        plan_write(&plan, paths[i], OURS);
+        assert_int_equal(run(false), CLI_FAILED);
+    }
+    shell("grep -q mine text && test ! -s empty -a -L masked -a -L dangling -a ! -e first");
+}
+
+static int fail_step(void *context)
+{
+    ++*(int *)context;
+    return CLI_TIMEOUT;
+}
+
+static void test_failed_step_ends_the_plan(void **state)
+{
+    int calls = 0;
+
+    (void)state;
+    plan_call_quietly(&plan, fail_step, &calls);
+    assert_false(plan_has_changes(&plan));
+    plan_call(&plan, fail_step, &calls, "step %d", 2);
+    assert_int_equal(plan_run(&plan, true), CLI_OK);
+    assert_int_equal(run(false), CLI_TIMEOUT);
+    assert_int_equal(calls, 1);
+}
+
+static const char *copy_ca(const char *lease, const char *from)
+{
+    static char path[CONFIG_PATH_MAX];
+
+    return ca_file_plan(&plan, "etc/", lease, from, path) == CLI_OK && run(false) == CLI_OK ? path
+                                                                                            : "refused";
+}
+
+static void test_only_certificates_are_copied(void **state)
+{
+    (void)state;
+    shell(
+        MAKE_CA("a") " && " MAKE_CA("b") " && (echo secret; cat a.key a.crt b.key b.crt) >both; mkfifo fifo");
+    assert_string_equal(copy_ca("cmon", "a.key"), "refused");
+    assert_string_equal(copy_ca("cmon", "fifo"), "refused");
+    assert_string_equal(copy_ca("cmon", "none"), "refused");
+    assert_string_equal(copy_ca("cmon", "both"), "etc/ca.pem");
+    shell("cat a.crt b.crt >wanted; grep -v '^# Written by' etc/ca.pem | cmp - wanted");
+}
+
+static void test_second_lease_keeps_the_first_ca(void **state)
+{
+    (void)state;
+    shell(MAKE_CA("a") " && " MAKE_CA("b") " && mkdir etc && cp a.crt etc/ca.pem");
+    assert_string_equal(copy_ca("same", "a.crt"), "etc/ca.pem");
+    assert_string_equal(copy_ca("other", "b.crt"), "etc/other-ca.pem");
+    shell("cmp a.crt etc/ca.pem");
+    assert_true(ca_file_same("b.crt", "etc/other-ca.pem"));
+    assert_false(ca_file_same("a.key", "a.key"));
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, enter_folder, leave_folder)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_files_converge),
+        TEST(test_foreign_files_stay),
+        TEST(test_failed_step_ends_the_plan),
+        TEST(test_only_certificates_are_copied),
+        TEST(test_second_lease_keeps_the_first_ca),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
