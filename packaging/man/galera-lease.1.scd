@@ -59,13 +59,24 @@ the default grows by *stop_timeout*.
 	Existing objects are not created again, so no write in the cluster has to wait. Before any change, *init* writes and removes a row to test
 	replication. If the server's _binlog-do-db_ or _binlog-ignore-db_ prevents replication, *init* exits and names the option.
 
-*enable* [*--timeout* _30s_] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_] [*--exclude-unit* _UNIT_] [*--accept-risk*] [*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*] [*--dry-run*]
-	Runs this host's sidecar as a service, now and after each boot. Prints each step. You can repeat it. It changes nothing while the lease cannot
-	be read.
+*enable* [*--timeout* _30s_] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_] [*--exclude-unit* _UNIT_] [*--accept-risk*] [*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*] [*--i-stopped-it*] [*--dry-run*]
+	Runs this host's sidecar as a service, now and after each boot. It reads the state, makes a plan, and
+	prints each step as it applies it. *--dry-run* prints only the plan. A second run changes nothing, and says
+	so. It changes nothing while the lease cannot be read, or if a live sidecar has this member's name (exit 6).
+	If it fails while the controller runs here, it warns that two may run.
 
 	On the first host, name the controller: its systemd unit, or the command that runs it in the foreground. *enable* then finds the database
 	server. It writes the configuration, with a password and a ttl that fits the cluster. Then it runs *init*, and accepts the options of *init* for
-	that. An interrupted setup starts again from the beginning. On each other host, copy /etc/galera-lease first, and give no options.
+	that. An interrupted setup starts again from the beginning. On each other host, copy /etc/galera-lease first.
+	If the controller does not run on the first host, *enable* warns that it will start it.
+
+	*enable* never edits a configuration. It refuses an option that differs from it. The options of *init* make
+	it run *init*, if they ask for a change. It copies only the certificates of the CA file, to ca.pem. If that
+	file has other certificates, the copy is NAME-ca.pem.
+
+	A retired lease (see *disable*) is revived by *enable* on the host that retired it. No other member can
+	claim until that host has adopted or stopped its controller. Other hosts refuse. If that host is gone, or
+	you have stopped and disabled the controller there, add *--i-stopped-it*.
 
 	A running unit keeps running if the lease is free, this member may lead, and it sees no other live member.
 	This member then leads with the same process. The controller has
@@ -75,10 +86,19 @@ the default grows by *stop_timeout*.
 	must be on the root file system.
 
 *disable* [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--dry-run*]
-	Undoes *enable*. The controller moves to another member. Its unit stays stopped and disabled on this host. If no other member is alive, the unit
-	is started again without the lease. The lease is then removed from the database, so that a host that is off now cannot start a second controller
-	later. This needs the administrator's account (options as for *init*). Silent members are first watched for
-	about a ttl. While writes are stalled, they count as alive.
+	Undoes *enable*, by a plan like that of *enable*. The controller moves to another member. On this host a
+	drop-in then blocks its units, whatever starts them, also after a boot or a purge. *enable* replaces that
+	drop-in. *disable* prints the one file whose removal lifts the block. It does not change whether the units
+	are enabled.
+
+	If no other member can lead, this member is the last one. It retires the lease, and its units run on
+	without it, also after a boot. The database rejects all claims from then on, so a host that returns cannot
+	start a second controller. A controller that is a command, or that hooks start, is stopped in any case.
+
+	A member counts if it may lead and its heartbeat changes. A silent one is watched for about a ttl. This
+	member is not the last one while the lease is stopped, writes are stalled, or the database does not answer.
+	The last member upgrades a schema that is too old to retire a lease. Only that needs the administrator's
+	account (options as for *init*).
 
 *list* [*--timeout* _10s_] [*--json*] [*--long*] [*--watch*] [*--interval* _TIME_]
 	Lists the members: *l* leads, *f* follows, *-* is not seen, *?* is changing or unknown.
@@ -403,7 +423,12 @@ A reinstalled host
 	Install and enable galera-lease first, as for a new member. Install the controller second: then its package cannot start it beside the leader's.
 
 A member that goes, or gets another name
-	Stop its sidecar first. With protected tables, call *forget_writer* for its accounts. It stays in *list* until you run *forget --member node3*.
+	Run *disable* there first. With protected tables, call *forget_writer* for its accounts. It stays in *list* until you run *forget --member node3*.
+
+Removal of the package
+	*apt remove* runs *disable* for each lease. A purge also deletes what galera-lease wrote: the configuration
+	of *enable*, its password and CA file unless another file in /etc/galera-lease names them, and the state.
+	Your own files stay, and so do the drop-ins that block the controller, and the schema in the database.
 
 Another password
 	Write the file on every host first: connections that are open go on. Then *init --change-password* once,
@@ -474,6 +499,15 @@ galera-lease switchover --config cmon.conf --to node2 --reason "new kernel on no
 
 /etc/galera-lease/NAME.conf
 	The configuration of the lease NAME.
+
+/etc/systemd/system/UNIT.d/zz-galera-lease.conf
+	The gate of *enable*, or the block of *disable*.
+
+/etc/systemd/system/galera-lease@NAME.service.d/sandbox.conf
+	The sidecar's sandbox, if the configuration has no hook or command of its own.
+
+/etc/needrestart/conf.d/galera-lease-NAME.conf
+	Keeps needrestart from moving the controller, also if you install it later.
 
 /var/lib/galera-lease/NAME/
 	Files that survive a restart: the lock and the state file. Do not copy them to another host. The shipped hooks read their configuration here:
