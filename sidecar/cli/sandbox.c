@@ -7,6 +7,7 @@
 /*
  * Left out on purpose:
  * - ProtectProc and ProtectControlGroups: a fence must find and kill the processes of other units.
+ * - ProtectKernelTunables: it mounts a new /proc, which in a container shows the boot id of the host.
  * - PrivateDevices, DevicePolicy and ProtectClock: each closes the watchdog device.
  * - PrivateTmp and ProtectHome: database sockets, folders and traces may be there.
  */
@@ -23,7 +24,7 @@ static const char settings[] =
     "# To serve HTTP on any port, as another user.\n"
     "CapabilityBoundingSet=CAP_NET_BIND_SERVICE CAP_SETUID CAP_SETGID\n"
     "NoNewPrivileges=yes\n"
-    "ProtectKernelTunables=yes\n"
+    "ReadOnlyPaths=-/proc/sys -/proc/sysrq-trigger\n"
     "ProtectKernelModules=yes\n"
     "ProtectKernelLogs=yes\n"
     "RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK\n"
