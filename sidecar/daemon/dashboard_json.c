@@ -1,4 +1,4 @@
-/* The JSON of the dashboard. User texts are passed on unchanged: code that shows them must escape them. */
+/* The JSON of the dashboard. Markup in user texts is passed on: code that shows them must escape it. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -29,14 +29,11 @@ struct scene {
     struct standing standing;
 };
 
-/* jansson takes UTF-8 only. */
+/* JSON would leave 8-bit control characters and changes of direction as they are. */
 static json_t *text_json(const char *text)
 {
-    json_t *s = json_string(text);
     char clean[TABLE_CELL_MAX + 1];
 
-    if (s)
-        return s;
     table_sanitise(clean, sizeof clean, text);
     return json_string(clean);
 }

@@ -38,7 +38,7 @@ int sink_statement(struct sink *sink, const char *step, const char *sql)
 {
     if (sink->file)
         return fprintf(sink->file, "%s;\n", sql) < 0 ? -EIO : 0;
-    snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", step);
+    table_sanitise(sink->step, SCHEMA_STEP_SIZE, step);
     for (unsigned attempt = 1;; attempt++) {
         int r = sink->lock ? schema_lock_keep(sink->lock, sink->error) : BLOCKING_OK;
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "util/cleanup.h"
+#include "util/parse.h"
 
 /*
  * The facts that decide which privileges init needs. SUPER included SET USER before version 11. Triggers and
@@ -101,6 +102,7 @@ static void tell(const struct schema_work *w, const char *what, const char *name
         return;
     snprintf(line, sizeof line, "%s%s", what, name);
     line[strcspn(line, "\n")] = '\0';
+    parse_sanitise(line); /* it may name a user's table */
     w->plan->mended(w->plan->context, line);
 }
 

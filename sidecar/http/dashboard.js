@@ -85,6 +85,7 @@ function verdict(s) {
 }
 
 const ALARMS = {
+  __proto__: null, // its keys come from the database
   "regression": "The database lost commits: a crash, a restore, or a node that was bootstrapped with old data. Find out what the controller lost.",
   "rogue": "A controller ran on a member that does not lead. Find who starts it: an enabled unit, cron, a person.",
   "no-row": "The row of the lease is gone, and nobody can lead. Find out why, then run galera-lease init.",

@@ -53,6 +53,8 @@ test('start_check', executable('test_start_check', 'test_start_check.c',
 test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]), suite: 'unit', timeout: 60, priority: long)
 test('http_client', executable('test_http_client', 'test_http_client.c',
   dependencies: [http_client_dep, util_dep, dep_cmocka]), suite: 'unit')
+test('sandbox', executable('test_sandbox', 'test_sandbox.c', dependencies: [cli_dep, dep_cmocka]),
+  suite: 'unit')
 test('confine', executable('test_confine', 'test_confine.c', dependencies: [proc_dep, dep_cmocka]),
   suite: 'unit')
 test('page', executable('test_page', 'test_page.c', dependencies: [page_dep, dep_threads, dep_cmocka]), suite: 'unit')

@@ -31,3 +31,14 @@ def test_the_epoch_is_in_a_sentence(since, says):
 ])
 def test_the_reason_of_a_role_is_explained(role, reason, says):
     assert call("roleText", {"role": role, "reason": reason}) == says
+
+
+def test_unknown_alarms_are_not_shown_as_none():
+    shown = LEADS | {"alarms": [], "history_read_s": None}
+    assert "Open alarms are unknown." in json.dumps(call("notices", shown))
+    assert call("notices", shown | {"history_read_s": 0}) == []
+
+
+def test_the_name_of_an_alarm_is_only_text():
+    alarm = {"what": "constructor", "member": "m1", "at": LEADS["now"], "reason": "none"}
+    assert "function" not in json.dumps(call("notices", LEADS | {"alarms": [alarm], "history_read_s": 0}))

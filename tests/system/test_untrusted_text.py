@@ -1,0 +1,104 @@
+"""Text from the database stays text, wherever it is shown or used."""
+import json
+import re
+import subprocess
+import unicodedata
+
+import pytest
+from sidecars import wait_for
+from test_event_scheduler import events, hook  # noqa: F401 (a fixture)
+from test_http import add, code, web
+from test_sidecar import hook_script
+
+pytestmark = pytest.mark.deep
+# Terminal commands in 7 and 8 bits, a change of direction, a forged line, and the syntax of each reader.
+ASCII = 'Z\x1b[2J\r\nforged=1 "q" \\ <b> $(id) %n'
+HOSTILE = "\x9b\u202e" + ASCII
+TEXTS = ("SELECT table_name, column_name, character_maximum_length, character_set_name "
+         "FROM information_schema.columns WHERE table_schema = 'galera_lease' AND data_type = 'varchar' "
+         "AND table_name IN ('lease', 'member', 'request', 'event') AND column_name NOT IN ('lease', 'name')")
+
+
+def assert_text(where, text):
+    """Its bytes were UTF-8, or decoding them would have failed."""
+    wrong = [c for c in text if c != "\n" and unicodedata.category(c) in ("Cc", "Cf")]
+    assert not wrong and "\nforged" not in text, f"{where}: {text!r}"
+
+
+def spoil(group, node):
+    """Fills every text column of another member's rows to its limit, with characters that a cut would split."""
+    lease = group.lease
+    node.query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, http_port, "
+               "seen_at) VALUES (%s, 'm9', '', 1, 1, 80, UTC_TIMESTAMP(3) + INTERVAL 1 MINUTE)", (lease,))
+    node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, claimed_by, outcome, "
+               "finished_at) VALUES (%s, 'hold', 99, '', UTC_TIMESTAMP(3), 'x', 'x', UTC_TIMESTAMP(3))", (lease,))
+    for number in range(5):
+        node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm, number) "
+                   "VALUES (%s, 99, '', '', UTC_TIMESTAMP(3), 1, %s)", (lease, number))
+    rows = {"lease": "name = %s", "member": "lease = %s AND name = 'm9'", "request": "lease = %s AND epoch = 99",
+            "event": "lease = %s AND epoch = 99"}
+    for table, column, length, charset in node.query(TEXTS):
+        if table != "lease" or charset != "ascii":  # those names decide who leads
+            text = (ASCII if charset == "ascii" else HOSTILE + "保" * length)[:length]
+            node.query(f"UPDATE galera_lease.{table} SET {column} = %s WHERE {rows[table]}", (text, lease))
+    node.query(f"UPDATE galera_lease.event SET what = 'crashed' WHERE {rows['event']} AND number > 0", (lease,))
+
+
+def test_every_reader(group):
+    m = add(group, 1)
+    m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/told\n')
+    group.init().start()
+    wait_for("its yes", lambda: code(m, "/leader") == 200, 15)
+    m.node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at) "
+                 "VALUES (%s, 'step_down', 1, %s, %s, UTC_TIMESTAMP(3))", (group.lease, HOSTILE, HOSTILE))
+    wait_for("the next start", lambda: len(m.starts()) == 2, 15)
+    spoil(group, m.node)
+    try:
+        wait_for("the crash loop", lambda: "forged" in web(m, "/metrics").body, 30)
+        for verb in ("list", "status", "history", "check"):
+            for flags in ([], ["--json"]):
+                done = m.cli(verb, *flags)
+                assert_text(verb, done.stdout + done.stderr)
+                assert verb == "status" or "forged" in done.stdout
+                assert not flags or json.loads(done.stdout)
+        for path in ("/status", "/status.json", "/metrics"):
+            assert_text(path, web(m, path).body)
+        shown = json.loads(web(m, "/status.json").body)
+        assert len(shown["alarms"]) == 5 and [e["page"] for e in shown["members"] if e["name"] == "m9"] == [""]
+        subprocess.run(["promtool", "check", "metrics"], input=web(m, "/metrics").body, text=True, check=True)
+        told = (m.dir / "told").read_bytes().decode()
+        assert_text("the notify hook", told)
+        assert "$(id)" in told
+        assert_text("the log", m.log.read_bytes().decode())
+        assert "forged" not in re.sub(r'"(\\.|[^"\\])*"', "", m.log_text())  # it never leaves its quotes
+    finally:
+        m.node.query("DELETE FROM galera_lease.event WHERE lease = %s AND epoch = 99", (group.lease,))
+
+
+def test_the_name_of_an_event_is_no_statement(events, tmp_path):  # noqa: F811
+    """In GBK, the last byte of this name's first character in UTF-8 would swallow a backtick."""
+    first, second, _ = events.nodes
+    name = "中` ENABLE; CREATE TABLE ev.injected (a INT); SELECT 1 `"
+    with first.connect() as connection, connection.cursor() as cursor:
+        cursor.execute("SET character_set_client = gbk")
+        cursor.execute(f"CREATE EVENT ev.`{name.replace('`', '``')}` ON SCHEDULE EVERY 1 DAY DO SELECT 1".encode("gbk"))
+    done = hook(second, "promote", tmp_path)
+    assert done.returncode == 0, done.stdout
+    assert second.query("SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS") == \
+        ((name, "ENABLED", "gbk"),)
+    assert second.query("SHOW TABLES FROM ev") == (("t",),)
+
+
+def test_init_prints_the_name_of_a_table_as_text(group):
+    m = group.add(1)
+    group.init()
+    for sql in ("CREATE DATABASE odd", "CREATE TABLE odd.`a\x1b[2J` (id INT PRIMARY KEY)",
+                f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
+                f"CALL galera_lease.protect_table('odd', 'a\x1b[2J', '{group.lease}')",
+                "REVOKE TRIGGER ON odd.`a\x1b[2J` FROM galera_lease_owner@localhost"):
+        m.node.query(sql)
+    try:
+        done = m.cli("init")
+        assert "granted TRIGGER ON `odd`.`a?[2J`" in done.stdout, repr(done.stdout + done.stderr)
+    finally:
+        m.node.query("DROP DATABASE odd")

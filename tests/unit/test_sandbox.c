@@ -1,0 +1,95 @@
+/* Which configurations get a sandbox, and which may start in one. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "cli/sandbox.h"
+#include "config/sandbox.h"
+#include "daemon/confinement.h"
+
+static struct config config;
+static char text[SANDBOX_TEXT_SIZE];
+
+static int make_unit(void **state)
+{
+    char *const hooks[] = {config.promote, config.demote, config.fence, config.check};
+
+    (void)state;
+    config = (struct config){.controller_unit = "cmon.service",
+                             .libexec_dir = "/opt/lease",
+                             .run_dir = "/run/galera-lease/cmon",
+                             .state_dir = "/root/new/state"};
+    for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++)
+        strcpy(hooks[i], "/opt/lease/hooks/systemd");
+    return setenv(SANDBOX_VARIABLE, "yes", 1);
+}
+
+static void test_units_get_one(void **state)
+{
+    static const char first[] = "# Written by galera-lease enable";
+
+    (void)state;
+    assert_true(sandbox_text(&config, text, sizeof text));
+    assert_memory_equal(text, first, strlen(first));
+    assert_non_null(strstr(text, "\nProtectSystem=full\n"));
+    assert_true(confinement_fits(&config));
+    assert_false(sandbox_text(&config, text, 100));
+}
+
+static void test_custom_programs_get_none(void **state)
+{
+    const struct {
+        char *field;
+        bool starts;
+    } programs[] = {{config.promote},
+                    {config.demote},
+                    {config.fence},
+                    {config.check},
+                    {config.controller_command},
+                    {config.precheck, true},
+                    {config.notify, true}};
+
+    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++) {
+        make_unit(state);
+        strcpy(programs[i].field, "/usr/local/bin/custom");
+        assert_false(sandbox_text(&config, text, sizeof text));
+        assert_int_equal(confinement_fits(&config), programs[i].starts);
+        unsetenv(SANDBOX_VARIABLE);
+        assert_true(confinement_fits(&config));
+    }
+}
+
+static void test_folders_stay_writable(void **state)
+{
+    char folder[] = "/tmp/galera-lease-sandbox-XXXXXX";
+
+    (void)state;
+    strcpy(config.run_dir, "/usr/local/not/yet");
+    assert_true(sandbox_text(&config, text, sizeof text));
+    assert_null(strstr(text, "ProtectSystem"));
+    strcpy(config.run_dir, "/usr2/run");
+    assert_false(sandbox_writes_system(&config));
+    assert_non_null(mkdtemp(folder));
+    strcat(strcpy(config.state_dir, folder), "/link");
+    assert_int_equal(symlink("/etc", config.state_dir), 0);
+    assert_true(sandbox_writes_system(&config));
+    unlink(config.state_dir);
+    rmdir(folder);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_units_get_one, make_unit),
+        cmocka_unit_test_setup(test_custom_programs_get_none, make_unit),
+        cmocka_unit_test_setup(test_folders_stay_writable, make_unit),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
