@@ -84,6 +84,10 @@ For programs, read only: _/leader_ (200 on the leader until its controller is to
 _/health_ (200, or 503 and why), _/status_ (JSON, as *galera-lease status --json*), _/status.json_ (what the page shows, see below), _/metrics_ (for Prometheus, see *METRICS*) and _/redirect_. Other
 methods than GET, HEAD and OPTIONS are refused.
 
+The process _galera-lease-http_ answers the requests. It has no privileges and no database password. Under a
+root sidecar it runs as the user _galera-lease-http_ if that exists, else as _nobody_. It still can use a port
+below 1024, and a key that only root can read. The sidecar restarts it when it ends.
+
 *http_listen* (default "")
 	A numeric address of this host and a port, like "127.0.0.1:8008" or "[::1]:8008". Use "0.0.0.0:8008" or "[::]:8008" for all addresses. Empty:
 	off. There is no authentication: every client can see who sent which request. If the port is not available, the sidecar retries every 5 s. The
@@ -102,8 +106,9 @@ methods than GET, HEAD and OPTIONS are refused.
 
 ## What the page shows
 
-_/status.json_ has these fields. Strings contain raw user input: escape them before you show them. All times are UTC. The sidecar reads the
+_/status.json_ has these fields. Strings contain user input: escape them before you show them. All times are UTC. The sidecar reads the
 history from the database only after a request for this route, and at most every 2 s.
+A request waits up to a second for that read, if the last one is older than 5 s.
 
 [[ *Field*
 :[ *Meaning*
@@ -446,6 +451,9 @@ another user. Two small processes (_galera-lease-launch_) supervise it for as lo
 
 Demote, fence and check hooks get CPU time before other processes (nice -10), so that a busy host does not delay a stop. The controller and
 whatever a hook starts keep the sidecar's original nice value. Nothing is changed if that value is not 0, or if the sidecar runs without root.
+
+The OOM killer takes the sidecar, the guardian, the supervisors and the fence hook last (_oom_score_adj_ -999).
+The controller and the other hooks get 0. If the sidecar starts with a third value, all of them keep that one.
 
 Processes that another daemon starts for the hook (systemd-run, at, Docker, a running tmux server) are not supervised. The fence hook must stop
 them. A sidecar without root cannot kill processes of other users. A daemon that waits until its parent is process 1 waits forever. As process 1

@@ -1,8 +1,13 @@
 #include "cli/sandbox.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "config/sandbox.h"
+#include "util/fsio.h"
+
+#define READ_ONLY "ProtectSystem=full\n"
 
 /*
  * Left out on purpose:
@@ -42,8 +47,17 @@ bool sandbox_text(const struct config *c, char *buf, size_t size)
 {
     if (sandbox_own_program(c))
         return false;
-    int length =
-        snprintf(buf, size, "%s%s", settings, sandbox_writes_system(c) ? "" : "ProtectSystem=full\n");
+    int length = snprintf(buf, size, "%s%s", settings, sandbox_writes_system(c) ? "" : READ_ONLY);
 
     return length > 0 && (size_t)length < size;
+}
+
+bool sandbox_is_outgrown(const struct config *c)
+{
+    char path[PATH_MAX], text[SANDBOX_TEXT_SIZE];
+
+    snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
+    if (fsio_read(path, text, sizeof text, NULL) < 0 || !strstr(text, SANDBOX_VARIABLE))
+        return false;
+    return sandbox_own_program(c) || (sandbox_writes_system(c) && strstr(text, READ_ONLY));
 }

@@ -10,3 +10,6 @@
 
 /* False: this configuration gets no sandbox, because it has a hook or a command of its own. */
 bool sandbox_text(const struct config *config, char *buf, size_t size);
+
+/* Does this host have the drop-in, although the configuration no longer fits it? */
+bool sandbox_is_outgrown(const struct config *config);

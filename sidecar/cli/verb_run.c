@@ -7,6 +7,7 @@
 #include "cli/hook_conf.h"
 #include "cli/print_config.h"
 #include "config/watchdog.h"
+#include "cli/sandbox.h"
 #include "db/worker.h"
 
 /* Warns about settings that are allowed but risky. */
@@ -49,6 +50,11 @@ static void check_host(const struct config *c, struct config_errors *errors)
     size_t flaws = errors->flaw_count, warnings = errors->warning_count;
 
     hook_conf_look(c, errors);
+    if (sandbox_is_outgrown(c) && errors->warning_count < CONFIG_WARNINGS_MAX)
+        snprintf(errors->warnings[errors->warning_count++], sizeof errors->warnings[0],
+                 "%s: warning: a hook, command or folder does not fit the sandbox of the sidecar's unit, so "
+                 "the sidecar may not start. Run galera-lease enable again before you restart it",
+                 c->file);
     config_watchdog_check(c, errors);
     for (size_t i = flaws; i < errors->flaw_count; i++)
         fprintf(stderr, "%s\n", errors->flaws[i]);
