@@ -26,22 +26,24 @@ def assert_text(where, text):
 
 
 def spoil(group, node):
-    """Fills every text column of another member's rows to its limit, with characters that a cut would split."""
+    """Fills each text column of another member's rows with characters that a cut would split."""
     lease = group.lease
     node.query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, http_port, "
                "seen_at) VALUES (%s, 'm9', '', 1, 1, 80, UTC_TIMESTAMP(3) + INTERVAL 1 MINUTE)", (lease,))
     node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, claimed_by, outcome, "
-               "finished_at) VALUES (%s, 'hold', 99, '', UTC_TIMESTAMP(3), 'x', 'x', UTC_TIMESTAMP(3))", (lease,))
+               "finished_at) VALUES (%s, 'hold', 99, '', UTC_TIMESTAMP(3), 'x', 'x', UTC_TIMESTAMP(3))",
+               (lease,))
     for number in range(5):
         node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm, number) "
                    "VALUES (%s, 99, '', '', UTC_TIMESTAMP(3), 1, %s)", (lease, number))
-    rows = {"lease": "name = %s", "member": "lease = %s AND name = 'm9'", "request": "lease = %s AND epoch = 99",
-            "event": "lease = %s AND epoch = 99"}
+    rows = {"lease": "name = %s", "member": "lease = %s AND name = 'm9'",
+            "request": "lease = %s AND epoch = 99", "event": "lease = %s AND epoch = 99"}
     for table, column, length, charset in node.query(TEXTS):
         if table != "lease" or charset != "ascii":  # those names decide who leads
             text = (ASCII if charset == "ascii" else HOSTILE + "保" * length)[:length]
             node.query(f"UPDATE galera_lease.{table} SET {column} = %s WHERE {rows[table]}", (text, lease))
-    node.query(f"UPDATE galera_lease.event SET what = 'crashed' WHERE {rows['event']} AND number > 0", (lease,))
+    node.query(f"UPDATE galera_lease.event SET what = 'crashed' WHERE {rows['event']} AND number > 0",
+               (lease,))
 
 
 def test_every_reader(group):
@@ -64,7 +66,8 @@ def test_every_reader(group):
         for path in ("/status", "/status.json", "/metrics"):
             assert_text(path, web(m, path).body)
         shown = json.loads(web(m, "/status.json").body)
-        assert len(shown["alarms"]) == 5 and [e["page"] for e in shown["members"] if e["name"] == "m9"] == [""]
+        assert len(shown["alarms"]) == 5
+        assert [e["page"] for e in shown["members"] if e["name"] == "m9"] == [""]
         subprocess.run(["promtool", "check", "metrics"], input=web(m, "/metrics").body, text=True, check=True)
         told = (m.dir / "told").read_bytes().decode()
         assert_text("the notify hook", told)
@@ -81,7 +84,8 @@ def test_the_name_of_an_event_is_no_statement(events, tmp_path):  # noqa: F811
     name = "中` ENABLE; CREATE TABLE ev.injected (a INT); SELECT 1 `"
     with first.connect() as connection, connection.cursor() as cursor:
         cursor.execute("SET character_set_client = gbk")
-        cursor.execute(f"CREATE EVENT ev.`{name.replace('`', '``')}` ON SCHEDULE EVERY 1 DAY DO SELECT 1".encode("gbk"))
+        quoted = name.replace("`", "``")
+        cursor.execute(f"CREATE EVENT ev.`{quoted}` ON SCHEDULE EVERY 1 DAY DO SELECT 1".encode("gbk"))
     done = hook(second, "promote", tmp_path)
     assert done.returncode == 0, done.stdout
     assert second.query("SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS") == \

@@ -62,9 +62,9 @@ class Sidecar:
         return self
 
     def issue(self, name):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
-                        "-nodes", "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem"],
-                       cwd=self.dir, check=True, capture_output=True)
+        words = f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} "
+        words += f"-keyout {name}.key -out {name}.pem"
+        subprocess.run(words.split(), cwd=self.dir, check=True, capture_output=True)
         return (self.dir / f"{name}.pem").read_text(), (self.dir / f"{name}.key").read_text()
 
     def log(self):
@@ -135,8 +135,8 @@ def test_root_serves_port_80_as_nobody(sidecar):
 
 def test_its_own_account_is_preferred(sidecar):
     (sidecar.dir / "passwd").write_text(f"galera-lease-http:x:{OTHER}:{OTHER}::/:/bin/false\n")
-    sidecar.start("unshare", "--mount", "sh", "-c", f'mount --bind {sidecar.dir}/passwd /etc/passwd; exec "$@"',
-                  "sh")
+    script = f'mount --bind {sidecar.dir}/passwd /etc/passwd; exec "$@"'
+    sidecar.start("unshare", "--mount", "sh", "-c", script, "sh")
     assert_confined(sidecar.child(), OTHER)
 
 
@@ -153,8 +153,9 @@ def test_root_that_may_not_change_its_user_says_so(sidecar):
 
 def test_it_inherits_nothing(sidecar):
     pid = sidecar.start().child()
-    held = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir() if int(fd.name) < 3 or
-            not fd.is_socket() and fd.exists()}
+    os.kill(pid, signal.SIGSTOP)  # or it closes a connection while we look
+    wait_for("its stop", lambda: status(pid)["State"][0] == "T")
+    held = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
     assert {name for name in held if not name.startswith(("anon_inode:[event", "socket:"))} == {"/dev/null"}
     assert SECRET.encode() not in pathlib.Path(f"/proc/{pid}/environ").read_bytes()
     # "mw": it could make the mapping writable.
