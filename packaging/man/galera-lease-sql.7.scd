@@ -322,7 +322,8 @@ In a write stall the leader pulses instead of renewing. Do not change these by h
 |  galera_lease_operator
 :  the same, and call the procedures above, except *retire* and *revive*
 |  galera_lease_sidecar
-:  the same, call those two, and write what a sidecar writes: columns of existing lease rows, its member row, claims and outcomes, events
+:  the same, call those two, and write what a sidecar writes: columns of existing lease rows,
+   its member row, claims and outcomes, events
 |  galera_lease_controller
 :  call *guard*; look at nothing
 

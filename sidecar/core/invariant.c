@@ -25,18 +25,23 @@ static void check_resting(const struct lease *l)
         lease_assert(l->stop != LEASE_STOP_NONE);
 }
 
+static void check_write(const struct lease *l, const struct lease_command *c)
+{
+    if (c->write.kind == LEASE_WRITE_RELEASE)
+        lease_assert(l->controller_stopped && l->saved_erased); /* R6, R7 */
+    if (c->write.kind == LEASE_WRITE_ACQUIRE)
+        lease_assert(!barred(l)); /* R16 */
+    lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
+                 c->write.wanted.version.epoch >= c->write.expected.epoch);
+}
+
 static void check_commands(const struct lease *l, const struct lease_commands *out)
 {
     for (size_t i = 0; i < out->count; i++) {
         const struct lease_command *c = &out->list[i];
 
-        if (c->type == LEASE_COMMAND_WRITE && c->write.kind == LEASE_WRITE_RELEASE)
-            lease_assert(l->controller_stopped && l->saved_erased); /* R6, R7 */
         if (c->type == LEASE_COMMAND_WRITE)
-            lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
-                         c->write.wanted.version.epoch >= c->write.expected.epoch);
-        if (c->type == LEASE_COMMAND_WRITE && c->write.kind == LEASE_WRITE_ACQUIRE)
-            lease_assert(!barred(l)); /* R16 */
+            check_write(l, c);
         if (c->type == LEASE_COMMAND_HOOK && c->hook.hook == LEASE_HOOK_PROMOTE)
             lease_assert(l->role == LEASE_PROMOTING);
         if (c->type == LEASE_COMMAND_EXIT)
