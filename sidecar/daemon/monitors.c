@@ -190,7 +190,7 @@ void monitors_why_unfit(const struct node *n, char *buf, size_t size)
 static void ask_start(void *userdata, struct poller_answer *ret)
 {
     struct node *n = userdata;
-    struct obstacle o;
+    struct obstacle o = {0};
 
     ret->good = !start_check_run(&n->monitors.start_check, n->config, &o);
     if (!ret->good)
@@ -220,7 +220,7 @@ static void on_start_check(void *userdata)
     struct node *n = userdata;
     struct monitors *w = &n->monitors;
     struct poller_answer answer;
-    struct obstacle o;
+    struct obstacle o = {0};
 
     if (!poller_take(w->start, &answer))
         return;

@@ -18,7 +18,7 @@
 static bool may_start(struct unit_hook *h)
 {
     char stopped[UNIT_NAME_SIZE];
-    struct obstacle obstacle;
+    struct obstacle obstacle = {0};
 
     UNIT_SET_FOREACH (u, &h->set)
         if (startable_refused(&h->set, u, &obstacle)) {

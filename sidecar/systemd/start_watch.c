@@ -40,7 +40,7 @@ static void refresh(struct start_watch *w, const char *names, const char *run_di
 {
     uint64_t now = clocks_boot_ns(), files = fingerprint_files();
     _cleanup_(manager_close) struct manager m = {.deadline_ns = now + ANSWER_NS};
-    struct obstacle found;
+    struct obstacle found = {0};
 
     if (files != w->files || now >= w->read_ns) {
         w->read_ns = w->judge_ns = 0;

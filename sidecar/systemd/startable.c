@@ -73,7 +73,7 @@ static bool is_prepared(struct manager *m, const struct unit_set *set, const str
     return false;
 }
 
-/* Any start may pull in a file system of /etc/fstab, through local-fs.target. */
+/* Is @path below a mount unit that is not active? A start may pull that in through other units. */
 static bool is_unmounted(struct manager *m, const char *path)
 {
     char stem[UNIT_NAME_SIZE] = "", name[UNIT_NAME_SIZE + sizeof ".mount"];

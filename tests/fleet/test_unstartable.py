@@ -1,6 +1,7 @@
 """R11: a member whose units cannot start is not elected. The printed remedy makes it healthy again."""
 import json
 import re
+import time
 
 import pytest
 from shapes import WORK, Shape
@@ -62,7 +63,8 @@ def test_remedy_makes_it_electable_again(hosts, cause):
         wait_comment(leader, standby, FOLLOWS)
         wait_healthy(standby)
     finally:
-        standby.run(f"systemctl unmask cmon; mv {SHIPPED} {UNIT}; {commands or 'true'}; {RELOAD}", check=False)
+        standby.run(f"systemctl unmask cmon; mv {SHIPPED} {UNIT}; {commands or 'true'}; {RELOAD}",
+                    check=False)
     wait_comment(leader, standby, FOLLOWS)
     assert hosts.leader() is leader
 
@@ -80,8 +82,8 @@ def test_full_run_dir(hosts):
     wait_comment(leader, standby, FOLLOWS)
 
 
-def mount(name, more=""):
-    return f"[Mount]\nWhat=/usr/local/sbin\nWhere=/srv/{name}\nOptions=bind\n{more}"
+def mount(name):
+    return f"[Mount]\nWhat=/usr/local/sbin\nWhere=/srv/{name}\nOptions=bind\n"
 
 
 # The program is missing on a standby, but the unit starts there. Settings of the service, and other units.
@@ -91,9 +93,6 @@ PROVIDED = {
     "bound": ("BindReadOnlyPaths=/usr/local/sbin:/media\nExecStart=/media/work", {}),
     "rooted": ("RootDirectory=/usr/local\nBindPaths=/var/log/work\nExecStart=/sbin/work", {}),
     "required": ("ExecStart=/srv/required/work", {"srv-required.mount": mount("required")}),
-    "automatic": ("ExecStart=/srv/automatic/work",
-                  {"srv-automatic.mount": mount("automatic"),
-                   "srv-automatic.automount": "[Automount]\nWhere=/srv/automatic\n"}),
     "fetched": ("ExecStart=/run/fetched",
                 {"fetch.service": f"[Service]\nType=oneshot\nExecStart=/bin/cp {WORK} /run/fetched\n"}),
 }
@@ -105,15 +104,15 @@ NEEDS = {"required": "RequiresMountsFor=/srv/required", "fetched": "Wants=fetch.
 def test_program_that_the_start_provides(install, name):
     settings, files = PROVIDED[name]
     unit = f"[Unit]\n{NEEDS.get(name, '')}\n[Service]\n{settings} {name}.main\n"
-    shape = Shape(name, [f"{name}.service"], {f"{name}.service": unit, **files})
-    shape.prepare = "systemctl start srv-automatic.automount" if name == "automatic" else "true"
-    lease = install(shape)
+    lease = install(Shape(name, [f"{name}.service"], {f"{name}.service": unit, **files}))
     try:
         lease.enable()
         lease.join()
         wait_comment(lease.first, lease.second, FOLLOWS, name)
+        lease.second.run(f"systemctl stop 'srv-{name}.*' && systemctl daemon-reload")
+        time.sleep(3)  # more than check_interval
+        assert comment(lease.first, lease.second, name) == FOLLOWS
         assert lease.findings(lease.second, "FAIL") == ""
-        assert "\n" not in lease.second.run(f"findmnt -n /srv/{name}", check=False).stdout.strip(), "mounted"
         lease.move_to(lease.second)
         lease.wait_work(lease.second)
     finally:

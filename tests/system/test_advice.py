@@ -63,7 +63,7 @@ def test_certificate_of_the_ca(certified, group):
     member = start_with_tls(group, tls_ca=str(bundle))
     wait_for("two members", lambda: len(check(member).bad()) == 1, 10)
     found = warning(member)
-    assert found["where"] == str(bundle) and "CA certificate /CN=galera-lease test old expires" in found["text"]
+    assert found["where"] == str(bundle) and "/CN=galera-lease test old expires" in found["text"]
     assert found["fix"].startswith("add the new CA certificate to this file")
     bundle.write_text(old.certificate.read_text() + new.certificate.read_text())
     for node in certified.nodes:

@@ -59,7 +59,7 @@ def test_step_down_finds_a_standby_that_has_just_started(two):
 
 
 def test_switchover_back_at_once(group):
-    """The first leader has not read the row for more than a ttl. It sees the second one only at its next poll."""
+    """The first leader has not read the row for over a ttl. It sees the second one at its next poll."""
     first, second = group.add(1, poll="600ms"), group.add(2)
     group.init()
     lead(first)

@@ -10,8 +10,9 @@ LEADS = {"state": "leads", "holder": "m1", "members": [], "epoch": 10, "now": "2
 
 
 def call(function, argument):
-    program = f"{SCRIPT.rsplit('look();', 1)[0]}console.log(JSON.stringify({function}({json.dumps(argument)})));"
-    return json.loads(subprocess.run(["node"], input=program, capture_output=True, text=True, check=True).stdout)
+    definitions = SCRIPT.rsplit("look();", 1)[0]
+    program = f"{definitions}console.log(JSON.stringify({function}({json.dumps(argument)})));"
+    return json.loads(subprocess.check_output(["node"], input=program, text=True))
 
 
 @pytest.mark.parametrize("since, says", [
