@@ -100,6 +100,19 @@ BEGIN
     END FOR;
 END$$
 
+-- The leader calls it, too. A DELETE of several rows can lock the gap where new requests go.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.prune_requests(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN days INT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for sidecars: deletes some requests that are older than the history'
+BEGIN
+    FOR r IN (SELECT id FROM galera_lease.request WHERE lease = lease_key AND COALESCE(finished_at, asked_at)
+              < UTC_TIMESTAMP(3) - INTERVAL GREATEST(days, 1) DAY LIMIT 10) DO
+        DELETE FROM galera_lease.request WHERE id = r.id;
+    END FOR;
+END$$
+
 -- The guard of a writer that does not know its epoch. The epoch is that of
 -- the account (table writer), and a connection stays with the epoch of its first guarded write, so that what a dead
 -- process left in the server cannot go on under the epoch of its successor on the same host.
@@ -163,15 +176,40 @@ BEGIN
     END IF;
 END$$
 
+-- A sidecar's write on another node aborts any statement that holds a lock on the same row. So procedures
+-- that people call repeat their writes, and call this in between. Inside the caller's transaction they have
+-- one try, because the conflict has rolled back all of it. No handler sees an abort that hits the
+-- statement inside a trigger (measured), so the verbs repeat the call, too.
+-- To lock no more than needed, they read by SELECT ... INTO (a subquery in SET, IF or DEFAULT locks what it
+-- reads), and compare names in the column's character set (with another one no index is used).
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.after_conflict(
+        INOUT tries INT)
+    CONTAINS SQL
+    SQL SECURITY DEFINER
+    COMMENT 'for the other procedures: pauses, or fails after the last try'
+BEGIN
+    SET tries = tries - 1;
+    IF tries <= 0 THEN
+        SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213, MESSAGE_TEXT =
+            'galera_lease: a conflict with another write has rolled back the transaction: try again';
+    END IF;
+    DO SLEEP(RAND() / 20);
+END$$
+
 -- Names the account of a member's controller. If the member leads now, its account has the epoch that it won.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.allow_writer(IN writer_account TEXT, IN lease_name TEXT, IN member_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'the controller of this member writes to protected tables with this account'
 BEGIN
-    DECLARE mistake TEXT DEFAULT CASE
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+    DECLARE mistake TEXT;
+
+    SELECT MAX(name) INTO lease_key FROM galera_lease.lease WHERE name = lease_name;
+    SET mistake = CASE
         WHEN COALESCE(writer_account, '') = '' OR CHAR_LENGTH(writer_account) > 128 THEN 'which account? Give the user name alone, without the host'
-        WHEN NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = COALESCE(lease_name, ''))
+        WHEN lease_key IS NULL
             THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
         WHEN COALESCE(member_name, '') = '' OR CHAR_LENGTH(member_name) > 63 OR member_name REGEXP '[^A-Za-z0-9._-]'
             THEN 'of which member? SELECT name FROM galera_lease.controllers lists them'
@@ -180,9 +218,13 @@ BEGIN
         SET mistake = CONCAT('galera_lease.allow_writer: ', mistake);
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
     END IF;
-    REPLACE INTO galera_lease.writer (lease, account, member, epoch)
-        SELECT name, writer_account, member_name, IF(state <> 'free' AND holder = member_name, epoch, 0)
-        FROM galera_lease.lease WHERE name = lease_name;
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        REPLACE INTO galera_lease.writer (lease, account, member, epoch)
+            SELECT name, writer_account, member_name, IF(state <> 'free' AND holder = member_name, epoch, 0)
+            FROM galera_lease.lease WHERE name = lease_key;
+        LEAVE attempt;
+    END; END LOOP;
 END$$
 
 -- For people and programs that are not the controller, and take the consequences.
@@ -191,10 +233,19 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
     SQL SECURITY DEFINER
     COMMENT 'this account writes to protected tables without a guard'
 BEGIN
-    IF COALESCE(writer_account, '') = '' OR CHAR_LENGTH(writer_account) > 128 OR NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = COALESCE(lease_name, '')) THEN
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+
+    SELECT MAX(name) INTO lease_key FROM galera_lease.lease WHERE name = lease_name;
+    IF COALESCE(writer_account, '') = '' OR CHAR_LENGTH(writer_account) > 128 OR lease_key IS NULL THEN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'galera_lease.exempt_writer: give the user name alone, without the host, and the name of a lease that is there';
     END IF;
-    REPLACE INTO galera_lease.writer (lease, account, member, epoch) VALUES (lease_name, writer_account, '', 0);
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        REPLACE INTO galera_lease.writer (lease, account, member, epoch)
+            VALUES (lease_key, writer_account, '', 0);
+        LEAVE attempt;
+    END; END LOOP;
 END$$
 
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.forget_writer(IN writer_account TEXT, IN lease_name TEXT)
@@ -202,8 +253,18 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
     SQL SECURITY DEFINER
     COMMENT 'this account writes to protected tables no more'
 BEGIN
-    DELETE FROM galera_lease.writer WHERE lease = lease_name AND account = writer_account;
-    IF ROW_COUNT() = 0 THEN
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+    DECLARE deleted INT;
+
+    SELECT MAX(lease) INTO lease_key FROM galera_lease.writer WHERE lease = lease_name;
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        DELETE FROM galera_lease.writer WHERE lease = lease_key AND account = writer_account;
+        SET deleted = ROW_COUNT();
+        LEAVE attempt;
+    END; END LOOP;
+    IF deleted = 0 THEN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'galera_lease.forget_writer: there is no such writer of this lease; SELECT * FROM galera_lease.writer lists them';
     END IF;
 END$$
@@ -221,7 +282,7 @@ BEGIN
 
     SET found_engine = (SELECT t.engine FROM information_schema.tables t
                         WHERE t.table_schema = schema_name AND t.table_name = table_name AND t.table_type = 'BASE TABLE');
-    SET mistake = CASE
+    SELECT CASE
         WHEN found_engine IS NULL THEN 'there is no such table; give schema, table and lease'
         WHEN found_engine <> 'InnoDB' THEN CONCAT('the table is ', found_engine, ': only InnoDB can be guarded')
         -- Measured: such a node meets the trigger when it applies the write, is refused, and leaves the cluster.
@@ -234,7 +295,7 @@ BEGIN
             THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
         WHEN NOT EXISTS (SELECT 1 FROM galera_lease.writer w WHERE w.lease = lease_name)
             THEN 'no account may write for this lease yet, so nobody could write: CALL galera_lease.allow_writer first'
-        END;
+        END INTO mistake;
     IF mistake IS NOT NULL THEN
         SET mistake = CONCAT('galera_lease.protect_table: ', mistake);
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;

@@ -42,9 +42,10 @@ BEGIN
         SET lease_key = lease_name, member_key = COALESCE(to_member, '');
         SELECT epoch, state, holder INTO lease_epoch, lease_state, lease_holder FROM galera_lease.lease WHERE name = lease_key;
         SELECT priority, why_not, role, seen_at INTO member_priority, member_why, member_role, member_seen FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
-        SET mistake = CASE
+        SELECT CASE
             WHEN lease_state IS NULL
                 THEN CONCAT('there is no such lease as ', lease_key, '; SELECT lease FROM galera_lease.leader lists them')
+            WHEN asked = 'release' AND lease_key IN (SELECT lease FROM galera_lease.flaws) THEN NULL
             WHEN lease_state = 'free' AND asked <> 'ack' THEN CONCAT('nobody holds the lease ', lease_key, ' now: nobody would act on it')
             WHEN asked = 'switchover' AND lease_holder = member_key THEN CONCAT(member_key, ' is the leader already')
             WHEN asked = 'switchover' AND member_priority IS NULL
@@ -57,7 +58,7 @@ BEGIN
             WHEN asked = 'switchover' AND member_priority = 0
                 THEN CONCAT(member_key, ' cannot take the lease now: ',
                     IF(member_why IN ('', 'Another member holds the lease.'), 'Its priority is 0', TRIM(TRAILING '.' FROM member_why)), '. Name another, or ask again later')
-            END;
+            END INTO mistake;
     END IF;
     IF mistake IS NOT NULL THEN
         SET mistake = CONCAT('galera_lease.', CASE asked WHEN 'ack' THEN 'alarm_ack' WHEN 'release' THEN 'release_stopped' ELSE asked END, ': ', mistake);
@@ -173,36 +174,21 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
 BEGIN
     DECLARE request_id BIGINT UNSIGNED;
     DECLARE acknowledged INT UNSIGNED;
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
     -- In the column's character set. With another one no index is used, and the UPDATE locks every event.
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     CALL galera_lease.ask('ack', lease_name, NULL, NULL, reason);
     -- Needs no sidecar: alarms are rows.
     SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
-    UPDATE galera_lease.event SET acked_at = UTC_TIMESTAMP(3), acked_by = LEFT(USER(), 255), ack_reason = reason
-        WHERE lease = lease_key AND alarm = 1 AND acked_at IS NULL;
-    SET acknowledged = ROW_COUNT();
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        UPDATE galera_lease.event SET acked_at = UTC_TIMESTAMP(3), acked_by = LEFT(USER(), 255),
+            ack_reason = reason WHERE lease = lease_key AND alarm = 1 AND acked_at IS NULL;
+        SET acknowledged = ROW_COUNT();
+        LEAVE attempt;
+    END; END LOOP;
     UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
         outcome = IF(acknowledged > 0, CONCAT('done: ', acknowledged, ' alarm(s) acknowledged'), 'refused: there is no open alarm')
-        WHERE id = request_id;
-END$$
-
--- Break-glass: a person says that the controller of this epoch is stopped, which nobody could confirm, and frees the row.
--- Nothing else here overrules a holder.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.release_stopped(IN lease_name TEXT, IN stopped_epoch BIGINT UNSIGNED, IN reason TEXT)
-    MODIFIES SQL DATA
-    SQL SECURITY DEFINER
-    COMMENT 'frees a lease whose controller YOU have stopped'
-BEGIN
-    DECLARE request_id BIGINT UNSIGNED;
-    DECLARE released INT UNSIGNED;
-    CALL galera_lease.ask('release', lease_name, NULL, NULL, reason);
-    SET request_id = LAST_INSERT_ID();
-    UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = counter + 1, target = '', hold_until = NULL, hold_reason = '',
-        mark = NULL, pulse_ttl_ms = NULL
-        WHERE name = lease_name AND epoch = stopped_epoch AND state <> 'free';
-    SET released = ROW_COUNT();
-    UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
-        outcome = IF(released > 0, CONCAT('done: epoch ', stopped_epoch, ' is released'), 'refused: the lease is not held with that epoch')
         WHERE id = request_id;
 END$$
 
@@ -262,6 +248,8 @@ BEGIN
     DECLARE patience DECIMAL(6,1) DEFAULT 0;
     DECLARE ttl, beat_every INT UNSIGNED DEFAULT 0; -- ms
     DECLARE step_began DATETIME(6);
+    DECLARE deleted INT;
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
     SET lease_key = LEFT(COALESCE(lease_name, ''), 63);
@@ -294,10 +282,16 @@ BEGIN
     END WHILE;
     IF mistake IS NULL THEN
         -- Also under a caller's transaction, in which the reads above see one moment only.
-        SET STATEMENT wsrep_sync_wait = 7 FOR DELETE FROM galera_lease.member
-            WHERE lease = lease_key AND name = member_key AND heartbeat = first_beat AND role = member_role
-            AND NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = lease_key AND state <> 'free' AND holder = member_key);
-        IF ROW_COUNT() = 0 THEN
+        attempt: LOOP BEGIN
+            DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+            SET STATEMENT wsrep_sync_wait = 7 FOR DELETE FROM galera_lease.member
+                WHERE lease = lease_key AND name = member_key AND heartbeat = first_beat
+                AND role = member_role AND NOT EXISTS (SELECT 1 FROM galera_lease.lease
+                    WHERE name = lease_key AND state <> 'free' AND holder = member_key);
+            SET deleted = ROW_COUNT();
+            LEAVE attempt;
+        END; END LOOP;
+        IF deleted = 0 THEN
             SET mistake = CONCAT(member_key, ' is alive: end its sidecar first');
         END IF;
     END IF;

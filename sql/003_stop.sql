@@ -91,12 +91,17 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
 BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE has_changed BOOLEAN;
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
 
     CALL galera_lease.check_bar('stop', lease_name, NULL, COALESCE(reason, ''));
     SET lease_key = lease_name;
-    UPDATE galera_lease.lease SET stopped_at = UTC_TIMESTAMP(3), stopped_by = LEFT(USER(), 255),
-        stop_reason = reason WHERE name = lease_key AND stopped_at IS NULL;
-    SET has_changed = ROW_COUNT() > 0;
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        UPDATE galera_lease.lease SET stopped_at = UTC_TIMESTAMP(3), stopped_by = LEFT(USER(), 255),
+            stop_reason = reason WHERE name = lease_key AND stopped_at IS NULL;
+        SET has_changed = ROW_COUNT() > 0;
+        LEAVE attempt;
+    END; END LOOP;
     IF has_changed THEN
         CALL galera_lease.record_bar(lease_key, 'lease_stopped', NULL, reason);
     END IF;
@@ -111,12 +116,17 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
 BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE has_changed BOOLEAN;
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
 
     CALL galera_lease.check_bar('start', lease_name, NULL, NULL);
     SET lease_key = lease_name;
-    UPDATE galera_lease.lease SET stopped_at = NULL, stopped_by = '', stop_reason = ''
-        WHERE name = lease_key AND stopped_at IS NOT NULL;
-    SET has_changed = ROW_COUNT() > 0;
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        UPDATE galera_lease.lease SET stopped_at = NULL, stopped_by = '', stop_reason = ''
+            WHERE name = lease_key AND stopped_at IS NOT NULL;
+        SET has_changed = ROW_COUNT() > 0;
+        LEAVE attempt;
+    END; END LOOP;
     IF has_changed THEN
         CALL galera_lease.record_bar(lease_key, 'lease_started', NULL, NULL);
         FOR r IN (SELECT id FROM galera_lease.request WHERE lease = lease_key AND claimed_by = ''
@@ -137,15 +147,22 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
     COMMENT 'for galera-lease disable: this member''s controller runs on without the lease'
 BEGIN
     DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+    DECLARE has_changed BOOLEAN;
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
 
     CALL galera_lease.check_bar('retire', lease_name, COALESCE(member_name, ''), NULL);
     SET lease_key = lease_name, member_key = member_name;
-    UPDATE galera_lease.lease SET retired_at = COALESCE(retired_at, UTC_TIMESTAMP(3)),
-        retired_by = member_key, reviving = FALSE
-        WHERE name = lease_key AND stopped_at IS NULL
-        AND (holder = member_key OR (state = 'free' AND nonce = UNHEX(REPEAT('0', 32))))
-        AND (retired_at IS NULL OR (retired_by = member_key AND reviving));
-    IF ROW_COUNT() > 0 THEN
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        UPDATE galera_lease.lease SET retired_at = COALESCE(retired_at, UTC_TIMESTAMP(3)),
+            retired_by = member_key, reviving = FALSE
+            WHERE name = lease_key AND stopped_at IS NULL
+            AND (holder = member_key OR (state = 'free' AND nonce = UNHEX(REPEAT('0', 32))))
+            AND (retired_at IS NULL OR (retired_by = member_key AND reviving));
+        SET has_changed = ROW_COUNT() > 0;
+        LEAVE attempt;
+    END; END LOOP;
+    IF has_changed THEN
         CALL galera_lease.record_bar(lease_key, 'retired', member_key, NULL);
         SELECT 1 AS retired;
     ELSE
@@ -164,17 +181,25 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
 BEGIN
     DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE mistake TEXT;
+    DECLARE has_changed BOOLEAN;
+    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
 
     CALL galera_lease.check_bar('revive', lease_name, member_name, NULL);
     SET lease_key = lease_name, member_key = member_name;
-    IF member_key IS NULL THEN
-        UPDATE galera_lease.lease SET retired_at = NULL, retired_by = '', reviving = FALSE
-            WHERE name = lease_key AND retired_at IS NOT NULL;
-    ELSE
-        UPDATE galera_lease.lease SET reviving = TRUE
-            WHERE name = lease_key AND retired_at IS NOT NULL AND retired_by = member_key AND NOT reviving;
-    END IF;
-    IF ROW_COUNT() > 0 THEN
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        IF member_key IS NULL THEN
+            UPDATE galera_lease.lease SET retired_at = NULL, retired_by = '', reviving = FALSE
+                WHERE name = lease_key AND retired_at IS NOT NULL;
+        ELSE
+            UPDATE galera_lease.lease SET reviving = TRUE
+                WHERE name = lease_key AND retired_at IS NOT NULL AND retired_by = member_key
+                AND NOT reviving;
+        END IF;
+        SET has_changed = ROW_COUNT() > 0;
+        LEAVE attempt;
+    END; END LOOP;
+    IF has_changed THEN
         CALL galera_lease.record_bar(lease_key, 'revived', member_key, NULL);
     ELSE
         SELECT MAX(CONCAT('galera_lease.revive: ', retired_by, ' has retired the lease, and the controller ',

@@ -21,6 +21,7 @@ GRANT SELECT ON galera_lease.leader TO galera_lease_reader;
 GRANT SELECT ON galera_lease.requests TO galera_lease_reader;
 GRANT SELECT ON galera_lease.history TO galera_lease_reader;
 GRANT SELECT ON galera_lease.alarms TO galera_lease_reader;
+GRANT SELECT ON galera_lease.flaws TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
 
@@ -45,6 +46,7 @@ GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.prune_receipts TO galera_lease_sidecar;
+GRANT EXECUTE ON PROCEDURE galera_lease.prune_requests TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.retire TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.revive TO galera_lease_sidecar;
 

@@ -3,4 +3,5 @@
 -- cluster than the one that the node is in: there no member leads until this part has run again.
 REPLACE INTO galera_lease.cluster (id, uuid, accepted_at)
     SELECT 1, variable_value, UTC_TIMESTAMP(3) FROM information_schema.global_status
-    WHERE variable_name = 'wsrep_cluster_state_uuid' AND variable_value <> '';
+    WHERE variable_name = 'wsrep_cluster_state_uuid'
+    AND variable_value NOT IN ('', '00000000-0000-0000-0000-000000000000');

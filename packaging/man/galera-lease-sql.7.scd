@@ -39,6 +39,11 @@ display: no decision depends on them.
 *galera_lease.alarms*
 	Alarms that are not yet acknowledged: at, lease, epoch, member, what, reason.
 
+*galera_lease.flaws*
+	Leases whose row was spoiled by a manual UPDATE: lease, epoch, flaws (the columns at fault).
+	*release_stopped* repairs them. The database refuses two edits that no repair could undo: another
+	name, and a jump to an epoch above 2^61.
+
 ```
 SELECT name, standing, epoch, comment FROM galera_lease.controllers WHERE lease = 'cmon';
 SELECT leader, epoch, since FROM galera_lease.leader WHERE lease = 'cmon';
@@ -73,7 +78,9 @@ account and its host, even if the privilege came from a role. If you call it in 
 *release_stopped(*_lease_*,* _epoch_*,* _reason_*)*
 	For emergencies: _you_ declare that the controller of this epoch is stopped, and the lease is freed. If you are wrong, two controllers run.
 	Prefer *galera-lease release*, which checks for a live sidecar; this procedure does not. It acts at once, and only if the lease is held with
-	that epoch (see the view _leader_). With another epoch nothing changes, and the outcome says so. A call for a free lease is an error.
+	that epoch (see the view _leader_). With another epoch nothing changes, and the outcome says so.
+	A call for a free lease is an error, unless the view _flaws_ lists it. The procedure repairs those
+	flaws, too.
 
 *forget_member(*_lease_*,* _member_*,* _reason_*)*
 	Removes a permanently retired member from the list. It acts at once, without a request to the leader. It watches the heartbeat for some seconds,
@@ -94,6 +101,10 @@ CALL galera_lease.release_stopped('cmon', 42, 'its host is switched off');
 
 A wrong call fails with error 1644 (SQLSTATE 45000). The message begins with the procedure's name and says what to do. A reason is one line of at
 most 255 characters.
+
+A procedure repeats a write that conflicts with a sidecar's. Inside your own transaction, or with autocommit
+off, it cannot. Rarely, the server also ends the whole call. Error 1213 then means that the transaction was
+rolled back, and you must repeat it. The verbs do that themselves.
 
 # STOPPING AND RETIRING
 

@@ -201,6 +201,10 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	live sidecar leads. To find out, it reads the member list and watches the lease for two renewal intervals. It also refuses if its database node
 	lags and cannot show the other nodes' commits in time, and while writes are stalled.
 
+	*release* also repairs a lease row that a manual UPDATE has spoiled, even a free one, and names the
+	columns. An invalid epoch or counter gives the lease an epoch 1000 above the highest one that was
+	used. A stopped or retired lease stays so.
+
 *forget* [*--timeout* _40s_] [*--json*] [*--member* _NAME_] [*--reason* _TEXT_]
 	Removes a permanently retired member from the list and from the output of *check*. *forget* _NAME_ and *member forget* _NAME_ do the same.
 	The command watches the member for up

@@ -326,8 +326,8 @@ check* exits with 1, and *galera-lease list* shows it. _events = ("alarm", "unst
 	The key of that certificate.
 
 *history_days* (default 90; reload)
-	The leader deletes history older than this many days, 1 to 36500. It deletes only acknowledged alarms. It keeps requests, with their user and
-	reason.
+	The leader deletes events and requests older than this many days, 1 to 36500. It keeps alarms that
+	are not acknowledged.
 
 # TIMES
 

@@ -113,9 +113,12 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
     struct lease_row row;
     char text[FRESHNESS_TEXT_SIZE];
     bool found = false;
+    int r = blocking_lease(db, false, c->name, &row, &found, &error);
 
-    if (blocking_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
-        return CLI_OK; /* the caller's next statement reports this */
+    if (!found)
+        return CLI_OK;           /* the caller's next statement reports this */
+    if (r == BLOCKING_MALFORMED) /* its holder may still lead by pulses */
+        row = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX, .holder = "the holder"};
     struct freshness freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
 
     if (freshness.stale_ms == 0)

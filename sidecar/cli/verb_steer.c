@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
+#include "cli/repair.h"
 #include "cli/successor.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -26,7 +27,7 @@ static int watch_row(struct blocking *db, const char *lease, struct lease_row *r
     nanosleep(
         &(struct timespec){.tv_sec = (time_t)(ns / LEASE_NS_PER_S), .tv_nsec = (long)(ns % LEASE_NS_PER_S)},
         NULL);
-    int r = session_lease(db, true, lease, row);
+    int r = repair_read_lease(db, true, lease, row, NULL);
 
     if (r != CLI_OK || row->state == LEASE_ROW_FREE ||
         (row->version.epoch == seen.epoch && row->version.counter == seen.counter))
@@ -43,7 +44,7 @@ static int watch_row(struct blocking *db, const char *lease, struct lease_row *r
  * Every read is causal: on a lagging node, a leader that renews through another node looks gone.
  */
 static int may_release(struct blocking *db, struct blocking_ask *wanted, struct lease_row *row,
-                       const struct lease_timing *timing)
+                       const struct lease_timing *timing, bool malformed)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
     struct blocking_error error = {0};
@@ -64,9 +65,9 @@ static int may_release(struct blocking *db, struct blocking_ask *wanted, struct 
         stops = stops || listing_stops(&listing, &members[i]);
         if (listing_acts(&listing, &members[i])) {
             fprintf(stderr,
-                    "galera-lease: %s holds the lease and its sidecar is alive: use step-down, and the "
+                    "galera-lease: %s holds the lease and its sidecar is alive: %s, and the "
                     "sidecar stops the controller itself\n",
-                    members[i].member.name);
+                    members[i].member.name, malformed ? "end that sidecar first" : "use step-down");
             return CLI_FAILED;
         }
     }
@@ -79,11 +80,12 @@ static int may_release(struct blocking *db, struct blocking_ask *wanted, struct 
 static int look(struct blocking *db, struct blocking_ask *wanted, const struct lease_timing *timing,
                 struct lease_row *row)
 {
-    bool release = wanted->action == ACTION_RELEASE;
-    int r = session_lease(db, release, wanted->lease, row);
+    bool release = wanted->action == ACTION_RELEASE, malformed = false;
+    int r = release ? repair_read_lease(db, true, wanted->lease, row, &malformed)
+                    : session_lease(db, false, wanted->lease, row);
 
     if (r == CLI_OK && release)
-        r = may_release(db, wanted, row, timing);
+        r = may_release(db, wanted, row, timing, malformed);
     if (!release || (r != CLI_TIMEOUT && r != CLI_UNREACHABLE))
         return r;
     fprintf(stderr,
@@ -100,7 +102,7 @@ static int rule_out_stall(struct blocking *db, struct blocking_ask *wanted, cons
     int r = session_require_fresh(db, config, "The release is refused. No request was written");
 
     if (r == CLI_OK)
-        r = session_lease(db, false, wanted->lease, row);
+        r = repair_read_lease(db, false, wanted->lease, row, NULL);
     /* The stall may have ended just now. */
     return r == CLI_OK && row->version.counter != counter ? look(db, wanted, &config->timing, row) : r;
 }
@@ -117,7 +119,8 @@ static int ask(struct blocking *db, struct blocking_ask *wanted, const struct co
         r = rule_out_stall(db, wanted, config, &row);
     if (r != CLI_OK)
         return r;
-    if (row.state == LEASE_ROW_FREE && wanted->action != ACTION_ACK) {
+    if (row.state == LEASE_ROW_FREE && wanted->action != ACTION_ACK &&
+        !(wanted->action == ACTION_RELEASE && repair_needed(db, wanted->lease))) {
         fprintf(stderr, "galera-lease: nobody holds the lease %s: there is no leader to ask for \"%s\"\n",
                 wanted->lease, action_specs[wanted->action].verb);
         return CLI_NO_LEADER;

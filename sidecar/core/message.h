@@ -16,8 +16,13 @@
 #define LEASE_COMMANDS_MAX  32
 #define LEASE_HOLD_MAX_NS   (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
 #define LEASE_NEVER         UINT64_MAX
-/* Normal use never gets near this limit. A row with a higher epoch or counter is malformed. */
-#define LEASE_EPOCH_MAX ((UINT64_C(1) << 62) - 1)
+/*
+ * Normal use never gets near these limits; sql/002_repair.sql has them, too. A row with a higher counter is
+ * malformed. Its epoch may exceed LEASE_COUNTER_MAX by no more than its counter. So an epoch that was edited
+ * to just below the limit, and then used, can still rise with every start (R8).
+ */
+#define LEASE_COUNTER_MAX ((UINT64_C(1) << 62) - 1)
+#define LEASE_EPOCH_MAX   (LEASE_COUNTER_MAX + (UINT64_C(1) << 48))
 
 /* ------------------------------------------------------------------ values */
 

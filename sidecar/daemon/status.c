@@ -86,6 +86,18 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
     return buf;
 }
 
+#define TTL_MAX_MS 3600000 /* of a configuration, and so of a free row */
+
+/* The row has stood for a ttl, and names a much longer one: after a hold, or a manual edit. */
+static bool waits_long(const struct lease *l)
+{
+    uint64_t ttl_ns = l->config.timing.ttl_ns, stood_ns, left_ns;
+    bool edited = l->role == LEASE_FOLLOWER && l->row_suspect && l->row.ttl_ms > TTL_MAX_MS;
+    bool waits = lease_waiting(l, &stood_ns, &left_ns) || edited;
+
+    return waits && stood_ns > ttl_ns && left_ns > 2 * ttl_ns;
+}
+
 /* The first thing to do about status_why_not(); "": nothing, or that text already has the advice. */
 static const char *what_to_do(const struct node *n, char *buf, size_t size)
 {
@@ -95,6 +107,8 @@ static const char *what_to_do(const struct node *n, char *buf, size_t size)
                     (strcmp(why, LEASE_WHY_UNFIT) == 0 && n->client && client_unreachable(n->client))))
         advice = advice_for(n->errors.database_code);
 
+    if (!advice && waits_long(&n->lease))
+        return "wait; or " ADVICE_RELEASE;
     if (n->lease.role == LEASE_LEADER || strcmp(why, LEASE_WHY_HELD) == 0)
         return "";
     if (advice)

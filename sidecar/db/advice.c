@@ -58,6 +58,7 @@ static const struct {
     {3159,
      "require_secure_transport is on there: give tls_ca instead of tls = false, or use its unix socket"},
     {4151, "ALTER USER ... ACCOUNT UNLOCK"},
+    {WORKER_ERROR_SHAPE, "to repair the lease row, " ADVICE_RELEASE},
     {WORKER_ERROR_PASSWORD, "password_file must belong to root or the sidecar's user, mode 600"},
     {WORKER_ERROR_TLS,
      "check the server's certificate and tls_ca; the certificate must name the host as written in endpoints"},

@@ -9,3 +9,7 @@ const char *advice_for(unsigned error);
 
 /* The same for a connection that could not be opened. A write stall is not the cause then. */
 const char *advice_for_connect(unsigned error);
+
+#define ADVICE_RELEASE                                                                                       \
+    "make sure that the controller is stopped on every host, then: galera-lease release --i-stopped-it "     \
+    "--reason TEXT"

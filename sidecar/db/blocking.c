@@ -10,6 +10,8 @@
 #include "db/admission.h"
 #include "db/statement.h"
 
+#define CALL_TRIES 5
+
 struct blocking {
     struct worker *worker;
     uint64_t end_ns; /* CLOCK_MONOTONIC */
@@ -238,10 +240,12 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
     r = blocking_query(db, causal, sql, &table, ret_error);
     if (r != BLOCKING_OK)
         return r;
-    if (table->rows > 0 && !rows_lease_decode(table, 0, ret_row))
-        return BLOCKING_MALFORMED;
     *ret_found = table->rows > 0;
-    return BLOCKING_OK;
+    if (!*ret_found || rows_lease_decode(table, 0, ret_row))
+        return BLOCKING_OK;
+    *ret_error = (struct blocking_error){
+        .error = WORKER_ERROR_SHAPE, .answer = LEASE_ANSWER_REFUSED, .text = ROWS_MALFORMED_TEXT};
+    return BLOCKING_MALFORMED;
 }
 
 int blocking_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
@@ -289,8 +293,12 @@ int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
                   struct blocking_error *ret_error)
 {
     __attribute__((cleanup(table_freep))) struct table *table = NULL;
+    unsigned tries = CALL_TRIES;
+    int r;
 
-    int r = query(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
+    do /* the procedures of an earlier schema give up at their first conflict */
+        r = query(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
+    while (r == BLOCKING_FAILED && ret_error->error == 1213 && --tries > 0);
     if (r != BLOCKING_OK)
         return r;
     return table_u64(table, 0, 0, ret_number) ? BLOCKING_OK : BLOCKING_MALFORMED;

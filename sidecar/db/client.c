@@ -72,7 +72,7 @@ static void answer_malformed(struct client_answer *answer)
 {
     answer->answer = LEASE_ANSWER_REFUSED;
     answer->error = WORKER_ERROR_SHAPE;
-    answer->text = "the row is malformed: edited by hand, or written by another program";
+    answer->text = ROWS_MALFORMED_TEXT;
 }
 
 static void op_answer(struct client *client, size_t endpoint, struct worker_result *result, bool barred)

@@ -78,9 +78,12 @@ static bool decode_u32(const struct table *table, size_t row, size_t column, uin
 }
 
 /* Rejects an epoch or counter that is too large: the lease could never get a higher value. */
-static bool decode_version(const struct table *table, size_t row, size_t column, uint64_t *ret_value)
+static bool version_ok(const struct lease_row *row)
 {
-    return table_u64(table, row, column, ret_value) && *ret_value <= LEASE_EPOCH_MAX;
+    uint64_t epoch = row->version.epoch > row->epoch_table ? row->version.epoch : row->epoch_table;
+
+    return row->version.counter <= LEASE_COUNTER_MAX && epoch <= LEASE_EPOCH_MAX &&
+           epoch <= LEASE_COUNTER_MAX + row->version.counter;
 }
 
 static bool decode_state(const char *text, enum lease_row_state *ret_state)
@@ -115,13 +118,12 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
     static const struct lease_nonce nobody = {};
     struct lease_row out = {};
 
-    if (!table || table->columns != 11 || !decode_version(table, row, 0, &out.version.epoch) ||
-        !decode_version(table, row, 1, &out.version.counter) ||
-        !decode_nonce(table, row, 2, &out.version.nonce) ||
+    if (!table || table->columns != 11 || !table_u64(table, row, 0, &out.version.epoch) ||
+        !table_u64(table, row, 1, &out.version.counter) || !decode_nonce(table, row, 2, &out.version.nonce) ||
         !decode_u32(table, row, 3, UINT32_MAX, &out.ttl_ms) || out.ttl_ms == 0 ||
         !decode_state(table_text(table, row, 4), &out.state) ||
         !decode_name(table, row, 5, true, out.holder) || !decode_name(table, row, 6, true, out.target) ||
-        !decode_version(table, row, 7, &out.epoch_table))
+        !table_u64(table, row, 7, &out.epoch_table) || !version_ok(&out))
         return false;
     out.marked = table_cell(table, row, 8) != NULL;
     if (out.marked && !decode_u32(table, row, 8, UINT32_MAX, &out.pulse_ttl_ms))

@@ -67,4 +67,6 @@ bool rows_request_decode(const struct table *table, size_t row, struct rows_requ
 /* Does this read of the lease come from a schema that can stop and retire it (R16)? */
 bool rows_lease_has_bar(const struct table *table);
 
+#define ROWS_MALFORMED_TEXT "the row is malformed: edited by hand, or written by another program"
+
 const char *rows_state_name(enum lease_row_state state); /* as in the schema */

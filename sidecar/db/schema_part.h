@@ -14,8 +14,8 @@
 /* Numbers of the files that are run by themselves, too. */
 #define SCHEMA_FILE_LOCK    0
 #define SCHEMA_FILE_TABLES  1
-#define SCHEMA_FILE_CLUSTER 6
-#define SCHEMA_FILE_LOG     7 /* ... the last one, which is optional */
+#define SCHEMA_FILE_CLUSTER 7
+#define SCHEMA_FILE_LOG     8 /* ... the last one, which is optional */
 
 /* Calls @each for every statement of the file, in order, until it returns non-zero. */
 typedef int (*schema_each_fn)(void *context, const char *step, const char *sql);

@@ -373,14 +373,15 @@ int statement_forget(char *buffer, size_t size, const char *lease, uint32_t days
     if (!rows_name_ok(lease))
         return -EINVAL;
     statement_init(&s, buffer, size);
-    /* An earlier schema has no prune_receipts. The server adds up the rows of both parts. */
+    /* An earlier schema lacks the procedures. The server adds up the rows of all parts. */
     statement_add(&s, "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d, %d BEGIN END; ",
                   ER_SP_DOES_NOT_EXIST, ER_PROCACCESS_DENIED_ERROR);
     statement_add(
         &s,
         "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
-        "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); END",
+        "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); ",
         lease, (unsigned)days);
+    statement_add(&s, "CALL galera_lease.prune_requests('%s', %u); END", lease, (unsigned)days);
     return statement_end(&s);
 }
 

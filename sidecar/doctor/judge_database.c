@@ -108,9 +108,11 @@ static void judge_lease(const struct doctor_facts *facts, struct findings *f)
     uint64_t ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS;
 
     if (d->lease_error) {
+        const char *dropped = INIT " if a part of the schema was dropped (a view, or its owner "
+                                   "galera_lease_owner@localhost): init creates it again";
+
         findings_add(f, FINDING_FAIL, "lease", NULL,
-                     INIT " if a part of the schema was dropped (a view, or its owner "
-                          "galera_lease_owner@localhost): init creates it again",
+                     d->lease_error == WORKER_ERROR_SHAPE ? advice_for(d->lease_error) : dropped,
                      "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
         return;
     }

@@ -110,13 +110,9 @@ static void ask_lease(struct blocking *db, const struct config *c, struct doctor
         d->freshness = freshness_read(db, lease, &d->row, c->timing.ttl_ns / LEASE_NS_PER_MS);
         blocking_members(db, false, lease, &d->members, &d->member_count, &error);
     } else if (r != BLOCKING_OK) {
-        d->lease_error = error.error               ? error.error
-                         : r == BLOCKING_MALFORMED ? WORKER_ERROR_SHAPE
-                                                   : ERROR_NO_ANSWER;
+        d->lease_error = error.error ? error.error : ERROR_NO_ANSWER;
         snprintf(d->lease_error_text, sizeof d->lease_error_text, "%s",
-                 error.error               ? error.text
-                 : r == BLOCKING_MALFORMED ? "its row contains invalid values"
-                                           : "no answer in time");
+                 error.error ? error.text : "no answer in time");
     }
 }
 

@@ -14,7 +14,7 @@ NO_TABLE, NO_COLUMN, NO_PROCEDURE = 1142, 1143, 1370
 MATRIX = [
     *[(f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
       for view in ("controllers", "leader", "history", "requests", "alarms", "lease", "lease_and_epoch", "member", "request", "event",
-                   "writer", "schema_version", "schema_code", "cluster")],
+                   "writer", "schema_version", "schema_code", "cluster", "flaws")],
     *[(f"SELECT * FROM galera_lease.{table}", "", NO_TABLE) for table in ("epoch", "guard")],
     *[(f"DELETE FROM galera_lease.{table}", "", NO_TABLE)
       for table in ("lease", "epoch", "guard", "writer", "member", "request", "schema_version", "cluster", "leader", "controllers")],
@@ -60,6 +60,8 @@ MATRIX = [
     ("CALL galera_lease.guard_account('{lease}')", "", NO_PROCEDURE),
     ("CALL galera_lease.write_receipt('{lease}')", "", NO_PROCEDURE),
     ("CALL galera_lease.prune_receipts()", "sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.prune_requests('{lease}', 90)", "sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.repair_version('{lease}')", "", NO_PROCEDURE),
     ("CALL galera_lease.allow_writer('x', '{lease}', 'm1')", "", NO_PROCEDURE),
     ("CALL galera_lease.exempt_writer('x', '{lease}')", "", NO_PROCEDURE),
     ("CALL galera_lease.forget_writer('x', '{lease}')", "", NO_PROCEDURE),

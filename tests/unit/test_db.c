@@ -162,14 +162,15 @@ static void test_lease_row(void **state)
                {6, NULL},
                {6, "x\n"},
                {7, NULL},
-               {0, "4611686018427387904"},
+               {0, "4611686018427387911"},
                {1, "18446744073709551615"},
-               {7, "4611686018427387904"}};
+               {1, "4611686018427387904"},
+               {7, "4611686018427387911"}};
     struct lease_row row;
     (void)state;
 
     assert_true(decode_lease(good, 99, NULL, &row));
-    assert_true(row.version.epoch == LEASE_EPOCH_MAX && row.version.counter == 7 && row.ttl_ms == 20000);
+    assert_true(row.version.epoch == LEASE_COUNTER_MAX && row.version.counter == 7 && row.ttl_ms == 20000);
     assert_int_equal(row.version.nonce.bytes[15], 0xff);
     assert_int_equal(row.state, LEASE_ROW_HELD);
     assert_string_equal(row.holder, "node1");
@@ -177,6 +178,7 @@ static void test_lease_row(void **state)
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         assert_false(decode_lease(good, bad[i].column, bad[i].text, &row));
     assert_true(!row.marked && row.pulse == 0);
+    assert_true(decode_lease(good, 0, "4611686018427387910", &row)); /* above the limit by its counter */
     assert_true(decode_lease(good, 8, "0", &row) && row.marked);
     assert_true(decode_lease(good, 8, "4000", &row) && row.pulse_ttl_ms == 4000);
     assert_false(decode_lease(good, 8, "x", &row));

@@ -1,0 +1,73 @@
+#include "cli/repair.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "util/cleanup.h"
+
+#define ERROR_NO_RIGHT 1142 /* also for a missing view */
+#define ERROR_NO_TABLE 1146
+
+#define READ_FLAWED                                                                                          \
+    "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \
+    "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
+    "FROM galera_lease.lease l JOIN galera_lease.flaws f ON f.lease = l.name WHERE l.name = '%s'"
+
+static int read_flawed(struct blocking *db, const char *lease, struct table **ret,
+                       struct blocking_error *ret_error)
+{
+    char sql[sizeof READ_FLAWED + LEASE_NAME_MAX];
+
+    snprintf(sql, sizeof sql, READ_FLAWED, lease);
+    return blocking_query(db, false, sql, ret, ret_error);
+}
+
+bool repair_needed(struct blocking *db, const char *lease)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error;
+
+    return read_flawed(db, lease, &t, &error) == BLOCKING_OK && t->rows > 0;
+}
+
+static int read_malformed(struct blocking *db, const char *lease, struct lease_row *ret)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    int r = read_flawed(db, lease, &t, &error);
+
+    if (error.error == ERROR_NO_RIGHT || error.error == ERROR_NO_TABLE) {
+        fprintf(stderr, "galera-lease: the lease row is malformed, and the schema is from an earlier version "
+                        "that cannot repair it. No request was written\n"
+                        "      do: galera-lease init, then repeat this\n");
+        return CLI_FAILED;
+    }
+    if (r != BLOCKING_OK)
+        return session_failed("cannot read the lease", r, &error);
+    *ret = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX};
+    if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter)) {
+        fprintf(stderr, "galera-lease: the lease row has changed just now. No request was written\n"
+                        "      do: galera-lease list shows whether a member leads again\n");
+        return CLI_FAILED;
+    }
+    if (rows_name_ok(table_text(t, 0, 2)))
+        strcpy(ret->holder, table_text(t, 0, 2));
+    return CLI_OK;
+}
+
+int repair_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret,
+                      bool *ret_malformed)
+{
+    struct blocking_error error = {0};
+    bool found = false;
+    int r = blocking_lease(db, causal, lease, ret, &found, &error);
+
+    if (ret_malformed)
+        *ret_malformed = r == BLOCKING_MALFORMED;
+    if (r == BLOCKING_MALFORMED)
+        return read_malformed(db, lease, ret);
+    if (r != BLOCKING_OK)
+        return session_failed("cannot read the lease", r, &error);
+    return found ? CLI_OK : session_lease(db, false, lease, ret); /* it says what to do */
+}

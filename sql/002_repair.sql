@@ -1,0 +1,125 @@
+-- galera-lease, schema version 1, also part 2: the forced release, which also repairs a row after a manual
+-- UPDATE. The limits are those of sidecar/core/message.h: an epoch may exceed 2^62 - 1 by no more than the
+-- counter, and by no more than 2^48.
+
+-- Each lease whose row needs a repair, and the columns at fault. The epoch table counts as "epoch".
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.flaws AS
+SELECT f.lease AS lease, f.epoch AS epoch, f.flaws AS flaws
+FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
+          IF(GREATEST(l.epoch, (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e
+                                WHERE e.name = l.name)) > (1 << 62) - 1 + LEAST(l.counter, 1 << 48),
+             'epoch', NULL),
+          IF(l.counter > 1 << 61, 'counter', NULL),
+          IF(l.state + 0 = 0 OR (l.state = 'free') <> (l.nonce = UNHEX(REPEAT('0', 32))), 'state', NULL),
+          IF(CAST(l.holder AS BINARY) REGEXP '[^A-Za-z0-9._-]|^[.-]', 'holder', NULL),
+          IF(CAST(l.target AS BINARY) REGEXP '[^A-Za-z0-9._-]|^[.-]', 'target', NULL),
+          IF(l.ttl_ms < 1000 OR (l.ttl_ms > 3600000 AND (l.state = 'free' OR l.hold_until IS NULL)),
+             'ttl_ms', NULL),
+          IF(l.mark IS NOT NULL AND (l.state = 'free' OR l.mark <> l.nonce), 'mark', NULL)) AS flaws
+      FROM galera_lease.lease l) f
+WHERE f.flaws <> '';
+
+DELIMITER $$
+
+-- Refuses what no repair could undo. An epoch that a controller has used must never go back (R8), and a
+-- renamed row leaves its epoch, its writers and a stop behind. After lost commits a sidecar's write may jump
+-- to a very high epoch that it remembers. Every renewal opens the tables that this trigger names.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost TRIGGER galera_lease.lease_refuses_damage
+    BEFORE UPDATE ON galera_lease.lease FOR EACH ROW
+IF NEW.name <> OLD.name THEN
+    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+        'galera_lease: a lease cannot be renamed. For a new name, change the configuration and run init';
+ELSEIF NEW.epoch > OLD.epoch AND NEW.epoch > 1 << 61 THEN
+    BEGIN
+        DECLARE by_sidecar BOOLEAN DEFAULT NEW.counter > OLD.counter
+            AND NOT (NEW.renewed_at <=> OLD.renewed_at) AND NEW.epoch < (1 << 62) + (1 << 47);
+        DECLARE known BIGINT UNSIGNED;
+
+        SELECT GREATEST(OLD.epoch, COALESCE(MAX(epoch), 0)) INTO known
+            FROM galera_lease.epoch WHERE name = OLD.name;
+        IF NEW.epoch - 1000 > known AND NOT by_sidecar THEN
+            SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+                'galera_lease: this epoch is too high. Epochs never go back, so the lease would run out';
+        END IF;
+    END;
+END IF$$
+
+-- Gives the lease a valid epoch and counter. The epoch is one that no controller has used: so no old version
+-- of the row returns (R2), and guard() admits no old controller. The caller's transaction has locked the row.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.repair_version(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for release_stopped'
+BEGIN
+    DECLARE fresh BIGINT UNSIGNED;
+
+    -- R8. Members remember only valid epochs. The other tables also get copies of an invalid one.
+    -- The last leader may have told nobody of its epoch, hence the wide margin.
+    SELECT COALESCE(MAX(u.epoch), 0) + 1000 INTO fresh FROM (
+        SELECT MAX(epoch_seen) AS epoch FROM galera_lease.member
+            WHERE lease = lease_key AND epoch_seen < (1 << 62) + (1 << 48)
+        UNION ALL SELECT epoch FROM galera_lease.lease WHERE name = lease_key AND epoch < 1 << 62
+        UNION ALL SELECT MAX(epoch) FROM galera_lease.epoch WHERE name = lease_key AND epoch < 1 << 62
+        UNION ALL SELECT MAX(epoch) FROM galera_lease.writer WHERE lease = lease_key AND epoch < 1 << 62
+        UNION ALL SELECT MAX(epoch) FROM galera_lease.event WHERE lease = lease_key AND epoch < 1 << 62) u;
+    UPDATE galera_lease.epoch SET epoch = fresh WHERE name = lease_key;
+    UPDATE galera_lease.writer SET epoch = 0 WHERE lease = lease_key AND epoch >= fresh;
+    -- Without a holder, no writer's account gets the new epoch.
+    UPDATE galera_lease.lease SET epoch = fresh, holder = '',
+        counter = GREATEST(IF(counter > 1 << 61, 0, counter), GREATEST(fresh, 1 << 62) - (1 << 62)) + 1
+        WHERE name = lease_key;
+END$$
+
+-- Break-glass: a person says that the controller of this epoch is stopped, which nobody could confirm, and
+-- frees the row. Nothing else here overrules a holder. A stop and a retirement stay.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.release_stopped(
+        IN lease_name TEXT, IN stopped_epoch BIGINT UNSIGNED, IN reason TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'frees a lease whose controller YOU have stopped, and repairs its row'
+BEGIN
+    DECLARE own_transaction BOOLEAN DEFAULT @@autocommit AND NOT @@in_transaction;
+    DECLARE tries INT DEFAULT IF(own_transaction, 20, 1);
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+    DECLARE request_id BIGINT UNSIGNED;
+    DECLARE matches, is_held BOOLEAN;
+    DECLARE faults TEXT;
+
+    CALL galera_lease.ask('release', lease_name, NULL, NULL, reason);
+    SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 BEGIN
+            IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;
+            CALL galera_lease.after_conflict(tries);
+        END;
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;
+            RESIGNAL;
+        END;
+        IF own_transaction THEN START TRANSACTION; END IF;
+        SELECT COUNT(*), MAX(state <> 'free') INTO matches, is_held FROM galera_lease.lease
+            WHERE name = lease_key AND epoch = stopped_epoch FOR UPDATE;
+        SELECT COALESCE(MAX(flaws), '') INTO faults FROM galera_lease.flaws WHERE lease = lease_key;
+        SET matches = matches AND (is_held OR faults <> '');
+        IF matches THEN
+            UPDATE galera_lease.lease SET state = 'free', nonce = '', target = '', hold_until = NULL,
+                hold_reason = '', mark = NULL, pulse_ttl_ms = NULL, counter = counter + (counter < 1 << 62),
+                holder = IF(FIND_IN_SET('holder', faults), '', holder),
+                ttl_ms = IF(ttl_ms BETWEEN 1000 AND 3600000, ttl_ms, 10000)
+                WHERE name = lease_key;
+            IF FIND_IN_SET('epoch', faults) OR FIND_IN_SET('counter', faults) THEN
+                CALL galera_lease.repair_version(lease_key);
+            END IF;
+        END IF;
+        UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
+            outcome = IF(matches, CONCAT('done: epoch ', stopped_epoch, ' is released',
+                                         IF(faults = '', '', '; repaired: '), REPLACE(faults, ',', ', ')),
+                         'refused: the lease is not held with that epoch')
+            WHERE id = request_id;
+        IF own_transaction THEN COMMIT AND NO CHAIN NO RELEASE; END IF;
+        LEAVE attempt;
+    END; END LOOP;
+END$$
+
+DELIMITER ;

@@ -1,0 +1,155 @@
+"""Procedures that people call survive conflicts with the sidecars' writes, and the cleanup causes none."""
+import concurrent.futures
+
+import pymysql
+import pytest
+from sidecars import wait_for
+from test_sql import held  # noqa: F401 (a fixture)
+
+pytestmark = pytest.mark.deep
+
+RENEW = "UPDATE galera_lease.lease SET counter = counter + 1 WHERE name = '{0}'"
+WRITER = "UPDATE galera_lease.writer SET epoch = epoch + 1 WHERE lease = '{0}'"
+# In this order: the call, a write on another node that conflicts with it, and what must be true afterwards.
+CALLS = [
+    ("allow_writer('app', '{0}', 'm2')", WRITER, "member = 'm2' FROM writer WHERE lease"),
+    ("exempt_writer('app', '{0}')", WRITER, "member = '' FROM writer WHERE lease"),
+    ("forget_writer('app', '{0}')", WRITER, "COUNT(*) = 0 FROM writer WHERE lease"),
+    ("alarm_ack('{0}', 'seen')", "UPDATE galera_lease.event SET reason = 'x' WHERE id = {1}",
+     "COUNT(*) = 0 FROM alarms WHERE lease"),
+    ("retire('{0}', 'm1')", RENEW, "retired_at IS NOT NULL FROM lease WHERE name"),
+    ("revive('{0}', NULL)", RENEW, "retired_at IS NULL FROM lease WHERE name"),
+    ("stop('{0}', 'upgrade')", RENEW, "stopped_at IS NOT NULL FROM lease WHERE name"),
+    ("start('{0}')", RENEW, "stopped_at IS NULL FROM lease WHERE name"),
+    ("forget_member('{0}', 'm3', '')", RENEW, "COUNT(*) = 2 FROM member WHERE lease"),
+    ("release_stopped('{0}', 7, 'off')", RENEW, "state = 'free' FROM lease WHERE name"),
+]
+
+
+def run(node, *statements):
+    """Reads all results: an error can follow the first one."""
+    with node.connect() as connection, connection.cursor() as cursor:
+        for sql in statements:
+            cursor.execute(sql)
+            while cursor.nextset():
+                pass
+
+
+def lock_waits(node):
+    return int(node.query("SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'")[0][1])
+
+
+def aborts(node):
+    return int(node.query("SHOW GLOBAL STATUS LIKE 'wsrep_local_bf_aborts'")[0][1])
+
+
+def collide(lab, call, write, lock=None):
+    """Runs call() on the first node, where it waits for the row that `lock` holds. Then a write from the
+    second node aborts it. By default that write is to the same row, and aborts its holder, too."""
+    here, there = lab.nodes[:2]
+    there.causal("SELECT 1 FROM galera_lease.lease")
+    goal = aborts(here) + (1 if lock else 2)
+    with concurrent.futures.ThreadPoolExecutor() as pool, here.connect() as keeper:
+        keeper.begin()
+        keeper.cursor().execute(lock or write)
+        called = pool.submit(call)
+        wait_for("its wait for the row", lambda: lock_waits(here) > 0 or called.done(), 20)
+        there.query(write)
+        wait_for(f"its abort by {write}", lambda: aborts(here) >= goal, 5)
+        if lock:
+            keeper.rollback()
+        return called.result()
+
+
+@pytest.fixture
+def lease(held, lab):  # noqa: F811
+    node, name = lab.nodes[0], held.lease
+    node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (name,))
+    node.query("UPDATE galera_lease.member SET role = 'ended' WHERE lease = %s AND name = 'm3'", (name,))
+    node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
+               "VALUES (%s, 7, 'm1', 'rogue', UTC_TIMESTAMP(), 1)", (name,))
+    return name
+
+
+def test_procedures_repeat_their_write(lease, lab):
+    node = lab.nodes[0]
+    (alarm,), = node.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease,))
+    for call, write, proof in CALLS:
+        sql = "CALL galera_lease." + call.format(lease)
+        collide(lab, lambda: run(node, sql), write.format(lease, alarm))
+        assert node.insist(f"SELECT {proof} = %s", (lease,), database="galera_lease") == ((1,),), call
+    assert node.query("SELECT action, standing FROM galera_lease.requests WHERE lease = %s "
+                      "AND action <> 'step_down'", (lease,)) == (("ack", "done"), ("release", "done"))
+
+
+def test_allow_writer_survives_a_renewal(lease, lab):
+    """It holds a lock on the lease row while it writes."""
+    call = f"CALL galera_lease.allow_writer('app', '{lease}', 'm2')"
+    collide(lab, lambda: run(lab.nodes[0], call), RENEW.format(lease), lock=WRITER.format(lease))
+    members = lab.nodes[0].query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease,))
+    assert members == (("m2",),)
+
+
+def test_callers_transaction_is_not_continued(lease, lab):
+    """The conflict has undone the caller's earlier statements, too."""
+    node = lab.nodes[0]
+    call = f"CALL galera_lease.exempt_writer('app', '{lease}')"
+    with pytest.raises(pymysql.MySQLError) as caught:
+        collide(lab, lambda: run(node, "BEGIN", call, "COMMIT"), WRITER.format(lease))
+    assert caught.value.args[0] == 1213
+    assert node.query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease,)) == (("m1",),)
+
+
+def test_verb_repeats_a_procedure_that_gives_up(lease, lab, group):
+    """As the procedures of an earlier schema do."""
+    node = lab.nodes[0]
+    node.query("CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE "
+               "galera_lease.after_conflict(INOUT tries INT) SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213")
+    done = collide(lab, lambda: group.members[0].cli("forget", "--member", "m3"), RENEW.format(lease))
+    group.init()
+    assert done.returncode == 0, done.stderr
+
+
+def test_allow_writer_locks_no_other_lease(held, lab):  # noqa: F811
+    node, other = lab.nodes[0], "z" + held.lease
+    node.query("INSERT INTO galera_lease.lease (name, ttl_ms) VALUES (%s, 1000)", (other,))
+    with node.connect() as caller:
+        caller.begin()
+        caller.cursor().execute("CALL galera_lease.allow_writer('app', %s, 'm1')", (held.lease,))
+        node.query("SET STATEMENT innodb_lock_wait_timeout = 0 FOR " + RENEW.format(other))
+
+
+def add_requests(node, lease, count, asked_days, finished_days="NULL"):
+    node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
+               f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, "
+               f"UTC_TIMESTAMP() - INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}", (lease,))
+
+
+def count_requests(node, lease):
+    return node.query("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s", (lease,))[0][0]
+
+
+def test_leader_prunes_old_requests(group, lab):
+    node, other = lab.nodes[0], "z" + group.lease
+    group.add(1, history_days=30)
+    group.init()
+    add_requests(node, group.lease, 2, 31, 29)
+    add_requests(node, group.lease, 1, 29)
+    add_requests(node, group.lease, 15, 32, 31)
+    add_requests(node, group.lease, 5, 31)
+    add_requests(node, other, 1, 99, 99)
+    group.start()
+    wait_for("the cleanup", lambda: count_requests(node, group.lease) <= 3, 15)
+    assert (count_requests(node, group.lease), count_requests(node, other)) == (3, 1)
+
+
+def test_pruning_hinders_no_new_request(held, lab):  # noqa: F811
+    node = lab.nodes[0]
+    node.query("DELETE FROM galera_lease.request")
+    add_requests(node, held.lease, 10, 99, 99)
+    with node.connect() as leader:
+        leader.begin()
+        leader.cursor().execute("CALL galera_lease.prune_requests(%s, 90)", (held.lease,))
+        run(node, "SET innodb_lock_wait_timeout = 0", f"CALL galera_lease.unhold('{held.lease}')")
+        leader.commit()
+    assert count_requests(node, held.lease) == 1

@@ -1,0 +1,227 @@
+"""No value in the lease row locks everyone out for good: the database refuses it, or `release` repairs it."""
+import subprocess
+
+import pymysql
+import pytest
+from observer import spans
+from released import LATEST
+from sidecars import wait_for
+
+pytestmark = pytest.mark.deep
+
+LIMIT, MOST, DAY = 2 ** 62 - 1, 2 ** 64 - 1, 86400000
+HELD = "state = 'held', nonce = REPEAT('x', 16), mark = NULL"
+RELEASE = "galera-lease release --i-stopped-it"
+
+# The edit, and what release says that it has repaired. Each one keeps all members from leading.
+LOCKS_OUT = {
+    "epoch": (f"{HELD}, epoch = {MOST}", "epoch"),
+    "epoch_of_a_free_row": (f"epoch = {2 ** 63 - 1}", "epoch"),
+    "epoch_below_the_last_limit": (f"epoch = {LIMIT + 2 ** 48 - 1}", "epoch"),
+    "counter": (f"{HELD}, counter = {MOST}", "counter"),
+    "counter_of_a_free_row": (f"counter = {LIMIT + 1}", "counter"),
+    "state_empty": ("state = 'nonsense'", "state"),
+    "free_with_a_nonce": (f"nonce = REPEAT('x', 16), ttl_ms = {DAY}", "state, ttl_ms"),
+    "held_without_a_nonce": (f"state = 'held', ttl_ms = {DAY}", "state, ttl_ms"),
+    "holder": ("holder = 'm1\\n'", "holder"),
+    "holder_blank": (f"{HELD}, holder = ' '", "holder"),
+    "target": ("target = '-x'", "target"),
+    "ttl_zero": ("ttl_ms = 0", "ttl_ms"),
+    "ttl_of_a_day": (f"{HELD}, ttl_ms = {DAY}", "ttl_ms"),
+    "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY}", "ttl_ms"),
+    "hold_for_ever": (f"{HELD}, ttl_ms = {DAY}, hold_until = '9999-12-31', mark = REPEAT('x', 16), "
+                      f"pulse_ttl_ms = {2 ** 32 - 1}", ""),
+    "everything": (f"epoch = {MOST}, counter = {MOST}, nonce = 'x', state = '', holder = '.', target = ' ', "
+                   "ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
+                   "epoch, counter, state, holder, target, ttl_ms, mark"),
+}
+# The members get over these by themselves.
+HARMLESS = {
+    "epoch_below_the_limit": f"epoch = {LIMIT - 1}",
+    "held_without_a_nonce": "state = 'handover'",
+    "free_with_a_nonce": "nonce = 'x'",
+    "mark": f"mark = nonce, pulse_ttl_ms = {2 ** 32 - 1}",
+    "times": f"ttl_ms = {DAY}, hold_until = '9999-12-31', hold_reason = '\\0', created_at = '0000-00-00', "
+             "acquired_at = '9999-12-31', renewed_at = '9999-12-31', target = 'nobody'",
+}
+
+
+class Lease:
+    def __init__(self, group):
+        self.group = group
+        self.member = group.add(1, ttl="2s")
+        self.node = self.member.node
+        group.init()
+
+    def edit(self, assignments):
+        """As a DBA whose session checks nothing, on a schema from before the trigger."""
+        with self.node.connect() as connection, connection.cursor() as cursor:
+            cursor.execute("SET sql_mode = '', check_constraint_checks = 0")
+            cursor.execute("DROP TRIGGER IF EXISTS galera_lease.lease_refuses_damage")
+            cursor.execute(f"UPDATE galera_lease.lease SET {assignments} WHERE name = '{self.group.lease}'")
+        self.group.init()
+
+    def value(self, column, table="lease"):
+        key = "name" if table in ("lease", "epoch") else "lease"
+        rows = self.node.query(f"SELECT {column} FROM galera_lease.{table} WHERE {key} = %s",
+                               (self.group.lease,))
+        return rows[0][0] if rows else None
+
+    def lead(self):
+        """Waits for the next controller, and returns its epoch."""
+        before = len(spans(self.group)) if self.member.process else 0
+        if not self.member.process or self.member.process.poll() is not None:
+            self.member.start()
+        self.group.wait_leader(15)
+        wait_for("its controller", lambda: len(spans(self.group)) > before, 10)
+        return self.member.status()["epoch"]
+
+    def lead_once(self):
+        epoch = self.lead()
+        self.member.terminate()
+        return epoch
+
+    def release(self):
+        return self.member.cli("release", "--i-stopped-it", "--reason", "nothing runs")
+
+    def guard(self, epoch):
+        """The error of a guarded transaction; 0 if it commits."""
+        with self.node.connect() as connection, connection.cursor() as cursor:
+            try:
+                connection.begin()
+                cursor.execute("CALL galera_lease.guard(%s, %s)", (self.group.lease, epoch))
+                connection.commit()
+            except pymysql.MySQLError as error:
+                return error.args[0]
+        return 0
+
+
+@pytest.fixture
+def lease(group):
+    lease = Lease(group)
+    yield lease
+    group.end()
+    lease.node.query("DELETE FROM galera_lease.lease WHERE name = %s", (group.lease,))
+
+
+def in_ci(table, *names):
+    return [name if name in names else pytest.param(name, marks=pytest.mark.full) for name in table]
+
+
+@pytest.mark.parametrize("name", in_ci(LOCKS_OUT, "everything", "free_with_a_nonce"))
+def test_release_repairs(lease, name):
+    edit, repaired = LOCKS_OUT[name]
+    member, key = lease.member, lease.group.lease
+    lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
+    first = lease.lead_once()
+    lease.edit(edit)
+    member.start()
+    wait_for("its advice", lambda: RELEASE in member.status().get("action", ""), 10)
+    for verb in "status", "list", "check":
+        said = member.cli(verb, inside=True)
+        assert RELEASE in said.stdout + said.stderr, f"{verb}: {said.stdout}{said.stderr}"
+    assert len(spans(lease.group)) == 1
+
+    done = lease.release()
+    assert done.returncode == 0 and done.stdout.partition("repaired: ")[2].strip() == repaired, done
+    wait_for("the next controller", lambda: len(spans(lease.group)) == 2, 15)
+    epoch = spans(lease.group)[-1][2]
+    assert first < epoch < 2000 and lease.value("flaws", "flaws") is None
+    assert lease.value("epoch", "writer") == lease.value("epoch", "epoch") == epoch
+    assert (lease.guard(first), lease.guard(epoch)) == (1452, 0)
+
+
+@pytest.mark.parametrize("name", in_ci(HARMLESS, "epoch_below_the_limit"))
+def test_members_get_over(lease, name):
+    epochs = [lease.lead_once()]
+    lease.edit(HARMLESS[name])
+    epochs += [lease.lead_once() for _ in range(3)]
+    assert epochs == sorted(set(epochs))
+
+
+@pytest.mark.full
+def test_used_epoch_never_goes_back(lease):
+    """The member table and the state file have an epoch above the limit. Then the row loses it twice."""
+    lease.edit(f"epoch = {LIMIT}")
+    used = lease.lead_once()
+    assert used > LIMIT
+    for edit in f"epoch = {MOST}", "counter = 0":
+        lease.edit(edit)
+        assert "repaired: epoch" in lease.release().stdout
+        assert lease.value("epoch") > used and lease.guard(used) == 1452
+        used = lease.lead_once()
+
+
+@pytest.mark.full
+def test_counter_runs_out_under_a_leader(lease):
+    """Its renewals go on, so release must not overrule it."""
+    lease.edit(f"counter = {LIMIT - 20}")
+    first = lease.lead()
+    wait_for("the limit", lambda: lease.value("counter") > LIMIT, 15)
+    refused = lease.release()
+    assert refused.returncode == 1 and "end that sidecar first" in refused.stderr, refused
+    lease.member.terminate()
+    assert "repaired: counter" in lease.release().stdout
+    assert lease.lead() > first
+
+
+def test_database_refuses(lease):
+    high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2 ** 61 + 1, LIMIT - 1, MOST)]
+    forged = f"epoch = {LIMIT + 2 ** 48 - 1}, counter = {2 ** 48}, renewed_at = NOW()"
+    for edit in *high, forged, "name = 'other'":
+        with pytest.raises(pymysql.MySQLError, match="too high|cannot be renamed"):
+            lease.node.query(f"UPDATE galera_lease.lease SET {edit} WHERE name = %s", (lease.group.lease,))
+    assert lease.release().returncode == 3  # nothing to repair
+
+
+def test_only_the_epoch_table_is_spoiled(lease):
+    """Someone has set the row back by hand. No epoch in between may pass the guard afterwards."""
+    lease.edit("epoch = 7")
+    lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (lease.group.lease,))
+    lease.edit(f"epoch = {MOST}, holder = 'm1'")
+    lease.edit("epoch = 7")
+    assert "repaired: epoch" in lease.release().stdout
+    assert lease.value("epoch") == lease.value("epoch", "epoch") > 7
+    assert lease.value("epoch", "writer") == 0
+
+
+def test_release_lifts_no_stop_and_no_retirement(lease):
+    key = (lease.group.lease,)
+    lease.edit(f"epoch = {MOST}, counter = {MOST}, stopped_at = '0000-00-00', stop_reason = '\\0', "
+               "retired_at = '9999-12-31', retired_by = ' .', reviving = -1")
+    assert "repaired: epoch, counter" in lease.release().stdout
+    assert lease.value("(stopped_at IS NOT NULL) + (retired_at IS NOT NULL)") == 2
+    assert lease.node.query("CALL galera_lease.start(%s)", key) == ((1,),)
+    lease.node.query("CALL galera_lease.revive(%s, NULL)", key)
+    lease.lead()
+
+
+@pytest.mark.full
+def test_renamed_before_the_upgrade(lease):
+    first = lease.lead_once()
+    lease.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
+    lease.node.query("UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s",
+                     (lease.group.lease,))
+    assert "run galera-lease init" in lease.release().stderr
+    lease.group.init()
+    assert lease.lead() > first
+
+
+@pytest.mark.full
+def test_spoiled_on_a_released_schema(lease):
+    member = lease.member
+    lease.node.query("DROP DATABASE galera_lease")
+    released = LATEST.tree() / "usr/local/bin/galera-lease"
+    subprocess.run([released, "init", "--config", member.config, "--socket", lease.node.socket], check=True)
+    lease.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
+                     "VALUES (%s, 0, '', 'old', '2000-01-01')", (lease.group.lease,))
+    first = lease.lead()
+    wait_for("its cleanup", lambda: lease.value("SUM(what = 'old')", "event") == 0, 10)
+    member.terminate()
+    assert "event=database" not in member.log_text()
+    lease.node.query(f"UPDATE galera_lease.lease SET epoch = {MOST}")
+    refused = lease.release()
+    assert refused.returncode == 1 and "do: galera-lease init, then repeat this" in refused.stderr, refused
+    lease.group.init()
+    assert "repaired: epoch" in lease.release().stdout
+    assert lease.lead() > first
