@@ -10,12 +10,13 @@ CHECK_CONFIG = "run --check-config"
 
 
 def refusal(member, group, fault: str) -> str:
-    """Starts the sidecar. Returns the advice, which --check-config, status and check must agree on."""
+    """Runs the sidecar once. Returns the advice, which --check-config, status and check must agree on."""
     before = member.cli(CHECK_CONFIG)
     assert member.exit_code() == 2 and "does not lead. " in before, before
     advice = before.partition("does not lead. ")[2].splitlines()[0]
     assert advice in member.cli("check")
     member.start().assert_says(fault, advice)
+    member.stop()
     assert row(group, "epoch") == 0
     return advice
 
@@ -24,7 +25,6 @@ def set_advised_times(member, advice: str) -> tuple[float, int]:
     """Returns margin and ttl, in seconds."""
     found = re.search(r'margin = "(\d+)ms" and ttl = "(\d+)s"', advice)
     assert found, advice
-    member.stop()
     member.guest.run(f"sed -i '/^ttl/d' {member.dir}/conf; "
                      f"echo '{found[0].replace(' and', ';')};' >>{member.dir}/conf")
     assert "watchdog" not in member.cli(CHECK_CONFIG) and member.exit_code() == 0
@@ -58,7 +58,6 @@ def test_advised_driver_then_both_are_killed(member, guest, group, driver, fault
     guest.boot(driver)
     found = re.search(r"blacklist (\S+), load (\S+) at boot, and reboot", refusal(member, group, fault))
     assert found
-    member.stop()
     guest.end()
     guest.boot(driver, blacklist=[found[1]], load=[found[2]])
     member.start().leads()
