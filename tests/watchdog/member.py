@@ -18,16 +18,19 @@ class Member:
     def __init__(self, group, guest, watchdog, lease, port):
         self.guest, self.port, self.required = guest, port, watchdog == "required"
         self.dir = f"/{watchdog}"
-        settings = {"name": lease, "member": "guest", "user": "sidecar", "password_file": "/etc/password", "tls": False,
-                    "ttl": f"{TTL_S}s", "state_dir": f"{self.dir}/state", "run_dir": f"{self.dir}/run", "libexec_dir": "/opt",
-                    "restarts": 3, "stop_timeout": "10s", "controller_command": f"/opt/ticker /data/{watchdog}", "watchdog": watchdog,
+        settings = {"name": lease, "member": "guest", "user": "sidecar", "password_file": "/etc/password",
+                    "tls": False, "ttl": f"{TTL_S}s", "state_dir": f"{self.dir}/state",
+                    "run_dir": f"{self.dir}/run", "libexec_dir": "/opt", "restarts": 3, "stop_timeout": "10s",
+                    "controller_command": f"/opt/ticker /data/{watchdog}", "watchdog": watchdog,
                     "http_listen": f"127.0.0.1:{port}"} | BUDGETS
         lines = [f"{name} = {json.dumps(value)};" for name, value in settings.items()]
         guest.write("/etc/password", "secret\n", 0o600)
-        guest.write(f"{self.dir}/conf", "\n".join([*lines, f'endpoints = ("{group.lab.nodes[0].address}:3306");', ""]))
+        lines.append(f'endpoints = ("{group.lab.nodes[0].address}:3306");')
+        guest.write(f"{self.dir}/conf", "\n".join([*lines, ""]))
 
     def start(self):
-        self.pid = int(self.guest.run(f"/opt/galera-lease run --config {self.dir}/conf 2>>{self.dir}/log & echo $!").split()[-1])
+        said = self.guest.run(f"/opt/galera-lease run --config {self.dir}/conf 2>>{self.dir}/log & echo $!")
+        self.pid = int(said.split()[-1])
         return self
 
     def stop(self):
@@ -60,7 +63,8 @@ class Member:
             raise AssertionError(f"{error}\n{self.log()}") from None
 
     def leads(self, armed=True):
-        return self.wait("a leader", lambda s: s["role"] == "leader" and not s["starting"] and s["watchdog"]["armed"] == armed)
+        return self.wait("a leader", lambda s: s["role"] == "leader" and not s["starting"]
+                         and s["watchdog"]["armed"] == armed)
 
     def signal_both(self, name):
         """Freezes both processes first, so that neither reacts to the other's death."""
@@ -68,7 +72,8 @@ class Member:
         return f"kill -STOP {both}; kill -{name} {both}"
 
     def metrics(self):
-        return self.guest.run(f"wget -q -O - http://127.0.0.1:{self.port}/metrics | grep ^galera_lease_watchdog")
+        url = f"http://127.0.0.1:{self.port}/metrics"
+        return self.guest.run(f"wget -q -O - {url} | grep ^galera_lease_watchdog")
 
     def assert_says(self, fault, advice=""):
         text = FAULTS[fault]
@@ -77,7 +82,8 @@ class Member:
         status, checked = self.cli("status"), " ".join(self.cli("check").split())
         assert any(line.startswith("watchdog:") and text in line for line in status.splitlines())
         assert advice in status and advice in checked
-        assert text in checked and ("This member does not lead" if self.required else "This host is not reset") in checked
+        assert text in checked
+        assert ("This member does not lead" if self.required else "This host is not reset") in checked
         assert f'fault="{fault}"}} 1' in self.metrics()
 
 
@@ -90,13 +96,15 @@ def assert_disarmed(guest):
 
 
 def row(group, column):
-    return group.lab.nodes[0].query(f"SELECT {column} FROM galera_lease.lease WHERE name = %s", (group.lease,))[0][0]
+    query = f"SELECT {column} FROM galera_lease.lease WHERE name = %s"
+    return group.lab.nodes[0].query(query, (group.lease,))[0][0]
 
 
 def assert_reset_before_the_deadline(guest, group, ttl_s=TTL_S):
     """The deadline is counted from the last renewal that the database has."""
     reset = wait_for("the reset", guest.was_reset, 3 * ttl_s)
-    renewed = float(row(group, "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', renewed_at)")) / 1e6 - time.time() + time.monotonic()
+    renewed_us = row(group, "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', renewed_at)")
+    renewed = float(renewed_us) / 1e6 - time.time() + time.monotonic()
     early = renewed + 0.99 * ttl_s - reset
     print(f"reset {early:.2f} s before the deadline")
     assert 0 < early < ttl_s + 1

@@ -6,6 +6,7 @@ import pytest
 from member import assert_reset_before_the_deadline, device, row
 from sidecars import wait_for
 
+pytestmark = pytest.mark.full
 CHECK_CONFIG = "run --check-config"
 
 
@@ -32,7 +33,7 @@ def set_advised_times(member, advice: str) -> tuple[float, int]:
     return int(found[1]) / 1000, int(found[2])
 
 
-@pytest.mark.parametrize("driver", ["iTCO_wdt", pytest.param("wdat_wdt", marks=pytest.mark.full)])
+@pytest.mark.parametrize("driver", ["iTCO_wdt", "wdat_wdt"])
 def test_advised_times_then_both_are_killed(member, guest, group, driver):
     """This chip resets the host at the second expiry of its time-out."""
     guest.boot(driver)
@@ -42,7 +43,6 @@ def test_advised_times_then_both_are_killed(member, guest, group, driver):
     assert_reset_before_the_deadline(guest, group, ttl_s)
 
 
-@pytest.mark.full
 def test_itco_leaves_the_fence_its_time(member, guest, group):
     """The controller hangs in a disk write, and the database is lost."""
     guest.boot("iTCO_wdt")
@@ -52,7 +52,6 @@ def test_itco_leaves_the_fence_its_time(member, guest, group):
     assert assert_reset_before_the_deadline(guest, group, ttl_s) < margin_s
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("driver, fault", [("iTCO_wdt", "too-slow"), ("ipmi_watchdog", "undescribed")])
 def test_advised_driver_then_both_are_killed(member, guest, group, driver, fault):
     guest.boot(driver)
