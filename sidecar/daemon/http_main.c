@@ -33,7 +33,7 @@ struct process {
     struct view view;
     struct keypair pair;
     struct dashboard_reader dashboard;
-    uint64_t view_version, pair_version;
+    uint64_t site_version, view_version, pair_version;
     uint64_t opened_ns; /* the last try */
     int outcome;        /* of the last try; above zero: there was none */
     bool serves;
@@ -120,7 +120,7 @@ static int prepare(struct process *p)
         return r;
     close(HTTP_BOARD_FD);
     close(HTTP_PAGE_FD);
-    board_take(p->board, BOARD_SITE, &(uint64_t){0}, &p->site, sizeof p->site);
+    board_take(p->board, BOARD_SITE, &p->site_version, &p->site, sizeof p->site);
     r = http_listen(p->site.listen, &config.listen_fd);
     if (r == 0)
         r = confine_self(p->site.sidecar);

@@ -401,7 +401,15 @@ static void test_board(void **state)
     assert_false(board_take(readers_board, BOARD_VIEW, &version, seen, sizeof seen));
 }
 
-/* Another process posts all the time, and each post is one byte repeated. */
+/* Each post is one byte repeated. */
+static _Noreturn void post_for_ever(char *data, size_t size)
+{
+    for (unsigned i = 0;; i++) {
+        memset(data, (int)(i % 256), size);
+        board_post(board, BOARD_VIEW, data, size);
+    }
+}
+
 static void test_board_gives_whole_copies(void **state)
 {
     static char data[65536];
@@ -412,10 +420,9 @@ static void test_board_gives_whole_copies(void **state)
     make_board();
     pid_t writer = fork();
 
-    for (unsigned i = 0; writer == 0; i++) {
-        memset(data, (int)i, sizeof data);
-        board_post(board, BOARD_VIEW, data, sizeof data);
-    }
+    assert_true(writer >= 0);
+    if (writer == 0)
+        post_for_ever(data, sizeof data);
     for (uint64_t end = clocks_boot_ns() + S / 2; version == 0 || clocks_boot_ns() < end;) {
         board_take(readers_board, BOARD_VIEW, &(uint64_t){0}, data, sizeof data);
         mixed += memcmp(data, data + 1, sizeof data - 1) != 0;

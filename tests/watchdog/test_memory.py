@@ -3,7 +3,7 @@ import pytest
 from member import TTL_S, Member
 
 HOOK = """#!/bin/sh
-cat /proc/self/oom_score_adj >/data/score.$GALERA_LEASE_HOOK
+cat /proc/self/oom_score_adj >>/data/score.$GALERA_LEASE_HOOK
 exec /opt/hooks/process
 """
 HOOKS = ("promote", "demote", "check", "fence")
@@ -32,4 +32,4 @@ def test_only_what_stops_the_controller_is_protected(group, guest):
     member.cli("step-down")
     member.wait("the next start", lambda s: s["role"] == "leader" and s["epoch"] > epoch)
     guest.run(f"kill -KILL {member.pid}; until [ -s /data/score.fence ]; do sleep 0.2; done")
-    assert [guest.run(f"cat /data/score.{name}") for name in HOOKS] == ["0", "0", "0", "-999"]
+    assert [guest.run(f"sort -u /data/score.{name}") for name in HOOKS] == ["0", "0", "0", "-999"]
