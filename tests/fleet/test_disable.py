@@ -33,7 +33,7 @@ def test_last_member_and_returning_members(hosts):
     assert not changed and controller(last) == runs
 
     for machine in others:
-        machine.run(f"systemctl start {SIDECAR}; galera-lease init; galera-lease start")
+        machine.run(f"systemctl start {SIDECAR}; galera-lease init && ! galera-lease start")
         assert f"its last member, {last.name}," in machine.run("! galera-lease enable").stderr
     wait_for("the reason", lambda: all("retired" in m.run("galera-lease status").stdout for m in others), 30)
     assert hosts.leader() is None and controller(last) == runs

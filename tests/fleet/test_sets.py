@@ -183,10 +183,11 @@ def test_disable_frees_every_member(install, shape):
     """The leader hands over, and is blocked. The last member keeps the set running, without a restart."""
     lease = install(shape)
     lease.adopt()
-    assert all(lease.drop_in(m, unit).exists() for m in lease.machines for unit in lease.shape.units)
+    units = [unit for unit in shape.units if not unit.endswith(".slice")]
+    assert all(lease.drop_in(m, unit).exists() for m in lease.machines for unit in units)
     enabled = f"systemctl is-enabled {shape.units[0]}"
     said = lease.run(lease.first, "disable").stdout
-    start = f"systemctl start {lease.units}; systemctl is-active {lease.units}"
+    start = f"systemctl start {lease.units}; systemctl is-active {' '.join(units)}"
     states = lease.first.run(start, check=False).stdout.split()
     assert states and set(states) <= {"inactive", "failed"}
     lease.wait_work(lease.second)

@@ -11,7 +11,7 @@ from conftest import Hosts
 from leases import Lease, now
 from steps import wait_for
 
-DAEMONS = ("old-guardian", "old-drop-in", "new-drop-in")
+DAEMONS = ("old-guardian", "old-drop-in", "new-drop-in", "old-last")
 # enable would refuse it today, because the script names a container engine.
 RISKY = shapes.Shape("old-risk", ["old-risk.service"], {
     "old-risk.service": "[Service]\nExecStart=/opt/old-risk\n",
@@ -148,6 +148,20 @@ def test_bad_shape_gets_warnings_and_keeps_its_drop_in(lease, word):
     assert drop_ins(lease) == before
     lease.move_to(follower)
     lease.wait_work(follower)
+
+
+def test_last_member_leaves_with_old_sidecar_and_schema(upgraded):
+    """disable upgrades the schema to retire the lease. The old sidecar stops the unit, so it is restarted."""
+    lease = upgraded["old-last"]
+    last, other = lease.settle()
+    other.run(f"systemctl stop {lease.sidecar}")
+    said = lease.run(last, "disable").stdout
+    assert "upgrade the schema" in said and "keeps running here" in said
+    other.run(f"systemctl start {lease.sidecar}")
+    wait_for("the reason", lambda: "retired" in lease.status(other).get("why_not_leader", ""), 30)
+    lease.wait_work(last)
+    assert lease.status(other)["role"] == "follower"
+    lease.assert_exclusive()
 
 
 @pytest.mark.full
