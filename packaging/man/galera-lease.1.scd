@@ -59,7 +59,7 @@ the default grows by *stop_timeout*.
 	Existing objects are not created again, so no write in the cluster has to wait. Before any change, *init* writes and removes a row to test
 	replication. If the server's _binlog-do-db_ or _binlog-ignore-db_ prevents replication, *init* exits and names the option.
 
-*enable* [*--timeout* _30s_] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_] [*--exclude-unit* _UNIT_] [*--accept-risk*] [*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*] [*--i-stopped-it*] [*--dry-run*]
+*enable* [*--timeout* _30s_] [*--i-stopped-it*] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_] [*--exclude-unit* _UNIT_] [*--accept-risk*] [*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*] [*--dry-run*]
 	Runs this host's sidecar as a service, now and after each boot. It reads the state, makes a plan, and
 	prints each step as it applies it. *--dry-run* prints only the plan. A second run changes nothing, and says
 	so. It changes nothing while the lease cannot be read, or if a live sidecar has this member's name (exit 6).

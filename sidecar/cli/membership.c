@@ -177,36 +177,19 @@ enum liveness membership_watch_own_name(struct blocking *db, const struct cli_op
     return watch(db, o, c, has_own_name, &silent);
 }
 
-/* Both procedures can be repeated. A renewal through another node may conflict with them. */
-static int call(const struct cli_options *o, const struct config *c, const char *sql, const char *failure)
-{
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {0};
-    int r = session_open(o, c, true, &db), tries = 0;
-
-    if (r != CLI_OK)
-        return r;
-    do
-        r = blocking_exec(db, sql, NULL, &error);
-    while (r == BLOCKING_FAILED && blocking_conflict(&error) && ++tries < CONFLICT_TRIES);
-    return r == BLOCKING_OK ? CLI_OK : session_failed(failure, r, &error);
-}
-
 int membership_retire(const struct cli_options *o, const struct config *c, bool *ret_retired)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
     char sql[256];
-    int r = session_open(o, c, true, &db), tries = 0;
+    uint64_t retired = 0;
+    int r = session_open(o, c, true, &db);
 
     if (r != CLI_OK)
         return r;
     snprintf(sql, sizeof sql, "CALL galera_lease.retire('%s', '%s')", c->name, c->member);
-    do
-        r = blocking_query(db, false, sql, &t, &error);
-    while (r == BLOCKING_FAILED && blocking_conflict(&error) && ++tries < CONFLICT_TRIES);
-    *ret_retired = r == BLOCKING_OK && is_true(t, 0);
+    r = blocking_call(db, sql, &retired, &error);
+    *ret_retired = r == BLOCKING_OK && retired;
     /* Galera also answers OK to a write that it does not replicate (R3). */
     if (*ret_retired)
         r = blocking_replicates(db, COMMIT_LIMIT_NS, &error);
@@ -215,11 +198,19 @@ int membership_retire(const struct cli_options *o, const struct config *c, bool 
 
 int membership_revive(const struct cli_options *o, const struct config *c, bool for_all)
 {
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct blocking_error error = {0};
     char sql[256];
+    int r = session_open(o, c, true, &db), tries = 0;
 
+    if (r != CLI_OK)
+        return r;
     if (for_all)
         snprintf(sql, sizeof sql, "CALL galera_lease.revive('%s', NULL)", c->name);
     else
         snprintf(sql, sizeof sql, "CALL galera_lease.revive('%s', '%s')", c->name, c->member);
-    return call(o, c, sql, "cannot revive the lease");
+    do /* a renewal through another node may conflict */
+        r = blocking_exec(db, sql, NULL, &error);
+    while (r == BLOCKING_FAILED && blocking_conflict(&error) && ++tries < CONFLICT_TRIES);
+    return r == BLOCKING_OK ? CLI_OK : session_failed("cannot revive the lease", r, &error);
 }
