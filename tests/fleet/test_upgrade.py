@@ -44,7 +44,10 @@ def upgraded(fleet, package, released_package, tmp_path_factory):
             shutil.copytree(first.root / "etc/galera-lease", second.root / "etc/galera-lease",
                             dirs_exist_ok=True)
             lease.join()
-            lease.move_to(second)  # the released hook starts it, and writes its records
+            # The released hook starts it, and writes its records. A released leader refuses a new member
+            # until it has seen two heartbeats.
+            switchover = f"switchover --to {second.name}"
+            wait_for("a switchover", lambda: lease.run(first, switchover, check=False).returncode == 0, 60)
             lease.wait_work(second)
         install(later)
         yield leases
