@@ -368,9 +368,7 @@ ORDER BY s.lease, s.name;
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.leader AS
 SELECT l.name AS lease, IF(l.state = 'free', NULL, l.holder) AS leader, l.state AS state, l.epoch AS epoch,
        m.address AS address, m.port AS port, l.acquired_at AS since, l.renewed_at AS renewed_at, l.ttl_ms AS ttl_ms,
-       l.hold_until AS hold_until, l.hold_reason AS hold_reason,
-       l.stopped_at AS stopped_at, l.stopped_by AS stopped_by, l.stop_reason AS stop_reason,
-       l.retired_at AS retired_at, l.retired_by AS retired_by
+       l.hold_until AS hold_until, l.hold_reason AS hold_reason
 FROM galera_lease.lease l LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND l.state <> 'free'
 ORDER BY l.name;
 

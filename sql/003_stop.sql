@@ -213,3 +213,9 @@ BEGIN
 END$$
 
 DELIMITER ;
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.stops AS
+SELECT name AS lease, IF(state = 'free', NULL, holder) AS leader, stopped_at, stopped_by, stop_reason,
+       retired_at, retired_by
+FROM galera_lease.lease WHERE stopped_at IS NOT NULL OR retired_at IS NOT NULL
+ORDER BY name;

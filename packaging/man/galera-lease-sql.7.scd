@@ -20,7 +20,11 @@ display: no decision depends on them.
 
 *galera_lease.leader*
 	One row for each lease: lease, leader (NULL: nobody), state, epoch, address, port, since, renewed_at, ttl_ms, hold_until,
-	hold_reason, stopped_at, stopped_by, stop_reason, retired_at, retired_by.
+	hold_reason.
+
+*galera_lease.stops*
+	One row for each lease that is stopped or retired: lease, leader (NULL once it has released the lease),
+	stopped_at, stopped_by, stop_reason, retired_at, retired_by.
 
 *galera_lease.write_stalls*
 	One row for each lease whose writes do not arrive on this node: lease, age_s, leader, comment. The leader
@@ -130,7 +134,7 @@ of earlier versions. The two states are independent. These procedures act at onc
 
 ```
 CALL galera_lease.stop('cmon', 'upgrade to 2.4');
-SELECT leader, stopped_by, stop_reason FROM galera_lease.leader WHERE lease = 'cmon';
+SELECT leader, stopped_by, stop_reason FROM galera_lease.stops WHERE lease = 'cmon';
 CALL galera_lease.start('cmon');
 ```
 

@@ -204,6 +204,8 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	*release* also repairs a lease row that a manual UPDATE has spoiled, even a free one, and names the
 	columns. An invalid epoch or counter gives the lease an epoch 1000 above the highest one that was
 	used. A stopped or retired lease stays so.
+	It cannot repair an epoch near 2^62 together with a counter above 2^48. The database refuses that UPDATE
+	once *init* has upgraded the schema.
 
 *forget* [*--timeout* _40s_] [*--json*] [*--member* _NAME_] [*--reason* _TEXT_]
 	Removes a permanently retired member from the list and from the output of *check*. *forget* _NAME_ and *member forget* _NAME_ do the same.

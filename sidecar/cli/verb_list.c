@@ -43,7 +43,7 @@ static int read_bar(struct blocking *db, const char *lease, struct table **ret_b
 
     snprintf(
         sql, sizeof sql,
-        "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.leader WHERE lease = '%s'",
+        "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.stops WHERE lease = '%s'",
         lease);
     int r = blocking_query(db, false, sql, ret_bar, &error);
 

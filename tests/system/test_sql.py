@@ -14,7 +14,7 @@ NO_TABLE, NO_COLUMN, NO_PROCEDURE = 1142, 1143, 1370
 MATRIX = [
     *[(f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
       for view in ("controllers", "leader", "history", "requests", "alarms", "lease", "lease_and_epoch", "member", "request", "event",
-                   "writer", "schema_version", "schema_code", "cluster", "flaws")],
+                   "writer", "schema_version", "schema_code", "cluster", "flaws", "stops")],
     *[(f"SELECT * FROM galera_lease.{table}", "", NO_TABLE) for table in ("epoch", "guard")],
     *[(f"DELETE FROM galera_lease.{table}", "", NO_TABLE)
       for table in ("lease", "epoch", "guard", "writer", "member", "request", "schema_version", "cluster", "leader", "controllers")],
