@@ -1,0 +1,63 @@
+"""The sidecar's unit in the sandbox that enable gives it."""
+import re
+
+import pytest
+from steps import wait_for
+
+SERVICE = "galera-lease@cmon"
+CONFIG = "etc/galera-lease/cmon.conf"
+LEADER = r"""bash -c 'exec 3<>/dev/tcp/127.0.0.1/80; printf "GET /leader HTTP/1.0\r\n\r\n" >&3; cat <&3'"""
+
+
+def restart_with(machine, text):
+    (machine.root / CONFIG).write_text(text)
+    machine.run(f"systemctl restart {SERVICE}", check=False)
+
+
+def test_its_score(hosts):
+    said = hosts.leader().run(f"systemd-analyze security {SERVICE}").stdout
+    assert float(re.search(r"Overall exposure level for \S+ ([\d.]+)", said)[1]) <= 5.0, said
+
+
+@pytest.mark.full
+def test_a_failover_with_other_folders_and_port_80(hosts):
+    leader = hosts.leader()
+    successor = hosts.followers()[0]
+    good = (successor.root / CONFIG).read_text()
+    try:
+        restart_with(successor, good + 'http_listen = "127.0.0.1:80"; priority = 200;\n'
+                     'state_dir = "/root/lease";\n')
+        hosts.wait_whole()
+        assert successor.run('ps -o user= -p "$(pgrep -xf galera-lease-http)"').stdout == "nobody\n"
+        assert successor.run(f'ps -o nice= -p "$(systemctl show -P MainPID {SERVICE})"').stdout == \
+            successor.run("nice -n -10 nice 2>/dev/null").stdout.rjust(4)
+        assert " 503 " in successor.run(LEADER).stdout
+        leader.run(f"systemctl kill --kill-whom=main -s STOP {SERVICE}")
+        wait_for("its yes", lambda: " 200 " in successor.run(LEADER, check=False).stdout, 60)
+        assert (successor.root / "root/lease/lock").exists()
+    finally:
+        leader.run(f"systemctl kill --kill-whom=main -s CONT {SERVICE}")
+        restart_with(successor, good)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("edit", ['state_dir = "/usr/local/lease";', 'notify = "/bin/true";'])
+def test_an_edit_that_needs_another_enable(hosts, edit):
+    follower = hosts.followers()[0]
+    good = (follower.root / CONFIG).read_text()
+
+    def advice():
+        """Of the sidecar's last start."""
+        start = follower.run(f"systemctl show -P InvocationID {SERVICE}").stdout.strip()
+        log = follower.run(f"journalctl _SYSTEMD_INVOCATION_ID={start}").stdout
+        return "Run galera-lease enable again" in log
+    try:
+        restart_with(follower, f"{good}{edit}\n")
+        wait_for("the advice", advice, 10)
+        assert "Run galera-lease enable again" in follower.run("galera-lease run --check-config").stderr
+        follower.run(f"galera-lease enable && systemctl restart {SERVICE}")
+        hosts.wait_whole()
+        assert not advice()
+    finally:
+        (follower.root / CONFIG).write_text(good)
+        follower.run(f"galera-lease enable && systemctl restart {SERVICE}")
