@@ -10,6 +10,7 @@
 
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
+#include "cli/sandbox.h"
 #include "doctor/judge.h"
 #include "doctor/look.h"
 #include "hook/hook.h"
@@ -133,6 +134,10 @@ static void check_hooks(const struct config *c, struct findings *f)
         findings_add(f, FINDING_FAIL, "hooks", NULL,
                      "write that file: without it the controller does not start on this host", "%s",
                      errors.warnings[i] + strlen("warning: "));
+    if (sandbox_is_outgrown(c))
+        findings_add(
+            f, FINDING_WARN, "hooks", NULL, "run galera-lease enable again, then restart the sidecar",
+            "a hook, command or folder does not fit the sidecar's sandbox, so it may not start again");
 }
 
 /* Hooks, password file, certificates: as this user sees them. */

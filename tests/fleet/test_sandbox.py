@@ -55,6 +55,7 @@ def test_an_edit_that_needs_another_enable(hosts, edit):
         restart_with(follower, f"{good}{edit}\n")
         wait_for("the advice", advice, 10)
         assert "Run galera-lease enable again" in follower.run("galera-lease run --check-config").stderr
+        assert "run galera-lease enable again" in follower.run("galera-lease check", check=False).stdout
         follower.run(f"galera-lease enable && systemctl restart {SERVICE}")
         hosts.wait_whole()
         assert not advice()

@@ -28,6 +28,8 @@ VERBS = {
     "check": [],
     "step-down": ["--reason", "test"],
     "switchover": [],
+    "stop": ["--reason", "test"],
+    "start": [],
     "hold": ["--for", "30s", "--reason", "test"],
     "unhold": [],
     "history": [],
