@@ -32,14 +32,18 @@ static char *read_certificates(const char *path, const char **ret_reason)
     *ret_reason = "it is not a regular file of at most 1 MB";
     if (stat(path, &st) == 0 && (!S_ISREG(st.st_mode) || st.st_size > SOURCE_MAX))
         return NULL;
-    _cleanup_(fclosep) FILE *from = fopen(path, "re");
-    FILE *to = from ? open_memstream(&text, &size) : NULL;
+    FILE *to = open_memstream(&text, &size);
 
-    *ret_reason = to ? "it has no certificate in PEM form" : strerror(errno);
+    *ret_reason = strerror(ENOMEM);
     if (!to)
         return NULL;
-    bool copied = fputs(HEADER, to) >= 0 && copy_certificates(from, to);
+    FILE *from = fopen(path, "re");
 
+    *ret_reason = from ? "it has no certificate in PEM form" : strerror(errno);
+    bool copied = from && fputs(HEADER, to) >= 0 && copy_certificates(from, to);
+
+    if (from)
+        fclose(from);
     if (fclose(to) == 0 && copied)
         return text;
     free(text);

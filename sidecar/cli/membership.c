@@ -159,7 +159,8 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
         return LIVENESS_UNKNOWN;
     }
     silent_members_free(silent);
-    *silent = (struct silent_members){steal_ptr(first.list), first.count};
+    *silent = first;
+    first.list = NULL;
     return LIVENESS_NONE;
 }
 

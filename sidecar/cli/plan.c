@@ -13,6 +13,9 @@
 #include "util/fsio.h"
 #include "util/words.h"
 
+#define COMMAND_SIZE  8192 /* enough for all units of a set */
+#define COMMAND_WORDS 128
+
 struct plan_step {
     enum { STEP_CALL, STEP_COMMAND, STEP_WRITE, STEP_REMOVE } kind;
     char *line; /* NULL: the step is quiet */
@@ -186,13 +189,12 @@ static int remove_now(const char *path)
 
 int plan_command_now(const char *line)
 {
-    _cleanup_(freep) char *words = strdup(line);
-    _cleanup_(freep) char **argv = calloc(words_count(line) + 1, sizeof *argv);
-    int status = -1, error = ENOMEM;
+    char words[COMMAND_SIZE], *argv[COMMAND_WORDS + 1] = {0}, *rest = NULL;
+    int status = -1, error = E2BIG;
     pid_t pid;
 
-    if (words && argv) {
-        char *rest = NULL, **next = argv;
+    if (snprintf(words, sizeof words, "%s", line) < (int)sizeof words && words_count(line) <= COMMAND_WORDS) {
+        char **next = argv;
 
         for (char *word = strtok_r(words, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
             *next++ = word;
