@@ -173,10 +173,17 @@ static void test_heartbeats_tell(void **state)
     struct client_heartbeat beat = {.role = "follower", .take_over = true};
     struct seen seen = {};
     struct client *client = client_open(&seen, 1);
-    uint64_t now = now_ns();
+    struct client_status status;
     (void)state;
 
     assert_true(asks(client));
+    do { /* a first answer that came late in the test's time would restart the idle time */
+        poll(NULL, 0, 5);
+        client_dispatch(client);
+        client_status(client, &status);
+    } while (!status.connections[CLIENT_CONTROLLER].connected || status.connections[CLIENT_CONTROLLER].busy);
+    uint64_t now = now_ns();
+
     for (unsigned second = 0; second < 40; second++, now += LEASE_NS_PER_S) {
         if (second % 2 == 0) {
             beat.heartbeat++;
