@@ -277,7 +277,8 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	The hosts that sidecars may log in from over TCP, like 10.0.0.%. The default is any host. Only for accounts with a password.
 
 *--change-password*
-	Set the password of all of the sidecars' accounts from *password_file*. Without that file, use unix_socket. Update every host first.
+	Set the password of all of the sidecars' accounts from *password_file*. Without that file, use
+	unix_socket. Update every host first.
 
 *--accept-cluster*
 	Declare that this cluster replaces the one that the leases in this database belong to. Members lead here from now on. Stop the other cluster's
@@ -429,7 +430,8 @@ A reinstalled host
 	Install and enable galera-lease first, as for a new member. Install the controller second: then its package cannot start it beside the leader's.
 
 A member that goes, or gets another name
-	Run *disable* there first. With protected tables, call *forget_writer* for its accounts. It stays in *list* until you run *forget --member node3*.
+	Run *disable* there first. With protected tables, call *forget_writer* for its accounts. It stays in
+	*list* until you run *forget --member node3*.
 
 Removal of the package
 	*apt remove* runs *disable* for each lease. A purge also deletes what galera-lease wrote: the configuration

@@ -104,7 +104,7 @@ def controller(machine):
 
 
 def assert_no_sidecar(machine):
-    assert machine.run("systemctl list-units --plain --no-legend --state=active 'galera-lease@*'").stdout == ""
+    assert machine.run("systemctl list-units --no-legend --state=active 'galera-lease@*'").stdout == ""
     assert machine.run("systemctl is-enabled galera-lease@cmon", check=False).stdout != "enabled\n"
     assert machine.run("pgrep -a galera-lease", check=False).stdout == ""
 
@@ -158,7 +158,8 @@ class Hosts:
 
     def purge(self):
         """Nothing of galera-lease is left, also in the database, and no controller runs."""
-        self.together(lambda m: m.run(f"apt-get purge -qy galera-lease; systemctl disable --now cmon; {FORGET}"))
+        purge = f"apt-get purge -qy galera-lease; systemctl disable --now cmon; {FORGET}"
+        self.together(lambda m: m.run(purge))
         self.machines[0].run(f'mariadb -e "{SCHEMA_OF_NOBODY}"')
         self.forget_acts()
 

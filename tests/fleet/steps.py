@@ -31,8 +31,9 @@ def switch_over(leader, successor, lease="cmon"):
 def changes_of(machine):
     """Yields a set. Afterwards it has the files and processes that have changed meanwhile."""
     def snapshot():
-        return set(machine.run("find /etc/galera-lease /etc/systemd/system /etc/needrestart -printf '%p %T@\\n'; "
-                               "systemctl show -p InvocationID galera-lease@cmon").stdout.splitlines())
+        files = "find /etc/galera-lease /etc/systemd/system /etc/needrestart -printf '%p %T@\\n'"
+        found = machine.run(f"{files}; systemctl show -p InvocationID galera-lease@cmon")
+        return set(found.stdout.splitlines())
 
     changed, before = set(), snapshot()
     yield changed

@@ -1,4 +1,4 @@
-"""disable blocks a host while others may lead. The last member retires the lease, and keeps its controller."""
+"""disable blocks a host while others may lead. The last member retires the lease, and runs on."""
 import pytest
 from conftest import UNIT, assert_blocked, assert_free, controller
 from steps import changes_of, wait_for, write
@@ -7,7 +7,8 @@ SIDECAR = "galera-lease@cmon"
 
 
 def running_controller(machine):
-    return wait_for(f"the controller on {machine.name}", lambda: (pid := controller(machine)) != "0" and pid, 30)
+    wait_for(f"the controller on {machine.name}", lambda: controller(machine) != "0", 30)
+    return controller(machine)
 
 
 def is_last(machine):
@@ -115,7 +116,8 @@ def test_nothing_starts_during_a_stop(hosts):
 def test_wanted_unit_stays_blocked_after_a_boot(hosts):
     machine = hosts.followers()[0]
     write(machine, "etc/systemd/system/ui.service",
-          "[Unit]\nWants=cmon.service\n[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
+          "[Unit]\nWants=cmon.service\n[Service]\nExecStart=sleep infinity\n"
+          "[Install]\nWantedBy=multi-user.target\n")
     machine.run("systemctl enable --now ui; galera-lease disable")
     machine.reboot()
     machine.wait_up()
@@ -131,7 +133,8 @@ def test_linked_unit_file_stays(hosts):
     link = "etc/systemd/system/cmon.service"
     last, others = hosts.leader(), hosts.followers()
     runs = running_controller(last)
-    hosts.together(lambda m: m.run(f"mv /{link} /opt; ln -s /opt/cmon.service /{link}; systemctl daemon-reload"))
+    for machine in hosts.machines:
+        machine.run(f"mv /{link} /opt; ln -s /opt/cmon.service /{link}; systemctl daemon-reload")
     try:
         for machine in (*others, last):
             machine.run("galera-lease disable")

@@ -27,7 +27,8 @@ def test_options_are_honoured_or_refused(hosts):
     machine, other = hosts.followers()
     machine.run(OTHER_CA)
     with changes_of(machine) as changed:
-        for options in (f"--tls-ca {CA} --endpoint {other.address}:3306", "--change-password --accept-cluster",
+        for options in (f"--tls-ca {CA} --endpoint {other.address}:3306",
+                        "--change-password --accept-cluster",
                         "--socket /run/mysqld/mysqld.sock --user root --account-host %"):
             assert machine.run(f"{ENABLE} {options}").stdout.startswith("Nothing to change"), options
         for options in ("--tls-ca /root/other.pem", "--no-tls", "--endpoint 192.0.2.1", "--accept-risk",
@@ -38,7 +39,7 @@ def test_options_are_honoured_or_refused(hosts):
             assert "nobody" in machine.run(f"! galera-lease {verb} --user nobody").stderr
     assert not changed
     assert "galera-lease init" in machine.run(f"{ENABLE} --account-host 192.0.2.%").stdout
-    machine.run("""mariadb -e "DROP USER galera_lease@'192.0.2.%'; DROP USER IF EXISTS galera_lease@localhost" """)
+    machine.run("""mariadb -e "DROP USER galera_lease@'192.0.2.%', galera_lease@localhost" """)
 
 
 def test_foreign_file_is_not_overwritten(hosts):

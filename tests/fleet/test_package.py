@@ -158,7 +158,8 @@ def test_built_from_a_clone_into_another_prefix(hosts, built_for_opt):
 
 def test_purge_keeps_the_files_of_the_operator(hosts):
     machine = hosts.followers()[0]
-    own = {"/etc/galera-lease/queue-hook": "#!/bin/sh\n", "/var/lib/galera-lease/cmon/process.conf": "LOG=/x\n",
+    own = {"/etc/galera-lease/queue-hook": "#!/bin/sh\n",
+           "/var/lib/galera-lease/cmon/process.conf": "LOG=/x\n",
            "/etc/galera-lease/queue.cfg": 'password_file = "/etc/galera-lease/password";\n'}
     for path, text in own.items():
         write(machine, path[1:], text)

@@ -1,4 +1,4 @@
-"""Seeded random sequences of enable, disable, remove, reboot, stop and start, against a model of the hosts."""
+"""Seeded random sequences of enable, disable, remove, reboot, stop and start, against a model."""
 import random
 import time
 
@@ -78,7 +78,8 @@ class Model:
             wait_for("members that can lead", lambda: self.electable() == {m.name for m in self.members}, 90)
 
     def electable(self):
-        query = "SELECT name FROM controllers WHERE lease = 'cmon' AND priority AND standing RLIKE 'lead|follow'"
+        query = ("SELECT name FROM controllers "
+                 "WHERE lease = 'cmon' AND priority > 0 AND standing IN ('leader', 'follower')")
         return set(self.hosts.machines[0].run(f'mariadb galera_lease -Ne "{query}"').stdout.split())
 
     def restore(self):
