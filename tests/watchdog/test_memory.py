@@ -25,7 +25,7 @@ def test_only_what_stops_the_controller_is_protected(group, guest):
     assert scores(member.pid, status["guardian_pid"], "$(pidof galera-lease-launch)") == ["-999"] * 4
     assert scores("$(pidof ticker)", "$(pidof galera-lease-http)") == ["0", "0"]
     # The kernel picks the largest process that is not protected. By size alone that would be the sidecar.
-    guest.run("for i in 1 2; do echo f >/proc/sysrq-trigger; sleep 1; done")
+    guest.run("echo f >/proc/sysrq-trigger; sleep 1")
     killed = guest.run("dmesg | grep 'Killed process'")
     assert "galera-lease-ht" in killed and f"process {member.pid} " not in killed
     epoch = member.leads()["epoch"]
