@@ -121,6 +121,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
 ) ENGINE = InnoDB;
 -- Each renewal asks whether there is one. Apart from the table, because tables of the first release are without it.
 CREATE INDEX IF NOT EXISTS request_unanswered ON galera_lease.request (lease, outcome(1));
+CREATE INDEX IF NOT EXISTS request_age ON galera_lease.request (lease, asked_at);
 
 CREATE TABLE IF NOT EXISTS galera_lease.event (
     id     BIGINT UNSIGNED NOT NULL AUTO_INCREMENT,

@@ -107,8 +107,10 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.
     SQL SECURITY DEFINER
     COMMENT 'for sidecars: deletes some requests that are older than the history'
 BEGIN
-    FOR r IN (SELECT id FROM galera_lease.request WHERE lease = lease_key AND COALESCE(finished_at, asked_at)
-              < UTC_TIMESTAMP(3) - INTERVAL GREATEST(days, 1) DAY LIMIT 10) DO
+    DECLARE cutoff DATETIME(3) DEFAULT UTC_TIMESTAMP(3) - INTERVAL GREATEST(days, 1) DAY;
+
+    FOR r IN (SELECT id FROM galera_lease.request WHERE lease = lease_key AND asked_at < cutoff
+              AND COALESCE(finished_at, asked_at) < cutoff ORDER BY asked_at LIMIT 10) DO
         DELETE FROM galera_lease.request WHERE id = r.id;
     END FOR;
 END$$

@@ -36,6 +36,7 @@ def test_a_long_history(made, group):  # noqa: F811 (the fixture)
     group.wait_leader(10)
     before = reads(server)
     time.sleep(2)  # of some renewals, each with a look for requests
+    server.query("CALL galera_lease.prune_requests(%s, 90)", (group.lease,))
     assert reads(server) - before < FEW
     for verb, most in ("list", FEW), ("history --since 1h", FEW + 3 * REQUESTS), ("history --since 8760h", FEW + 3 * REQUESTS):
         before = reads(server)
