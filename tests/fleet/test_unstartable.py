@@ -41,8 +41,9 @@ def wait_comment(asked, machine, says, lease="cmon"):
 
 
 def wait_healthy(machine):
-    wait_for(f"a clean check on {machine.name}",
-             lambda: machine.run("galera-lease check --lease cmon", check=False).returncode == 0, 30)
+    end = time.monotonic() + 30
+    while (done := machine.run("galera-lease check --lease cmon", check=False)).returncode != 0:
+        assert time.monotonic() < end, done.stdout
 
 
 @pytest.mark.parametrize("cause", [pytest.param(c, marks=() if c == "masked" else pytest.mark.full)

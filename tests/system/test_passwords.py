@@ -79,8 +79,9 @@ def site(group):
     site = Site(group)
     yield site
     group.end()
-    for host, in site.node.query("SELECT Host FROM mysql.global_priv WHERE User = %s", (site.user,)):
-        site.node.query("DROP USER %s@%s", (site.user, host))
+    accounts = "SELECT User, Host FROM mysql.global_priv WHERE User LIKE %s"
+    for account in site.node.query(accounts, (site.user + "%",)):
+        site.node.query("DROP USER %s@%s", account)
 
 
 @contextlib.contextmanager
@@ -153,7 +154,7 @@ def test_server_that_refuses_hashes(site, lab, printed):
     """A refused hash would throw the node out of the cluster."""
     run = site.run_printed if printed else site.init
     warning = "the password is sent in clear text"
-    site.group.add(2, folder="other").write_config()
+    site.group.add(2, folder="other", user=site.user + "_other").write_config()
     assert site.group.members[1].cli("init", "--socket", str(site.node.socket)).returncode == 0
     with plugin(site.node, "simple_password_check"):
         done = run()

@@ -88,8 +88,8 @@ def test_the_name_of_an_event_is_no_statement(events, tmp_path):  # noqa: F811
         cursor.execute(f"CREATE EVENT ev.`{quoted}` ON SCHEDULE EVERY 1 DAY DO SELECT 1".encode("gbk"))
     done = hook(second, "promote", tmp_path)
     assert done.returncode == 0, done.stdout
-    assert second.query("SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS") == \
-        ((name, "ENABLED", "gbk"),)
+    assert second.query("SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS "
+                        "WHERE EVENT_SCHEMA = 'ev'") == ((name, "ENABLED", "gbk"),)
     assert second.query("SHOW TABLES FROM ev") == (("t",),)
 
 
