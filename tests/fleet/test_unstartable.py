@@ -51,6 +51,7 @@ def wait_healthy(machine):
 def test_remedy_makes_it_electable_again(hosts, cause):
     spoil, says, remedy, commands = CAUSES[cause]
     leader, standby = hosts.leader(), hosts.followers()[0]
+    leader.run('mariadb -e "DELETE FROM galera_lease.event"')  # check would report earlier tests' crashes
     standby.run(spoil)
     try:
         wait_comment(leader, standby, says)

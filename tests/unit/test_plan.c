@@ -21,7 +21,7 @@ static char folder[64];
 
 static void shell(const char *command)
 {
-    assert_int_equal(system(command), 0); // NOLINT(cert-env33-c): a fixed command of the test
+    assert_int_equal(system(command), 0);
 }
 
 static int enter_folder(void **state)

@@ -26,7 +26,7 @@ static void shell(const char *script)
     char line[1024];
 
     snprintf(line, sizeof line, "cd %s && %s", root, script);
-    assert_int_equal(system(line), 0); // NOLINT(cert-env33-c)
+    assert_int_equal(system(line), 0);
 }
 
 static const char *inside(const char *name)
