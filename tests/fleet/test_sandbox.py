@@ -19,6 +19,12 @@ def test_its_score(hosts):
     assert float(re.search(r"Overall exposure level for \S+ ([\d.]+)", said)[1]) <= 5.0, said
 
 
+def test_devices_stay_open_for_a_watchdog(hosts):
+    """Some settings, such as ProtectClock, imply a list of allowed devices."""
+    said = hosts.leader().run(f"systemctl show -p PrivateDevices,DevicePolicy,DeviceAllow {SERVICE}").stdout
+    assert sorted(said.split()) == ["DevicePolicy=auto", "PrivateDevices=no"]
+
+
 @pytest.mark.full
 def test_a_failover_with_other_folders_and_port_80(hosts):
     leader = hosts.leader()
