@@ -74,6 +74,7 @@ ACCOUNTS = {
     "test_state_disk_that_takes_nothing_while_leading": left("step-down"),
     "test_unhold_with_a_full_disk_keeps_no_other_request_waiting": LED + "; L hold hold 1; L demoting step-down 1; L stopped step-down 1",
     "test_state_disk_full_at_start": NOTHING,
+    "test_epoch_cannot_be_saved": NOTHING,
     "test_state_disk_read_only_at_start": NOTHING,
     "test_log_on_a_disk_that_hangs_while_the_lease_is_lost":  # two processes wait for the same disk
         (LED + "; L lost twin 1; L fenced twin *; L stopped twin *; * acquired expired 2; * promoting expired 2",

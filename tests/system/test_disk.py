@@ -151,6 +151,20 @@ def test_state_disk_full_at_start(group, small_disk):
     assert group.wait_leader(15) is small_disk
 
 
+@pytest.mark.deep
+def test_epoch_cannot_be_saved(group):
+    """R8, with a fault that the start check does not see."""
+    member = group.add(1)
+    group.init()
+    (member.state / "state.tmp").mkdir(parents=True)
+    member.start()
+    wait_for("a failed save", lambda: "it can be written" in member.log_text() or member.process.poll(), 10)
+    time.sleep(TTL / 2)
+    assert spans(group) == [] and member.process.poll() is None
+    (member.state / "state.tmp").rmdir()
+    assert group.wait_leader(15) is member
+
+
 def truncated(file):
     file.write_bytes(file.read_bytes()[:-3])
 
