@@ -70,6 +70,14 @@ def test_load(group):
     assert group.leader() is m
 
 
+def memory_rows(when, member):
+    child = int(subprocess.check_output(["pgrep", "-P", str(member.process.pid), "-xf", "galera-lease-http"]))
+    for name, pid in ("sidecar", member.process.pid), ("HTTP process", child):
+        rss, anonymous = smaps(pid)
+        row(f"{when}: RSS of the {name}", [rss], "MB", "<= 18 MB")
+        row(f"{when}: anonymous in the {name}", [anonymous], "MB", "<= 5 MB")
+
+
 def test_memory(group):
     """TLS, every path asked, webhooks delivered over TLS, and all places held by clients that have shaken hands."""
     m = group.add(1, ttl="20s")
@@ -89,14 +97,10 @@ def test_memory(group):
         for path in ("/leader", "/follower", "/health", "/status", "/metrics", "/redirect"):
             ask(m.node, (m.node.address, PORT), path, tls=group.lab.authority.certificate)
     time.sleep(1)
-    rss, anonymous = smaps(m.process.pid)
-    row("with HTTP, TLS and webhooks: RSS", [rss], "MB", "<= 18 MB")
-    row("with HTTP, TLS and webhooks: anonymous", [anonymous], "MB", "<= 5 MB")
+    memory_rows("with HTTP, TLS and webhooks", m)
     stalled = [dial(m.node, (m.node.address, PORT)) for _ in range(500)]
     time.sleep(1)
-    rss, anonymous = smaps(m.process.pid)
-    row("... and 500 stalled connections: RSS", [rss], "MB", "<= 18 MB")
-    row("... and 500 stalled connections: anonymous", [anonymous], "MB", "<= 5 MB")
+    memory_rows("... and 500 stalled connections", m)
     for connection in stalled:
         connection.close()
     far.end()

@@ -15,6 +15,9 @@ from table import REST_S, RUNS, SHORT, aim, row
 TURNS = max(1, RUNS // 5)
 TTL_S = 10
 GROWTH_MAX = 1.1
+# Each renewal carries 120 bytes for a stop: its columns, and the description of the table that its trigger
+# may write to.
+REPLICATED_GROWTH_MAX = 1.2
 UNITS = {"CPU of three sidecars": "% of a core", "CPU of three servers": "% of a core", "statements": "/s",
          "replicated": "bytes/s", "anonymous memory of three sidecars": "MB"}
 
@@ -72,4 +75,4 @@ def test_rest_cost(lab, tmp_path):
         row(f"at rest: {what}", before, unit, who=released.LATEST.commit)
         row(f"at rest: {what}", after, unit)
         aim(f"at rest: {what}, against the release", [statistics.median(after) / statistics.median(before)],
-            "times", GROWTH_MAX, noise=1)
+            "times", REPLICATED_GROWTH_MAX if what == "replicated" else GROWTH_MAX, noise=1)
