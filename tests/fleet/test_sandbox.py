@@ -20,7 +20,7 @@ def test_its_score(hosts):
 
 
 def test_devices_stay_open_for_a_watchdog(hosts):
-    """Some settings, such as ProtectClock, imply a list of allowed devices."""
+    """A list of allowed devices would close the watchdog."""
     said = hosts.leader().run(f"systemctl show -p PrivateDevices,DevicePolicy,DeviceAllow {SERVICE}").stdout
     assert sorted(said.split()) == ["DevicePolicy=auto", "PrivateDevices=no"]
 
