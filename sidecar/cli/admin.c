@@ -12,7 +12,7 @@
 
 static char password[ACCESS_PASSWORD_MAX + 1];
 
-static bool ask_password(const struct blocking_error *e, const char *user)
+static bool prompt_password(const struct blocking_error *e, const char *user)
 {
     struct termios shown, hidden;
 
@@ -64,11 +64,11 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
     k.password = password[0] ? password : NULL;
     int r = blocking_open(&k, ret, &error);
 
-    if (r != BLOCKING_OK && !k.password && ask_password(&error, k.user)) {
+    if (r != BLOCKING_OK && !k.password && prompt_password(&error, k.user)) {
         k.password = password;
         r = blocking_open(&k, ret, &error);
     }
-    return r == 0 ? CLI_OK : session_no_use(r, &error);
+    return r == 0 ? CLI_OK : session_connect_failed(r, &error);
 }
 
 int admin_refuse_cluster(const struct blocking *db, const char *accepted)

@@ -59,7 +59,7 @@ bool ca_file_same(const char *a, const char *b)
     return first && second && strcmp(first, second) == 0;
 }
 
-int ca_file_plan(struct plan *plan, const char *folder, const char *lease, const char *from,
+int ca_file_plan(struct plan *plan, const char *directory, const char *lease, const char *from,
                  char ret_path[CONFIG_PATH_MAX])
 {
     const char *reason;
@@ -72,9 +72,9 @@ int ca_file_plan(struct plan *plan, const char *folder, const char *lease, const
                 from, reason);
         return CLI_FAILED;
     }
-    snprintf(ret_path, CONFIG_PATH_MAX, "%sca.pem", folder);
+    snprintf(ret_path, CONFIG_PATH_MAX, "%sca.pem", directory);
     if (access(ret_path, F_OK) == 0 && !ca_file_same(from, ret_path))
-        snprintf(ret_path, CONFIG_PATH_MAX, "%s%s-ca.pem", folder, lease);
+        snprintf(ret_path, CONFIG_PATH_MAX, "%s%s-ca.pem", directory, lease);
     if (!ca_file_same(from, ret_path))
         plan_write(plan, ret_path, text);
     return CLI_OK;

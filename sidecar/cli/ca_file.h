@@ -10,7 +10,7 @@
  * Plans the copy of @from as ca.pem in @folder, which ends with a slash. If that file has other certificates,
  * it may serve another lease: the copy is then LEASE-ca.pem. CLI_OK, or CLI_FAILED after a line on stderr.
  */
-int ca_file_plan(struct plan *plan, const char *folder, const char *lease, const char *from,
+int ca_file_plan(struct plan *plan, const char *directory, const char *lease, const char *from,
                  char ret_path[CONFIG_PATH_MAX]);
 
 /* Do both files have certificates, and the same ones? */

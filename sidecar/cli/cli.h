@@ -96,4 +96,4 @@ int session_lease(struct blocking *db, bool causal, const char *lease, struct le
 /* Prints the error of a blocking_*() call on stderr, and returns the exit code. */
 int session_failed(const char *what, int result, const struct blocking_error *error);
 /* The same for an endpoint that is unreachable, or that answers but is unusable. */
-int session_no_use(int result, const struct blocking_error *error);
+int session_connect_failed(int result, const struct blocking_error *error);

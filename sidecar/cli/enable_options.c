@@ -13,25 +13,25 @@
 
 int enable_options_check(const struct cli_options *o)
 {
-    const char *wrong = NULL;
+    const char *problem = NULL;
 
     if (o->units[0] && o->command)
-        wrong = "--unit or --command: give one of them";
+        problem = "--unit or --command: give one of them";
     else if (o->command && (o->excluded[0] || o->accept_risk))
-        wrong = "--exclude-unit and --accept-risk are for units, not for --command";
+        problem = "--exclude-unit and --accept-risk are for units, not for --command";
     else if (o->tls_ca && o->no_tls)
-        wrong = "--tls-ca or --no-tls: give one of them";
+        problem = "--tls-ca or --no-tls: give one of them";
     else if (o->config_path[0] == '\0' && !o->units[0] && !o->command)
-        wrong = "/etc/galera-lease has no configuration, or several (then give --lease NAME).\n"
-                "On the first host name the controller: galera-lease enable --unit NAME.service\n"
-                "If another host has been enabled, copy its configuration first: scp -rp "
-                "HOST:/etc/galera-lease /etc/";
+        problem = "/etc/galera-lease has no configuration, or several (then give --lease NAME).\n"
+                  "On the first host name the controller: galera-lease enable --unit NAME.service\n"
+                  "If another host has been enabled, copy its configuration first: scp -rp "
+                  "HOST:/etc/galera-lease /etc/";
     WORDS_FOREACH (unit, o->excluded)
         if (words_contain(o->units, unit.word))
-            wrong = "--unit and --exclude-unit name the same unit";
-    if (wrong)
-        fprintf(stderr, "galera-lease enable: %s\n", wrong);
-    return wrong ? CLI_USAGE : CLI_OK;
+            problem = "--unit and --exclude-unit name the same unit";
+    if (problem)
+        fprintf(stderr, "galera-lease enable: %s\n", problem);
+    return problem ? CLI_USAGE : CLI_OK;
 }
 
 static int refuse_given(const struct config *c, const char *key, const char *has, const char *option,

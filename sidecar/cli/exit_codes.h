@@ -9,7 +9,7 @@ enum cli_exit {
     CLI_NO_LEADER = 3,   /* nobody leads, or there is no such lease, or no sidecar on this host */
     CLI_UNREACHABLE = 4, /* no database node answered, or the one that did has no quorum or only old rows */
     CLI_TIMEOUT = 5,     /* the time limit passed; what was asked may still happen */
-    CLI_DOUBLE = 6,      /* run, enable: another live sidecar has this member's name */
+    CLI_DUPLICATE_NAME = 6, /* run, enable: another live sidecar has this member's name */
 };
 
 /* Only for `check`: the exit codes of monitoring plug-ins. */

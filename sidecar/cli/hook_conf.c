@@ -11,51 +11,51 @@
 #include "hook/backup.h"
 #include "hook/hook.h"
 
-#define MARK      "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
-#define MARK_ROOM 8192                               /* bytes searched for MARK */
-#define BUDGET_NS (5 * LEASE_NS_PER_S)
-#define MISSING   ": No such file or directory" /* it may be written later */
+#define MARK             "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
+#define MARK_SEARCH_SIZE 8192                               /* bytes searched for MARK */
+#define BUDGET_NS        (5 * LEASE_NS_PER_S)
+#define MISSING          ": No such file or directory" /* it may be written later */
 
-struct asked {
+struct hook_check {
     const struct config *config;
     struct config_errors *errors;
     char last[512]; /* the last line of output: the error */
 };
 
-static bool can_look(const char *path)
+static bool supports_check(const char *path)
 {
-    char begin[MARK_ROOM + 1] = "";
+    char begin[MARK_SEARCH_SIZE + 1] = "";
     FILE *f = fopen(path, "re");
 
     if (!f)
         return false;
-    begin[fread(begin, 1, MARK_ROOM, f)] = '\0';
+    begin[fread(begin, 1, MARK_SEARCH_SIZE, f)] = '\0';
     fclose(f);
     return strstr(begin, MARK) != NULL;
 }
 
 static void keep_line(void *userdata, const char *line)
 {
-    struct asked *a = userdata;
+    struct hook_check *a = userdata;
 
     snprintf(a->last, sizeof a->last, "%s", line);
 }
 
-static void add(struct config_errors *e, const char *text)
+static void add_problem(struct config_errors *e, const char *text)
 {
     size_t length = strlen(text);
     bool missing = length > strlen(MISSING) && strcmp(text + length - strlen(MISSING), MISSING) == 0;
-    size_t *count = missing ? &e->warning_count : &e->flaw_count;
-    char(*list)[sizeof e->flaws[0]] = missing ? e->warnings : e->flaws;
+    size_t *count = missing ? &e->warning_count : &e->nonfatal_count;
+    char(*list)[sizeof e->nonfatal[0]] = missing ? e->warnings : e->nonfatal;
 
     if (*count == CONFIG_WARNINGS_MAX)
         return;
     snprintf(list[(*count)++], sizeof list[0], "%s%s", missing ? "warning: " : "", text);
 }
 
-static void ask(struct asked *a, const char *path)
+static void run_hook(struct hook_check *a, const char *path)
 {
-    static const uint8_t nobody[LEASE_NONCE_SIZE];
+    static const uint8_t zero_nonce[LEASE_NONCE_SIZE];
     const struct config *c = a->config;
     char launcher[CONFIG_PATH_MAX + 32];
     struct hook_facts facts = {.lease = c->name,
@@ -69,7 +69,7 @@ static void ask(struct asked *a, const char *path)
                                .promote_cgroup = "",
                                .unit = c->controller_unit,
                                .command = c->controller_command,
-                               .nonce = nobody};
+                               .nonce = zero_nonce};
     struct hook_spec spec = {
         .kind = HOOK_CONFIG, .path = path, .launcher = launcher, .page_fd = -1, .budget_ns = BUDGET_NS};
 
@@ -77,11 +77,11 @@ static void ask(struct asked *a, const char *path)
     a->last[0] = '\0';
     if (access(launcher, X_OK) == 0 && hook_run_blocking(&spec, &facts, keep_line, a) == HOOK_FAILED &&
         a->last[0])
-        add(a->errors, a->last);
+        add_problem(a->errors, a->last);
 }
 
 /* A hook, or a folder of them. */
-static void look(struct asked *a, const char *path)
+static void check_path(struct hook_check *a, const char *path)
 {
     char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];
     struct stat st;
@@ -92,8 +92,9 @@ static void look(struct asked *a, const char *path)
     snprintf(pattern, sizeof pattern, S_ISDIR(st.st_mode) ? "%s/*" : "%s", path);
     if (glob(pattern, 0, NULL, &parts) == 0)
         for (size_t i = 0; i < parts.gl_pathc; i++)
-            if (!backup_name(strrchr(parts.gl_pathv[i], '/') + 1, original) && can_look(parts.gl_pathv[i]))
-                ask(a, parts.gl_pathv[i]);
+            if (!backup_name(strrchr(parts.gl_pathv[i], '/') + 1, original) &&
+                supports_check(parts.gl_pathv[i]))
+                run_hook(a, parts.gl_pathv[i]);
     globfree(&parts);
 }
 
@@ -103,9 +104,9 @@ static const char *hook_path(const struct config *c, size_t row)
     return option_rows[row].flags & OPTION_HOOK ? (const char *)c + option_rows[row].offset : "";
 }
 
-void hook_conf_look(const struct config *c, struct config_errors *errors)
+void hook_conf_check(const struct config *c, struct config_errors *errors)
 {
-    struct asked a = {.config = c, .errors = errors};
+    struct hook_check a = {.config = c, .errors = errors};
 
     for (size_t i = 0; i < option_row_count; i++) {
         const char *path = hook_path(c, i);
@@ -114,6 +115,6 @@ void hook_conf_look(const struct config *c, struct config_errors *errors)
         for (size_t j = 0; j < i; j++)
             seen = seen || strcmp(path, hook_path(c, j)) == 0;
         if (!seen)
-            look(&a, path);
+            check_path(&a, path);
     }
 }

@@ -6,4 +6,4 @@
  * Runs each hook of @config that supports this. Adds problems to @errors as flaws, or as warnings if a file
  * does not exist yet.
  */
-void hook_conf_look(const struct config *config, struct config_errors *errors);
+void hook_conf_check(const struct config *config, struct config_errors *errors);

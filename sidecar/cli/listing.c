@@ -41,7 +41,7 @@ bool listing_has_leader(const struct listing *l)
     return false;
 }
 
-static bool is(const struct rows_member *m, enum lease_role role)
+static bool has_role(const struct rows_member *m, enum lease_role role)
 {
     return strcmp(m->role, lease_role_name(role)) == 0;
 }
@@ -52,14 +52,14 @@ static bool holds_and_is_seen(const struct listing *l, const struct rows_member 
     return holds(l, m) && !rows_member_silent(m, l->ttl_ms, l->row);
 }
 
-bool listing_stops(const struct listing *l, const struct rows_member *m)
+bool listing_is_stopping(const struct listing *l, const struct rows_member *m)
 {
-    return holds_and_is_seen(l, m) && (is(m, LEASE_DEMOTING) || is(m, LEASE_FENCED));
+    return holds_and_is_seen(l, m) && (has_role(m, LEASE_DEMOTING) || has_role(m, LEASE_FENCED));
 }
 
-bool listing_acts(const struct listing *l, const struct rows_member *m)
+bool listing_is_active(const struct listing *l, const struct rows_member *m)
 {
-    return holds_and_is_seen(l, m) && !listing_stops(l, m) && !is(m, LEASE_FOLLOWER);
+    return holds_and_is_seen(l, m) && !listing_is_stopping(l, m) && !has_role(m, LEASE_FOLLOWER);
 }
 
 uint64_t listing_epoch(const struct listing *l, const struct rows_member *m)
@@ -90,7 +90,7 @@ static bool mark_blocks(const struct listing *l)
     return standing_mark_blocks(&s, l->members, l->count);
 }
 
-void listing_age(uint64_t ms, char *buf, size_t size)
+void listing_format_age(uint64_t ms, char *buf, size_t size)
 {
     if (ms < 600000)
         snprintf(buf, size, "%" PRIu64 ".%" PRIu64 "s", ms / 1000, ms % 1000 / 100);
@@ -136,7 +136,7 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
     if (m->port != 0)
         snprintf(cell[PORT], CELL_MAX, "%u", m->port);
     snprintf(cell[EPOCH], CELL_MAX, "%" PRIu64, listing_epoch(l, m));
-    listing_age(m->seen_ms, cell[SEEN], CELL_MAX);
+    listing_format_age(m->seen_ms, cell[SEEN], CELL_MAX);
     listing_comment(l, m, cell[COMMENT], CELL_MAX);
     if (starts(l, m))
         strcat(cell[COMMENT], " " ROWS_LEADER_STARTS);
@@ -163,7 +163,7 @@ struct libscols_table *listing_new_table(FILE *f)
     return t;
 }
 
-static int fill(struct libscols_table *t, const struct listing *l, bool long_list)
+static int fill_table(struct libscols_table *t, const struct listing *l, bool long_list)
 {
     int r = 0;
 
@@ -178,7 +178,7 @@ static int fill(struct libscols_table *t, const struct listing *l, bool long_lis
 int listing_print_table(const struct listing *l, bool long_list, FILE *f)
 {
     struct libscols_table *t = listing_new_table(f);
-    int r = t ? fill(t, l, long_list) : -ENOMEM;
+    int r = t ? fill_table(t, l, long_list) : -ENOMEM;
 
     if (r == 0)
         r = scols_print_table(t);
@@ -191,7 +191,7 @@ int listing_print_table(const struct listing *l, bool long_list, FILE *f)
 #define NOTICE_COLUMNS 5
 
 /* Copies one row of untrusted text, and sanitises it. */
-static void notice(const struct table *t, size_t row, char ret[NOTICE_COLUMNS][CELL_MAX])
+static void copy_row(const struct table *t, size_t row, char ret[NOTICE_COLUMNS][CELL_MAX])
 {
     for (size_t c = 0; c < NOTICE_COLUMNS; c++)
         table_sanitise(ret[c], CELL_MAX, table_text(t, row, c));
@@ -206,7 +206,7 @@ static void print_bar(const struct listing *l, FILE *f)
 {
     char text[NOTICE_COLUMNS][CELL_MAX];
 
-    notice(l->bar, 0, text);
+    copy_row(l->bar, 0, text);
     if (l->row->stopped) {
         fprintf(f, "Stopped since %s (UTC) by %s: %s\n", text[0], text[1], text[2]);
         if (l->row->state != LEASE_ROW_FREE)
@@ -223,7 +223,7 @@ void listing_print_notices(const struct listing *l, FILE *f)
     char text[NOTICE_COLUMNS][CELL_MAX];
 
     if (l->freshness.stale_ms > 0) {
-        listing_age(l->freshness.stale_ms, text[1], sizeof text[1]);
+        listing_format_age(l->freshness.stale_ms, text[1], sizeof text[1]);
         fprintf(f, "WARN  %s (last write %s ago)\n      do: " FRESHNESS_ADVICE "\n",
                 freshness_describe(&l->freshness, l->row, text[0], sizeof text[0]), text[1]);
     }
@@ -233,20 +233,20 @@ void listing_print_notices(const struct listing *l, FILE *f)
         fprintf(f, "FAIL  " STANDING_MARK_TEXT "\n      do: " STANDING_MARK_ADVICE "\n");
     if (l->obstacle)
         fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->obstacle);
-    if (l->own_why && !l->bar)
-        fprintf(f, "Nobody leads. The sidecar of this host says: %s\n", l->own_why);
-    if (l->own_action && l->own_action[0] && !l->bar)
-        fprintf(f, "      do: %s\n", l->own_action);
+    if (l->local_reason && !l->bar)
+        fprintf(f, "Nobody leads. The sidecar of this host says: %s\n", l->local_reason);
+    if (l->local_action && l->local_action[0] && !l->bar)
+        fprintf(f, "      do: %s\n", l->local_action);
     if (crash_loop_active(&l->crash_loop)) {
         crash_loop_describe(&l->crash_loop, text[0], sizeof text[0]);
         fprintf(f, "WARN  %s\n      do: " CRASH_LOOP_ADVICE "\n", text[0]);
     }
     if (l->hold->rows > 0) {
-        notice(l->hold, 0, text);
+        copy_row(l->hold, 0, text);
         fprintf(f, "Held until %s (UTC), %s\n", text[0], text[1]);
     }
     for (size_t i = 0; i < shown_alarms(l); i++) {
-        notice(l->alarms, i, text);
+        copy_row(l->alarms, i, text);
         bool adds = strcmp(text[3], text[2]) != 0 && strcmp(text[3], "none") != 0; /* the reason */
 
         fprintf(f, "ALARM %s (UTC) %s: %s%s%s, epoch %s\n", text[0], text[1], text[2], adds ? ", " : "",
@@ -264,7 +264,7 @@ static json_t *hold_json(const struct listing *l)
 
     if (l->hold->rows == 0)
         return json_null();
-    notice(l->hold, 0, text);
+    copy_row(l->hold, 0, text);
     return json_pack("{s:s, s:s}", "until", text[0], "reason", text[1]);
 }
 
@@ -274,7 +274,7 @@ static json_t *stopped_json(const struct listing *l)
 
     if (!l->bar || !l->row->stopped)
         return json_null();
-    notice(l->bar, 0, text);
+    copy_row(l->bar, 0, text);
     return json_pack("{s:s, s:s, s:s, s:b}", "at", text[0], "by", text[1], "reason", text[2], "confirmed",
                      l->row->state == LEASE_ROW_FREE && !l->row->retired);
 }
@@ -285,7 +285,7 @@ static json_t *retired_json(const struct listing *l)
 
     if (!l->bar || !l->row->retired)
         return json_null();
-    notice(l->bar, 0, text);
+    copy_row(l->bar, 0, text);
     return json_pack("{s:s, s:s, s:b}", "at", text[3], "by", l->row->retired_by, "reviving",
                      l->row->reviving);
 }
@@ -306,7 +306,7 @@ static json_t *alarms_json(const struct listing *l)
     uint64_t epoch = 0;
 
     for (size_t i = 0; i < shown_alarms(l); i++) {
-        notice(l->alarms, i, text);
+        copy_row(l->alarms, i, text);
         table_u64(l->alarms, i, 4, &epoch);
         json_array_append_new(list,
                               json_pack("{s:s, s:s, s:s, s:s, s:I}", "at", text[0], "member", text[1], "what",
@@ -332,20 +332,20 @@ int listing_print_json(const struct listing *l, FILE *f)
                                               "comment", text, "starting", starts(l, m)));
     }
     /* Takes the lists over, also when it fails. */
-    json_t *whole = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",
-                              "lease", l->lease, "state", rows_state_name(l->row->state), "holder",
-                              l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
-                              (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
-                              "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS,
-                              "obstacle", l->obstacle, "why_not_leader", l->own_why, "action", l->own_action,
-                              "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
-                              stall_status_json(&l->freshness, l->row), "blocked_by_mark", mark_blocks(l));
+    json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",
+                             "lease", l->lease, "state", rows_state_name(l->row->state), "holder",
+                             l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
+                             (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
+                             "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS,
+                             "obstacle", l->obstacle, "why_not_leader", l->local_reason, "action",
+                             l->local_action, "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
+                             stall_status_json(&l->freshness, l->row), "blocked_by_mark", mark_blocks(l));
 
-    json_object_set_new(whole, "stopped", stopped_json(l));
-    json_object_set_new(whole, "retired", retired_json(l));
-    int r = whole && json_dumpf(whole, f, JSON_INDENT(2)) == 0 ? 0 : -EIO;
+    json_object_set_new(root, "stopped", stopped_json(l));
+    json_object_set_new(root, "retired", retired_json(l));
+    int r = root && json_dumpf(root, f, JSON_INDENT(2)) == 0 ? 0 : -EIO;
 
     fprintf(f, "\n");
-    json_decref(whole);
+    json_decref(root);
     return r;
 }

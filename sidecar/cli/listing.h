@@ -24,8 +24,8 @@ struct listing {
     const struct table *alarms; /* at, member, what, reason, epoch; up to LISTING_ALARMS + 1 of them */
     const char *obstacle;       /* why nobody can lead through @endpoint; NULL: none is known */
     const char *endpoint;
-    const char *own_why;    /* why the local sidecar does not lead; NULL: a leader exists, or no sidecar */
-    const char *own_action; /* what to do; NULL or empty: see own_why */
+    const char *local_reason; /* why the local sidecar does not lead; NULL: a leader exists, or no sidecar */
+    const char *local_action; /* what to do; NULL or empty: see local_reason */
     struct crash_loop crash_loop;
     struct freshness freshness;
 };
@@ -40,10 +40,10 @@ bool listing_has_leader(const struct listing *listing);
  * Is this member the holder, seen recently, and leading or about to lead? False if it is stopping or has
  * stopped its controller: it may need help then.
  */
-bool listing_acts(const struct listing *listing, const struct rows_member *member);
+bool listing_is_active(const struct listing *listing, const struct rows_member *member);
 
 /* Is this member the holder, seen recently, and stopping its controller? */
-bool listing_stops(const struct listing *listing, const struct rows_member *member);
+bool listing_is_stopping(const struct listing *listing, const struct rows_member *member);
 
 /* The member's comment for the last column. */
 void listing_comment(const struct listing *listing, const struct rows_member *member, char *buf, size_t size);
@@ -52,7 +52,7 @@ void listing_comment(const struct listing *listing, const struct rows_member *me
 uint64_t listing_epoch(const struct listing *listing, const struct rows_member *member);
 
 /* "0.4s", "12m", "5h", "3d" */
-void listing_age(uint64_t ms, char *buf, size_t size);
+void listing_format_age(uint64_t ms, char *buf, size_t size);
 
 /* What the table does not say: a stall, a crash loop, a hold, and alarms that nobody has acknowledged. */
 void listing_print_notices(const struct listing *listing, FILE *file);

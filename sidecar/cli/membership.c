@@ -95,15 +95,15 @@ int membership_read(struct blocking *db, const struct config *c, struct membersh
     return r;
 }
 
-void silent_members_free(struct silent_members *silent)
+void membership_snapshot_deinit(struct membership_snapshot *silent)
 {
     free(silent->list);
-    *silent = (struct silent_members){0};
+    *silent = (struct membership_snapshot){0};
 }
 
 typedef bool (*member_filter)(const struct config *c, const struct rows_member *m);
 
-static bool is_unchanged(const struct silent_members *before, const struct lease_member *m)
+static bool is_unchanged(const struct membership_snapshot *before, const struct lease_member *m)
 {
     for (size_t i = 0; i < before->count; i++) {
         const struct lease_member *b = &before->list[i].member;
@@ -116,8 +116,8 @@ static bool is_unchanged(const struct silent_members *before, const struct lease
 }
 
 /* Counts the members that pass @filter, and whose heartbeat is not the one in @before. */
-static size_t count_changed(const struct config *c, member_filter filter, const struct silent_members *now,
-                            const struct silent_members *before)
+static size_t count_changed(const struct config *c, member_filter filter,
+                            const struct membership_snapshot *now, const struct membership_snapshot *before)
 {
     size_t count = 0;
 
@@ -128,9 +128,9 @@ static size_t count_changed(const struct config *c, member_filter filter, const 
 
 /* Silence counts only while writes commit. */
 static enum liveness watch(struct blocking *db, const struct cli_options *o, const struct config *c,
-                           member_filter filter, struct silent_members *silent)
+                           member_filter filter, struct membership_snapshot *silent)
 {
-    _cleanup_(silent_members_free) struct silent_members first = {0};
+    _cleanup_(membership_snapshot_deinit) struct membership_snapshot first = {0};
     uint64_t until = clocks_boot_ns() + lease_timing_peer_patience_ns(&c->timing);
     struct blocking_error error = {0};
 
@@ -139,7 +139,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
     if (count_changed(c, filter, &first, silent) == 0)
         return LIVENESS_NONE;
     for (bool last = false; !last;) {
-        _cleanup_(silent_members_free) struct silent_members now = {0};
+        _cleanup_(membership_snapshot_deinit) struct membership_snapshot now = {0};
 
         poll(NULL, 0, WATCH_STEP_MS);
         last = clocks_boot_ns() >= until;
@@ -158,14 +158,14 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
         session_failed("a test write failed. " ALIVE_ANYWAY, r, &error);
         return LIVENESS_UNKNOWN;
     }
-    silent_members_free(silent);
+    membership_snapshot_deinit(silent);
     *silent = first;
     first.list = NULL;
     return LIVENESS_NONE;
 }
 
 enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *o,
-                                          const struct config *c, struct silent_members *silent)
+                                          const struct config *c, struct membership_snapshot *silent)
 {
     return watch(db, o, c, is_candidate, silent);
 }
@@ -173,7 +173,7 @@ enum liveness membership_watch_successors(struct blocking *db, const struct cli_
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *o,
                                         const struct config *c)
 {
-    _cleanup_(silent_members_free) struct silent_members silent = {0};
+    _cleanup_(membership_snapshot_deinit) struct membership_snapshot silent = {0};
 
     return watch(db, o, c, has_own_name, &silent);
 }

@@ -17,19 +17,19 @@ int membership_read(struct blocking *db, const struct config *config, struct mem
 enum liveness { LIVENESS_UNWATCHED, LIVENESS_ALIVE, LIVENESS_NONE, LIVENESS_UNKNOWN };
 
 /* The members that an earlier watch has found silent. Begins as zero. */
-struct silent_members {
+struct membership_snapshot {
     struct rows_member *list;
     size_t count;
 };
 
-void silent_members_free(struct silent_members *silent);
+void membership_snapshot_deinit(struct membership_snapshot *silent);
 
 /*
  * A member is alive if its heartbeat changes while we watch, so no wall clock decides. That takes a second or
  * two, and about a ttl for a silent member. LIVENESS_UNKNOWN: the database does not answer, or writes stall.
  */
 enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *options,
-                                          const struct config *config, struct silent_members *silent);
+                                          const struct config *config, struct membership_snapshot *silent);
 
 /* The same for a sidecar that has this member's name. */
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *options,

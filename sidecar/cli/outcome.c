@@ -9,11 +9,11 @@
 #include "cli/successor.h"
 #include "util/clocks.h"
 
-#define POLL_NS       50000000
-#define HISTORY_NS    LEASE_NS_PER_S        /* the history may show a new leader this late */
-#define LOOK_SHARE    3                     /* one query gets a third of the time left */
-#define LOOK_LEAST_NS LEASE_NS_PER_S        /* minimum for one query */
-#define LOOK_MOST_NS  (10 * LEASE_NS_PER_S) /* maximum for one query */
+#define POLL_NS      50000000
+#define HISTORY_NS   LEASE_NS_PER_S        /* the history may show a new leader this late */
+#define QUERY_SHARE  3                     /* one query gets a third of the time left */
+#define QUERY_MIN_NS LEASE_NS_PER_S        /* minimum for one query */
+#define QUERY_MAX_NS (10 * LEASE_NS_PER_S) /* maximum for one query */
 
 /* @outcome NULL: we did not wait for it. @successor NULL: no new leader is expected. */
 static int print_json(uint64_t request, const char *claimed_by, const char *outcome,
@@ -31,7 +31,7 @@ static int print_json(uint64_t request, const char *claimed_by, const char *outc
     return r == 0 ? CLI_OK : CLI_FAILED;
 }
 
-int outcome_leave(const struct cli_options *o, uint64_t request)
+int outcome_print_pending(const struct cli_options *o, uint64_t request)
 {
     if (o->json)
         return print_json(request, "", NULL, NULL);
@@ -40,7 +40,7 @@ int outcome_leave(const struct cli_options *o, uint64_t request)
 }
 
 /* Moves the used endpoint to the end. If it is silent, trying it first would waste time again. */
-static void turn_to_next(struct config *c, const char *used)
+static void move_endpoint_last(struct config *c, const char *used)
 {
     for (size_t i = 0; i + 1 < c->endpoint_count; i++) {
         if (strcmp(c->endpoints[i], used) == 0) {
@@ -54,7 +54,7 @@ static void turn_to_next(struct config *c, const char *used)
 }
 
 /* The node is gone or silent. Connects to another node, which has the same data. */
-static bool ask_elsewhere(const struct outcome_wait *w, const char *used)
+static bool reconnect(const struct outcome_wait *w, const char *used)
 {
     struct cli_options rest = *w->options;
     uint64_t now = clocks_boot_ns();
@@ -64,7 +64,7 @@ static bool ask_elsewhere(const struct outcome_wait *w, const char *used)
     if (w->until_ns - now < rest.timeout_ns)
         rest.timeout_ns = w->until_ns - now;
     *w->db = blocking_close(*w->db);
-    turn_to_next(w->config, used);
+    move_endpoint_last(w->config, used);
     if (session_open(&rest, w->config, false, w->db) != CLI_OK)
         return false;
     blocking_prolong(*w->db, w->until_ns - now);
@@ -72,12 +72,12 @@ static bool ask_elsewhere(const struct outcome_wait *w, const char *used)
 }
 
 /* A silent node must leave time to ask another. */
-static uint64_t look_limit(const struct outcome_wait *w)
+static uint64_t query_limit_ns(const struct outcome_wait *w)
 {
-    uint64_t now = clocks_boot_ns(), share = now < w->until_ns ? (w->until_ns - now) / LOOK_SHARE : 0;
+    uint64_t now = clocks_boot_ns(), share = now < w->until_ns ? (w->until_ns - now) / QUERY_SHARE : 0;
 
-    share = share < LOOK_MOST_NS ? share : LOOK_MOST_NS;
-    return share > LOOK_LEAST_NS ? share : LOOK_LEAST_NS;
+    share = share < QUERY_MAX_NS ? share : QUERY_MAX_NS;
+    return share > QUERY_MIN_NS ? share : QUERY_MIN_NS;
 }
 
 /* A progress line on a terminal, because a stop may take a minute. */
@@ -107,7 +107,7 @@ static void progress_clear(struct progress *p)
     p->next_ns = 0;
 }
 
-static void pause_between_looks(void)
+static void pause_between_polls(void)
 {
     nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
 }
@@ -115,25 +115,25 @@ static void pause_between_looks(void)
 /* Waits until a member leads. false: the leader can no longer be read. */
 static bool await_successor(const struct outcome_wait *w, struct blocking_successor *ret)
 {
-    uint64_t told_until = UINT64_MAX;
+    uint64_t history_until = UINT64_MAX;
 
     for (;;) {
         struct blocking_error error = {0};
-        int r = blocking_successor(*w->db, w->request, look_limit(w), ret, &error);
+        int r = blocking_successor(*w->db, w->request, query_limit_ns(w), ret, &error);
         uint64_t now = clocks_boot_ns();
         bool leads = r == 0 && ret->member[0];
 
-        if (r != 0 && !ask_elsewhere(w, error.endpoint))
+        if (r != 0 && !reconnect(w, error.endpoint))
             return false;
-        if (leads && told_until == UINT64_MAX)
-            told_until = now + HISTORY_NS;
-        if (now >= w->until_ns || (leads && (ret->told || now >= told_until)))
+        if (leads && history_until == UINT64_MAX)
+            history_until = now + HISTORY_NS;
+        if (now >= w->until_ns || (leads && (ret->told || now >= history_until)))
             return true;
-        pause_between_looks();
+        pause_between_polls();
     }
 }
 
-static void tell_successor(const struct outcome_wait *w, const char *before, struct blocking_successor *ret)
+static void report_successor(const struct outcome_wait *w, const char *before, struct blocking_successor *ret)
 {
     const char *to = w->options->to;
 
@@ -143,11 +143,11 @@ static void tell_successor(const struct outcome_wait *w, const char *before, str
         return;
     }
     if (!ret->member[0]) {
-        successor_why_none(*w->db, w->config);
+        successor_explain_none(*w->db, w->config);
         return;
     }
     /* A gap longer than the time since the request means that the hosts' clocks differ too much. */
-    ret->gap_known = ret->gap_known && ret->gap_ms <= (clocks_boot_ns() - w->asked_ns) / LEASE_NS_PER_MS;
+    ret->gap_known = ret->gap_known && ret->gap_ms <= (clocks_boot_ns() - w->requested_ns) / LEASE_NS_PER_MS;
     if (!w->options->json)
         successor_print(ret, before);
     if (to && strcmp(ret->member, to) != 0)
@@ -155,7 +155,7 @@ static void tell_successor(const struct outcome_wait *w, const char *before, str
                 ret->member, to);
 }
 
-static int tell(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
+static int report_outcome(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
 {
     bool done = strncmp(outcome, "done", 4) == 0;
     struct blocking_successor successor = {0};
@@ -166,7 +166,7 @@ static int tell(const struct outcome_wait *w, const char *claimed_by, const char
         fflush(stdout); /* the rest may take a while */
     }
     if (done && w->successor)
-        tell_successor(w, claimed_by, &successor);
+        report_successor(w, claimed_by, &successor);
     if (w->options->json)
         r = print_json(w->request, claimed_by, outcome, done && w->successor ? &successor : NULL);
     return done ? r : CLI_FAILED;
@@ -179,18 +179,18 @@ int outcome_await(const struct outcome_wait *w)
     struct progress progress = {0};
 
     for (;;) {
-        int r = blocking_request_outcome(*w->db, w->request, look_limit(w), claimed_by, outcome, &error);
+        int r = blocking_request_outcome(*w->db, w->request, query_limit_ns(w), claimed_by, outcome, &error);
 
         if (r == 0 && !outcome[0] && clocks_boot_ns() < w->until_ns) {
             progress_show(&progress, w, claimed_by);
-            pause_between_looks();
+            pause_between_polls();
             continue;
         }
         progress_clear(&progress);
         if (r != 0) {
-            pause_between_looks();
+            pause_between_polls();
             /* This node may not have applied the request yet. In that case, stay on it and retry. */
-            if (r == BLOCKING_MALFORMED ? clocks_boot_ns() < w->until_ns : ask_elsewhere(w, error.endpoint))
+            if (r == BLOCKING_MALFORMED ? clocks_boot_ns() < w->until_ns : reconnect(w, error.endpoint))
                 continue;
             session_failed("the request is written and stays; galera-lease history will show its outcome. "
                            "Cannot read the outcome now",
@@ -198,7 +198,7 @@ int outcome_await(const struct outcome_wait *w)
             return CLI_TIMEOUT; /* not a failure: it may happen yet */
         }
         if (outcome[0])
-            return tell(w, claimed_by, outcome);
+            return report_outcome(w, claimed_by, outcome);
         fprintf(stderr, "galera-lease: %s within the time limit; the request stays\n",
                 claimed_by[0] ? "the leader has started but not finished" : "no leader took the request");
         return CLI_TIMEOUT;

@@ -10,12 +10,12 @@ struct outcome_wait {
     struct config *config; /* its endpoints change their order */
     struct blocking **db;
     uint64_t request;
-    uint64_t asked_ns, until_ns; /* CLOCK_BOOTTIME */
-    bool successor;              /* step-down or switchover: also wait for a new leader */
+    uint64_t requested_ns, until_ns; /* CLOCK_BOOTTIME */
+    bool successor;                  /* step-down or switchover: also wait for a new leader */
 };
 
 /* The exit code. */
 int outcome_await(const struct outcome_wait *wait);
 
 /* For --no-wait: only reports that the request is written. */
-int outcome_leave(const struct cli_options *options, uint64_t request);
+int outcome_print_pending(const struct cli_options *options, uint64_t request);

@@ -40,7 +40,7 @@ void plan_free(struct plan *plan)
 }
 
 /* Takes the texts of @step. @complete: all of them could be allocated. */
-static void add(struct plan *plan, struct plan_step step, bool complete)
+static void add_step(struct plan *plan, struct plan_step step, bool complete)
 {
     struct plan_step *steps = complete ? reallocarray(plan->steps, plan->count + 1, sizeof step) : NULL;
 
@@ -76,12 +76,12 @@ void plan_call(struct plan *plan, plan_fn fn, void *context, const char *format,
     char *line = format_line(format, arguments);
 
     va_end(arguments);
-    add(plan, (struct plan_step){STEP_CALL, line, .fn = fn, .context = context}, line != NULL);
+    add_step(plan, (struct plan_step){STEP_CALL, line, .fn = fn, .context = context}, line != NULL);
 }
 
 void plan_call_quietly(struct plan *plan, plan_fn fn, void *context)
 {
-    add(plan, (struct plan_step){STEP_CALL, .fn = fn, .context = context}, true);
+    add_step(plan, (struct plan_step){STEP_CALL, .fn = fn, .context = context}, true);
 }
 
 void plan_systemctl(struct plan *plan, const char *format, ...)
@@ -94,7 +94,7 @@ void plan_systemctl(struct plan *plan, const char *format, ...)
     va_end(arguments);
     char *line = join("systemctl", words);
 
-    add(plan, (struct plan_step){STEP_COMMAND, line}, line != NULL);
+    add_step(plan, (struct plan_step){STEP_COMMAND, line}, line != NULL);
 }
 
 static bool is_absent(const char *path)
@@ -135,7 +135,7 @@ bool plan_write(struct plan *plan, const char *path, const char *text)
     }
     struct plan_step step = {STEP_WRITE, join("write", path), strdup(path), strdup(text)};
 
-    add(plan, step, step.line && step.path && step.text);
+    add_step(plan, step, step.line && step.path && step.text);
     return true;
 }
 
@@ -145,7 +145,7 @@ bool plan_remove(struct plan *plan, const char *path)
         return false;
     struct plan_step step = {STEP_REMOVE, join("remove", path), strdup(path)};
 
-    add(plan, step, step.line && step.path);
+    add_step(plan, step, step.line && step.path);
     return true;
 }
 

@@ -132,7 +132,7 @@ static void put_option(FILE *out, const struct config *c, size_t i)
     if (origin->line)
         fprintf(out, "%s:%u\n", origin->file, origin->line);
     else
-        fprintf(out, "default%s%s\n", o->follows ? ": " : "", o->follows ? o->follows : "");
+        fprintf(out, "default%s%s\n", o->derived_from ? ": " : "", o->derived_from ? o->derived_from : "");
 }
 
 static void put_times(FILE *out, const struct lease_timing *t)
@@ -144,7 +144,7 @@ static void put_times(FILE *out, const struct lease_timing *t)
     for (size_t i = 0; i < times_row_count; i++) {
         const struct times_row *row = &times_rows[i];
 
-        times_with_values(row->formula, t, with, sizeof with);
+        times_substitute(row->formula, t, with, sizeof with);
         format_duration(row->value_ns(t), value, sizeof value);
         fprintf(out, "#   %s = %s\n#     = %s = %s: %s\n", row->name, row->formula, with, value, row->means);
     }
@@ -152,7 +152,7 @@ static void put_times(FILE *out, const struct lease_timing *t)
 
 static void put_rules(FILE *out, const struct lease_timing *t)
 {
-    bool sums = times_meaningful(t);
+    bool sums = times_are_summable(t);
     char with[FORMULA_MAX];
 
     fprintf(out, "\n"
@@ -161,7 +161,7 @@ static void put_rules(FILE *out, const struct lease_timing *t)
         const struct times_rule *rule = &times_rules[i];
         bool broken = lease_timing_breaks(t, rule->problem);
 
-        times_with_values(rule->formula, t, with, sizeof with);
+        times_substitute(rule->formula, t, with, sizeof with);
         fprintf(out, "#   %-6s %s", broken ? "BROKEN" : "holds", rule->formula);
         if (sums && strcmp(with, rule->formula) != 0)
             fprintf(out, ": %s", with);
@@ -169,12 +169,12 @@ static void put_rules(FILE *out, const struct lease_timing *t)
     }
 }
 
-int print_config_text(const struct config *c, bool whole, FILE *out)
+int print_config_text(const struct config *c, bool valid, FILE *out)
 {
     fprintf(out, "# %s\n", c->file);
-    for (size_t i = 0; whole && i < option_row_count; i++)
+    for (size_t i = 0; valid && i < option_row_count; i++)
         put_option(out, c, i);
-    if (times_meaningful(&c->timing))
+    if (times_are_summable(&c->timing))
         put_times(out, &c->timing);
     put_rules(out, &c->timing);
     return ferror(out) ? -1 : 0;
@@ -288,7 +288,7 @@ static json_t *json_option(const struct config *c, size_t i)
     json_object_set_new(j, "file", origin->line ? json_string(origin->file) : json_null());
     json_object_set_new(j, "line", origin->line ? json_integer(origin->line) : json_null());
     json_object_set_new(j, "follows",
-                        origin->line == 0 && o->follows ? json_string(o->follows) : json_null());
+                        origin->line == 0 && o->derived_from ? json_string(o->derived_from) : json_null());
     json_object_set_new(j, "reload", json_boolean(o->flags & OPTION_RELOAD));
     return j;
 }
@@ -298,7 +298,7 @@ static json_t *json_time(const struct lease_timing *t, const struct times_row *r
     json_t *j = json_duration("value", row->value_ns(t));
     char with[FORMULA_MAX];
 
-    times_with_values(row->formula, t, with, sizeof with);
+    times_substitute(row->formula, t, with, sizeof with);
     json_object_set_new(j, "name", json_string(row->name));
     json_object_set_new(j, "formula", json_string(row->formula));
     json_object_set_new(j, "with_values", json_string(with));
@@ -311,19 +311,19 @@ static json_t *json_rule(const struct lease_timing *t, const struct times_rule *
     bool broken = lease_timing_breaks(t, rule->problem);
     char with[FORMULA_MAX];
 
-    times_with_values(rule->formula, t, with, sizeof with);
+    times_substitute(rule->formula, t, with, sizeof with);
     return json_pack("{s:s, s:s, s:b, s:s}", "formula", rule->formula, "with_values",
-                     times_meaningful(t) ? with : "", "holds", !broken, "why",
+                     times_are_summable(t) ? with : "", "holds", !broken, "why",
                      broken ? lease_timing_problem_text(rule->problem) : "");
 }
 
-int print_config_json(const struct config *c, bool whole, FILE *out)
+int print_config_json(const struct config *c, bool valid, FILE *out)
 {
     json_t *options = json_array(), *times = json_array(), *rules = json_array();
 
-    for (size_t i = 0; whole && i < option_row_count; i++)
+    for (size_t i = 0; valid && i < option_row_count; i++)
         json_array_append_new(options, json_option(c, i));
-    for (size_t i = 0; times_meaningful(&c->timing) && i < times_row_count; i++)
+    for (size_t i = 0; times_are_summable(&c->timing) && i < times_row_count; i++)
         json_array_append_new(times, json_time(&c->timing, &times_rows[i]));
     for (size_t i = 0; i < times_rule_count; i++)
         json_array_append_new(rules, json_rule(&c->timing, &times_rules[i]));

@@ -8,5 +8,5 @@
 #include "config/config.h"
 
 /* @whole false: the configuration was refused; its times only. 0, or -1: the output cannot be written. */
-int print_config_text(const struct config *config, bool whole, FILE *out);
-int print_config_json(const struct config *config, bool whole, FILE *out);
+int print_config_text(const struct config *config, bool valid, FILE *out);
+int print_config_json(const struct config *config, bool valid, FILE *out);

@@ -9,17 +9,17 @@
 #define ERROR_NO_RIGHT 1142 /* also for a missing view */
 #define ERROR_NO_TABLE 1146
 
-#define READ_FLAWED                                                                                          \
+#define READ_DAMAGED                                                                                         \
     "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \
     "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
     "FROM galera_lease.lease l JOIN galera_lease.flaws f ON f.lease = l.name WHERE l.name = '%s'"
 
-static int read_flawed(struct blocking *db, const char *lease, struct table **ret,
-                       struct blocking_error *ret_error)
+static int read_damaged(struct blocking *db, const char *lease, struct table **ret,
+                        struct blocking_error *ret_error)
 {
-    char sql[sizeof READ_FLAWED + LEASE_NAME_MAX];
+    char sql[sizeof READ_DAMAGED + LEASE_NAME_MAX];
 
-    snprintf(sql, sizeof sql, READ_FLAWED, lease);
+    snprintf(sql, sizeof sql, READ_DAMAGED, lease);
     return blocking_query(db, false, sql, ret, ret_error);
 }
 
@@ -28,14 +28,14 @@ bool repair_needed(struct blocking *db, const char *lease)
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
 
-    return read_flawed(db, lease, &t, &error) == BLOCKING_OK && t->rows > 0;
+    return read_damaged(db, lease, &t, &error) == BLOCKING_OK && t->rows > 0;
 }
 
 static int read_malformed(struct blocking *db, const char *lease, struct lease_row *ret)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
-    int r = read_flawed(db, lease, &t, &error);
+    int r = read_damaged(db, lease, &t, &error);
 
     if (error.error == ERROR_NO_RIGHT || error.error == ERROR_NO_TABLE) {
         fprintf(stderr, "galera-lease: the lease row is malformed, and the schema is from an earlier version "

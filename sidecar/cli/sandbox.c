@@ -45,19 +45,19 @@ static const char settings[] =
 
 bool sandbox_text(const struct config *c, char *buf, size_t size)
 {
-    if (sandbox_own_program(c))
+    if (sandbox_custom_program(c))
         return false;
     int length = snprintf(buf, size, "%s%s", settings, sandbox_writes_system(c) ? "" : READ_ONLY);
 
     return length > 0 && (size_t)length < size;
 }
 
-bool sandbox_is_outgrown(const struct config *c)
+bool sandbox_is_outdated(const struct config *c)
 {
     char path[PATH_MAX], text[SANDBOX_TEXT_SIZE];
 
     snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
     if (fsio_read(path, text, sizeof text, NULL) < 0 || !strstr(text, SANDBOX_VARIABLE))
         return false;
-    return sandbox_own_program(c) || (sandbox_writes_system(c) && strstr(text, READ_ONLY));
+    return sandbox_custom_program(c) || (sandbox_writes_system(c) && strstr(text, READ_ONLY));
 }

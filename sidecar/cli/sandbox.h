@@ -12,4 +12,4 @@
 bool sandbox_text(const struct config *config, char *buf, size_t size);
 
 /* Does this host have the drop-in, although the configuration no longer fits it? */
-bool sandbox_is_outgrown(const struct config *config);
+bool sandbox_is_outdated(const struct config *config);

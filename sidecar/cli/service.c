@@ -16,14 +16,14 @@
 #include "util/fsio.h"
 #include "util/words.h"
 
-#define NEEDRESTART "/etc/needrestart"
-#define EXEMPTION   NEEDRESTART "/conf.d/galera-lease-%s.conf"
-#define LOCAL_UNITS "/usr/local/lib/systemd/system"
-#define TEMPLATE    "/galera-lease@.service"
-#define ANSWER_NS   (30 * LEASE_NS_PER_S)
-#define START_NS    (5 * LEASE_NS_PER_S)
-#define POLL_MS     100
-#define CGROUP_MAX  4096
+#define NEEDRESTART        "/etc/needrestart"
+#define EXEMPTION          NEEDRESTART "/conf.d/galera-lease-%s.conf"
+#define LOCAL_UNITS        "/usr/local/lib/systemd/system"
+#define TEMPLATE           "/galera-lease@.service"
+#define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
+#define START_NS           (5 * LEASE_NS_PER_S)
+#define POLL_MS            100
+#define CGROUP_MAX         4096
 
 int service_config(const struct cli_options *o, bool verify, struct config *ret)
 {
@@ -32,7 +32,7 @@ int service_config(const struct cli_options *o, bool verify, struct config *ret)
 
     if (r != CLI_OK)
         return r;
-    snprintf(path, sizeof path, SERVICE_FOLDER "%s.conf", ret->name);
+    snprintf(path, sizeof path, SERVICE_CONFIG_DIR "%s.conf", ret->name);
     if (strcmp(path, o->config_path) != 0) {
         fprintf(stderr,
                 "galera-lease: the service of lease %s reads %s, not %s: move the configuration there\n",
@@ -48,7 +48,7 @@ int service_config(const struct cli_options *o, bool verify, struct config *ret)
 
 struct service service_read(const struct config *c)
 {
-    _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + ANSWER_NS};
+    _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
     _cleanup_(unit_info_free) struct unit_info unit = {0};
     struct service s = {0};
 
@@ -117,13 +117,13 @@ static void plan_exemption(struct plan *plan, const struct config *c, const char
 
 static bool template_is_installed(const struct config *c)
 {
-    static const char *const folders[] = {"/etc/systemd/system", "/run/systemd/system", LOCAL_UNITS,
-                                          "/usr/lib/systemd/system", "/lib/systemd/system"};
+    static const char *const directories[] = {"/etc/systemd/system", "/run/systemd/system", LOCAL_UNITS,
+                                              "/usr/lib/systemd/system", "/lib/systemd/system"};
     char template[PATH_MAX], instance[PATH_MAX];
 
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
-        snprintf(template, sizeof template, "%s" TEMPLATE, folders[i]);
-        snprintf(instance, sizeof instance, "%s/galera-lease@%s.service", folders[i], c->name);
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+        snprintf(template, sizeof template, "%s" TEMPLATE, directories[i]);
+        snprintf(instance, sizeof instance, "%s/galera-lease@%s.service", directories[i], c->name);
         if (access(template, F_OK) == 0 || access(instance, F_OK) == 0)
             return true;
     }
@@ -178,7 +178,7 @@ static int remove_empty_needrestart(void *context)
     return CLI_OK;
 }
 
-bool service_plan_no_files(struct plan *plan, const struct config *c)
+bool service_plan_remove_files(struct plan *plan, const struct config *c)
 {
     char path[PATH_MAX];
 
@@ -209,10 +209,10 @@ int service_await_start(const struct config *c)
         long long age;
         bool answers;
         json_auto_t *status = status_file_read(c, &age, &answers);
-        bool boots = !status || strcmp(status_file_text(status, "role"), "boot") == 0;
-        bool name_open = json_is_false(json_object_get(status, "name_confirmed"));
+        bool booting = !status || strcmp(status_file_text(status, "role"), "boot") == 0;
+        bool name_pending = json_is_false(json_object_get(status, "name_confirmed"));
 
-        if ((!boots && !name_open) || clocks_boot_ns() > (name_open ? name_until : boot_until))
+        if ((!booting && !name_pending) || clocks_boot_ns() > (name_pending ? name_until : boot_until))
             break;
     }
     char role[ROWS_WORD_MAX + 1];

@@ -4,7 +4,7 @@
 #include "cli/cli.h"
 #include "cli/plan.h"
 
-#define SERVICE_FOLDER "/etc/galera-lease/"
+#define SERVICE_CONFIG_DIR "/etc/galera-lease/"
 
 struct service {
     char name[CONFIG_PATH_MAX];
@@ -26,7 +26,7 @@ int service_refuse_other_sidecar(const struct config *config, const struct servi
  * for the list @units. True: systemd must reload.
  */
 bool service_plan_files(struct plan *plan, const struct config *config, const char *units, bool dry_run);
-bool service_plan_no_files(struct plan *plan, const struct config *config);
+bool service_plan_remove_files(struct plan *plan, const struct config *config);
 
 /* Waits until the sidecar has checked its name and this host. CLI_FAILED: it has exited. */
 int service_await_start(const struct config *config);

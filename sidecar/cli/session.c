@@ -23,16 +23,17 @@ int session_load(const struct cli_options *o, bool verify_hooks, struct config *
 {
     if (o->config_path[0] == '\0') {
         fprintf(stderr, "galera-lease: which lease? give --config FILE or --lease NAME\n");
-        errors->timing_unread = true;
+        errors->timing_invalid = true;
         return CLI_USAGE;
     }
     int r = config_load(o->config_path, verify_hooks ? hook_verify : NULL, ret, errors);
 
     for (size_t i = 0; i < errors->count; i++)
         fprintf(stderr, "%s\n", errors->list[i]);
-    for (size_t i = 0; verify_hooks && i < errors->flaw_count; i++)
-        fprintf(stderr, "%s\n", errors->flaws[i]);
-    for (size_t i = 0; verify_hooks && r == 0 && errors->flaw_count == 0 && i < errors->warning_count; i++)
+    for (size_t i = 0; verify_hooks && i < errors->nonfatal_count; i++)
+        fprintf(stderr, "%s\n", errors->nonfatal[i]);
+    for (size_t i = 0; verify_hooks && r == 0 && errors->nonfatal_count == 0 && i < errors->warning_count;
+         i++)
         fprintf(stderr, "%s\n", errors->warnings[i]);
     return r == 0 ? CLI_OK : CLI_USAGE;
 }
@@ -90,9 +91,9 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     if (only)
         return r == 0 ? CLI_OK : CLI_UNREACHABLE;
     if (r != BLOCKING_UNREACHABLE)
-        return r == 0 ? CLI_OK : session_no_use(r, &error);
+        return r == 0 ? CLI_OK : session_connect_failed(r, &error);
     for (size_t i = 0; i < c->endpoint_count; i++)
-        session_no_use(r, &errors[i]);
+        session_connect_failed(r, &errors[i]);
     return CLI_UNREACHABLE;
 }
 
@@ -155,7 +156,7 @@ static const char *result_text(int result)
     }
 }
 
-static const char *hint(const struct blocking_error *e)
+static const char *schema_hint(const struct blocking_error *e)
 {
     switch (e->error) {
     case 1049: /* no such database */
@@ -173,8 +174,8 @@ int session_failed(const char *what, int result, const struct blocking_error *e)
         fprintf(stderr, "galera-lease: %s: %s\n", what, strerror(-result));
         return CLI_FAILED;
     }
-    fprintf(stderr, "galera-lease: %s: %s%s%s%s%s\n", what, e->endpoint, e->endpoint[0] ? ": " : "", hint(e),
-            e->text[0] ? e->text : result_text(result),
+    fprintf(stderr, "galera-lease: %s: %s%s%s%s%s\n", what, e->endpoint, e->endpoint[0] ? ": " : "",
+            schema_hint(e), e->text[0] ? e->text : result_text(result),
             e->non_primary ? " (this node has no quorum: nobody can lead until the quorum is back)" : "");
     const char *advice = result == BLOCKING_UNREACHABLE ? advice_for_connect(e->error) : advice_for(e->error);
 
@@ -186,7 +187,7 @@ int session_failed(const char *what, int result, const struct blocking_error *e)
 }
 
 /* Codes 2000 to 2999 come from the connector: no server answered. Other codes mean that a server answered. */
-int session_no_use(int result, const struct blocking_error *e)
+int session_connect_failed(int result, const struct blocking_error *e)
 {
     bool silent = e->error == 0 || (e->error >= 2000 && e->error < 3000);
 

@@ -40,9 +40,9 @@ void setup_lease_name(const struct cli_options *o, char *buf, size_t size)
         snprintf(program, sizeof program, "%.*s", (int)strcspn(o->units, " "), o->units);
     else
         setup_program(o->command, program, sizeof program);
-    const char *folder = strrchr(program, '/');
+    const char *directory = strrchr(program, '/');
 
-    snprintf(buf, size, "%s", folder ? folder + 1 : program);
+    snprintf(buf, size, "%s", directory ? directory + 1 : program);
     char *type = o->units[0] ? strrchr(buf, '.') : NULL;
 
     if (type)
@@ -53,7 +53,7 @@ void setup_lease_name(const struct cli_options *o, char *buf, size_t size)
 }
 
 /* /etc/galera-lease/NAME.conf */
-static bool name_of(const struct cli_options *o, char *buf, size_t size)
+static bool name_from_path(const struct cli_options *o, char *buf, size_t size)
 {
     snprintf(buf, size, "%s", strrchr(o->config_path, '/') + 1);
     char *end = strrchr(buf, '.');
@@ -114,7 +114,7 @@ static int open_node(const struct blocking_config *k, struct blocking **ret, str
 }
 
 /* True if the node answers, has a valid certificate, and is in the same cluster. */
-static bool answers(const struct config *c, const char *text, const char *cluster)
+static bool is_usable_node(const struct config *c, const char *text, const char *cluster)
 {
     static char password[ACCESS_PASSWORD_MAX + 1];
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -141,28 +141,28 @@ static bool answers(const struct config *c, const char *text, const char *cluste
     return false;
 }
 
-static int keep_what_answers(struct setup *s, const struct cli_options *o, const char *cluster)
+static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const char *cluster)
 {
     static struct config config;
-    size_t kept = 0;
+    size_t count = 0;
     int r = session_config(o, false, &config);
 
     if (r != CLI_OK)
         return r;
     for (size_t i = 0; i < s->endpoint_count; i++)
-        if (strncmp(s->endpoints[i], "unix:", 5) == 0 || answers(&config, s->endpoints[i], cluster))
-            memmove(s->endpoints[kept++], s->endpoints[i], sizeof s->endpoints[0]);
-    s->endpoint_count = kept;
-    if (kept == 0) {
+        if (strncmp(s->endpoints[i], "unix:", 5) == 0 || is_usable_node(&config, s->endpoints[i], cluster))
+            memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
+    s->endpoint_count = count;
+    if (count == 0) {
         fprintf(stderr, "galera-lease: no node of the cluster is left\n");
         return CLI_UNREACHABLE;
     }
-    if (kept == 1 && strncmp(s->endpoints[0], "unix:", 5) == 0 && !o->tls_ca)
+    if (count == 1 && strncmp(s->endpoints[0], "unix:", 5) == 0 && !o->tls_ca)
         s->tls_ca = NULL;
     return CLI_OK;
 }
 
-static void say_reach(const struct setup *s)
+static void warn_about_single_node(const struct setup *s)
 {
     if (s->endpoint_count == 1)
         printf("Each host uses its own database server only: when that server is stopped, the controller "
@@ -171,7 +171,7 @@ static void say_reach(const struct setup *s)
 }
 
 /* Two hosts were enabled at the same time, and the other one has made the account. */
-static int give_way(const struct first_host *f)
+static int yield_to_other_host(const struct first_host *f)
 {
     blocking_prolong(f->db, TRY_NS);
     struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD);
@@ -199,19 +199,19 @@ static int run_init(void *context)
     if (r == CLI_OK)
         r = verb_init(&init);
     if (r == CLI_FAILED)
-        r = give_way(f);
+        r = yield_to_other_host(f);
     if (r == CLI_OK)
-        r = keep_what_answers(&f->setup, &init, f->cluster);
+        r = keep_usable_nodes(&f->setup, &init, f->cluster);
     unlink(init.config_path);
     return r;
 }
 
-static int finish(void *context)
+static int install_config(void *context)
 {
     struct first_host *f = context;
     int r = write_config(&f->setup, f->options->config_path);
 
-    say_reach(&f->setup);
+    warn_about_single_node(&f->setup);
     return r == CLI_OK ? service_config(f->options, true, f->config) : r;
 }
 
@@ -242,7 +242,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
     struct setup *s = &f->setup;
     char ca[CONFIG_PATH_MAX] = "", text[TEXT_MAX];
 
-    if (!name_of(o, f->name, sizeof f->name)) {
+    if (!name_from_path(o, f->name, sizeof f->name)) {
         fprintf(stderr, "galera-lease: \"%s\" is not a valid lease name: give one with --lease NAME\n",
                 f->name);
         return CLI_USAGE;
@@ -253,23 +253,23 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                         .accept_risk = o->accept_risk,
                         .command = o->command,
                         .ttl_s = 20};
-    int r = setup_survey(o, s, &f->db, ca, sizeof ca);
+    int r = setup_probe(o, s, &f->db, ca, sizeof ca);
 
     if (r != CLI_OK)
         return r;
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
     if (access(SETUP_PASSWORD, F_OK) < 0)
         plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD);
-    if (o->tls_ca || (s->endpoint_count > 1 && !s->clear)) {
-        r = ca_file_plan(plan, SERVICE_FOLDER, f->name, ca, f->ca_path);
+    if (o->tls_ca || (s->endpoint_count > 1 && !s->unencrypted)) {
+        r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, f->ca_path);
         s->tls_ca = f->ca_path;
     }
     if (r != CLI_OK || !format_config(s, o->config_path, text))
         return CLI_FAILED;
     plan_call(plan, run_init, f, "galera-lease init");
     if (o->dry_run)
-        plan_call(plan, finish, f, "write %s:\n%.*s", o->config_path, (int)strlen(text) - 1, text);
+        plan_call(plan, install_config, f, "write %s:\n%.*s", o->config_path, (int)strlen(text) - 1, text);
     else
-        plan_call(plan, finish, f, "write %s", o->config_path);
+        plan_call(plan, install_config, f, "write %s", o->config_path);
     return load_planned(f, text);
 }

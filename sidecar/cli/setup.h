@@ -25,7 +25,7 @@ struct setup {
     bool accept_risk;
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
-    bool clear;                    /* connect to other hosts without TLS */
+    bool unencrypted;              /* connect to other hosts without TLS */
     const char *tls_ca;            /* NULL: none */
     char network[CONFIG_TEXT_MAX]; /* of the members' addresses; empty: not known */
     uint64_t ttl_s;
@@ -50,11 +50,11 @@ struct first_host {
  */
 int setup_plan(struct plan *plan, struct first_host *first, const struct units *units);
 
-/* The rest is in setup_survey.c. */
+/* The rest is in setup_probe.c. */
 
 /* Finds the server, and fills in endpoints, network and ttl. @ca: the file with the servers' CA; "": none. */
-int setup_survey(const struct cli_options *options, struct setup *setup, struct blocking **ret_db, char *ca,
-                 size_t size);
+int setup_probe(const struct cli_options *options, struct setup *setup, struct blocking **ret_db, char *ca,
+                size_t size);
 
 /* The accounts of @user: how many log in with the password on this host, and how many with another one. */
 struct setup_logins {

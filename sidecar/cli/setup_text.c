@@ -52,7 +52,7 @@ bool setup_text(const struct setup *s, char *buf, size_t size)
                "password_file = \"" SETUP_PASSWORD "\";\n");
     if (s->tls_ca)
         add_quoted(f, "tls_ca", s->tls_ca);
-    if (s->clear)
+    if (s->unencrypted)
         fprintf(f, "tls = false;\n");
     if (s->network[0])
         add_quoted(f, "address", s->network);

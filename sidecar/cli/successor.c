@@ -72,22 +72,23 @@ static enum prospect prospect_of(const struct listing *l, const char *target)
     return best;
 }
 
-static void warn_of_none(const struct listing *l)
+static void warn_about_no_candidate(const struct listing *l)
 {
-    bool able = true;
+    bool electable = true;
 
     for (const struct rows_member *m = l->members; m < l->members + l->count; m++)
-        able = able && (m->member.priority > 0 || strcmp(m->member.name, l->row->holder) != 0);
+        electable = electable && (m->member.priority > 0 || strcmp(m->member.name, l->row->holder) != 0);
     fprintf(stderr,
-            able ? "galera-lease: warning: no other member can lead now, so %s restarts the controller\n"
-                 : "galera-lease: warning: no member can be elected now, not even %s: the controller stays "
-                   "stopped until one can\n",
+            electable
+                ? "galera-lease: warning: no other member can lead now, so %s restarts the controller\n"
+                : "galera-lease: warning: no member can be elected now, not even %s: the controller stays "
+                  "stopped until one can\n",
             l->row->holder);
     print_reasons(l, l->row->holder);
 }
 
-void successor_expect(struct blocking *db, const struct config *c, const struct lease_row *row,
-                      const struct cli_options *o)
+void successor_check(struct blocking *db, const struct config *c, const struct lease_row *row,
+                     const struct cli_options *o)
 {
     uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_NS;
     uint64_t until_ns = clocks_boot_ns() + (wait_ns < o->timeout_ns / 4 ? wait_ns : o->timeout_ns / 4);
@@ -106,12 +107,12 @@ void successor_expect(struct blocking *db, const struct config *c, const struct 
             continue;
         /* In a stall all members look silent, also the leader. */
         if (prospect != PROSPECT_GOOD && !o->to && listing_has_leader(&listing))
-            warn_of_none(&listing);
+            warn_about_no_candidate(&listing);
         return;
     }
 }
 
-void successor_why_none(struct blocking *db, const struct config *c)
+void successor_explain_none(struct blocking *db, const struct config *c)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
     struct blocking_error error = {0};

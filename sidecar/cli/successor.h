@@ -9,8 +9,8 @@
  * Before the request. Gives the previous leader a moment to become electable again. Without --to, warns if no
  * other member can lead. That is no refusal: a step-down is also a way to restart the controller.
  */
-void successor_expect(struct blocking *db, const struct config *config, const struct lease_row *row,
-                      const struct cli_options *options);
+void successor_check(struct blocking *db, const struct config *config, const struct lease_row *row,
+                     const struct cli_options *options);
 
 /* One line on stdout. @before: who led until then. */
 void successor_print(const struct blocking_successor *successor, const char *before);
@@ -19,4 +19,4 @@ void successor_print(const struct blocking_successor *successor, const char *bef
 int successor_add_json(const struct blocking_successor *successor, json_t *object);
 
 /* On stderr, with a line for each living member. */
-void successor_why_none(struct blocking *db, const struct config *config);
+void successor_explain_none(struct blocking *db, const struct config *config);

@@ -77,7 +77,7 @@ static uint64_t timing_value(const struct lease_timing *t, const struct option_r
     return ns;
 }
 
-bool times_meaningful(const struct lease_timing *t)
+bool times_are_summable(const struct lease_timing *t)
 {
     for (size_t i = 0; i < option_row_count; i++)
         if ((option_rows[i].flags & OPTION_TIMING) && timing_value(t, &option_rows[i]) > ABSURD_NS)
@@ -101,7 +101,7 @@ static bool find_value(const char *word, const struct lease_timing *t, uint64_t 
     return false;
 }
 
-void times_with_values(const char *formula, const struct lease_timing *t, char *buf, size_t size)
+void times_substitute(const char *formula, const struct lease_timing *t, char *buf, size_t size)
 {
     char word[64], value[32];
     uint64_t ns;

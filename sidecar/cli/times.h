@@ -26,7 +26,7 @@ extern const struct times_rule times_rules[];
 extern const size_t times_rule_count;
 
 /* false: a duration is so large that sums could overflow. */
-bool times_meaningful(const struct lease_timing *t);
+bool times_are_summable(const struct lease_timing *t);
 
 /* @formula with each name replaced by its value. */
-void times_with_values(const char *formula, const struct lease_timing *t, char *buf, size_t size);
+void times_substitute(const char *formula, const struct lease_timing *t, char *buf, size_t size);

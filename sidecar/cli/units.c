@@ -13,7 +13,7 @@
 #include "util/clocks.h"
 #include "util/words.h"
 
-#define ANSWER_NS (30 * LEASE_NS_PER_S)
+#define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
 
 static_assert(CONFIG_UNITS_SIZE == UNIT_SET_NAMES_SIZE && CONFIG_UNITS_MAX == UNIT_SET_MAX,
               "a configuration holds every set");
@@ -25,11 +25,11 @@ void units_free(struct units *units)
 
 static struct manager new_manager(void)
 {
-    return (struct manager){.deadline_ns = clocks_boot_ns() + ANSWER_NS};
+    return (struct manager){.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
 }
 
 /* After the set has changed. @r: the result of that. */
-static int name_members(struct units *units, const struct manager *m, int r)
+static int update_names(struct units *units, const struct manager *m, int r)
 {
     if (r == 0 && unit_set_names(&units->set, units->names))
         return CLI_OK;
@@ -48,7 +48,7 @@ int units_read(const struct cli_options *o, const char *names, struct units *ret
         unit_set_assume(&ret->set, names);
         r = 0;
     }
-    return name_members(ret, &m, r);
+    return update_names(ret, &m, r);
 }
 
 static void find_problems(struct shape *shape, const char *run_dir, struct shape_problems *ret)
@@ -96,7 +96,7 @@ int units_choose(const struct cli_options *o, struct units *units)
     struct shape_problems problems;
 
     strcpy(named, units->names);
-    int r = name_members(units, &m, unit_set_expand(&units->set, &m, o->excluded));
+    int r = update_names(units, &m, unit_set_expand(&units->set, &m, o->excluded));
 
     if (r != CLI_OK)
         return r;
@@ -133,7 +133,7 @@ const struct unit_info *units_find_config(const struct units *units, const char 
     static struct config_errors errors;
     _cleanup_(globfree) glob_t found = {0};
 
-    glob(SERVICE_FOLDER "*.conf", 0, NULL, &found);
+    glob(SERVICE_CONFIG_DIR "*.conf", 0, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         if (strcmp(found.gl_pathv[i], except) == 0)
             continue;

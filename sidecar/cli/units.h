@@ -54,7 +54,7 @@ void units_plan_gate(struct plan *plan, const struct config *config, struct unit
 
 /* These return true if systemd must reload. */
 bool units_plan_block(struct plan *plan, const struct config *config, const struct units *units);
-bool units_plan_no_drop_ins(struct plan *plan, const struct config *config, const struct units *units);
+bool units_plan_remove_drop_ins(struct plan *plan, const struct config *config, const struct units *units);
 
 /* Starts and stops without the sidecar (units_control.c). */
 

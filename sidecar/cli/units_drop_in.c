@@ -206,7 +206,7 @@ bool units_plan_block(struct plan *plan, const struct config *c, const struct un
     return reload;
 }
 
-bool units_plan_no_drop_ins(struct plan *plan, const struct config *c, const struct units *units)
+bool units_plan_remove_drop_ins(struct plan *plan, const struct config *c, const struct units *units)
 {
     char names[UNIT_SET_NAMES_SIZE], path[PATH_MAX];
     bool reload = false;

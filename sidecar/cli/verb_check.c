@@ -16,30 +16,30 @@
 #include "hook/hook.h"
 #include "util/parse.h"
 
-static int exit_code(const struct findings *f, bool blind)
+static int exit_code(const struct findings *f, bool unreadable_password)
 {
     switch (findings_worst(f)) {
     case FINDING_FAIL: return CHECK_FAIL;
-    case FINDING_WARN: return blind ? CHECK_UNKNOWN : CHECK_WARN;
+    case FINDING_WARN: return unreadable_password ? CHECK_UNKNOWN : CHECK_WARN;
     case FINDING_OK:
     case FINDING_SKIP:
     case FINDING_LATER:
     case FINDING_LEVELS: break;
     }
-    return blind ? CHECK_UNKNOWN : CHECK_OK;
+    return unreadable_password ? CHECK_UNKNOWN : CHECK_OK;
 }
 
-static const char *word(int code)
+static const char *result_name(int code)
 {
-    static const char *const words[] = {"OK", "WARN", "FAIL", "UNKNOWN"};
+    static const char *const names[] = {"OK", "WARN", "FAIL", "UNKNOWN"};
 
-    return words[code];
+    return names[code];
 }
 
 /* ---- output ---- */
 
 /* Programs may compare the JSON's summary, so it keeps its first wording. */
-static void summary(const struct findings *f, bool json, char *buf, size_t size)
+static void format_summary(const struct findings *f, bool json, char *buf, size_t size)
 {
     const struct finding *first = findings_first(f);
 
@@ -55,11 +55,11 @@ static void print_text(const char *lease, const struct findings *f, int code)
 {
     char text[FINDINGS_TEXT_MAX + FINDINGS_WHERE_MAX];
 
-    summary(f, false, text, sizeof text);
+    format_summary(f, false, text, sizeof text);
     /* Monitoring systems read the text after '|' as performance data. */
     for (char *bar = text; (bar = strchr(bar, '|'));)
         *bar = '/';
-    printf("LEASE %s - %s: %s\n", word(code), lease, text);
+    printf("LEASE %s - %s: %s\n", result_name(code), lease, text);
     for (size_t i = 0; i < f->count; i++) {
         const struct finding *one = &f->list[i];
 
@@ -75,23 +75,24 @@ static int print_json(const char *lease, const struct findings *f, int code)
     json_t *list = json_array();
     char text[FINDINGS_TEXT_MAX + FINDINGS_WHERE_MAX];
 
-    summary(f, true, text, sizeof text);
+    format_summary(f, true, text, sizeof text);
     for (size_t i = 0; i < f->count; i++)
         json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s}", "level",
                                               finding_level_name(f->list[i].level), "topic", f->list[i].topic,
                                               "where", f->list[i].where, "text", f->list[i].text, "fix",
                                               f->list[i].fix));
-    json_auto_t *all = json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", word(code), "exit",
-                                 code, "summary", text, "findings", list);
+    json_auto_t *all = json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", result_name(code),
+                                 "exit", code, "summary", text, "findings", list);
     int r = all ? json_dumpf(all, stdout, JSON_INDENT(2)) : -1;
 
     printf("\n");
     return r;
 }
 
-static int say(const struct cli_options *o, const char *lease, const struct findings *f, bool blind)
+static int print_result(const struct cli_options *o, const char *lease, const struct findings *f,
+                        bool unreadable_password)
 {
-    int code = exit_code(f, blind);
+    int code = exit_code(f, unreadable_password);
 
     if (!o->json)
         print_text(lease, f, code);
@@ -121,20 +122,20 @@ static void check_hooks(const struct config *c, struct findings *f)
     static const char unreadable[] = "Permission denied";
     static struct config_errors errors;
 
-    hook_conf_look(c, &errors);
-    for (size_t i = 0; i < errors.flaw_count; i++)
-        if (geteuid() != 0 && strstr(errors.flaws[i], unreadable))
+    hook_conf_check(c, &errors);
+    for (size_t i = 0; i < errors.nonfatal_count; i++)
+        if (geteuid() != 0 && strstr(errors.nonfatal[i], unreadable))
             findings_add(f, FINDING_SKIP, "hooks", NULL, NULL, "%s: run check as the sidecar's user",
-                         errors.flaws[i]);
+                         errors.nonfatal[i]);
         else
             findings_add(f, FINDING_FAIL, "hooks", NULL,
                          "correct that file: until then the controller does not start on this host", "%s",
-                         errors.flaws[i]);
+                         errors.nonfatal[i]);
     for (size_t i = 0; i < errors.warning_count; i++)
         findings_add(f, FINDING_FAIL, "hooks", NULL,
                      "write that file: without it the controller does not start on this host", "%s",
                      errors.warnings[i] + strlen("warning: "));
-    if (sandbox_is_outgrown(c))
+    if (sandbox_is_outdated(c))
         findings_add(
             f, FINDING_WARN, "hooks", NULL, "run galera-lease enable again, then restart the sidecar",
             "a hook, command or folder does not fit the sidecar's sandbox, so it may not start again");
@@ -146,29 +147,30 @@ static void check_files(const struct cli_options *o, const struct config *c, str
     static struct config_errors errors;
     static struct config again;
 
-    if (config_load(o->config_path, hook_verify, &again, &errors) == 0 && errors.flaw_count == 0)
+    if (config_load(o->config_path, hook_verify, &again, &errors) == 0 && errors.nonfatal_count == 0)
         findings_add(f, FINDING_OK, "config", c->file, NULL,
                      "no mistakes; hooks, password file and certificates can be used");
     check_hooks(c, f);
     for (size_t i = 0; i < errors.count; i++)
         findings_add(f, FINDING_FAIL, "config", NULL, "fix it: the sidecar does not start like this", "%s",
                      errors.list[i]);
-    for (size_t i = 0; i < errors.flaw_count; i++)
+    for (size_t i = 0; i < errors.nonfatal_count; i++)
         findings_add(f, FINDING_WARN, "config", NULL, "fix it: the sidecar starts, but cannot use that", "%s",
-                     errors.flaws[i]);
+                     errors.nonfatal[i]);
     for (size_t i = 0; i < errors.warning_count; i++)
         findings_add(f, FINDING_WARN, "config", NULL, "fix it, unless it is intended", "%s",
                      errors.warnings[i]);
-    if (config_in_clear(c))
-        findings_add(f, FINDING_WARN, "config", config_in_clear(c), "set tls_ca instead of tls = false",
+    if (config_unencrypted_endpoint(c))
+        findings_add(f, FINDING_WARN, "config", config_unencrypted_endpoint(c),
+                     "set tls_ca instead of tls = false",
                      "traffic to this endpoint can be read and changed on the network");
     if (c->standalone)
         findings_add(f, FINDING_WARN, "config", NULL, "use a Galera cluster of three nodes",
                      "standalone = true: one server without a quorum decides; when it is down, nobody leads");
 }
 
-static void look(const struct cli_options *o, const struct config *c, const char *password,
-                 struct doctor_facts *facts)
+static void collect_facts(const struct cli_options *o, const struct config *c, const char *password,
+                          struct doctor_facts *facts)
 {
     struct look_login login = {.config = c, .password = password, .limit_ns = o->timeout_ns / 2};
 
@@ -189,7 +191,7 @@ int verb_check(const struct cli_options *o)
     static struct config config;
     static struct findings f;
     static char password[ACCESS_PASSWORD_MAX + 1];
-    bool blind = false;
+    bool unreadable_password = false;
 
     if (o->config_path[0] == '\0' || access(o->config_path, R_OK) < 0) {
         fprintf(stderr, "galera-lease check: %s%s%s\n", o->config_path, o->config_path[0] ? ": " : "",
@@ -197,24 +199,24 @@ int verb_check(const struct cli_options *o)
         return CHECK_UNKNOWN;
     }
     if (!read_config(o, &config, &f))
-        return say(o, config.name[0] ? config.name : o->config_path, &f, false);
+        return print_result(o, config.name[0] ? config.name : o->config_path, &f, false);
     if (config.password_file[0] && geteuid() != 0 && access(config.password_file, R_OK) < 0 &&
         errno == EACCES) {
         findings_add(&f, FINDING_SKIP, "config", config.password_file, NULL,
                      "this user may not read it: run check as the sidecar's user");
-        blind = true;
+        unreadable_password = true;
     } else {
         check_files(o, &config, &f);
     }
-    if (!blind) {
+    if (!unreadable_password) {
         /* An unusable password file was already reported. The servers' answers are useful even without it. */
         if (config.password_file[0])
             access_password_read(config.password_file, password);
-        look(o, &config, password, &facts);
+        collect_facts(o, &config, password, &facts);
         explicit_bzero(password, sizeof password);
         judge_all(&facts, &f);
     }
-    int code = say(o, config.name, &f, blind);
+    int code = print_result(o, config.name, &f, unreadable_password);
 
     look_deinit(&facts);
     return code;

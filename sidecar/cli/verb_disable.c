@@ -25,7 +25,7 @@ struct disable {
     struct service service;
     struct departure_facts facts;
     enum departure departure;
-    struct silent_members silent;
+    struct membership_snapshot silent;
     bool sidecar_detaches; /* it is new enough to leave the units alone */
     bool unelectable;      /* the sidecar said so before its end */
     bool retire_failed;
@@ -190,9 +190,9 @@ static void plan_last(struct plan *plan, struct disable *d)
     plan_call_quietly(plan, detach, d);
     plan_call_quietly(plan, require_running, d);
     units_plan_boot(plan, &d->units);
-    bool reload = service_plan_no_files(plan, &d->config);
+    bool reload = service_plan_remove_files(plan, &d->config);
 
-    if (units_plan_no_drop_ins(plan, &d->config, &d->units) || reload)
+    if (units_plan_remove_drop_ins(plan, &d->config, &d->units) || reload)
         plan_systemctl(plan, "daemon-reload");
     units_plan_start(plan, &d->units);
     plan_call_quietly(plan, forget_units, d);
@@ -206,7 +206,7 @@ static void plan_leave(struct plan *plan, struct disable *d)
     plan_sidecar_off(plan, d);
     if (blocks && d->facts.enabled)
         plan_call_quietly(plan, decide_again, d);
-    bool reload = service_plan_no_files(plan, &d->config) || d->service.need_daemon_reload;
+    bool reload = service_plan_remove_files(plan, &d->config) || d->service.need_daemon_reload;
 
     if ((blocks && units_plan_block(plan, &d->config, &d->units)) || reload)
         plan_systemctl(plan, "daemon-reload");
@@ -216,7 +216,7 @@ static void plan_leave(struct plan *plan, struct disable *d)
     plan_call_quietly(plan, forget_units, d);
 }
 
-static const char *who_runs_it(enum departure departure)
+static const char *departure_text(enum departure departure)
 {
     switch (departure) {
     case DEPARTURE_SUCCESSOR: return " Another member can run it.";
@@ -248,7 +248,7 @@ static void print_result(const struct disable *d, bool changed)
     else if (d->departure != DEPARTURE_NONE)
         printf("%s is stopped and disabled here: nothing can start it, also after a boot or a purge.%s\n"
                "To run it without the lease, make sure that no other host does, and remove %s\n",
-               unit, who_runs_it(d->departure), units_block_path(&d->units, path));
+               unit, departure_text(d->departure), units_block_path(&d->units, path));
     else if (changed)
         printf("This host no longer competes for the lease %s%s\n", lease,
                d->facts.has_units ? "" : ", and its controller is stopped here");
@@ -296,6 +296,6 @@ int verb_disable(const struct cli_options *o)
     if (r == CLI_OK)
         print_result(&d, changed);
     units_free(&d.units);
-    silent_members_free(&d.silent);
+    membership_snapshot_deinit(&d.silent);
     return r;
 }

@@ -17,8 +17,8 @@
 #include "util/clocks.h"
 #include "util/words.h"
 
-#define POLL_MS   100
-#define SURVEY_NS (3 * LEASE_NS_PER_S)
+#define POLL_MS  100
+#define PROBE_NS (3 * LEASE_NS_PER_S)
 
 struct enable {
     struct cli_options options;
@@ -57,10 +57,10 @@ static int choose_config(struct enable *e)
         return r;
     if (o->config_path[0] == '\0' && !units_find_config(&e->chosen, "", o->config_path)) {
         setup_lease_name(o, name, sizeof name);
-        snprintf(o->config_path, sizeof o->config_path, SERVICE_FOLDER "%s.conf", name);
+        snprintf(o->config_path, sizeof o->config_path, SERVICE_CONFIG_DIR "%s.conf", name);
     }
     e->first = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
-               strncmp(o->config_path, SERVICE_FOLDER, strlen(SERVICE_FOLDER)) == 0;
+               strncmp(o->config_path, SERVICE_CONFIG_DIR, strlen(SERVICE_CONFIG_DIR)) == 0;
     if (e->first && o->units[0])
         r = units_choose(o, &e->chosen);
     return r == CLI_OK ? check_other_leases(o, &e->chosen) : r;
@@ -116,7 +116,7 @@ static int check_name(const struct enable *e, struct blocking *db)
             "galera-lease: a sidecar on another host has this member's name, %s. Nothing was changed\n"
             "      do: set member to another name in %s\n",
             c->member, c->file);
-    return CLI_DOUBLE;
+    return CLI_DUPLICATE_NAME;
 }
 
 /* Without a lease that it can read, the sidecar would stop a running controller, and nobody would start it.
@@ -266,7 +266,7 @@ static void warn_before(const struct enable *e)
 }
 
 /* @units: as they were before the plan. */
-static void warn_about_two(const struct enable *e, const struct units *units)
+static void warn_about_two_controllers(const struct enable *e, const struct units *units)
 {
     _cleanup_(units_free) struct units now = {0};
     char role[ROWS_WORD_MAX + 1];
@@ -287,7 +287,7 @@ static void warn_about_stalls(const struct config *c)
     static struct doctor_facts facts;
     static struct findings findings;
     char password[ACCESS_PASSWORD_MAX + 1] = "";
-    const struct look_login login = {.config = c, .password = password, .limit_ns = SURVEY_NS};
+    const struct look_login login = {.config = c, .password = password, .limit_ns = PROBE_NS};
 
     if (c->password_file[0] && access_password_read(c->password_file, password) != ACCESS_OK)
         return;
@@ -304,7 +304,7 @@ static void warn_about_stalls(const struct config *c)
     }
 }
 
-static void say_next(const struct config *c, bool first)
+static void print_next_steps(const struct config *c, bool first)
 {
     printf("This host competes for the lease %s from now on, and after each boot. Who leads: galera-lease "
            "list --lease %s\n",
@@ -339,7 +339,7 @@ static int enable(struct enable *e)
     if (r == CLI_OK && !plan_has_changes(&plan))
         printf("Nothing to change: this host competes for the lease %s\n", e->config.name);
     else if (r == CLI_OK && !o->dry_run)
-        say_next(&e->config, e->first);
+        print_next_steps(&e->config, e->first);
     return r;
 }
 
@@ -355,7 +355,7 @@ int verb_enable(const struct cli_options *given)
     int r = choose_config(&e);
 
     if (r == CLI_OK && (r = enable(&e)) != CLI_OK)
-        warn_about_two(&e, e.units.set.count > 0 ? &e.units : &e.chosen);
+        warn_about_two_controllers(&e, e.units.set.count > 0 ? &e.units : &e.chosen);
     blocking_close(e.first_host.db);
     units_free(&e.chosen);
     units_free(&e.units);

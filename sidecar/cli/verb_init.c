@@ -27,7 +27,7 @@ static void account_hosts(const struct cli_options *o, const struct config *c, s
 }
 
 /* Reports a repair of an existing schema. @context: the list for --json, or NULL. */
-static void say_mended(void *context, const char *what)
+static void report_repair(void *context, const char *what)
 {
     if (context)
         json_array_append_new(context, json_string(what));
@@ -35,12 +35,12 @@ static void say_mended(void *context, const char *what)
         printf("schema: %s\n", what);
 }
 
-static void say_warning(const char *text)
+static void print_warning(const char *text)
 {
     fprintf(stderr, "galera-lease: warning: %s\n", text);
 }
 
-static int say_done(const struct cli_options *o, const struct schema_plan *plan)
+static int print_result(const struct cli_options *o, const struct schema_plan *plan)
 {
     if (o->json) {
         json_auto_t *j = json_pack("{s:s, s:s, s:[s], s:O}", "lease", plan->lease, "user", plan->sidecar.user,
@@ -80,8 +80,8 @@ static int check_server(const struct config *c, struct blocking *db)
     return CLI_OK;
 }
 
-static int failed(const struct cli_options *o, int r, bool late, bool password, const char *step,
-                  const struct blocking_error *error)
+static int report_failure(const struct cli_options *o, int r, bool timed_out, bool password, const char *step,
+                          const struct blocking_error *error)
 {
     switch (r) {
     case SCHEMA_UNKNOWN:
@@ -136,10 +136,10 @@ static int failed(const struct cli_options *o, int r, bool late, bool password, 
             "; the completed steps stay, and init may be repeated");
     if (r == SCHEMA_FAILED && error->error == ERROR_WEAK_PASSWORD)
         fprintf(stderr, "      do: %s\n", advice_for(error->error));
-    return late ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
+    return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
-static int guard_failed(const struct blocking_error *error)
+static int report_guard_failure(const struct blocking_error *error)
 {
     fprintf(stderr,
             "galera-lease: the schema is installed and members can lead, but galera_lease.guard() does not "
@@ -155,27 +155,27 @@ static int apply(const struct cli_options *o, struct schema_plan *plan, struct b
     char before[WORKER_CLUSTER_SIZE], now[WORKER_CLUSTER_SIZE], step[128] = "";
     struct blocking_error error = {0};
 
-    plan->mended = say_mended;
+    plan->mended = report_repair;
     plan->context = mended;
-    plan->warn = say_warning;
+    plan->warn = print_warning;
     cluster_accepted(db, before);
     memcpy(now, blocking_facts(db)->cluster, sizeof now);
     int r = schema_apply(db, plan, step, &error);
     /* A connection that was given up on has no endpoint any more. */
-    bool late = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
+    bool timed_out = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
 
     if (r == SCHEMA_CLUSTER)
         return admin_refuse_cluster(db, step);
     if (r == SCHEMA_GUARD)
-        return guard_failed(&error);
+        return report_guard_failure(&error);
     if (r != SCHEMA_OK)
-        return failed(o, r, late, plan->sidecar.password != NULL, step, &error);
+        return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, &error);
     if (before[0] && now[0] && strcmp(before, now) != 0)
         fprintf(stderr,
                 "galera-lease: the leases belonged to cluster %s. This cluster, %s, is accepted now: members "
                 "lead through it\n",
                 before, now);
-    return say_done(o, plan) == 0 ? CLI_OK : CLI_FAILED;
+    return print_result(o, plan) == 0 ? CLI_OK : CLI_FAILED;
 }
 
 int verb_init(const struct cli_options *o)
@@ -217,7 +217,8 @@ int verb_init(const struct cli_options *o)
     account_hosts(o, &config, &plan);
     if (o->print_sql) {
         r = schema_print(&plan, true, stdout);
-        return r == 0 ? CLI_OK : failed(o, r, false, plan.sidecar.password != NULL, "printing", &error);
+        return r == 0 ? CLI_OK
+                      : report_failure(o, r, false, plan.sidecar.password != NULL, "printing", &error);
     }
     r = admin_open(o, &config, &db);
     if (r != CLI_OK)

@@ -51,23 +51,23 @@ static int read_bar(struct blocking *db, const char *lease, struct table **ret_b
 }
 
 /* Reads the local status. This sidecar may be the only member, and unable to write to the database. */
-static void ask_this_host(const struct config *config, struct listing *listing)
+static void read_local_reason(const struct config *config, struct listing *listing)
 {
-    static char why[ROWS_TEXT_MAX + 1], action[2 * ROWS_TEXT_MAX];
+    static char reason[ROWS_TEXT_MAX + 1], action[2 * ROWS_TEXT_MAX];
     long long age_s;
     bool answers = false;
     json_auto_t *status = status_file_read(config, &age_s, &answers);
 
     if (!answers)
         return;
-    table_sanitise(why, sizeof why, status_file_text(status, "why_not_leader"));
+    table_sanitise(reason, sizeof reason, status_file_text(status, "why_not_leader"));
     table_sanitise(action, sizeof action, status_file_text(status, "action"));
-    listing->own_why = why[0] ? why : NULL;
-    listing->own_action = action;
+    listing->local_reason = reason[0] ? reason : NULL;
+    listing->local_action = action;
 }
 
 /* Reads the database once and prints the list. */
-static int look(const struct cli_options *o, const struct config *config)
+static int print_list(const struct cli_options *o, const struct config *config)
 {
     _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
     _cleanup_(table_freep) struct table *hold = NULL, *alarms = NULL, *bar = NULL;
@@ -100,7 +100,7 @@ static int look(const struct cli_options *o, const struct config *config)
         listing.endpoint = error.endpoint;
     }
     if (code == CLI_NO_LEADER)
-        ask_this_host(config, &listing);
+        read_local_reason(config, &listing);
     r = o->json ? listing_print_json(&listing, stdout) : listing_print_table(&listing, o->long_list, stdout);
     if (r == 0 && !o->json)
         listing_print_notices(&listing, stdout);
@@ -131,7 +131,7 @@ static int watch(const struct cli_options *o, const struct config *config)
     for (;;) {
         if (!o->json)
             print_header(config);
-        look(o, config);
+        print_list(o, config);
         if (!o->json && !isatty(STDOUT_FILENO))
             putchar('\n');
         if (fflush(stdout) != 0)
@@ -152,5 +152,5 @@ int verb_list(const struct cli_options *o)
 
     if (r != CLI_OK)
         return r;
-    return o->watch ? watch(o, &config) : look(o, &config);
+    return o->watch ? watch(o, &config) : print_list(o, &config);
 }

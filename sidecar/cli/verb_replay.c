@@ -13,7 +13,7 @@
 
 enum outcome { AS_RECORDED, DIFFERS, DAMAGED, OTHER_CORE };
 
-struct reading {
+struct trace_reader {
     struct replay replay;
     struct replay_error error;
     char path[CONFIG_PATH_MAX + 16]; /* the current or last file */
@@ -25,7 +25,7 @@ struct reading {
     size_t scenario_size;
 };
 
-static enum outcome unusable(struct reading *r, const char *what)
+static enum outcome report_damage(struct trace_reader *r, const char *what)
 {
     r->error = (struct replay_error){.what = what};
     return DAMAGED;
@@ -34,7 +34,7 @@ static enum outcome unusable(struct reading *r, const char *what)
 /* ------------------------------------------------------------------ as a scenario */
 
 /* Each start of the sidecar begins a new scenario. */
-static void scenario_begins(struct reading *r)
+static void begin_scenario(struct trace_reader *r)
 {
     if (r->scenario)
         fclose(r->scenario);
@@ -43,14 +43,14 @@ static void scenario_begins(struct reading *r)
     r->scenario = open_memstream(&r->scenario_text, &r->scenario_size);
 }
 
-static void scenario_line(struct reading *r, const char *line)
+static void add_scenario_line(struct trace_reader *r, const char *line)
 {
     const struct replay *p = &r->replay;
     char text[TRACE_LINE_MAX];
 
     if (trace_is_header(line)) {
         if (p->header.why == TRACE_START)
-            scenario_begins(r);
+            begin_scenario(r);
         if (r->scenario && p->header.why == TRACE_GAP)
             fprintf(r->scenario, "# %" PRIu64 " steps are missing here.\n", p->header.dropped);
         if (r->scenario && p->header.why == TRACE_START)
@@ -77,22 +77,22 @@ static enum outcome outcome_of(enum replay_result result)
 }
 
 /* A line with its newline; the last one may lack it. */
-static enum outcome take_line(struct reading *r, char *line, size_t length)
+static enum outcome replay_one_line(struct trace_reader *r, char *line, size_t length)
 {
     r->line++;
     if (length == 0 || line[length - 1] != '\n')
-        return unusable(r, "the trace is cut off in this line");
+        return report_damage(r, "the trace is cut off in this line");
     line[length - 1] = '\0';
     if (strlen(line) != length - 1)
-        return unusable(r, "this line contains a zero byte");
+        return report_damage(r, "this line contains a zero byte");
     enum outcome outcome = outcome_of(replay_line(&r->replay, line, &r->error));
 
     if (outcome == AS_RECORDED && r->as_scenario)
-        scenario_line(r, line);
+        add_scenario_line(r, line);
     return outcome;
 }
 
-static enum outcome read_file(struct reading *r, FILE *f)
+static enum outcome read_file(struct trace_reader *r, FILE *f)
 {
     static char line[TRACE_STATE_MAX];
     enum outcome outcome = AS_RECORDED;
@@ -109,16 +109,16 @@ static enum outcome read_file(struct reading *r, FILE *f)
         if (length == 0)
             break;
         outcome = length == sizeof line && line[length - 1] != '\n'
-                      ? (r->line++, unusable(r, "this line is too long for a trace"))
-                      : take_line(r, line, length);
+                      ? (r->line++, report_damage(r, "this line is too long for a trace"))
+                      : replay_one_line(r, line, length);
     }
     if (outcome == AS_RECORDED && ferror(f))
-        return r->line = 0, unusable(r, strerror(errno));
+        return r->line = 0, report_damage(r, strerror(errno));
     return outcome;
 }
 
 /* FILE.1 came before FILE. */
-static enum outcome read_files(struct reading *r, const char *path)
+static enum outcome read_files(struct trace_reader *r, const char *path)
 {
     static const char *const formats[] = {"%s.1", "%s"};
     enum outcome outcome = AS_RECORDED;
@@ -126,12 +126,12 @@ static enum outcome read_files(struct reading *r, const char *path)
     for (unsigned i = 0; i < 2 && outcome == AS_RECORDED; i++) {
         r->line = 0;
         if (snprintf(r->path, sizeof r->path, formats[i], path) >= (int)sizeof r->path)
-            return unusable(r, "the path is too long");
+            return report_damage(r, "the path is too long");
         _cleanup_(fclosep) FILE *f = fopen(r->path, "re");
 
         if (!f && i == 0 && errno == ENOENT)
             continue;
-        outcome = f ? read_file(r, f) : unusable(r, strerror(errno));
+        outcome = f ? read_file(r, f) : report_damage(r, strerror(errno));
     }
     if (outcome == AS_RECORDED)
         outcome = outcome_of(replay_end(&r->replay, &r->error));
@@ -166,7 +166,7 @@ static void print_as_recorded(const struct replay *p, const char *path)
                plural(p->other_core));
 }
 
-static void print_where(const struct reading *r)
+static void print_location(const struct trace_reader *r)
 {
     if (r->line > 0)
         fprintf(stderr, "%s:%" PRIu64 ": ", r->path, r->line);
@@ -183,20 +183,20 @@ static void print_text(const char *before, const char *text)
     fputc('\n', stderr);
 }
 
-static void print_outcome(const struct reading *r, enum outcome outcome, const char *path)
+static void print_outcome(const struct trace_reader *r, enum outcome outcome, const char *path)
 {
     const struct replay *p = &r->replay;
 
     switch (outcome) {
     case AS_RECORDED: print_as_recorded(p, path); break;
     case DIFFERS:
-        print_where(r);
+        print_location(r);
         fprintf(stderr, "%s (step %" PRIu64 ")\n", r->error.what, p->steps);
         print_text("recorded:", r->error.recorded);
         print_text("now:     ", r->error.now);
         break;
     case DAMAGED:
-        print_where(r);
+        print_location(r);
         if (r->error.column > 0)
             fprintf(stderr, "column %zu: ", r->error.column);
         fprintf(stderr, "%s", r->error.what);
@@ -239,7 +239,7 @@ static json_t *reasons(const struct replay *p)
     return counts;
 }
 
-static void print_json(const struct reading *r, enum outcome outcome)
+static void print_json(const struct trace_reader *r, enum outcome outcome)
 {
     static const char *const names[] = {"as-recorded", "differs", "damaged", "other-core"};
     const struct replay *p = &r->replay;
@@ -261,7 +261,7 @@ static void print_json(const struct reading *r, enum outcome outcome)
 }
 
 /* If the trace is damaged or differs, prints the part that was read. */
-static int print_scenario(struct reading *r, const char *path)
+static int print_scenario(struct trace_reader *r, const char *path)
 {
     if (!r->scenario) {
         fprintf(stderr, "%s: it does not contain the start of a run, which a scenario needs\n", path);
@@ -275,23 +275,23 @@ static int print_scenario(struct reading *r, const char *path)
 
 int verb_replay(const struct cli_options *o)
 {
-    static struct reading reading;
+    static struct trace_reader trace_reader;
     int code = CLI_OK;
 
     if (o->json && o->scenario) {
         fprintf(stderr, "galera-lease replay: --scenario cannot be used with --json\n");
         return CLI_USAGE;
     }
-    reading.as_scenario = o->scenario;
-    replay_init(&reading.replay);
-    enum outcome outcome = read_files(&reading, o->file);
+    trace_reader.as_scenario = o->scenario;
+    replay_init(&trace_reader.replay);
+    enum outcome outcome = read_files(&trace_reader, o->file);
 
     if (o->json)
-        print_json(&reading, outcome);
+        print_json(&trace_reader, outcome);
     else if (!o->scenario || outcome != AS_RECORDED)
-        print_outcome(&reading, outcome, o->file);
+        print_outcome(&trace_reader, outcome, o->file);
     if (o->scenario)
-        code = print_scenario(&reading, o->file);
+        code = print_scenario(&trace_reader, o->file);
     if (outcome != AS_RECORDED)
         return outcome == DIFFERS ? CLI_FAILED : CLI_USAGE;
     return code;

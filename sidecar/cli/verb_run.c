@@ -12,11 +12,11 @@
 #include "util/build_version.h"
 
 /* Warns about settings that are allowed but risky. */
-static void warn(const struct config *c)
+static void warn_about_risks(const struct config *c)
 {
-    if (config_in_clear(c))
+    if (config_unencrypted_endpoint(c))
         fprintf(stderr, "%s: warning: tls = false: traffic to %s can be read and changed on the network\n",
-                c->file, config_in_clear(c));
+                c->file, config_unencrypted_endpoint(c));
     if (c->standalone)
         fprintf(stderr,
                 "%s: warning: standalone = true: one server without a quorum decides; when it is down, "
@@ -24,17 +24,18 @@ static void warn(const struct config *c)
                 c->file);
 }
 
-static int print_mistakes(const char *path, const struct config *c, const struct config_errors *errors)
+static int print_errors_json(const char *path, const struct config *c, const struct config_errors *errors)
 {
-    json_t *mistakes = json_array(), *warnings = json_array();
+    json_t *all_errors = json_array(), *warnings = json_array();
 
     for (size_t i = 0; i < errors->count; i++)
-        json_array_append_new(mistakes, json_string(errors->list[i]));
-    for (size_t i = 0; i < errors->flaw_count; i++)
-        json_array_append_new(mistakes, json_string(errors->flaws[i]));
+        json_array_append_new(all_errors, json_string(errors->list[i]));
+    for (size_t i = 0; i < errors->nonfatal_count; i++)
+        json_array_append_new(all_errors, json_string(errors->nonfatal[i]));
     for (size_t i = 0; i < errors->warning_count; i++)
         json_array_append_new(warnings, json_string(errors->warnings[i]));
-    json_auto_t *all = json_pack("{s:s, s:o, s:o}", "file", path, "mistakes", mistakes, "warnings", warnings);
+    json_auto_t *all =
+        json_pack("{s:s, s:o, s:o}", "file", path, "mistakes", all_errors, "warnings", warnings);
 
     if (errors->count == 0)
         json_object_set_new(all, "silence_ms",
@@ -42,23 +43,23 @@ static int print_mistakes(const char *path, const struct config *c, const struct
     int r = all ? json_dumpf(all, stdout, JSON_INDENT(2)) : -1;
 
     putchar('\n');
-    return r < 0 ? CLI_FAILED : errors->count + errors->flaw_count == 0 ? CLI_OK : CLI_USAGE;
+    return r < 0 ? CLI_FAILED : errors->count + errors->nonfatal_count == 0 ? CLI_OK : CLI_USAGE;
 }
 
 /* What only this host can tell. */
 static void check_host(const struct config *c, struct config_errors *errors)
 {
-    size_t flaws = errors->flaw_count, warnings = errors->warning_count;
+    size_t nonfatal = errors->nonfatal_count, warnings = errors->warning_count;
 
-    hook_conf_look(c, errors);
-    if (sandbox_is_outgrown(c) && errors->warning_count < CONFIG_WARNINGS_MAX)
+    hook_conf_check(c, errors);
+    if (sandbox_is_outdated(c) && errors->warning_count < CONFIG_WARNINGS_MAX)
         snprintf(errors->warnings[errors->warning_count++], sizeof errors->warnings[0],
                  "%s: warning: a hook, command or folder does not fit the sandbox of the sidecar's unit, so "
                  "the sidecar may not start. Run galera-lease enable again before you restart it",
                  c->file);
     config_watchdog_check(c, errors);
-    for (size_t i = flaws; i < errors->flaw_count; i++)
-        fprintf(stderr, "%s\n", errors->flaws[i]);
+    for (size_t i = nonfatal; i < errors->nonfatal_count; i++)
+        fprintf(stderr, "%s\n", errors->nonfatal[i]);
     for (size_t i = warnings; i < errors->warning_count; i++)
         fprintf(stderr, "%s\n", errors->warnings[i]);
 }
@@ -73,12 +74,12 @@ static int check_config(const struct cli_options *o)
     if (r == CLI_OK)
         check_host(c, &errors);
     if (o->json && o->config_path[0])
-        return print_mistakes(o->config_path, c, &errors);
-    if (r != CLI_OK || errors.flaw_count > 0)
+        return print_errors_json(o->config_path, c, &errors);
+    if (r != CLI_OK || errors.nonfatal_count > 0)
         return CLI_USAGE;
     printf("%s: no mistakes found; the database may be silent for %llu ms without harm\n", c->file,
            (unsigned long long)(lease_timing_silent_ns(&c->timing) / LEASE_NS_PER_MS));
-    warn(c);
+    warn_about_risks(c);
     return CLI_OK;
 }
 
@@ -92,12 +93,12 @@ static int print_config(const struct cli_options *o)
     static struct config config;
     int r = session_load(o, false, &config, &errors);
 
-    if (r != CLI_OK && errors.timing_unread)
+    if (r != CLI_OK && errors.timing_invalid)
         return r;
     if ((o->json ? print_config_json : print_config_text)(&config, r == CLI_OK, stdout) < 0)
         return CLI_FAILED;
     if (r == CLI_OK)
-        warn(&config);
+        warn_about_risks(&config);
     return r;
 }
 
@@ -105,7 +106,7 @@ static int print_config(const struct cli_options *o)
  * daemon_run() leaves hanging threads behind (the file poller, a delivery queue, a reload). Skip the exit
  * handlers: they would shut down libraries that those threads may still use.
  */
-static _Noreturn void leave(int code)
+static _Noreturn void exit_now(int code)
 {
     worker_all_ended(CLI_CLOSING_NS);
     fflush(NULL);
@@ -132,7 +133,7 @@ int verb_run(const struct cli_options *o)
 
     if (r != CLI_OK)
         return r;
-    leave(daemon_run(&config, o->trace));
+    exit_now(daemon_run(&config, o->trace));
 }
 
 int verb_version(const struct cli_options *o)

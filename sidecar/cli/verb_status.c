@@ -63,10 +63,10 @@ static void reload_lines(const json_t *r)
     if (at <= 0 || !gmtime_r(&at, &tm))
         return;
     strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
-    const char *mistake = json_string_value(json_object_get(r, "mistake"));
+    const char *error = json_string_value(json_object_get(r, "mistake"));
 
-    snprintf(text, sizeof text, "%s%s%s", when, mistake && mistake[0] ? " REFUSED, nothing changed: " : "",
-             mistake ? mistake : "");
+    snprintf(text, sizeof text, "%s%s%s", when, error && error[0] ? " REFUSED, nothing changed: " : "",
+             error ? error : "");
     parse_sanitise(text);
     printf("%-12s%s\n", "reloaded:", text);
     text[0] = '\0';
@@ -99,12 +99,12 @@ static void receiver_line(const json_t *r)
 static void health_line(const json_t *h)
 {
     const char *state = json_string_value(json_object_get(h, "state"));
-    const char *why = json_string_value(json_object_get(h, "why"));
+    const char *reason = json_string_value(json_object_get(h, "why"));
     char clean[STATUS_TEXT_MAX];
 
     if (!state)
         return;
-    snprintf(clean, sizeof clean, "%s%s%s", state, why && why[0] ? ": " : "", why ? why : "");
+    snprintf(clean, sizeof clean, "%s%s%s", state, reason && reason[0] ? ": " : "", reason ? reason : "");
     parse_sanitise(clean);
     printf("%-12s%s\n", "health URL:", clean);
 }
@@ -120,7 +120,7 @@ static void error_line(const json_t *s)
         return;
     snprintf(clean, sizeof clean, "%s", error);
     parse_sanitise(clean);
-    listing_age(now > at ? (uint64_t)(now - at) * 1000 : 0, age, sizeof age);
+    listing_format_age(now > at ? (uint64_t)(now - at) * 1000 : 0, age, sizeof age);
     printf("%-12s%s%s%s%s\n", "last error:", clean, at > 0 ? " (" : "", at > 0 ? age : "",
            at > 0 ? " ago)" : "");
 }
@@ -146,7 +146,7 @@ static void stall_line(const json_t *stall, bool current)
     if (!current || !json_is_object(stall))
         return;
     table_sanitise(clean, sizeof clean, status_file_text(stall, "text"));
-    listing_age((uint64_t)number_of(stall, "age_ms"), age, sizeof age);
+    listing_format_age((uint64_t)number_of(stall, "age_ms"), age, sizeof age);
     printf("%-12s%s (last write %s ago)\n", "database:", clean, age);
 }
 
@@ -208,7 +208,7 @@ static int show(const struct cli_options *o, const json_t *s)
 }
 
 /* Explains why the status is old. */
-static void say_old(const struct config *c, const json_t *s, long long age_s)
+static void explain_stale_status(const struct config *c, const json_t *s, long long age_s)
 {
     if (status_file_no_room(c->run_dir))
         fprintf(stderr,
@@ -230,11 +230,11 @@ static int local_status(const struct cli_options *o, const struct config *c, jso
     json_object_set_new(s, "age_s", json_integer(age_s));
     json_object_set_new(s, "answers", json_boolean(answers));
     if (!answers)
-        say_old(c, s, age_s);
+        explain_stale_status(c, s, age_s);
     return show(o, s) < 0 || !answers ? CLI_FAILED : CLI_OK;
 }
 
-static const struct rows_member *find(const struct listing *l, const char *name)
+static const struct rows_member *find_member(const struct listing *l, const char *name)
 {
     for (size_t i = 0; i < l->count; i++)
         if (strcmp(l->members[i].member.name, name) == 0)
@@ -244,7 +244,7 @@ static const struct rows_member *find(const struct listing *l, const char *name)
 
 static int show_member(const struct cli_options *o, const char *member, const struct listing *l)
 {
-    const struct rows_member *m = find(l, member);
+    const struct rows_member *m = find_member(l, member);
     char comment[STATUS_TEXT_MAX] = "This member has never been seen.";
 
     if (m)

@@ -12,8 +12,8 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define POLL_NS      (100 * LEASE_NS_PER_MS)
-#define LOOK_MOST_NS (10 * LEASE_NS_PER_S) /* then another node is asked */
+#define POLL_NS     (100 * LEASE_NS_PER_MS)
+#define READ_MAX_NS (10 * LEASE_NS_PER_S) /* then another node is asked */
 
 #define ERROR_NO_PROCEDURE 1305
 #define ERROR_NO_EXECUTE   1370 /* also for a missing procedure, if the account lacks rights */
@@ -34,7 +34,7 @@ static void job_deinit(struct job *job)
     snapshot_deinit(&job->seen);
 }
 
-static int refused(const struct job *job, int r, const struct blocking_error *error)
+static int report_refusal(const struct job *job, int r, const struct blocking_error *error)
 {
     if (r == BLOCKING_FAILED && (error->error == ERROR_NO_PROCEDURE || error->error == ERROR_NO_EXECUTE)) {
         fprintf(stderr,
@@ -52,7 +52,7 @@ static int refused(const struct job *job, int r, const struct blocking_error *er
 }
 
 /* Calls the procedure that has the verb's name. @reason NULL: it takes none. */
-static int call(struct job *job, const char *reason)
+static int call_procedure(struct job *job, const char *reason)
 {
     struct blocking_error error = {0};
     struct statement s;
@@ -75,11 +75,11 @@ static int call(struct job *job, const char *reason)
         r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(job->seen.db, sql, &changed, &error);
     while (r == BLOCKING_FAILED && blocking_conflict(&error));
     job->changed = changed != 0;
-    return r == BLOCKING_OK ? CLI_OK : refused(job, r, &error);
+    return r == BLOCKING_OK ? CLI_OK : report_refusal(job, r, &error);
 }
 
 /* Reads causally: a lagging node may show a free row that is held by now. */
-static void look(struct job *job)
+static void read_state(struct job *job)
 {
     struct snapshot *s = &job->seen;
     struct cli_options share = *job->options;
@@ -88,7 +88,7 @@ static void look(struct job *job)
     uint64_t left_ns = job->until_ns > now_ns + LEASE_NS_PER_S ? job->until_ns - now_ns : LEASE_NS_PER_S;
     bool found = false;
 
-    share.timeout_ns = left_ns < LOOK_MOST_NS ? left_ns : LOOK_MOST_NS;
+    share.timeout_ns = left_ns < READ_MAX_NS ? left_ns : READ_MAX_NS;
     for (size_t i = 0; !s->db && i < job->config->endpoint_count; i++)
         session_open_endpoint(&share, job->config, (i + job->failures) % job->config->endpoint_count, &s->db);
     free(s->members);
@@ -106,12 +106,12 @@ static void look(struct job *job)
 }
 
 /* False: the time is over. */
-static bool look_again(struct job *job)
+static bool poll_state(struct job *job)
 {
     if (clocks_boot_ns() + POLL_NS >= job->until_ns)
         return false;
     nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
-    look(job);
+    read_state(job);
     return true;
 }
 
@@ -137,7 +137,7 @@ static int print_json(const struct job *job, bool done, int code)
     return r == 0 ? code : CLI_FAILED;
 }
 
-static int unread(const struct job *job)
+static int report_unreadable(const struct job *job)
 {
     fprintf(stderr,
             "galera-lease %s: the lease cannot be read now, so it is unknown whether the controller "
@@ -161,19 +161,19 @@ static bool await_release(struct job *job)
         }
         if (clocks_boot_ns() - since_ns > lease_timing_watch_ns(job->config->timing.ttl_ns))
             return false;
-        if (!look_again(job))
+        if (!poll_state(job))
             break;
     }
     return true;
 }
 
-static int judge_stop(const struct job *job, bool holder_alive)
+static int check_stopped(const struct job *job, bool holder_alive)
 {
     const struct lease_row *row = &job->seen.row;
     char text[BAR_TEXT_SIZE];
 
     if (!job->known)
-        return unread(job);
+        return report_unreadable(job);
     if (!row->stopped) {
         fprintf(stderr, "galera-lease stop: the lease was started again meanwhile, so the controller may "
                         "run: galera-lease history shows who did that\n");
@@ -202,7 +202,7 @@ static int judge_stop(const struct job *job, bool holder_alive)
 }
 
 /* They repeat their rejected claim, and that cuts off the check for a rogue controller (R13). */
-static void warn_of_old_members(const struct job *job)
+static void warn_about_old_members(const struct job *job)
 {
     const struct listing listing = snapshot_listing(&job->seen, job->config);
 
@@ -231,7 +231,7 @@ int verb_stop(const struct cli_options *o)
 
     job.until_ns = clocks_boot_ns() + o->timeout_ns + (o->timeout_given ? 0 : config.stop_timeout_ns);
     if (r == CLI_OK)
-        r = call(&job, o->reason);
+        r = call_procedure(&job, o->reason);
     if (r != CLI_OK)
         return r;
     if (!o->json) {
@@ -239,10 +239,10 @@ int verb_stop(const struct cli_options *o)
                job.changed ? "is stopped" : "was stopped already");
         fflush(stdout); /* the rest may take a while */
     }
-    look(&job);
-    warn_of_old_members(&job);
+    read_state(&job);
+    warn_about_old_members(&job);
     if (o->wait || (job.known && job.seen.row.retired))
-        r = judge_stop(&job, !o->wait || await_release(&job));
+        r = check_stopped(&job, !o->wait || await_release(&job));
     bool done = r == CLI_OK && job.known && job.seen.row.stopped && job.seen.row.state == LEASE_ROW_FREE;
 
     if (o->json)
@@ -263,13 +263,13 @@ static bool stays_barred(const struct job *job)
     return job->known && (row->stopped || (row->retired && !row->reviving));
 }
 
-static int judge_start(const struct job *job)
+static int check_started(const struct job *job)
 {
     const struct listing listing = snapshot_listing(&job->seen, job->config);
     char text[2 * ROWS_TEXT_MAX + 128], advice[BAR_TEXT_SIZE];
 
     if (!job->known)
-        return unread(job);
+        return report_unreadable(job);
     if (listing.row->stopped) {
         fprintf(stderr, "galera-lease start: the lease was stopped again meanwhile: galera-lease list shows "
                         "who did that\n");
@@ -299,18 +299,18 @@ int verb_start(const struct cli_options *o)
     int r = session_config(o, false, &config);
 
     if (r == CLI_OK)
-        r = call(&job, NULL);
+        r = call_procedure(&job, NULL);
     if (r != CLI_OK)
         return r;
     if (!o->json) {
         printf("the lease %s %s\n", config.name, job.changed ? "is started" : "was not stopped");
         fflush(stdout);
     }
-    look(&job);
-    while (o->wait && !leads(&job) && !stays_barred(&job) && look_again(&job)) {
+    read_state(&job);
+    while (o->wait && !leads(&job) && !stays_barred(&job) && poll_state(&job)) {
     }
     if (o->wait || stays_barred(&job))
-        r = judge_start(&job);
+        r = check_started(&job);
     if (o->json)
         return print_json(&job, r == CLI_OK && leads(&job), r);
     if (r == CLI_OK && leads(&job))

@@ -43,24 +43,24 @@ static const struct cli_verb verbs[] = {
 /* The names that other programs use for our verbs. */
 static const struct {
     const char *word, *verb;
-} habits[] = {{"failover", "switchover"},
-              {"promote", "switchover"},
-              {"move", "switchover"},
-              {"demote", "step-down"},
-              {"ls", "list"},
-              {"show", "list"},
-              {"members", "list"},
-              {"log", "history"},
-              {"logs", "history"},
-              {"events", "history"},
-              {"doctor", "check"},
-              {"pause", "hold"},
-              {"resume", "unhold"},
-              {"ack", "alarm ack"},
-              {"alarm", "alarm ack"},
-              {"alarms", "alarm ack"},
-              {"install", "init"},
-              {"setup", "init"}};
+} aliases[] = {{"failover", "switchover"},
+               {"promote", "switchover"},
+               {"move", "switchover"},
+               {"demote", "step-down"},
+               {"ls", "list"},
+               {"show", "list"},
+               {"members", "list"},
+               {"log", "history"},
+               {"logs", "history"},
+               {"events", "history"},
+               {"doctor", "check"},
+               {"pause", "hold"},
+               {"resume", "unhold"},
+               {"ack", "alarm ack"},
+               {"alarm", "alarm ack"},
+               {"alarms", "alarm ack"},
+               {"install", "init"},
+               {"setup", "init"}};
 
 static const struct cli_option {
     char letter; /* how verbs[] names it; on the command line only the long name is taken */
@@ -133,7 +133,7 @@ static void help(FILE *f)
     fprintf(f, "%s", common_exits);
 }
 
-static void help_verb(const struct cli_verb *v)
+static void print_verb_help(const struct cli_verb *v)
 {
     char left[64];
 
@@ -330,7 +330,7 @@ static int parse(const struct cli_verb *v, int argc, char *argv[], struct cli_op
     return r;
 }
 
-static const struct cli_verb *find(const char *name)
+static const struct cli_verb *find_verb(const char *name)
 {
     for (size_t i = 0; i < COUNT(verbs); i++)
         if (strcmp(name, verbs[i].name) == 0)
@@ -339,7 +339,7 @@ static const struct cli_verb *find(const char *name)
 }
 
 /* The edit distance between @a and @b. */
-static size_t distance(const char *a, const char *b)
+static size_t edit_distance(const char *a, const char *b)
 {
     size_t row[WORD_MAX + 1], length = strlen(b);
 
@@ -362,19 +362,20 @@ static size_t distance(const char *a, const char *b)
 }
 
 /* Guesses the verb. @word may be another program's name for it, a prefix, or a typo. */
-static const char *nearest(const char *word)
+static const char *suggest_verb(const char *word)
 {
     const char *found = NULL;
     size_t least = strlen(word) < 5 ? 2 : 3; /* the distance must be below this */
 
-    for (size_t i = 0; i < COUNT(habits); i++)
-        if (strcmp(word, habits[i].word) == 0)
-            return habits[i].verb;
+    for (size_t i = 0; i < COUNT(aliases); i++)
+        if (strcmp(word, aliases[i].word) == 0)
+            return aliases[i].verb;
     for (size_t i = 0; i < COUNT(verbs) && strlen(word) >= 3 && strlen(word) <= WORD_MAX; i++) {
-        size_t slips = strncmp(word, verbs[i].name, strlen(word)) == 0 ? 0 : distance(word, verbs[i].name);
+        size_t edits =
+            strncmp(word, verbs[i].name, strlen(word)) == 0 ? 0 : edit_distance(word, verbs[i].name);
 
-        if (slips < least) {
-            least = slips;
+        if (edits < least) {
+            least = edits;
             found = verbs[i].name;
         }
     }
@@ -383,20 +384,20 @@ static const char *nearest(const char *word)
 
 static int refuse_verb(const char *word)
 {
-    const char *meant = nearest(word);
+    const char *suggestion = suggest_verb(word);
 
     if (word[0] == '-')
         fprintf(stderr, "galera-lease: the verb comes first, then \"%s\"; see galera-lease --help\n", word);
-    else if (meant)
+    else if (suggestion)
         fprintf(stderr, "galera-lease: \"%s\" is not a verb: do you mean %s? See galera-lease --help\n", word,
-                meant);
+                suggestion);
     else
         fprintf(stderr, "galera-lease: \"%s\" is not a verb; see galera-lease --help\n", word);
     return CLI_USAGE;
 }
 
 /* A verb fails if its output could not be written. */
-static int finish(int r)
+static int flush_output(int r)
 {
     if (fflush(stdout) == 0 && !ferror(stdout))
         return r;
@@ -415,10 +416,10 @@ int cli_main(int argc, char *argv[])
     }
     if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "help") == 0) {
         help(stdout);
-        return finish(CLI_OK);
+        return flush_output(CLI_OK);
     }
     if (strcmp(word, "--dump-fsm") == 0 && argc == 2) /* for ARCHITECTURE.md, not for operators */
-        return finish(verb_dump_fsm());
+        return flush_output(verb_dump_fsm());
     if (strcmp(word, "alarm") == 0 && argc > 2 && strcmp(argv[2], "ack") == 0) {
         word = argv[2] = alarm_ack; /* one verb of two words */
         argv++;
@@ -428,7 +429,7 @@ int cli_main(int argc, char *argv[])
         argv++;
         argc--;
     }
-    const struct cli_verb *v = find(strcmp(word, "--version") == 0 ? "version" : word);
+    const struct cli_verb *v = find_verb(strcmp(word, "--version") == 0 ? "version" : word);
 
     if (!v)
         return refuse_verb(word);
@@ -438,8 +439,8 @@ int cli_main(int argc, char *argv[])
     if (r == CLI_OK && o.config_path[0] == '\0' && strchr(v->options, 'c') && !o.units[0] && !o.command)
         session_find_config(&o);
     if (r < 0)
-        help_verb(v);
+        print_verb_help(v);
     if (r == CLI_USAGE && v->usage != 0)
         r = v->usage;
-    return finish(r < 0 ? CLI_OK : r != CLI_OK ? r : v->run(&o));
+    return flush_output(r < 0 ? CLI_OK : r != CLI_OK ? r : v->run(&o));
 }

@@ -97,10 +97,10 @@ struct config {
 struct config_errors {
     size_t count;
     char list[CONFIG_ERRORS_MAX][768]; /* "file:line: what is wrong"; "file: …" when something is missing */
-    bool timing_unread;                /* a duration is invalid, so derived times are meaningless */
-    size_t flaw_count, warning_count;
+    bool timing_invalid;               /* a duration is invalid, so derived times are meaningless */
+    size_t nonfatal_count, warning_count;
     /* Mistakes that do not keep a sidecar from leading. Earlier versions did not check for them. */
-    char flaws[CONFIG_WARNINGS_MAX][768];
+    char nonfatal[CONFIG_WARNINGS_MAX][768];
     char warnings[CONFIG_WARNINGS_MAX][768]; /* suspicious, but may be intended */
 };
 
@@ -112,8 +112,8 @@ typedef int (*config_verify_fn)(const char *path, char *ret_reason, unsigned siz
 
 /*
  * Returns 0 and fills in @ret; there may be flaws and warnings. Returns 1 on errors: then only the configured
- * times in @ret are valid, and only if errors->timing_unread is false. With @verify, it also checks hooks and
- * password file, so call it as the sidecar's user. With NULL it only reads.
+ * times in @ret are valid, and only if errors->timing_invalid is false. With @verify, it also checks hooks
+ * and password file, so call it as the sidecar's user. With NULL it only reads.
  */
 int config_load(const char *path, config_verify_fn verify, struct config *ret, struct config_errors *errors);
 
@@ -137,4 +137,4 @@ bool config_needs_watchdog(const struct config *config);
 void config_tls(const struct config *config, struct access_tls *ret_tls);
 
 /* The first remote endpoint that is configured without TLS; NULL: none. */
-const char *config_in_clear(const struct config *config);
+const char *config_unencrypted_endpoint(const struct config *config);

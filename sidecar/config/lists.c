@@ -15,7 +15,7 @@ static bool printable(const char *text)
     return true;
 }
 
-static bool has(const struct config_list *list, const char *text)
+static bool list_contains(const struct config_list *list, const char *text)
 {
     for (size_t i = 0; i < list->count; i++)
         if (strcmp(list->text[i], text) == 0)
@@ -24,15 +24,15 @@ static bool has(const struct config_list *list, const char *text)
 }
 
 /* What is wrong with one entry; NULL: nothing. */
-static const char *path_mistake(const char *text)
+static const char *path_error(const char *text)
 {
     if (text[0] != '/')
         return "must be an absolute path";
     return strpbrk(text, ",:") ? "must not contain ',' or ':'" : NULL;
 }
 
-static const char *mistake(const struct config_list *list, enum option_type type, const char *text,
-                           char *reason, size_t size)
+static const char *entry_error(const struct config_list *list, enum option_type type, const char *text,
+                               char *reason, size_t size)
 {
     if (text[0] == '\0')
         return "is empty";
@@ -40,15 +40,16 @@ static const char *mistake(const struct config_list *list, enum option_type type
         return "contains characters that are not printable ASCII";
     if (strlen(text) >= CONFIG_TEXT_MAX)
         return "is too long";
-    if (has(list, text))
+    if (list_contains(list, text))
         return "is given twice";
     if (type == OPTION_PATHS)
-        return path_mistake(text);
+        return path_error(text);
     return drift_pattern_check(text, reason, size) != 0 ? reason : NULL;
 }
 
 /* libconfig joins adjacent strings, which is useful for long values. Were these meant as two entries? */
-static bool are_two(const struct option_row *o, const char *first, const char *second, const char *whole)
+static bool are_two_entries(const struct option_row *o, const char *first, const char *second,
+                            const char *whole)
 {
     struct access_endpoint endpoint;
     char reason[8];
@@ -64,68 +65,68 @@ static bool are_two(const struct option_row *o, const char *first, const char *s
     return true;
 }
 
-const char *config_entry(struct config_reader *r, const struct option_row *o, const config_setting_t *list,
-                         int index, char *buf, size_t size)
+const char *config_list_entry(struct config_reader *r, const struct option_row *o,
+                              const config_setting_t *list, int index, char *buf, size_t size)
 {
     const config_setting_t *entry = config_setting_get_elem(list, (unsigned)index);
-    const char *text = config_setting_get_string(entry), *joint;
+    const char *text = config_setting_get_string(entry), *mark;
     size_t length = 0;
 
     if (!text) {
-        config_complain(r, entry, "%s: entry %d is not a string in quotes", o->name, index + 1);
+        config_error(r, entry, "%s: entry %d is not a string in quotes", o->name, index + 1);
         return NULL;
     }
     for (const char *at = text; *at && length + 1 < size; at++)
-        if (*at != CONFIG_JOINT)
+        if (*at != CONFIG_JOIN_MARK)
             buf[length++] = *at;
     buf[length] = '\0'; /* if truncated, the caller reports it as too long */
-    for (const char *from = text; (joint = strchr(from, CONFIG_JOINT)); from = joint + 1) {
+    for (const char *from = text; (mark = strchr(from, CONFIG_JOIN_MARK)); from = mark + 1) {
         char first[CONFIG_TEXT_MAX], second[CONFIG_TEXT_MAX];
 
-        snprintf(first, sizeof first, "%.*s", (int)(joint - from), from);
-        snprintf(second, sizeof second, "%.*s", (int)strcspn(joint + 1, (char[]){CONFIG_JOINT, '\0'}),
-                 joint + 1);
-        if (are_two(o, first, second, buf))
-            config_flaw(r, entry, "%s: a \",\" is missing between \"%.100s\" and \"%.100s\"", o->name, first,
-                        second);
+        snprintf(first, sizeof first, "%.*s", (int)(mark - from), from);
+        snprintf(second, sizeof second, "%.*s", (int)strcspn(mark + 1, (char[]){CONFIG_JOIN_MARK, '\0'}),
+                 mark + 1);
+        if (are_two_entries(o, first, second, buf))
+            config_error_nonfatal(r, entry, "%s: a \",\" is missing between \"%.100s\" and \"%.100s\"",
+                                  o->name, first, second);
     }
     return buf;
 }
 
-void config_take_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
+void config_store_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
 {
     struct config_list *list = config_field(r->base, o);
     int count = config_setting_is_aggregate(s) && !config_setting_is_group(s) ? config_setting_length(s) : -1;
     char reason[128];
 
     if (count < 0 || (unsigned)count > o->max) {
-        config_complain(r, s, "%s: must be a list of at most %u strings in quotes, like (\"%s\")", o->name,
-                        o->max, o->type == OPTION_PATHS ? "/etc/cmon.cnf" : "^#");
+        config_error(r, s, "%s: must be a list of at most %u strings in quotes, like (\"%s\")", o->name,
+                     o->max, o->type == OPTION_PATHS ? "/etc/cmon.cnf" : "^#");
         return;
     }
     for (int i = 0; i < count; i++) {
         const config_setting_t *entry = config_setting_get_elem(s, (unsigned)i);
         char buf[CONFIG_TEXT_MAX + 1];
-        const char *text = config_entry(r, o, s, i, buf, sizeof buf);
-        const char *wrong = text ? mistake(list, o->type, text, reason, sizeof reason) : NULL;
+        const char *text = config_list_entry(r, o, s, i, buf, sizeof buf);
+        const char *problem = text ? entry_error(list, o->type, text, reason, sizeof reason) : NULL;
 
         if (!text)
             continue;
-        if (wrong)
-            config_complain(r, entry, "%s: \"%.200s\" %s%s", o->name, text,
-                            wrong == reason ? "is not a regular expression: " : "", wrong);
+        if (problem)
+            config_error(r, entry, "%s: \"%.200s\" %s%s", o->name, text,
+                         problem == reason ? "is not a regular expression: " : "", problem);
         else
             strcpy(list->text[list->count++], text);
     }
 }
 
-void config_take_units(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
+void config_store_units(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
 {
     char *units = config_field(r->base, o), buf[CONFIG_TEXT_MAX + 1], name[UNIT_NAME_SIZE];
 
     if (!config_setting_is_aggregate(s) || config_setting_is_group(s) ||
         config_setting_length(s) > CONFIG_UNITS_MAX) {
-        config_complain(
+        config_error(
             r, s,
             "%s: must be a string in quotes, or a list of at most %d, like (\"a.timer\", \"a.service\")",
             o->name, CONFIG_UNITS_MAX);
@@ -133,15 +134,15 @@ void config_take_units(struct config_reader *r, const struct option_row *o, cons
     }
     for (int i = 0; i < config_setting_length(s); i++) {
         const config_setting_t *entry = config_setting_get_elem(s, (unsigned)i);
-        const char *text = config_entry(r, o, s, i, buf, sizeof buf);
+        const char *text = config_list_entry(r, o, s, i, buf, sizeof buf);
 
         if (!text)
             continue;
         if (!unit_name_complete(text, name))
-            config_complain(r, entry, "%s: \"%.200s\" is not a valid unit name", o->name, text);
+            config_error(r, entry, "%s: \"%.200s\" is not a valid unit name", o->name, text);
         else if (words_contain(units, name))
-            config_complain(r, entry, "%s: \"%.200s\" is given twice", o->name, text);
+            config_error(r, entry, "%s: \"%.200s\" is given twice", o->name, text);
         else if (!words_add(units, o->size, name))
-            config_complain(r, entry, "%s: the names have more than %zu characters", o->name, o->size - 1);
+            config_error(r, entry, "%s: the names have more than %zu characters", o->name, o->size - 1);
     }
 }

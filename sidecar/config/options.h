@@ -32,11 +32,11 @@ struct option_row {
     const char *name;
     enum option_type type;
     unsigned flags;
-    size_t offset, size;  /* of the field in struct config */
-    const char *fallback; /* as text; NULL: computed (timing from the ttl), or empty */
-    unsigned min, max;    /* OPTION_COUNT; OPTION_DURATION in milliseconds, both 0: judged as a whole */
+    size_t offset, size;      /* of the field in struct config */
+    const char *default_text; /* as text; NULL: computed (timing from the ttl), or empty */
+    unsigned min, max;        /* OPTION_COUNT; OPTION_DURATION in milliseconds, both 0: judged as a whole */
     const char *help;
-    const char *follows; /* for the help: what a computed default derives from */
+    const char *derived_from; /* for the help: what a computed default derives from */
 };
 
 extern const struct option_row option_rows[];

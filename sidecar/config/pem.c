@@ -10,29 +10,29 @@
 
 #include "util/compat.h"
 
-#define MARK     "\xef\xbb\xbf"
+#define BOM      "\xef\xbb\xbf"
 #define BEGIN    "-----BEGIN "
-#define LOOK_MAX (4L << 20) /* bytes; a bundle of all public authorities has 0.2 MB */
+#define SCAN_MAX (4L << 20) /* bytes; a bundle of all public authorities has 0.2 MB */
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL says what it is given */
-static int no_phrase(char *buf, int size, int rwflag, void *userdata)
+static int refuse_pass_phrase(char *buf, int size, int rwflag, void *userdata)
 {
     (void)buf, (void)size, (void)rwflag;
     *(bool *)userdata = true;
     return -1;
 }
 
-/* These read the first certificate, or the key. @ret_locked: the key needs a pass phrase. */
+/* These read the first certificate, or the key. @ret_encrypted: the key needs a pass phrase. */
 static X509 *read_cert(BIO *file)
 {
     BIO_reset(file);
     return PEM_read_bio_X509(file, NULL, NULL, NULL);
 }
 
-static EVP_PKEY *read_key(BIO *file, bool *ret_locked)
+static EVP_PKEY *read_key(BIO *file, bool *ret_encrypted)
 {
     BIO_reset(file);
-    return PEM_read_bio_PrivateKey(file, NULL, no_phrase, ret_locked);
+    return PEM_read_bio_PrivateKey(file, NULL, refuse_pass_phrase, ret_encrypted);
 }
 
 /* Does not take ownership of @file. */
@@ -73,27 +73,27 @@ static bool is_utf16(BIO *file)
 }
 
 /* Is the block at offset @at complete? Checks only the length of a certificate: parsing a bundle is slow. */
-static bool is_whole(BIO *file, long at)
+static bool is_complete(BIO *file, long at)
 {
     char *name = NULL, *header = NULL;
     unsigned char *data = NULL;
     long length = 0, inner, back = BIO_tell(file);
     int tag, class;
-    bool whole = BIO_seek(file, at) >= 0 && PEM_read_bio(file, &name, &header, &data, &length) == 1;
+    bool complete = BIO_seek(file, at) >= 0 && PEM_read_bio(file, &name, &header, &data, &length) == 1;
     const unsigned char *der = data;
 
-    if (whole && strcmp(name, PEM_STRING_X509) == 0)
-        whole = ASN1_get_object(&der, &inner, &tag, &class, length) == V_ASN1_CONSTRUCTED;
+    if (complete && strcmp(name, PEM_STRING_X509) == 0)
+        complete = ASN1_get_object(&der, &inner, &tag, &class, length) == V_ASN1_CONSTRUCTED;
     OPENSSL_free(name);
     OPENSSL_free(header);
     OPENSSL_clear_free(data, (size_t)length);
-    return BIO_seek(file, back) >= 0 && whole;
+    return BIO_seek(file, back) >= 0 && complete;
 }
 
 /* OpenSSL skips a byte-order mark only where it begins to read: at the top, and right behind a block. */
 static bool begins_block(const char *line, bool first)
 {
-    const char *begin = line + (first && strncmp(line, MARK, strlen(MARK)) == 0 ? strlen(MARK) : 0);
+    const char *begin = line + (first && strncmp(line, BOM, strlen(BOM)) == 0 ? strlen(BOM) : 0);
     const char *end =
         strncmp(begin, BEGIN, strlen(BEGIN)) == 0 ? strstr(begin + strlen(BEGIN), "-----") : NULL;
 
@@ -104,27 +104,27 @@ static bool begins_block(const char *line, bool first)
 static const char *find_damage(BIO *file, unsigned *ret_line)
 {
     char line[1024];
-    const char *wrong = NULL;
+    const char *problem = NULL;
     bool first = true;
 
     BIO_reset(file);
     *ret_line = 1;
-    for (long at = 0; at < LOOK_MAX && BIO_gets(file, line, sizeof line) > 0; at = BIO_tell(file)) {
+    for (long at = 0; at < SCAN_MAX && BIO_gets(file, line, sizeof line) > 0; at = BIO_tell(file)) {
         if (line[0] != '#' && strstr(line, BEGIN))
-            wrong = !COMPAT_PEM_SKIPS_MARK && strstr(line, MARK)
-                        ? "this OpenSSL cannot read a byte-order mark: save the file without one"
-                    : !begins_block(line, first)
-                        ? "-----BEGIN ...----- must stand alone on its line, with nothing before it"
-                    : !is_whole(file, at)
-                        ? "the block is incomplete, or its -----END ...----- is not alone on its line"
-                        : NULL;
-        if (wrong)
+            problem = !COMPAT_PEM_SKIPS_MARK && strstr(line, BOM)
+                          ? "this OpenSSL cannot read a byte-order mark: save the file without one"
+                      : !begins_block(line, first)
+                          ? "-----BEGIN ...----- must stand alone on its line, with nothing before it"
+                      : !is_complete(file, at)
+                          ? "the block is incomplete, or its -----END ...----- is not alone on its line"
+                          : NULL;
+        if (problem)
             break;
         first = strncmp(line, "-----END ", strlen("-----END ")) == 0;
         *ret_line += strchr(line, '\n') != NULL;
     }
     explicit_bzero(line, sizeof line);
-    return wrong;
+    return problem;
 }
 
 static bool has_cert(BIO *file)
@@ -135,24 +135,24 @@ static bool has_cert(BIO *file)
     return cert != NULL;
 }
 
-static bool has_key(BIO *file, bool *ret_locked)
+static bool has_key(BIO *file, bool *ret_encrypted)
 {
-    EVP_PKEY *key = read_key(file, ret_locked);
+    EVP_PKEY *key = read_key(file, ret_encrypted);
 
     EVP_PKEY_free(key);
     return key != NULL;
 }
 
 /* NULL: it is fine. "%s" is for the path. */
-static const char *judge(BIO *file, bool key)
+static const char *check_content(BIO *file, bool key)
 {
-    bool locked = false;
+    bool encrypted = false;
 
     if (is_utf16(file))
         return "is UTF-16: save it as UTF-8";
-    if (key ? has_key(file, &locked) : has_cert(file))
+    if (key ? has_key(file, &encrypted) : has_cert(file))
         return NULL;
-    if (locked)
+    if (encrypted)
         return "is encrypted, and the sidecar cannot ask for its pass phrase: openssl pkey -in %s -out NEW "
                "writes it without one";
     if (is_pkcs12(file))
@@ -164,7 +164,7 @@ static const char *judge(BIO *file, bool key)
     if (is_der_key(file))
         return key ? "is DER, not PEM: openssl pkey -inform DER -in %s -out NEW converts it"
                    : "contains a key, and no certificate";
-    if (key ? has_cert(file) : has_key(file, &locked) || locked)
+    if (key ? has_cert(file) : has_key(file, &encrypted) || encrypted)
         return key ? "contains a certificate, and no key" : "contains a key, and no certificate";
     return key ? "contains no private key as PEM (-----BEGIN PRIVATE KEY-----)"
                : "contains no certificate as PEM (-----BEGIN CERTIFICATE-----)";
@@ -173,7 +173,7 @@ static const char *judge(BIO *file, bool key)
 int pem_check(const char *path, bool key, char *reason, size_t size)
 {
     BIO *file = BIO_new_file(path, "rb");
-    const char *wrong = file ? judge(file, key) : NULL;
+    const char *problem = file ? check_content(file, key) : NULL;
     unsigned line = 0;
     const char *damage = file ? find_damage(file, &line) : NULL;
 
@@ -181,19 +181,19 @@ int pem_check(const char *path, bool key, char *reason, size_t size)
         snprintf(reason, size, "cannot be read: %s", strerror(errno));
     else if (damage)
         snprintf(reason, size, "is damaged at line %u: %s", line, damage);
-    else if (wrong)
-        snprintf(reason, size, wrong, path);
+    else if (problem)
+        snprintf(reason, size, problem, path);
     BIO_free(file);
     ERR_clear_error();
-    return !file || damage || wrong;
+    return !file || damage || problem;
 }
 
-bool pem_pair(const char *cert_path, const char *key_path)
+bool pem_key_matches(const char *cert_path, const char *key_path)
 {
     BIO *cert_file = BIO_new_file(cert_path, "rb"), *key_file = BIO_new_file(key_path, "rb");
-    bool locked;
+    bool encrypted;
     X509 *cert = cert_file ? read_cert(cert_file) : NULL;
-    EVP_PKEY *key = key_file ? read_key(key_file, &locked) : NULL;
+    EVP_PKEY *key = key_file ? read_key(key_file, &encrypted) : NULL;
     bool fit = !cert || !key || X509_check_private_key(cert, key) == 1;
 
     X509_free(cert);

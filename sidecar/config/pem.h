@@ -13,4 +13,4 @@
 int pem_check(const char *path, bool key, char *ret_reason, size_t size);
 
 /* Does @key belong to @cert? Also true if a file cannot be read: pem_check() reports that. */
-bool pem_pair(const char *cert, const char *key);
+bool pem_key_matches(const char *cert, const char *key);

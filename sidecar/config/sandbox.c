@@ -7,7 +7,7 @@
 
 #include "controller/controller.h"
 
-const char *sandbox_own_driver(const struct config *c)
+const char *sandbox_custom_driver(const struct config *c)
 {
     const char *const hooks[][2] = {
         {"promote", c->promote}, {"demote", c->demote}, {"fence", c->fence}, {"check", c->check}};
@@ -23,20 +23,20 @@ const char *sandbox_own_driver(const struct config *c)
     return NULL;
 }
 
-const char *sandbox_own_program(const struct config *c)
+const char *sandbox_custom_program(const struct config *c)
 {
-    const char *driver = sandbox_own_driver(c);
+    const char *driver = sandbox_custom_driver(c);
 
     return driver ? driver : c->precheck[0] ? "precheck" : c->notify[0] ? "notify" : NULL;
 }
 
 /* Follows symbolic links. A folder that does not exist yet is where its nearest parent is. */
-static bool is_in_system(const char *folder)
+static bool is_in_system(const char *directory)
 {
     static const char *const tops[] = {"/usr", "/etc", "/boot", "/efi"};
     char path[PATH_MAX], real[PATH_MAX];
 
-    snprintf(path, sizeof path, "%s", folder);
+    snprintf(path, sizeof path, "%s", directory);
     while (!realpath(path, real)) {
         char *slash = strrchr(path, '/');
 

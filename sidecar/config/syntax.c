@@ -11,28 +11,28 @@
 #include "config/tokens.h"
 
 #define DEPTH_MAX 32
-#define SHOWN     60 /* bytes shown of a word, which may be as long as the file */
+#define SHOWN_MAX 60 /* bytes shown of a word, which may be as long as the file */
 
-struct reading {
+struct parser {
     struct config_reader *r;
     struct token token, sign; /* the current token, and the last "=" */
     int line;
     unsigned depth;
-    bool over; /* the error is reported, or a limit is reached */
+    bool done; /* the error is reported, or a limit is reached */
 };
 
-static void next(struct reading *p)
+static void next(struct parser *p)
 {
     p->token = token_next(p->token.at + p->token.length);
 }
 
 /* Reports an error at the current token. */
-__attribute__((format(printf, 2, 3))) static void say(struct reading *p, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void report(struct parser *p, const char *format, ...)
 {
     char text[300];
     va_list args;
 
-    if (p->over)
+    if (p->done)
         return;
     for (const char *at = p->r->text.text; at < p->token.at; at++)
         p->line += *at == '\n';
@@ -41,13 +41,13 @@ __attribute__((format(printf, 2, 3))) static void say(struct reading *p, const c
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    config_complain_at(p->r, at.file, at.line, "%s", text);
-    p->over = true;
+    config_error_at(p->r, at.file, at.line, "%s", text);
+    p->done = true;
 }
 
 static bool matches(const struct token *t, const char *pattern)
 {
-    char word[SHOWN + 2];
+    char word[SHOWN_MAX + 2];
     regex_t compiled;
     bool found = false;
 
@@ -64,13 +64,13 @@ static bool is_name(const struct token *t)
     return t->kind == TOKEN_WORD && matches(t, "^[a-z*][-a-z0-9_*]*$");
 }
 
-static int shown(const struct token *t)
+static int shown_length(const struct token *t)
 {
-    return t->length < SHOWN ? (int)t->length : SHOWN;
+    return t->length < SHOWN_MAX ? (int)t->length : SHOWN_MAX;
 }
 
 /* The length in bytes of a wrong quote character at @text, such as a typographic quote; 0: none. */
-static size_t odd_quote(const char *text)
+static size_t wrong_quote_length(const char *text)
 {
     static const char *const quotes[] = {"\xe2\x80\x9c",
                                          "\xe2\x80\x9d",
@@ -98,53 +98,54 @@ static size_t odd_quote(const char *text)
 }
 
 /* A word where a value should be. */
-static void check_word(struct reading *p, const char *name)
+static void check_word(struct parser *p, const char *name)
 {
     const struct token *t = &p->token;
     const struct option_row *o = option_find(name);
-    size_t quote = odd_quote(t->at);
+    size_t quote = wrong_quote_length(t->at);
 
     if (matches(t, "^(true|false|[-+]?([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(e[-+]?[0-9]+)?L?L?|0x[0-9a-f]+L?L?)$"))
         return;
-    struct token behind = token_next(t->at + t->length);
+    struct token following = token_next(t->at + t->length);
 
-    if (is_name(t) && (token_is(&behind, '=') || token_is(&behind, ':'))) { /* the next option */
+    if (is_name(t) && (token_is(&following, '=') || token_is(&following, ':'))) { /* the next option */
         p->token = p->sign;
-        say(p, "%s: its value is missing", name);
+        report(p, "%s: its value is missing", name);
     } else if (quote > 0)
-        say(p, "%s: %.*s is the wrong kind of quote: write \"...\"", name, (int)quote, t->at);
+        report(p, "%s: %.*s is the wrong kind of quote: write \"...\"", name, (int)quote, t->at);
     else if (o && o->type == OPTION_SWITCH)
-        say(p, "%s: %.*s is neither true nor false", name, shown(t), t->at);
+        report(p, "%s: %.*s is neither true nor false", name, shown_length(t), t->at);
     else
-        say(p, "%s: %.*s needs quotes around it: \"%.*s\"", name, shown(t), t->at, shown(t), t->at);
+        report(p, "%s: %.*s needs quotes around it: \"%.*s\"", name, shown_length(t), t->at, shown_length(t),
+               t->at);
 }
 
 /* NOLINTBEGIN(misc-no-recursion): DEPTH_MAX bounds it */
-static void check_settings(struct reading *p, char end);
+static void check_settings(struct parser *p, char end);
 
-static void check_value(struct reading *p, const char *name);
+static void check_value(struct parser *p, const char *name);
 
 /* Starts after the opening bracket. */
-static void check_list(struct reading *p, const char *name, char end)
+static void check_list(struct parser *p, const char *name, char end)
 {
-    while (!p->over && !token_is(&p->token, end)) {
+    while (!p->done && !token_is(&p->token, end)) {
         check_value(p, name);
-        if (p->over || token_is(&p->token, end))
+        if (p->done || token_is(&p->token, end))
             break;
         if (p->token.kind == TOKEN_END)
-            say(p, "%s: the \"%c\" that ends its list is missing", name, end);
+            report(p, "%s: the \"%c\" that ends its list is missing", name, end);
         else if (!token_is(&p->token, ','))
-            say(p, "%s: a \",\" or the \"%c\" that ends its list is missing before \"%.*s\"", name, end,
-                shown(&p->token), p->token.at);
+            report(p, "%s: a \",\" or the \"%c\" that ends its list is missing before \"%.*s\"", name, end,
+                   shown_length(&p->token), p->token.at);
         next(p);
     }
     next(p);
 }
 
-static void check_value(struct reading *p, const char *name)
+static void check_value(struct parser *p, const char *name)
 {
     if (++p->depth > DEPTH_MAX)
-        p->over = true;
+        p->done = true;
     if (p->token.kind == TOKEN_WORD) {
         check_word(p, name);
         next(p);
@@ -161,38 +162,38 @@ static void check_value(struct reading *p, const char *name)
         check_settings(p, '}');
         next(p);
     } else {
-        say(p, "%s: its value is missing", name);
+        report(p, "%s: its value is missing", name);
     }
     p->depth--;
 }
 
 /* Up to the bracket @end; '\0': to the end of the text. */
-static void check_settings(struct reading *p, char end)
+static void check_settings(struct parser *p, char end)
 {
-    char name[SHOWN + 1];
+    char name[SHOWN_MAX + 1];
 
-    while (!p->over && !token_is(&p->token, end) && p->token.kind != TOKEN_END) {
+    while (!p->done && !token_is(&p->token, end) && p->token.kind != TOKEN_END) {
         if (matches(&p->token, "^@include$")) {
-            say(p, "write it alone on its line: @include \"FILE\"");
+            report(p, "write it alone on its line: @include \"FILE\"");
             return;
         }
         if (end != '\0' && (token_is(&p->token, ')') || token_is(&p->token, ']'))) {
-            say(p, "a \"%c\" is missing before the \"%c\"", end, *p->token.at);
+            report(p, "a \"%c\" is missing before the \"%c\"", end, *p->token.at);
             return;
         }
         if (token_is(&p->token, ';') || token_is(&p->token, ',')) {
-            say(p, "there is an extra \"%c\"", *p->token.at);
+            report(p, "there is an extra \"%c\"", *p->token.at);
             return;
         }
         if (!is_name(&p->token)) {
-            say(p, "\"%.*s\" is found where an option name is expected, as in: ttl = \"10s\";",
-                shown(&p->token), p->token.at);
+            report(p, "\"%.*s\" is found where an option name is expected, as in: ttl = \"10s\";",
+                   shown_length(&p->token), p->token.at);
             return;
         }
         snprintf(name, sizeof name, "%.*s", (int)p->token.length, p->token.at);
         next(p);
         if (!token_is(&p->token, '=') && !token_is(&p->token, ':')) {
-            say(p, "%s: a \"=\" is missing after it", name);
+            report(p, "%s: a \"=\" is missing after it", name);
             return;
         }
         p->sign = p->token;
@@ -202,17 +203,17 @@ static void check_settings(struct reading *p, char end)
             next(p);
     }
     if (end != '\0' && p->token.kind == TOKEN_END)
-        say(p, "a \"%c\" is missing", end);
+        report(p, "a \"%c\" is missing", end);
 }
 
 /* NOLINTEND(misc-no-recursion) */
 
-void config_explain(struct config_reader *r, int line)
+void config_explain_syntax_error(struct config_reader *r, int line)
 {
-    struct reading p = {.r = r, .line = 1, .token = token_next(r->text.text)};
+    struct parser p = {.r = r, .line = 1, .token = token_next(r->text.text)};
     struct config_line at = config_text_line(&r->text, line);
 
     check_settings(&p, '\0');
     if (r->errors->count == 0)
-        config_complain_at(r, at.file, at.line, "syntax error");
+        config_error_at(r, at.file, at.line, "syntax error");
 }

@@ -26,29 +26,29 @@ struct source {
 
 static bool add_line(struct config_text *t, const char *file, int line)
 {
-    if (t->line_count == t->line_room) {
-        size_t room = t->line_room ? 2 * t->line_room : 256;
-        struct config_line *more = realloc(t->lines, room * sizeof *more);
+    if (t->line_count == t->line_capacity) {
+        size_t capacity = t->line_capacity ? 2 * t->line_capacity : 256;
+        struct config_line *more = realloc(t->lines, capacity * sizeof *more);
 
         if (!more)
             return false;
         t->lines = more;
-        t->line_room = room;
+        t->line_capacity = capacity;
     }
     t->lines[t->line_count++] = (struct config_line){file, line};
     return true;
 }
 
-static bool add(struct config_text *t, const char *text, size_t length)
+static bool append(struct config_text *t, const char *text, size_t length)
 {
-    if (t->length + length >= t->room) {
-        size_t room = 2 * t->room + length + 1024;
-        char *more = realloc(t->text, room);
+    if (t->length + length >= t->capacity) {
+        size_t capacity = 2 * t->capacity + length + 1024;
+        char *more = realloc(t->text, capacity);
 
         if (!more)
             return false;
         t->text = more;
-        t->room = room;
+        t->capacity = capacity;
     }
     memcpy(t->text + t->length, text, length);
     t->length += length;
@@ -58,13 +58,13 @@ static bool add(struct config_text *t, const char *text, size_t length)
 
 static bool new_line(struct config_text *t, const struct source *s)
 {
-    return add(t, "\n", 1) && add_line(t, s->name, s->line);
+    return append(t, "\n", 1) && add_line(t, s->name, s->line);
 }
 
 /* Skips to @end, and copies only the line ends. */
-static bool pass(struct config_text *t, struct source *s, const char *end)
+static bool skip_to(struct config_text *t, struct source *s, const char *end)
 {
-    bool ok = add(t, " ", 1);
+    bool ok = append(t, " ", 1);
 
     for (; ok && s->at < end; s->at++)
         if (*s->at == '\n') {
@@ -95,22 +95,22 @@ static const char *decode(char *text, size_t length)
 }
 
 /* The whole file at @path, or NULL with what is wrong. */
-static char *load(const char *path, const char **ret_wrong)
+static char *load(const char *path, const char **ret_problem)
 {
     char *text = malloc(CONFIG_FILE_MAX + 1);
     size_t length = 0;
     int r = text ? fsio_read(path, text, CONFIG_FILE_MAX + 1, &length) : -ENOMEM;
 
-    *ret_wrong = text && r == 0 ? decode(text, length)
-                 : r == -EFBIG  ? "is larger than 1 MB"
-                                : "cannot be read";
-    if (!*ret_wrong)
+    *ret_problem = text && r == 0 ? decode(text, length)
+                   : r == -EFBIG  ? "is larger than 1 MB"
+                                  : "cannot be read";
+    if (!*ret_problem)
         return text;
     free(text);
     return NULL;
 }
 
-static const char *keep_name(struct config_text *t, const char *name)
+static const char *store_name(struct config_text *t, const char *name)
 {
     char **more = realloc(t->files, (t->file_count + 1) * sizeof *more);
 
@@ -125,10 +125,11 @@ static const char *keep_name(struct config_text *t, const char *name)
 
 /* NOLINTBEGIN(misc-no-recursion): CONFIG_DEPTH_MAX bounds it */
 
-static int take_file(struct config_reader *r, struct config_text *t, struct source *s);
+static int append_file(struct config_reader *r, struct config_text *t, struct source *s);
 
 /* Finds the file that @s includes as @name. */
-static void find(struct config_reader *r, const struct source *s, const char *name, char *ret, size_t size)
+static void find_include(struct config_reader *r, const struct source *s, const char *name, char *ret,
+                         size_t size)
 {
     const char *slash = strrchr(s->name, '/');
 
@@ -147,20 +148,20 @@ static int include(struct config_reader *r, struct config_text *t, struct source
 {
     char name[PATH_MAX], path[2 * PATH_MAX];
     struct source in = {.line = 1, .depth = s->depth + 1};
-    const char *wrong = NULL;
+    const char *problem = NULL;
 
     snprintf(name, sizeof name, "%.*s", (int)text->length - 2, text->at + 1);
-    find(r, s, name, path, sizeof path);
+    find_include(r, s, name, path, sizeof path);
     if (in.depth > CONFIG_DEPTH_MAX)
-        wrong = "exceeds the limit of included files: do the files include each other?";
+        problem = "exceeds the limit of included files: do the files include each other?";
     else
-        in.text = load(path, &wrong);
-    if (wrong) {
-        config_complain_at(r, s->name, s->line, "@include: %s %s", path, wrong);
+        in.text = load(path, &problem);
+    if (problem) {
+        config_error_at(r, s->name, s->line, "@include: %s %s", path, problem);
         return 1;
     }
-    in.name = keep_name(t, path);
-    int result = in.name ? take_file(r, t, &in) : -ENOMEM;
+    in.name = store_name(t, path);
+    int result = in.name ? append_file(r, t, &in) : -ENOMEM;
 
     free(in.text);
     return result == 0 && !new_line(t, s) ? -ENOMEM : result;
@@ -174,7 +175,7 @@ static bool begins_line(const struct source *s, const char *at)
     return at == s->text || at[-1] == '\n';
 }
 
-static void note_brackets(struct source *s, const struct token *token)
+static void track_brackets(struct source *s, const struct token *token)
 {
     if (token->kind != TOKEN_SIGN)
         return;
@@ -193,7 +194,7 @@ static bool in_list(const struct source *s)
  * Only libconfig 1.7 and later accepts trailing commas: ("a", "b",). They are removed, so that all hosts read
  * a file in the same way.
  */
-static bool spare_comma(const struct source *s, const struct token *token, const struct token *next)
+static bool is_trailing_comma(const struct source *s, const struct token *token, const struct token *next)
 {
     return token_is(token, ',') && in_list(s) &&
            (token_is(next, ',') || token_is(next, ')') || token_is(next, ']'));
@@ -213,27 +214,28 @@ static bool add_number(struct config_text *t, const char *text, size_t length)
 {
     for (; length > 1 && *text == '0'; length--)
         text++;
-    return add(t, text, length) && (length < strlen("2147483648") || add(t, "L", 1));
+    return append(t, text, length) && (length < strlen("2147483648") || append(t, "L", 1));
 }
 
-static bool take_token(struct config_text *t, struct source *s, const struct token *token,
-                       const struct token *next)
+static bool append_token(struct config_text *t, struct source *s, const struct token *token,
+                         const struct token *next)
 {
-    static const char joint[] = {'"', CONFIG_JOINT};
+    static const char mark[] = {'"', CONFIG_JOIN_MARK};
     bool joined = token->kind == TOKEN_TEXT && s->after_text && in_list(s),
-         spare = spare_comma(s, token, next);
+         trailing = is_trailing_comma(s, token, next);
 
-    note_brackets(s, token);
+    track_brackets(s, token);
     s->after_text = token->kind == TOKEN_TEXT;
     s->at = token->at + token->length;
-    if (spare)
+    if (trailing)
         return true;
     if (is_number(token))
         return add_number(t, token->at, token->length);
-    return add(t, joined ? joint : token->at, joined ? 2 : 1) && add(t, token->at + 1, token->length - 1);
+    return append(t, joined ? mark : token->at, joined ? 2 : 1) &&
+           append(t, token->at + 1, token->length - 1);
 }
 
-static int take_file(struct config_reader *r, struct config_text *t, struct source *s)
+static int append_file(struct config_reader *r, struct config_text *t, struct source *s)
 {
     int result = new_line(t, s) ? 0 : -ENOMEM;
 
@@ -241,14 +243,14 @@ static int take_file(struct config_reader *r, struct config_text *t, struct sour
     while (result == 0) {
         struct token token = token_next(s->at), next;
 
-        if (token.comment && pass(t, s, token.comment))
+        if (token.comment && skip_to(t, s, token.comment))
             config_warn_at(r, s->name, s->line, "a comment is not closed: nothing after its \"/*\" is read");
-        if (!pass(t, s, token.at))
+        if (!skip_to(t, s, token.at))
             return -ENOMEM;
         if (token.kind == TOKEN_END)
             return 0;
         if (token.kind == TOKEN_UNCLOSED) {
-            config_complain_at(r, s->name, s->line, "a quote is opened and not closed on this line");
+            config_error_at(r, s->name, s->line, "a quote is opened and not closed on this line");
             return 1;
         }
         next = token_next(token.at + token.length);
@@ -256,7 +258,7 @@ static int take_file(struct config_reader *r, struct config_text *t, struct sour
             next.kind == TOKEN_TEXT && begins_line(s, token.at)) {
             s->at = next.at + next.length;
             result = include(r, t, s, &next);
-        } else if (!take_token(t, s, &token, &next)) {
+        } else if (!append_token(t, s, &token, &next)) {
             result = -ENOMEM;
         }
     }
@@ -268,20 +270,20 @@ static int take_file(struct config_reader *r, struct config_text *t, struct sour
 int config_text_read(struct config_reader *r, const char *path, struct config_text *ret)
 {
     struct source s = {.line = 1};
-    const char *wrong;
+    const char *problem;
     int result;
 
     *ret = (struct config_text){0};
-    s.text = load(path, &wrong);
-    if (wrong) {
-        config_complain_at(r, path, 0, "%s", wrong);
+    s.text = load(path, &problem);
+    if (problem) {
+        config_error_at(r, path, 0, "%s", problem);
         return 1;
     }
-    s.name = keep_name(ret, path);
-    result = s.name ? take_file(r, ret, &s) : -ENOMEM;
+    s.name = store_name(ret, path);
+    result = s.name ? append_file(r, ret, &s) : -ENOMEM;
     free(s.text);
     if (result < 0)
-        config_complain_at(r, path, 0, "cannot be read: %s", strerror(-result));
+        config_error_at(r, path, 0, "cannot be read: %s", strerror(-result));
     return result != 0;
 }
 

@@ -11,18 +11,18 @@
 #define CONFIG_DEPTH_MAX 10 /* maximum nesting of includes */
 
 /* Marks two strings of a list with no comma between them. libconfig joins them silently. */
-#define CONFIG_JOINT '\x1f'
+#define CONFIG_JOIN_MARK '\x1f'
 
 struct config_reader;
 
 struct config_text {
     char *text;
-    size_t length, room;
+    size_t length, capacity;
     struct config_line {
         const char *file;
         int line;
     } * lines; /* index 0 is line 1 */
-    size_t line_count, line_room;
+    size_t line_count, line_capacity;
     char **files;
     size_t file_count;
 };

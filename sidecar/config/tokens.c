@@ -5,7 +5,7 @@
 static const char signs[] = "=:,;()[]{}";
 
 /* The length in bytes of the space or line end at @text; 0: none. */
-static size_t blank(const char *text)
+static size_t blank_length(const char *text)
 {
     static const char *const wide[] = {
         "\xc2\xa0",     "\xe2\x80\x80", "\xe2\x80\x81", "\xe2\x80\x82", "\xe2\x80\x83", "\xe2\x80\x84",
@@ -54,7 +54,7 @@ struct token token_next(const char *text)
     const char *open = NULL, *end;
     size_t step;
 
-    while ((step = blank(text)) > 0 || begins_comment(text))
+    while ((step = blank_length(text)) > 0 || begins_comment(text))
         text = step > 0 ? text + step : skip_comment(text, &open);
     if (*text == '\0')
         return (struct token){TOKEN_END, text, 0, open};
@@ -62,7 +62,8 @@ struct token token_next(const char *text)
         return text_at(text);
     if (strchr(signs, *text))
         return (struct token){TOKEN_SIGN, text, 1, NULL};
-    for (end = text; *end && *end != '"' && !strchr(signs, *end) && blank(end) == 0 && !begins_comment(end);)
+    for (end = text;
+         *end && *end != '"' && !strchr(signs, *end) && blank_length(end) == 0 && !begins_comment(end);)
         end++;
     return (struct token){TOKEN_WORD, text, (size_t)(end - text), NULL};
 }

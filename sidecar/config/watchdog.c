@@ -81,7 +81,7 @@ void config_watchdog_advice(const struct config *c, enum device_state state, enu
              other);
 }
 
-void config_watchdog_look(const struct config *c, struct config_watchdog *ret)
+void config_watchdog_probe(const struct config *c, struct config_watchdog *ret)
 {
     const struct feed_lease lease = config_watchdog_lease(&c->timing);
     struct device_facts facts;
@@ -101,15 +101,15 @@ void config_watchdog_check(const struct config *c, struct config_errors *e)
 {
     struct config_watchdog w;
 
-    config_watchdog_look(c, &w);
-    bool needed = config_needs_watchdog(c), flaw = needed && w.advice[0];
-    size_t *count = flaw ? &e->flaw_count : &e->warning_count;
-    char(*list)[sizeof e->flaws[0]] = flaw ? e->flaws : e->warnings;
+    config_watchdog_probe(c, &w);
+    bool needed = config_needs_watchdog(c), is_error = needed && w.advice[0];
+    size_t *count = is_error ? &e->nonfatal_count : &e->warning_count;
+    char(*list)[sizeof e->nonfatal[0]] = is_error ? e->nonfatal : e->warnings;
 
     if (!w.fault[0] || *count == CONFIG_WARNINGS_MAX)
         return;
     snprintf(list[(*count)++], sizeof list[0], "%s: %swatchdog: %s cannot be used: %s. %s%s%s", c->file,
-             flaw ? "" : "warning: ", c->watchdog_device, w.fault,
+             is_error ? "" : "warning: ", c->watchdog_device, w.fault,
              needed ? "A sidecar that starts now does not lead"
                     : "A sidecar that starts now leads without it",
              w.advice[0] ? ". " : "", w.advice);

@@ -9,7 +9,7 @@ struct config_watchdog {
 };
 
 /* Reads sysfs, and does not open the device. Ignores faults that depend on the calling user. */
-void config_watchdog_look(const struct config *config, struct config_watchdog *ret);
+void config_watchdog_probe(const struct config *config, struct config_watchdog *ret);
 
 /* For --check-config. A required device that does not fit is a flaw. Every other fault is a warning. */
 void config_watchdog_check(const struct config *config, struct config_errors *errors);

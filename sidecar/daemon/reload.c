@@ -119,9 +119,9 @@ static void say_warnings(const struct reload *r)
 {
     char quoted[2 * sizeof r->errors.warnings[0]];
 
-    for (size_t i = 0; i < r->errors.flaw_count; i++)
+    for (size_t i = 0; i < r->errors.nonfatal_count; i++)
         log_warning("reload", "The configuration has a flaw", "Fix it and reload", "lease=%s mistake=%s",
-                    r->config->name, log_quote(r->errors.flaws[i], quoted, sizeof quoted));
+                    r->config->name, log_quote(r->errors.nonfatal[i], quoted, sizeof quoted));
 
     for (size_t i = 0; i < r->errors.warning_count; i++)
         log_warning("reload", "The configuration has a suspicious value", "Fix it, unless it is intended",

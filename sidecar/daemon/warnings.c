@@ -10,9 +10,9 @@
 
 void warnings_config(const struct config *c)
 {
-    if (config_in_clear(c))
+    if (config_unencrypted_endpoint(c))
         log_warning("tls", "tls = false: traffic to other hosts can be read and changed",
-                    "Set tls_ca instead", "lease=%s endpoint=%s", c->name, config_in_clear(c));
+                    "Set tls_ca instead", "lease=%s endpoint=%s", c->name, config_unencrypted_endpoint(c));
     if (c->address_network[0] && !c->address[0])
         log_warning("address", "This host has no address in the network, so the list shows none",
                     "Fix the option address, or reload once the host has one", "lease=%s network=%s", c->name,

@@ -114,7 +114,7 @@ void look_host(struct doctor_facts *facts)
     look_files(facts);
     look_state_dir(facts);
     look_units(facts);
-    config_watchdog_look(facts->config, &facts->host.next_watchdog);
+    config_watchdog_probe(facts->config, &facts->host.next_watchdog);
 }
 
 /* ---- the check hook ---- */

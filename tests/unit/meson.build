@@ -66,7 +66,7 @@ test('guardian', executable('test_guardian', files('guardian/main.c', 'guardian/
   'guardian/kill.c', 'guardian/orphan.c', 'guardian/obstacle.c'), dependencies: [guardian_process_dep, page_dep, hook_dep, dep_cmocka]),
   suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'GUARDIAN': exe_guardian.full_path()},
   depends: [exe_launch, exe_guardian], timeout: 60)
-test('cli', executable('test_cli', files('cli/main.c', 'cli/kit.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c'),
+test('cli', executable('test_cli', files('cli/main.c', 'cli/fixture.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c'),
   dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
 test('setup', executable('test_setup', 'test_setup.c', dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
 foreach name : ['departure', 'plan']

@@ -16,7 +16,7 @@
 #include "util/fsio.h"
 #include "util/parse.h"
 
-static char folder[64], path[128];
+static char directory[64], path[128];
 static struct config config;
 static struct config_errors errors;
 
@@ -37,7 +37,7 @@ static int load(const char *text, config_verify_fn verify)
     return config_load(path, verify, &config, &errors);
 }
 
-struct mistake {
+struct error_case {
     const char *text;
     const char *messages[6]; /* each after "path" */
 };
@@ -51,7 +51,7 @@ struct mistake {
     "endpoints: must be a list of 1 to 16 endpoints, like (\"unix:/run/mysqld/mysqld.sock\", "               \
     "\"10.0.0.2:3306\")"
 
-static const struct mistake mistakes[] = {
+static const struct error_case error_cases[] = {
     {"",
      {": name: is missing (the lease: one name per controller service)",
       ": endpoints: is missing (Galera nodes in order of preference: \"unix:/path\" or \"host:port\")",
@@ -177,18 +177,18 @@ static const struct mistake mistakes[] = {
      {":2: " LIST_RULE}},
 };
 
-static void test_mistakes(void **state)
+static void test_errors_name_file_and_line(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < sizeof mistakes / sizeof mistakes[0]; i++) {
+    for (size_t i = 0; i < sizeof error_cases / sizeof error_cases[0]; i++) {
         size_t count = 0;
 
-        assert_int_equal(load(mistakes[i].text, NULL), 1);
-        for (; count < 6 && mistakes[i].messages[count]; count++) {
+        assert_int_equal(load(error_cases[i].text, NULL), 1);
+        for (; count < 6 && error_cases[i].messages[count]; count++) {
             char expected[1024];
 
             assert_true(count < errors.count);
-            snprintf(expected, sizeof expected, "%s%s", path, mistakes[i].messages[count]);
+            snprintf(expected, sizeof expected, "%s%s", path, error_cases[i].messages[count]);
             assert_string_equal(errors.list[count], expected);
         }
         /* The empty file has one more error than the table can list. */
@@ -196,7 +196,7 @@ static void test_mistakes(void **state)
     }
 }
 
-static void test_many_mistakes_are_cut(void **state)
+static void test_long_error_list_is_truncated(void **state)
 {
     char text[8192] = GOOD;
     char expected[256];
@@ -210,7 +210,7 @@ static void test_many_mistakes_are_cut(void **state)
     assert_string_equal(errors.list[CONFIG_ERRORS_MAX - 1], expected);
 }
 
-static void test_missing_file(void **state)
+static void test_missing_file_is_an_error(void **state)
 {
     (void)state;
     assert_int_equal(config_load("/nonexistent/x.conf", NULL, &config, &errors), 1);
@@ -219,7 +219,7 @@ static void test_missing_file(void **state)
 }
 
 /* Too long for its field: refused, never cut. */
-static void test_too_long(void **state)
+static void test_overlong_value_is_refused(void **state)
 {
     char text[2048] = GOOD, user[ACCESS_USER_MAX + 2], expected[256];
 
@@ -234,7 +234,7 @@ static void test_too_long(void **state)
     assert_string_equal(errors.list[0], expected);
 }
 
-static void test_values(void **state)
+static void test_values_and_defaults_are_stored(void **state)
 {
     (void)state;
     assert_int_equal(
@@ -269,12 +269,12 @@ static int refuse_fence(const char *hook, char *ret_reason, unsigned size)
     return 1;
 }
 
-static void test_hooks_and_password(void **state)
+static void test_hooks_and_password_are_verified(void **state)
 {
     char text[1024], secret[128], expected[512];
 
     (void)state;
-    snprintf(secret, sizeof secret, "%s/secret", folder);
+    snprintf(secret, sizeof secret, "%s/secret", directory);
     snprintf(text, sizeof text, GOOD "password_file = \"%s\";\n", secret);
     assert_int_equal(load(text, NULL), 0); /* a caller that only reads */
     assert_int_equal(load(text, refuse_fence), 1);
@@ -333,7 +333,7 @@ static void test_unit_needs_no_hooks(void **state)
     assert_non_null(strstr(errors.list[0], "promote: is missing"));
 }
 
-static void test_unit_list(void **state)
+static void test_unit_list_is_validated(void **state)
 {
     static const struct {
         const char *value, *error;
@@ -413,12 +413,12 @@ static void test_sample_has_every_option(void **state)
         }
         if (lines != 1)
             fail_msg("%s stands in the sample %u times", o->name, lines);
-        if (o->fallback && !(o->flags & OPTION_ADVISED)) {
+        if (o->default_text && !(o->flags & OPTION_ADVISED)) {
             char expected[256];
 
             snprintf(expected, sizeof expected,
-                     o->type == OPTION_COUNT || o->type == OPTION_SWITCH ? "%s;%s" : "\"%s\";%s", o->fallback,
-                     o->flags & OPTION_RELOAD ? " # reload" : "");
+                     o->type == OPTION_COUNT || o->type == OPTION_SWITCH ? "%s;%s" : "\"%s\";%s",
+                     o->default_text, o->flags & OPTION_RELOAD ? " # reload" : "");
             assert_string_equal(value, expected);
         }
     }
@@ -426,7 +426,7 @@ static void test_sample_has_every_option(void **state)
 
 /* Each row of the table can be used: its field has the size of its type, its name is unique, its text is
  * there. */
-static void test_table(void **state)
+static void test_option_table_is_consistent(void **state)
 {
     (void)state;
     for (size_t i = 0; i < option_row_count; i++) {
@@ -435,7 +435,7 @@ static void test_table(void **state)
         assert_ptr_equal(option_find(o->name), o);
         assert_true(o->help && o->help[0]);
         assert_true(o->offset + o->size <= sizeof(struct config));
-        assert_false((o->flags & OPTION_REQUIRED) && o->fallback);
+        assert_false((o->flags & OPTION_REQUIRED) && o->default_text);
         if (o->type == OPTION_DURATION || o->type == OPTION_COUNT)
             assert_int_equal(o->size, sizeof(uint64_t));
         else if (o->type == OPTION_NAME)
@@ -452,25 +452,25 @@ static void test_table(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_table),
-        cmocka_unit_test(test_values),
-        cmocka_unit_test(test_mistakes),
-        cmocka_unit_test(test_many_mistakes_are_cut),
-        cmocka_unit_test(test_missing_file),
-        cmocka_unit_test(test_too_long),
-        cmocka_unit_test(test_hooks_and_password),
+        cmocka_unit_test(test_option_table_is_consistent),
+        cmocka_unit_test(test_values_and_defaults_are_stored),
+        cmocka_unit_test(test_errors_name_file_and_line),
+        cmocka_unit_test(test_long_error_list_is_truncated),
+        cmocka_unit_test(test_missing_file_is_an_error),
+        cmocka_unit_test(test_overlong_value_is_refused),
+        cmocka_unit_test(test_hooks_and_password_are_verified),
         cmocka_unit_test(test_unit_needs_no_hooks),
-        cmocka_unit_test(test_unit_list),
+        cmocka_unit_test(test_unit_list_is_validated),
         cmocka_unit_test(test_sample_has_every_option),
         cmocka_unit_test(test_sample_shows_the_defaults),
     };
-    strcpy(folder, "/tmp/test_config.XXXXXX");
-    if (!mkdtemp(folder))
+    strcpy(directory, "/tmp/test_config.XXXXXX");
+    if (!mkdtemp(directory))
         return 1;
-    snprintf(path, sizeof path, "%s/x.conf", folder);
+    snprintf(path, sizeof path, "%s/x.conf", directory);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
     unlink(path);
-    rmdir(folder);
+    rmdir(directory);
     return failed;
 }

@@ -69,7 +69,7 @@ static void test_nothing_starts_during_a_stop(void **state)
                      strcpy(f.lease.retired_by, "me"));
 }
 
-static void test_second_run(void **state)
+static void test_host_that_has_left_is_never_last(void **state)
 {
     (void)state;
     ASSERT_DEPARTURE(DEPARTURE_BLOCKED, LEFT, f.blocked = true);
@@ -95,7 +95,7 @@ int main(void)
         cmocka_unit_test(test_last_only_with_a_lease_that_is_free_or_ours),
         cmocka_unit_test(test_host_that_cannot_lead_starts_nothing),
         cmocka_unit_test(test_nothing_starts_during_a_stop),
-        cmocka_unit_test(test_second_run),
+        cmocka_unit_test(test_host_that_has_left_is_never_last),
         cmocka_unit_test(test_interrupted_run_of_the_last_member),
     };
 

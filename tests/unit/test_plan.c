@@ -17,27 +17,27 @@
     " -keyout " name ".key -out " name ".crt 2>/dev/null"
 
 static struct plan plan;
-static char folder[64];
+static char directory[64];
 
 static void shell(const char *command)
 {
     assert_int_equal(system(command), 0);
 }
 
-static int enter_folder(void **state)
+static int enter_directory(void **state)
 {
     (void)state;
-    strcpy(folder, "/tmp/galera-lease-plan-XXXXXX");
-    return mkdtemp(folder) ? chdir(folder) : -1;
+    strcpy(directory, "/tmp/galera-lease-plan-XXXXXX");
+    return mkdtemp(directory) ? chdir(directory) : -1;
 }
 
-static int leave_folder(void **state)
+static int leave_directory(void **state)
 {
     char command[128];
 
     (void)state;
     plan_free(&plan);
-    snprintf(command, sizeof command, "rm -r %s", folder);
+    snprintf(command, sizeof command, "rm -r %s", directory);
     shell(command);
     return chdir("/");
 }
@@ -132,7 +132,7 @@ static void test_second_lease_keeps_the_first_ca(void **state)
     assert_false(ca_file_same("a.key", "a.key"));
 }
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, enter_folder, leave_folder)
+#define TEST(f) cmocka_unit_test_setup_teardown(f, enter_directory, leave_directory)
 
 int main(void)
 {

@@ -30,7 +30,7 @@ static int make_unit(void **state)
     return setenv(SANDBOX_VARIABLE, "yes", 1);
 }
 
-static void test_units_get_one(void **state)
+static void test_units_get_a_sandbox(void **state)
 {
     static const char first[] = "# Written by galera-lease enable";
 
@@ -42,7 +42,7 @@ static void test_units_get_one(void **state)
     assert_false(sandbox_text(&config, text, 100));
 }
 
-static void test_custom_programs_get_none(void **state)
+static void test_custom_programs_get_no_sandbox(void **state)
 {
     const struct {
         char *field;
@@ -65,9 +65,9 @@ static void test_custom_programs_get_none(void **state)
     }
 }
 
-static void test_folders_stay_writable(void **state)
+static void test_system_directories_stay_writable(void **state)
 {
-    char folder[] = "/tmp/galera-lease-sandbox-XXXXXX";
+    char directory[] = "/tmp/galera-lease-sandbox-XXXXXX";
 
     (void)state;
     strcpy(config.run_dir, "/usr/local/not/yet");
@@ -75,20 +75,20 @@ static void test_folders_stay_writable(void **state)
     assert_null(strstr(text, "ProtectSystem"));
     strcpy(config.run_dir, "/usr2/run");
     assert_false(sandbox_writes_system(&config));
-    assert_non_null(mkdtemp(folder));
-    strcat(strcpy(config.state_dir, folder), "/link");
+    assert_non_null(mkdtemp(directory));
+    strcat(strcpy(config.state_dir, directory), "/link");
     assert_int_equal(symlink("/etc", config.state_dir), 0);
     assert_true(sandbox_writes_system(&config));
     unlink(config.state_dir);
-    rmdir(folder);
+    rmdir(directory);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_units_get_one, make_unit),
-        cmocka_unit_test_setup(test_custom_programs_get_none, make_unit),
-        cmocka_unit_test_setup(test_folders_stay_writable, make_unit),
+        cmocka_unit_test_setup(test_units_get_a_sandbox, make_unit),
+        cmocka_unit_test_setup(test_custom_programs_get_no_sandbox, make_unit),
+        cmocka_unit_test_setup(test_system_directories_stay_writable, make_unit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -110,7 +110,7 @@ static void test_address_in_a_network(void **state)
     }
 }
 
-static void test_name_of_the_lease(void **state)
+static void test_lease_name_derives_from_controller(void **state)
 {
     static const struct {
         const char *unit, *command, *name;
@@ -131,7 +131,7 @@ static void test_name_of_the_lease(void **state)
     }
 }
 
-static void test_what_is_written_can_be_read(void **state)
+static void test_written_config_can_be_loaded(void **state)
 {
     struct setup s = {.name = "jobs",
                       .command = "sh -c \"run \\\"all\\\"\"",
@@ -193,8 +193,8 @@ int main(void)
         cmocka_unit_test(test_address_in_a_network),
         cmocka_unit_test(test_only_a_plain_address_goes_into_a_command),
         cmocka_unit_test(test_socket_of_another_user_is_not_trusted),
-        cmocka_unit_test(test_name_of_the_lease),
-        cmocka_unit_test(test_what_is_written_can_be_read),
+        cmocka_unit_test(test_lease_name_derives_from_controller),
+        cmocka_unit_test(test_written_config_can_be_loaded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,12 +8,12 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "kit.h"
+#include "fixture.h"
 
 static const struct {
     const char *words[8];
     int code;
-    const char *says; /* on stdout for 0, else on stderr */
+    const char *message; /* on stdout for 0, else on stderr */
 } lines[] = {
     {{NULL}, CLI_USAGE, "usage: galera-lease VERB"},
     {{"--help"},
@@ -80,7 +80,7 @@ static const struct {
     {{"status", "--config", "CONFIG"}, CLI_UNREACHABLE, "no sidecar of lease cmon runs on this host"},
 };
 
-static void test_command_lines(void **state)
+static void test_command_lines_give_code_and_message(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
@@ -88,9 +88,9 @@ static void test_command_lines(void **state)
 
         while (count < 8 && lines[i].words[count])
             count++;
-        int code = program(lines[i].words, count);
+        int code = run_program(lines[i].words, count);
 
-        if (code != lines[i].code || !strstr(code == CLI_OK ? out : err, lines[i].says))
+        if (code != lines[i].code || !strstr(code == CLI_OK ? out : err, lines[i].message))
             fail_msg("line %zu (%s %s): exit %d\nstdout: %s\nstderr: %s", i,
                      count > 0 ? lines[i].words[0] : "", count > 1 ? lines[i].words[1] : "", code, out, err);
         /* Results on stdout, mistakes on stderr, never mixed. */
@@ -98,18 +98,18 @@ static void test_command_lines(void **state)
     }
 }
 
-static void test_lost_output(void **state)
+static void test_unwritable_output_fails(void **state)
 {
     FILE *full = fopen("/dev/full", "w");
 
     (void)state;
     assert_non_null(full);
-    assert_int_equal(program_to(fileno(full), (const char *[]){"version"}, 1), CLI_FAILED);
+    assert_int_equal(run_program_to(fileno(full), (const char *[]){"version"}, 1), CLI_FAILED);
     assert_non_null(strstr(err, "the output cannot be written"));
     fclose(full);
 }
 
-static void test_failures(void **state)
+static void test_database_errors_map_to_exit_codes(void **state)
 {
     static const struct {
         int result;
@@ -134,34 +134,34 @@ static void test_failures(void **state)
 }
 
 /* Three error numbers have the same cause: `init` was not run. */
-static void test_hint_at_the_schema(void **state)
+static void test_missing_schema_suggests_init(void **state)
 {
     static const unsigned numbers[] = {1049, 1142, 1146};
 
     (void)state;
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         struct blocking_error error = {.error = numbers[i], .endpoint = "h:1", .text = "no such thing"};
-        int fd = temporary(), old = dup(STDERR_FILENO);
+        int fd = open_temporary(), old = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
         session_failed("cannot read the lease", BLOCKING_FAILED, &error);
         dup2(old, STDERR_FILENO);
         close(old);
-        slurp(fd, err, sizeof err);
-        static const char said[] =
+        read_and_close(fd, err, sizeof err);
+        static const char expected[] =
             "galera-lease: cannot read the lease: h:1: there is no schema galera_lease here "
             "(galera-lease init creates it), one of its tables is missing, or this account may not "
             "see it (check its default role): no such thing\n      do: galera-lease init with this "
             "configuration";
-        assert_memory_equal(err, said, strlen(said));
+        assert_memory_equal(err, expected, strlen(expected));
     }
 }
 
-static void test_dead_or_unwilling(void **state)
+static void test_unreachable_and_refusing_servers_differ(void **state)
 {
     static const struct {
         unsigned error;
-        const char *says, *advice; /* NULL: none */
+        const char *message, *advice; /* NULL: none */
     } rows[] = {{0, "cannot reach the database: ", NULL},
                 {2002, "cannot reach the database: ", NULL},
                 {1045, "cannot use the database: ", "check user and password_file"},
@@ -173,14 +173,14 @@ static void test_dead_or_unwilling(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct blocking_error error = {.error = rows[i].error, .endpoint = "h:1", .text = "text"};
-        int fd = temporary(), old = dup(STDERR_FILENO);
+        int fd = open_temporary(), old = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        assert_int_equal(session_no_use(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
+        assert_int_equal(session_connect_failed(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
         dup2(old, STDERR_FILENO);
         close(old);
-        slurp(fd, err, sizeof err);
-        assert_non_null(strstr(err, rows[i].says));
+        read_and_close(fd, err, sizeof err);
+        assert_non_null(strstr(err, rows[i].message));
         assert_non_null(strstr(err, "h:1: text\n"));
         if (!rows[i].advice)
             assert_null(strstr(err, "do: "));
@@ -194,12 +194,12 @@ static void test_every_endpoint_is_named(void **state)
     char both[512];
 
     (void)state;
-    assert_int_equal(PROGRAM("list", "--config", "CONFIG"), CLI_UNREACHABLE);
+    assert_int_equal(RUN_PROGRAM("list", "--config", "CONFIG"), CLI_UNREACHABLE);
     const char *second = strchr(err, '\n') + 1;
 
-    snprintf(both, sizeof both, "galera-lease: cannot reach the database: unix:%s/none: ", folder);
+    snprintf(both, sizeof both, "galera-lease: cannot reach the database: unix:%s/none: ", directory);
     assert_memory_equal(err, both, strlen(both));
-    snprintf(both, sizeof both, "galera-lease: cannot reach the database: unix:%s/other: ", folder);
+    snprintf(both, sizeof both, "galera-lease: cannot reach the database: unix:%s/other: ", directory);
     assert_memory_equal(second, both, strlen(both));
     assert_string_equal(strchr(second, '\n'), "\n");
 }
@@ -207,9 +207,12 @@ static void test_every_endpoint_is_named(void **state)
 int cli_command_line(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_command_lines),     cmocka_unit_test(test_lost_output),
-        cmocka_unit_test(test_failures),          cmocka_unit_test(test_hint_at_the_schema),
-        cmocka_unit_test(test_dead_or_unwilling), cmocka_unit_test(test_every_endpoint_is_named),
+        cmocka_unit_test(test_command_lines_give_code_and_message),
+        cmocka_unit_test(test_unwritable_output_fails),
+        cmocka_unit_test(test_database_errors_map_to_exit_codes),
+        cmocka_unit_test(test_missing_schema_suggests_init),
+        cmocka_unit_test(test_unreachable_and_refusing_servers_differ),
+        cmocka_unit_test(test_every_endpoint_is_named),
     };
 
     return cmocka_run_group_tests_name("command line", tests, NULL, NULL);

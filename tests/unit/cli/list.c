@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 #include "cli/listing.h"
-#include "kit.h"
+#include "fixture.h"
 
 static const struct lease_row held = {
     .version = {.epoch = 42}, .ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "node1"};
@@ -34,7 +34,7 @@ static const struct rows_member three[] = {
      .seen_ms = 1100},
 };
 
-static const struct rows_member odd[] = {
+static const struct rows_member irregular[] = {
     {.member = {.name = "node1", .epoch_seen = 42},
      .role = "leader",
      .seen_ms = 9001,
@@ -59,7 +59,7 @@ static const char *table(const struct listing *l, bool long_list)
     return out;
 }
 
-static void test_long_list(void **state)
+static void test_long_list_has_seen_column(void **state)
 {
     const struct listing l = {.lease = "cmon", .row = &held, .members = three, .count = 3};
 
@@ -73,7 +73,7 @@ static void test_long_list(void **state)
     assert_true(listing_has_leader(&l));
 }
 
-static void test_short_list(void **state)
+static void test_short_list_omits_seen_column(void **state)
 {
     const struct listing l = {.lease = "cmon", .row = &held, .members = three, .count = 2};
 
@@ -84,9 +84,9 @@ static void test_short_list(void **state)
                                           "Total: 2 controller(s)\n");
 }
 
-static void test_odd_list(void **state)
+static void test_silent_and_changing_members_do_not_lead(void **state)
 {
-    const struct listing l = {.lease = "cmon", .row = &held, .members = odd, .count = 4};
+    const struct listing l = {.lease = "cmon", .row = &held, .members = irregular, .count = 4};
 
     (void)state;
     assert_string_equal(
@@ -106,7 +106,7 @@ static void test_odd_list(void **state)
  * because its row lags. `stops`: the release is meant for this member; only a member that is seen now can
  * qualify. For all other members, the lease row decides.
  */
-static void test_who_acts(void **state)
+static void test_only_a_seen_holder_is_active_or_stopping(void **state)
 {
     static const struct {
         const char *role;
@@ -127,12 +127,12 @@ static void test_who_acts(void **state)
 
         strcpy(m.member.name, rows[i].holder ? held.holder : "another");
         strcpy(m.role, rows[i].role);
-        assert_int_equal(listing_acts(&l, &m), rows[i].acts);
-        assert_int_equal(listing_stops(&l, &m), rows[i].stops);
+        assert_int_equal(listing_is_active(&l, &m), rows[i].acts);
+        assert_int_equal(listing_is_stopping(&l, &m), rows[i].stops);
     }
 }
 
-static void test_empty_list(void **state)
+static void test_empty_list_prints_total(void **state)
 {
     const struct listing l = {.lease = "cmon", .row = &held};
 
@@ -141,7 +141,7 @@ static void test_empty_list(void **state)
 }
 
 /* The holder named in a free row is not the leader. */
-static void test_free_row(void **state)
+static void test_free_row_has_no_leader(void **state)
 {
     struct lease_row row = held;
     const struct listing l = {.lease = "cmon", .row = &row, .members = three, .count = 3};
@@ -163,12 +163,12 @@ static struct table_cell alarm_cells[5 * (LISTING_ALARMS + 1)] = {CELL("2026-01-
                                                                   CELL("rogue"), CELL("rogue"), CELL("41")};
 static const struct table hold = {.rows = 1, .columns = 2, .cells = hold_cells};
 static struct table alarms = {.columns = 5, .cells = alarm_cells};
-static const struct table nothing = {.rows = 0};
+static const struct table no_rows = {.rows = 0};
 
-static void test_notices(void **state)
+static void test_notices_show_hold_and_alarms(void **state)
 {
     const struct listing l = {.lease = "cmon", .row = &held, .hold = &hold, .alarms = &alarms};
-    const struct listing quiet = {.lease = "cmon", .row = &held, .hold = &nothing, .alarms = &nothing};
+    const struct listing quiet = {.lease = "cmon", .row = &held, .hold = &no_rows, .alarms = &no_rows};
     static const char alarm[] = "ALARM 2026-01-02 03:04:05 (UTC) node2: rogue, epoch 41\n";
     static const char first[] = "Held until 2026-01-02 03:04:05 (UTC), op: disks?\n";
     char *text = NULL;
@@ -196,11 +196,11 @@ static void test_notices(void **state)
 }
 
 /* The fields that scripts read do not change: the role, the sign and the comment. */
-static void test_starting(void **state)
+static void test_starting_leader_keeps_its_json_fields(void **state)
 {
     struct rows_member leader = three[0];
     const struct listing l = {
-        .lease = "cmon", .row = &held, .members = &leader, .count = 1, .hold = &nothing, .alarms = &nothing};
+        .lease = "cmon", .row = &held, .members = &leader, .count = 1, .hold = &no_rows, .alarms = &no_rows};
     char *text = NULL;
     size_t size;
     FILE *f = open_memstream(&text, &size);
@@ -220,7 +220,7 @@ static void test_starting(void **state)
     free(text);
 }
 
-static void test_json_list(void **state)
+static void test_json_has_members_hold_and_alarms(void **state)
 {
     const struct listing l = {
         .lease = "cmon", .row = &held, .members = three, .count = 3, .hold = &hold, .alarms = &alarms};
@@ -257,10 +257,10 @@ static void test_json_list(void **state)
     free(text);
 }
 
-static void test_full_disk(void **state)
+static void test_json_fails_on_full_disk(void **state)
 {
     const struct listing l = {
-        .lease = "cmon", .row = &held, .members = three, .count = 3, .hold = &nothing, .alarms = &nothing};
+        .lease = "cmon", .row = &held, .members = three, .count = 3, .hold = &no_rows, .alarms = &no_rows};
     FILE *f = fopen("/dev/full", "w");
 
     (void)state;
@@ -273,10 +273,16 @@ static void test_full_disk(void **state)
 int cli_list(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_long_list), cmocka_unit_test(test_short_list), cmocka_unit_test(test_odd_list),
-        cmocka_unit_test(test_who_acts),  cmocka_unit_test(test_empty_list), cmocka_unit_test(test_free_row),
-        cmocka_unit_test(test_notices),   cmocka_unit_test(test_json_list),  cmocka_unit_test(test_full_disk),
-        cmocka_unit_test(test_starting),
+        cmocka_unit_test(test_long_list_has_seen_column),
+        cmocka_unit_test(test_short_list_omits_seen_column),
+        cmocka_unit_test(test_silent_and_changing_members_do_not_lead),
+        cmocka_unit_test(test_only_a_seen_holder_is_active_or_stopping),
+        cmocka_unit_test(test_empty_list_prints_total),
+        cmocka_unit_test(test_free_row_has_no_leader),
+        cmocka_unit_test(test_notices_show_hold_and_alarms),
+        cmocka_unit_test(test_json_has_members_hold_and_alarms),
+        cmocka_unit_test(test_json_fails_on_full_disk),
+        cmocka_unit_test(test_starting_leader_keeps_its_json_fields),
     };
 
     return cmocka_run_group_tests_name("list", tests, NULL, NULL);

@@ -9,7 +9,7 @@
 
 #include "cli/cli.h"
 #include "util/fsio.h"
-#include "kit.h"
+#include "fixture.h"
 
 static void write_status(long long pid, long long age_s)
 {
@@ -27,11 +27,11 @@ static void write_status(long long pid, long long age_s)
     assert_int_equal(fsio_replace(status_path, text, strlen(text), 0644, false), 0);
 }
 
-static void test_status_of_a_leader(void **state)
+static void test_status_shows_the_local_leader(void **state)
 {
     (void)state;
     write_status(getpid(), 0);
-    assert_int_equal(PROGRAM("status", "--config", "CONFIG"), CLI_OK);
+    assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_OK);
     assert_string_equal(err, "");
     assert_string_equal(out, "lease:      cmon\n"
                              "member:     m\n"
@@ -45,7 +45,7 @@ static void test_status_of_a_leader(void **state)
                              "endpoint:   unix:/s (in use)\n"
                              "endpoint:   h:1: 2002 ?refused\n"
                              "last error: bad?[31m (12m ago)\n");
-    assert_int_equal(PROGRAM("status", "--config", "CONFIG", "--json"), CLI_OK);
+    assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG", "--json"), CLI_OK);
     json_t *j = json_loads(out, 0, NULL);
 
     assert_string_equal(json_string_value(json_object_get(j, "source")), "sidecar");
@@ -55,21 +55,21 @@ static void test_status_of_a_leader(void **state)
 }
 
 /* The sidecar is alive but writes nothing. Its last status is shown, marked as stale. */
-static void test_status_of_a_frozen_sidecar(void **state)
+static void test_status_of_frozen_sidecar_is_stale(void **state)
 {
     (void)state;
     write_status(getpid(), 60);
-    assert_int_equal(PROGRAM("status", "--config", "CONFIG"), CLI_FAILED);
+    assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_FAILED);
     assert_non_null(strstr(err, " s old: the sidecar (pid "));
     assert_non_null(strstr(out, "role:       leader\n"));
     assert_null(strstr(out, "time left"));
     /* A clock that was set back an hour does not make the sidecar look frozen. */
     write_status(getpid(), -3600);
-    assert_int_equal(PROGRAM("status", "--config", "CONFIG"), CLI_OK);
+    assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_OK);
 }
 
 /* There is no valid status file, so `status` asks the database, which does not exist. */
-static void test_status_without_a_sidecar(void **state)
+static void test_status_without_sidecar_queries_database(void **state)
 {
     static const char *const broken[] = {
         "", "{", "[]", "{\"pid\": 0}", "{\"pid\": -1}", "{\"pid\": 99999999999}", "{\"pid\": \"1\"}"};
@@ -80,10 +80,10 @@ static void test_status_without_a_sidecar(void **state)
         _exit(0);
     assert_int_equal(waitpid(gone, NULL, 0), gone);
     write_status(gone, 0);
-    assert_int_equal(PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
+    assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
     for (size_t i = 0; i < sizeof broken / sizeof broken[0]; i++) {
         assert_int_equal(fsio_replace(status_path, broken[i], strlen(broken[i]), 0644, false), 0);
-        assert_int_equal(PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
+        assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
         assert_non_null(strstr(err, "no sidecar of lease cmon runs on this host"));
         assert_string_equal(out, "");
     }
@@ -93,9 +93,9 @@ static void test_status_without_a_sidecar(void **state)
 int cli_status(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_status_of_a_leader),
-        cmocka_unit_test(test_status_of_a_frozen_sidecar),
-        cmocka_unit_test(test_status_without_a_sidecar),
+        cmocka_unit_test(test_status_shows_the_local_leader),
+        cmocka_unit_test(test_status_of_frozen_sidecar_is_stale),
+        cmocka_unit_test(test_status_without_sidecar_queries_database),
     };
 
     return cmocka_run_group_tests_name("status", tests, NULL, NULL);

@@ -7,13 +7,13 @@
 
 #include "cli/cli.h"
 #include "util/fsio.h"
-#include "kit.h"
+#include "fixture.h"
 
-char folder[64], status_path[128];
+char directory[64], status_path[128];
 char out[16384], err[16384];
 static char config_path[128];
 
-void slurp(int fd, char *buf, size_t size)
+void read_and_close(int fd, char *buf, size_t size)
 {
     ssize_t n = pread(fd, buf, size - 1, 0);
 
@@ -22,7 +22,7 @@ void slurp(int fd, char *buf, size_t size)
     close(fd);
 }
 
-int temporary(void)
+int open_temporary(void)
 {
     char name[] = "/tmp/test_cli.out.XXXXXX";
     int fd = mkstemp(name);
@@ -32,9 +32,9 @@ int temporary(void)
     return fd;
 }
 
-int program_to(int out_fd, const char *const words[], int count)
+int run_program_to(int out_fd, const char *const words[], int count)
 {
-    int err_fd = temporary(), status;
+    int err_fd = open_temporary(), status;
 
     fflush(NULL);
     pid_t pid = fork();
@@ -50,40 +50,40 @@ int program_to(int out_fd, const char *const words[], int count)
         exit(cli_main(count + 1, argv));
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
-    slurp(err_fd, err, sizeof err);
+    read_and_close(err_fd, err, sizeof err);
     assert_true(WIFEXITED(status));
     return WEXITSTATUS(status);
 }
 
-int program(const char *const words[], int count)
+int run_program(const char *const words[], int count)
 {
-    int out_fd = temporary(), code = program_to(out_fd, words, count);
+    int out_fd = open_temporary(), code = run_program_to(out_fd, words, count);
 
-    slurp(out_fd, out, sizeof out);
+    read_and_close(out_fd, out, sizeof out);
     return code;
 }
 
-int begin_all(void)
+int fixture_setup(void)
 {
     char text[1024];
 
-    strcpy(folder, "/tmp/test_cli.XXXXXX");
-    if (!mkdtemp(folder))
+    strcpy(directory, "/tmp/test_cli.XXXXXX");
+    if (!mkdtemp(directory))
         return -1;
-    snprintf(config_path, sizeof config_path, "%s/cmon.conf", folder);
-    snprintf(status_path, sizeof status_path, "%s/status.json", folder);
+    snprintf(config_path, sizeof config_path, "%s/cmon.conf", directory);
+    snprintf(status_path, sizeof status_path, "%s/status.json", directory);
     snprintf(
         text, sizeof text,
         "name = \"cmon\"; member = \"m\"; user = \"u\"; run_dir = \"%s\"; endpoints = (\"unix:%s/none\", "
         "\"unix:%s/other\");\n"
         "promote = \"/none/p\"; demote = \"/none/d\"; fence = \"/none/f\"; check = \"/none/c\";\n",
-        folder, folder, folder);
+        directory, directory, directory);
     return fsio_replace(config_path, text, strlen(text), 0600, false);
 }
 
-void end_all(void)
+void fixture_teardown(void)
 {
     unlink(config_path);
     unlink(status_path);
-    rmdir(folder);
+    rmdir(directory);
 }

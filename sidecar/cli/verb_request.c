@@ -43,27 +43,27 @@ static int watch_row(struct blocking *db, const char *lease, struct lease_row *r
  * A forced release is for a holder that is gone or cannot stop its controller, not for a working leader.
  * Every read is causal: on a lagging node, a leader that renews through another node looks gone.
  */
-static int may_release(struct blocking *db, struct blocking_ask *wanted, struct lease_row *row,
-                       const struct lease_timing *timing, bool malformed)
+static int check_release(struct blocking *db, struct blocking_ask *request, struct lease_row *row,
+                         const struct lease_timing *timing, bool malformed)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
     struct blocking_error error = {0};
     size_t count = 0;
-    int r = blocking_members(db, true, wanted->lease, &members, &count, &error);
+    int r = blocking_members(db, true, request->lease, &members, &count, &error);
 
     if (r != 0)
         return session_failed("cannot read the members", r, &error);
-    const struct listing listing = {.lease = wanted->lease,
+    const struct listing listing = {.lease = request->lease,
                                     .row = row,
                                     .ttl_ms = timing->ttl_ns / LEASE_NS_PER_MS,
                                     .members = members,
                                     .count = count};
     bool stops = false;
 
-    wanted->epoch = row->version.epoch;
+    request->epoch = row->version.epoch;
     for (size_t i = 0; i < count; i++) {
-        stops = stops || listing_stops(&listing, &members[i]);
-        if (listing_acts(&listing, &members[i])) {
+        stops = stops || listing_is_stopping(&listing, &members[i]);
+        if (listing_is_active(&listing, &members[i])) {
             fprintf(stderr,
                     "galera-lease: %s holds the lease and its sidecar is alive: %s, and the "
                     "sidecar stops the controller itself\n",
@@ -73,19 +73,19 @@ static int may_release(struct blocking *db, struct blocking_ask *wanted, struct 
     }
     /* A holder that cannot stop its controller keeps renewing. `release` exists for this case. */
     return stops || row->state == LEASE_ROW_FREE ? CLI_OK
-                                                 : watch_row(db, wanted->lease, row, timing->renew_ns);
+                                                 : watch_row(db, request->lease, row, timing->renew_ns);
 }
 
 /* Reads the lease. For a release, also checks that it is allowed. */
-static int look(struct blocking *db, struct blocking_ask *wanted, const struct lease_timing *timing,
-                struct lease_row *row)
+static int read_lease(struct blocking *db, struct blocking_ask *request, const struct lease_timing *timing,
+                      struct lease_row *row)
 {
-    bool release = wanted->action == ACTION_RELEASE, malformed = false;
-    int r = release ? repair_read_lease(db, true, wanted->lease, row, &malformed)
-                    : session_lease(db, false, wanted->lease, row);
+    bool release = request->action == ACTION_RELEASE, malformed = false;
+    int r = release ? repair_read_lease(db, true, request->lease, row, &malformed)
+                    : session_lease(db, false, request->lease, row);
 
     if (r == CLI_OK && release)
-        r = may_release(db, wanted, row, timing, malformed);
+        r = check_release(db, request, row, timing, malformed);
     if (!release || (r != CLI_TIMEOUT && r != CLI_UNREACHABLE))
         return r;
     fprintf(stderr,
@@ -95,39 +95,39 @@ static int look(struct blocking *db, struct blocking_ask *wanted, const struct l
 }
 
 /* In a stall a live holder neither renews nor sends heartbeats, and causal reads may still answer. */
-static int rule_out_stall(struct blocking *db, struct blocking_ask *wanted, const struct config *config,
+static int rule_out_stall(struct blocking *db, struct blocking_ask *request, const struct config *config,
                           struct lease_row *row)
 {
     uint64_t counter = row->version.counter;
     int r = session_require_fresh(db, config, "The release is refused. No request was written");
 
     if (r == CLI_OK)
-        r = repair_read_lease(db, false, wanted->lease, row, NULL);
+        r = repair_read_lease(db, false, request->lease, row, NULL);
     /* The stall may have ended just now. */
-    return r == CLI_OK && row->version.counter != counter ? look(db, wanted, &config->timing, row) : r;
+    return r == CLI_OK && row->version.counter != counter ? read_lease(db, request, &config->timing, row) : r;
 }
 
 /* Writes the request. Having no leader is a result, not a failure. */
-static int ask(struct blocking *db, struct blocking_ask *wanted, const struct config *config,
-               const struct cli_options *o, uint64_t *ret_request)
+static int send_request(struct blocking *db, struct blocking_ask *request, const struct config *config,
+                        const struct cli_options *o, uint64_t *ret_request)
 {
     struct blocking_error error = {0};
     struct lease_row row;
-    int r = look(db, wanted, &config->timing, &row);
+    int r = read_lease(db, request, &config->timing, &row);
 
-    if (r == CLI_OK && wanted->action == ACTION_RELEASE)
-        r = rule_out_stall(db, wanted, config, &row);
+    if (r == CLI_OK && request->action == ACTION_RELEASE)
+        r = rule_out_stall(db, request, config, &row);
     if (r != CLI_OK)
         return r;
-    if (row.state == LEASE_ROW_FREE && wanted->action != ACTION_ACK &&
-        !(wanted->action == ACTION_RELEASE && repair_needed(db, wanted->lease))) {
+    if (row.state == LEASE_ROW_FREE && request->action != ACTION_ACK &&
+        !(request->action == ACTION_RELEASE && repair_needed(db, request->lease))) {
         fprintf(stderr, "galera-lease: nobody holds the lease %s: there is no leader to ask for \"%s\"\n",
-                wanted->lease, action_specs[wanted->action].verb);
+                request->lease, action_specs[request->action].verb);
         return CLI_NO_LEADER;
     }
-    if (action_specs[wanted->action].hands_over)
-        successor_expect(db, config, &row, o);
-    r = blocking_request(db, wanted, ret_request, &error);
+    if (action_specs[request->action].hands_over)
+        successor_check(db, config, &row, o);
+    r = blocking_request(db, request, ret_request, &error);
     if (r == 0)
         return CLI_OK;
     if (error.answer == LEASE_ANSWER_UNKNOWN) {
@@ -146,7 +146,7 @@ static int ask(struct blocking *db, struct blocking_ask *wanted, const struct co
 }
 
 /* Refuses a --timeout that is too short to be sure that the holder is gone. */
-static int enough_time(const struct cli_options *o, const struct lease_timing *timing)
+static int check_release_timeout(const struct cli_options *o, const struct lease_timing *timing)
 {
     uint64_t least_ns = RELEASE_RENEWALS * timing->renew_ns + RELEASE_SLACK_NS;
 
@@ -159,7 +159,7 @@ static int enough_time(const struct cli_options *o, const struct lease_timing *t
     return CLI_USAGE;
 }
 
-static int steer(const struct cli_options *o, enum action action)
+static int run_request(const struct cli_options *o, enum action action)
 {
     static struct config config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -167,35 +167,35 @@ static int steer(const struct cli_options *o, enum action action)
     struct outcome_wait wait = {.options = o,
                                 .config = &config,
                                 .db = &db,
-                                .asked_ns = now,
+                                .requested_ns = now,
                                 /* Keep 10 % for a last read. */
                                 .until_ns = now + o->timeout_ns - o->timeout_ns / 10,
                                 .successor = action_specs[action].hands_over};
     int r = session_config(o, false, &config);
 
     if (r == CLI_OK && action == ACTION_RELEASE)
-        r = enough_time(o, &config.timing);
+        r = check_release_timeout(o, &config.timing);
     if (r == CLI_OK)
         r = session_open(o, &config, true, &db);
     if (r != CLI_OK)
         return r;
-    struct blocking_ask wanted = {.action = action,
-                                  .lease = config.name,
-                                  .target = o->to,
-                                  .hold_s = o->hold_ns / LEASE_NS_PER_S,
-                                  .why = o->reason ? o->reason : ""};
+    struct blocking_ask request = {.action = action,
+                                   .lease = config.name,
+                                   .target = o->to,
+                                   .hold_s = o->hold_ns / LEASE_NS_PER_S,
+                                   .why = o->reason ? o->reason : ""};
 
-    r = ask(db, &wanted, &config, o, &wait.request);
+    r = send_request(db, &request, &config, o, &wait.request);
     if (r != CLI_OK)
         return r;
     if (wait.successor && !o->timeout_given) { /* the controller may take its own time to end */
         wait.until_ns += config.stop_timeout_ns;
         blocking_prolong(db, o->timeout_ns + config.stop_timeout_ns);
     }
-    return o->wait ? outcome_await(&wait) : outcome_leave(o, wait.request);
+    return o->wait ? outcome_await(&wait) : outcome_print_pending(o, wait.request);
 }
 
-static int missing(const char *verb, const char *option, const char *why)
+static int report_missing(const char *verb, const char *option, const char *why)
 {
     fprintf(stderr, "galera-lease %s: give %s: %s\n", verb, option, why);
     return CLI_USAGE;
@@ -206,14 +206,14 @@ int verb_request(const struct cli_options *o)
     const struct action_spec *a = &action_specs[o->action];
 
     if (a->duration && o->hold_ns == 0)
-        return missing(a->verb, "--for TIME", "how long the database may be down, such as 10m");
+        return report_missing(a->verb, "--for TIME", "how long the database may be down, such as 10m");
     if (o->action == ACTION_RELEASE && !o->stopped_it)
-        return missing(
+        return report_missing(
             a->verb, "--i-stopped-it",
             "another member starts its controller as soon as the lease is free; give this option only after "
             "you have stopped the old one yourself (host off, network off, process gone)");
     if (a->needs_reason && (!o->reason || !o->reason[0]))
-        return missing(a->verb, "--reason TEXT", a->needs_reason);
+        return report_missing(a->verb, "--reason TEXT", a->needs_reason);
     /* A switchover without a name is a step-down. */
-    return steer(o, o->action == ACTION_SWITCHOVER && !o->to ? ACTION_STEP_DOWN : o->action);
+    return run_request(o, o->action == ACTION_SWITCHOVER && !o->to ? ACTION_STEP_DOWN : o->action);
 }

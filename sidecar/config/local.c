@@ -9,10 +9,10 @@
 /* Tests the folder of the socket, which exists even while the server is down. */
 static bool has_server(const char *socket)
 {
-    char folder[sizeof((struct access_endpoint *)0)->socket];
+    char directory[sizeof((struct access_endpoint *)0)->socket];
 
-    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(socket, '/') - socket), socket);
-    return access(folder[0] ? folder : "/", F_OK) == 0;
+    snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(socket, '/') - socket), socket);
+    return access(directory[0] ? directory : "/", F_OK) == 0;
 }
 
 /* Spreads the hosts without a local server over the nodes. */
@@ -59,7 +59,7 @@ static void own_node_first(struct config *c)
     }
 }
 
-static void own_address(struct config *c)
+static void resolve_address(struct config *c)
 {
     struct address network;
     unsigned bits;
@@ -71,9 +71,9 @@ static void own_address(struct config *c)
         c->address[0] = '\0';
 }
 
-void config_here(struct config *c)
+void config_adapt_to_host(struct config *c)
 {
     if (c->own_node_first)
         own_node_first(c);
-    own_address(c);
+    resolve_address(c);
 }

@@ -13,7 +13,7 @@
 #include "util/address.h"
 #include "util/cleanup.h"
 
-#define TTL_LEAST 4 /* s: what was measured on tuned clusters */
+#define TTL_MIN_S 4 /* s: what was measured on tuned clusters */
 
 bool setup_trusts_socket(const char *path)
 {
@@ -52,7 +52,7 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
     return false;
 }
 
-static int ask_text(struct blocking *db, const char *sql, size_t column, char *buf, size_t size)
+static int query_text(struct blocking *db, const char *sql, size_t column, char *buf, size_t size)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
@@ -107,9 +107,9 @@ int setup_refuse_second_host(struct blocking *db)
 {
     char address[CONFIG_TEXT_MAX] = "", host[CONFIG_TEXT_MAX + 2];
 
-    ask_text(db,
-             "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1",
-             0, address, sizeof address);
+    query_text(
+        db, "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1",
+        0, address, sizeof address);
     fprintf(stderr,
             "galera-lease: another host of this cluster has been enabled, and has the sidecars' password. "
             "Copy its configuration and enable this host with it:\n"
@@ -179,7 +179,7 @@ static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, 
         snprintf(buf, size, "%s", o->tls_ca);
         return CLI_OK;
     }
-    return ask_text(db, "SELECT COALESCE(@@global.ssl_ca, '')", 0, buf, size);
+    return query_text(db, "SELECT COALESCE(@@global.ssl_ca, '')", 0, buf, size);
 }
 
 static int find_nodes(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
@@ -187,10 +187,10 @@ static int find_nodes(const struct cli_options *o, struct blocking *db, struct s
 {
     char addresses[TABLE_CELL_MAX], port[16], text[CONFIG_TEXT_MAX];
     int r =
-        ask_text(db, "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'", 1, addresses, sizeof addresses);
+        query_text(db, "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'", 1, addresses, sizeof addresses);
 
     if (r == CLI_OK)
-        r = ask_text(db, "SELECT @@global.port", 0, port, sizeof port);
+        r = query_text(db, "SELECT @@global.port", 0, port, sizeof port);
     if (r == CLI_OK)
         r = find_ca(o, db, ca, size);
     if (r != CLI_OK)
@@ -205,7 +205,7 @@ static int find_nodes(const struct cli_options *o, struct blocking *db, struct s
               stderr);
         return CLI_FAILED;
     }
-    s->clear = o->no_tls;
+    s->unencrypted = o->no_tls;
     for (char *rest = addresses, *one; (one = strsep(&rest, ", "));) {
         char *end = strrchr(one, ':');
 
@@ -223,26 +223,25 @@ static int find_nodes(const struct cli_options *o, struct blocking *db, struct s
 
 static int find_ttl(struct blocking *db, struct setup *s)
 {
-    static const struct config nothing_given;
+    static const struct config defaults;
     char options[2 * TABLE_CELL_MAX];
     uint64_t stall_ns = 0;
-    int r = ask_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000)", 0, options,
-                     TABLE_CELL_MAX);
+    int r = query_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000)", 0, options,
+                       TABLE_CELL_MAX);
 
     if (r == CLI_OK)
-        r = ask_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)", 0,
-                     options + strlen(options), TABLE_CELL_MAX);
+        r = query_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)", 0,
+                       options + strlen(options), TABLE_CELL_MAX);
 
-    s->ttl_s = judge_stall_ns(options, &stall_ns) ? judge_ttl_needed_s(&nothing_given, stall_ns) : 0;
+    s->ttl_s = judge_stall_ns(options, &stall_ns) ? judge_ttl_needed_s(&defaults, stall_ns) : 0;
     if (s->ttl_s == 0)
         s->ttl_s = 20;
-    if (s->ttl_s < TTL_LEAST)
-        s->ttl_s = TTL_LEAST;
+    if (s->ttl_s < TTL_MIN_S)
+        s->ttl_s = TTL_MIN_S;
     return r;
 }
 
-int setup_survey(const struct cli_options *o, struct setup *s, struct blocking **ret_db, char *ca,
-                 size_t size)
+int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **ret_db, char *ca, size_t size)
 {
     static struct config login;
 

@@ -7,26 +7,27 @@
 #include "util/address.h"
 
 /* The resolver reads 10.0.0.070 as 10.0.0.56, and 10.0.2 as 10.0.0.2. */
-void config_doubt_host(struct config_reader *r, const struct option_row *o, const char *text,
-                       const config_setting_t *where)
+void config_warn_about_host(struct config_reader *r, const struct option_row *o, const char *text,
+                            const config_setting_t *where)
 {
-    char host[CONFIG_TEXT_MAX], taken[INET_ADDRSTRLEN];
+    char host[CONFIG_TEXT_MAX], parsed[INET_ADDRSTRLEN];
     struct in_addr v4;
     struct address exact;
 
     snprintf(host, sizeof host, "%.*s", (int)strcspn(text, ":/?#"), text);
     if (!host[0] || host[strspn(host, "0123456789.")] || address_parse(host, &exact))
         return;
-    if (inet_aton(host, &v4) && inet_ntop(AF_INET, &v4, taken, sizeof taken))
+    if (inet_aton(host, &v4) && inet_ntop(AF_INET, &v4, parsed, sizeof parsed))
         config_warn(r, where, "%s: %s is read as %s: write four numbers without leading zeros", o->name, host,
-                    taken);
+                    parsed);
     else
-        config_flaw(r, where, "%s: %s is no IP address: write four numbers up to 255 without leading zeros",
-                    o->name, host);
+        config_error_nonfatal(r, where,
+                              "%s: %s is no IP address: write four numbers up to 255 without leading zeros",
+                              o->name, host);
 }
 
-static void doubt_address(struct config_reader *r, const struct option_row *o, const char *text,
-                          const config_setting_t *where)
+static void warn_about_address(struct config_reader *r, const struct option_row *o, const char *text,
+                               const config_setting_t *where)
 {
     struct address network;
     unsigned bits;
@@ -37,11 +38,11 @@ static void doubt_address(struct config_reader *r, const struct option_row *o, c
     if (strpbrk(text, ",; /"))
         config_warn(r, where, "%s: \"%s\" is neither one host nor one network", o->name, text);
     else if (!v6)
-        config_doubt_host(r, o, text, where);
+        config_warn_about_host(r, o, text, where);
 }
 
-void config_doubt_text(struct config_reader *r, const struct option_row *o, const char *text,
-                       const config_setting_t *where)
+void config_warn_about_text(struct config_reader *r, const struct option_row *o, const char *text,
+                            const config_setting_t *where)
 {
     const char *scheme_end = strstr(text, "://");
     bool free_text = strcmp(o->name, "health_text") == 0 || strcmp(o->name, "controller_command") == 0;
@@ -52,7 +53,7 @@ void config_doubt_text(struct config_reader *r, const struct option_row *o, cons
         config_warn(r, where, "%s: \"%s\" begins or ends with a blank: it is taken as a part of the value",
                     o->name, text);
     else if (strcmp(o->name, "address") == 0)
-        doubt_address(r, o, text, where);
+        warn_about_address(r, o, text, where);
     else if (o->type == OPTION_URL && scheme_end)
-        config_doubt_host(r, o, scheme_end + strlen("://"), where);
+        config_warn_about_host(r, o, scheme_end + strlen("://"), where);
 }
