@@ -1,14 +1,16 @@
 """The benches use the cluster and sidecars of the system suite, and share one result table.
 
-Most benches mainly wait, so they run in parallel, each worker with its own cluster. Benches that measure milliseconds or CPU time are marked `alone`,
-and run last."""
+Most benches mainly wait, so they run in parallel, each worker with its own cluster. Benches that measure
+milliseconds or CPU time are marked `alone`, and run last."""
 import importlib.util
 import pathlib
 
-_spec = importlib.util.spec_from_file_location("system_conftest", pathlib.Path(__file__).parents[1] / "system/conftest.py")
+_spec = importlib.util.spec_from_file_location("system_conftest",
+                                               pathlib.Path(__file__).parents[1] / "system/conftest.py")
 _module = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(_module)
-lab, group, three, pytest_runtest_makereport = _module.lab, _module.group, _module.three, _module.pytest_runtest_makereport
+lab, group, three, pytest_runtest_makereport = (_module.lab, _module.group, _module.three,
+                                                _module.pytest_runtest_makereport)
 _module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # a bench measures speed, and asserts none
 
 import pytest
@@ -18,7 +20,8 @@ from sidecars import BINARY
 if not table.SHORT:  # the numbers of a short run do not matter
     room = _module.room
 
-# The longest benches come first, so that the workers finish together. Each worker takes two at the start, so the first, the third ... begin at once.
+# The longest benches come first, so that the workers finish together. Each worker takes two at the start, so
+# the first, the third ... begin at once.
 FIRST = ("test_long_stall", "test_stalls[apart]", "test_host_cut_off[Galera's own times]",
          "test_growth[3]", "test_another_node_dies", "test_growth[10]",
          "test_host_cut_off[tuned]", "test_cut[etcdctl]", "test_cut[galera-lease]", "test_kill[galera-lease]")
@@ -26,7 +29,8 @@ FIRST = ("test_long_stall", "test_stalls[apart]", "test_host_cut_off[Galera's ow
 
 def pytest_collection_modifyitems(items):
     def turn(item):
-        return item.get_closest_marker("alone") is not None, FIRST.index(item.name) if item.name in FIRST else len(FIRST)
+        return item.get_closest_marker("alone") is not None, FIRST.index(
+            item.name) if item.name in FIRST else len(FIRST)
 
     items.sort(key=turn)
 

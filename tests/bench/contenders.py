@@ -1,4 +1,5 @@
-"""The compared products. Each has three members, one per lab host, with the same controller and observer. Each class offers:
+"""The compared products. Each has three members, one per lab host, with the same controller and observer.
+Each class offers:
 
     names                   of its members
     start()                 all three, until one leads
@@ -44,7 +45,8 @@ class GaleraLease:
         self.begun_anew = 0
 
     def start(self):
-        # A lease seen free on a server that has just started is watched for a whole ttl: that is not what is measured.
+        # A lease seen free on a server that has just started is watched for a whole ttl: that is not what is
+        # measured.
         wait_for("servers that are not fresh", lambda: all(
             int(n.query("SHOW STATUS LIKE 'Uptime'")[0][1]) > 1.5 * TTL_S for n in self.lab.nodes), 3 * TTL_S)
         self.group.init().start()
@@ -55,7 +57,8 @@ class GaleraLease:
         wait_for("a leader and two followers", lambda: sorted(str(m.role()) for m in self.group.members)
                  == ["follower", "follower", "leader"], 8 * TTL_S)
         unable = "SELECT name FROM galera_lease.member WHERE lease = %s AND priority = 0"
-        wait_for("members that may lead", lambda: not any(n.causal(unable, (self.group.lease,)) for n in self.lab.nodes), 8 * TTL_S)
+        wait_for("members that may lead",
+                 lambda: not any(n.causal(unable, (self.group.lease,)) for n in self.lab.nodes), 8 * TTL_S)
 
     def host(self, name):
         return self.members[name].node
@@ -103,10 +106,11 @@ class Waiter:
         endpoints = ",".join(f"http://{n.address}:2379" for n in nodes)
         # The revision of its key is what etcd offers as a token.
         controller = f"GALERA_LEASE_EPOCH=$ETCD_LOCK_REV exec {TICKER} {self.ticks}"
-        self.process = subprocess.Popen(
-            [*self.node.inside(), "etcdctl", f"--endpoints={endpoints}", "lock", f"--ttl={TTL_S}", "bench", "--", "sh", "-c", controller],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=open(self.etcd.dir / f"{self.name}.log", "ab"),
-            start_new_session=True)
+        self.process = subprocess.Popen([
+            *self.node.inside(), "etcdctl", f"--endpoints={endpoints}", "lock", f"--ttl={TTL_S}", "bench",
+            "--", "sh", "-c", controller], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                                        stderr=open(self.etcd.dir / f"{self.name}.log",
+                                                    "ab"), start_new_session=True)
 
 
 class EtcdLock:
@@ -125,22 +129,26 @@ class EtcdLock:
     def start(self):
         cluster = ",".join(f"{n.name}=http://{n.address}:2380" for n in self.lab.nodes)
         for n in self.lab.nodes:
-            self.servers[n.name] = subprocess.Popen(
-                [*n.inside(), "etcd", "--name", n.name, "--data-dir", str(self.dir / f"etcd-{n.name}"),
-                 "--listen-peer-urls", f"http://{n.address}:2380", "--initial-advertise-peer-urls", f"http://{n.address}:2380",
-                 "--listen-client-urls", f"http://{n.address}:2379", "--advertise-client-urls", f"http://{n.address}:2379",
-                 "--initial-cluster", cluster], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                stderr=open(self.dir / f"{n.name}.log", "ab"), start_new_session=True)
+            self.servers[n.name] = subprocess.Popen([
+                *n.inside(), "etcd", "--name", n.name, "--data-dir",
+                str(self.dir / f"etcd-{n.name}"), "--listen-peer-urls", f"http://{n.address}:2380",
+                "--initial-advertise-peer-urls", f"http://{n.address}:2380", "--listen-client-urls",
+                f"http://{n.address}:2379", "--advertise-client-urls", f"http://{n.address}:2379",
+                "--initial-cluster", cluster], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                                                    stderr=open(self.dir / f"{n.name}.log",
+                                                                "ab"), start_new_session=True)
         for n in self.lab.nodes:
             wait_for(f"etcd on {n.name}", lambda n=n: self.ask(n, "endpoint", "health").returncode == 0, 60)
         self.restart()
 
     def ask(self, node, *words):
-        return subprocess.run([*node.inside(), "etcdctl", f"--endpoints=http://{node.address}:2379", *words], capture_output=True, text=True)
+        return subprocess.run([*node.inside(), "etcdctl", f"--endpoints=http://{node.address}:2379", *words],
+                              capture_output=True, text=True)
 
     def settled(self):
-        """Three clients wait for or hold the lock, and one controller acts. A healthy holder may lose its lease if its renewals went to the cut-off
-        host, and a waiter may give up. Then all three restart, and the restart is counted."""
+        """Three clients wait for or hold the lock, and one controller acts. A healthy holder may lose its
+        lease if its renewals went to the cut-off host, and a waiter may give up. Then all three restart, and
+        the restart is counted."""
         end = time.monotonic() + 3 * TTL_S
         while not self._in_order():
             if time.monotonic() > end:
@@ -151,7 +159,8 @@ class EtcdLock:
 
     def _in_order(self):
         keys = self.ask(self.lab.nodes[0], "get", "--prefix", "bench/", "--keys-only").stdout.split()
-        return len(keys) == 3 and len(self.observer.watched) == 1 and all(m.process.poll() is None for m in self.members)
+        return len(keys) == 3 and len(self.observer.watched) == 1 and all(m.process.poll() is None
+                                                                          for m in self.members)
 
     def restart(self):
         for member in self.members:

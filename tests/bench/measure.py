@@ -6,7 +6,8 @@ from datetime import datetime
 
 
 def log_times(text, pattern):
-    return [datetime.fromisoformat(m.group(1)).timestamp() for m in re.finditer(r"ts=(\S+)Z " + pattern, text)]
+    return [
+        datetime.fromisoformat(m.group(1)).timestamp() for m in re.finditer(r"ts=(\S+)Z " + pattern, text)]
 
 
 def smaps(pid):
@@ -27,7 +28,8 @@ def exact_cpu_s(pid):
 
 
 def counters(lab):
-    """Statements that clients sent, and bytes that write sets took, over all nodes. The counting itself is three of them."""
+    """Statements that clients sent, and bytes that write sets took, over all nodes. The counting itself is
+    three of them."""
     names = ("Questions", "Wsrep_replicated_bytes")
     found = dict.fromkeys(names, 0)
     for node in lab.nodes:

@@ -7,7 +7,8 @@ import statistics
 import subprocess
 import time
 
-SHORT = "GALERA_LEASE_BENCH_SHORT" in os.environ  # every bench once, and as quick as it can be: does it still work?
+# every bench once, and as quick as it can be: does it still work?
+SHORT = "GALERA_LEASE_BENCH_SHORT" in os.environ
 RUNS = 1 if SHORT else int(os.environ.get("GALERA_LEASE_BENCH_RUNS", "20"))  # repetitions of a fault
 FEWER_RUNS = min(RUNS, 10)  # repetitions of a fault whose results vary little
 REST_S = 1 if SHORT else 30 if RUNS >= 5 else 5  # how long a quiet system is watched
@@ -22,7 +23,8 @@ missed = []  # by the test that runs
 
 
 def any_phase(ttl_s):
-    """Waits a random time. A fault at a fixed time after a renewal would show only one extreme of the failover time."""
+    """Waits a random time. A fault at a fixed time after a renewal would show only one extreme of the
+    failover time."""
     time.sleep(random.uniform(0, ttl_s / 3))  # the longest of the contenders' times between two renewals
 
 
@@ -51,7 +53,10 @@ def aim(what, values, unit, median, worst=None, noise=NOISE, remark=""):
     if SHORT:
         return
     if statistics.median(values) > median * noise or (worst is not None and max(values) > worst * noise):
-        missed.append(f"{what}: median {_text(statistics.median(values))} {unit}, worst {_text(max(values))}: the aim is {said}")
+        missed.append(
+            f"{what}: median {_text(statistics.median(values))} {unit}, worst {_text(max(values))}: the aim "
+            f"is {said}"
+        )
 
 
 def _said(*command):
@@ -70,10 +75,12 @@ def machine(binary):
     """Describes the test machine in one line."""
     model = re.search(r"^model name\s*:\s*(.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.M)
     memory = re.search(r"^MemTotal:\s+(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
-    return (f"{os.cpu_count()} x {model[1] if model else os.uname().machine}, {int(memory[1]) / 1048576:.0f} GB, "
-            f"Linux {os.uname().release}; {_said(str(binary), 'version').splitlines()[0]}, "
-            f"{_packages('mariadb-server', 'galera-4', 'libmariadb3', 'etcd-server')}; load before {load_before[0]:.1f}, "
-            f"after {os.getloadavg()[0]:.1f}; {RUNS} repetitions")
+    return ((
+        f"{os.cpu_count()} x {model[1] if model else os.uname().machine}, {int(memory[1]) / 1048576:.0f} GB, "
+        f"Linux {os.uname().release}; {_said(str(binary), 'version').splitlines()[0]}, "
+        f"{_packages('mariadb-server', 'galera-4', 'libmariadb3', 'etcd-server')}; load before "
+        f"{load_before[0]:.1f}, "
+        f"after {os.getloadavg()[0]:.1f}; {RUNS} repetitions"))
 
 
 load_before = os.getloadavg()
@@ -88,4 +95,5 @@ def lines(binary):
         cells = [c.rjust(w) if i in numeric else c.ljust(w) for i, (c, w) in enumerate(zip(r, width))]
         yield "| " + " | ".join(cells) + " |"
         if at == 0:
-            yield "|" + "|".join("-" * (w + 1) + (":" if i in numeric else "-") for i, w in enumerate(width)) + "|"
+            yield "|" + "|".join("-" * (w + 1) + (":" if i in numeric else "-")
+                                 for i, w in enumerate(width)) + "|"

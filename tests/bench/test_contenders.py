@@ -1,9 +1,9 @@
 """
-The same faults for galera-lease and for `etcdctl lock`, at the same ttl, on the same hosts, seen from outside: from the
-controllers' own ticks (10 ms apart) and their true ends.
+The same faults for galera-lease and for `etcdctl lock`, at the same ttl, on the same hosts, seen from
+outside: from the controllers' own ticks (10 ms apart) and their true ends.
 
-What etcdctl does not do is measured as it is: a controller that nobody stopped ran until the bench ended it, WATCH_S
-after the next one began.
+What etcdctl does not do is measured as it is: a controller that nobody stopped ran until the bench ended it,
+WATCH_S after the next one began.
 """
 import contextlib
 import statistics
@@ -16,7 +16,8 @@ from sidecars import boottime_ns, wait_for
 from table import FEWER_RUNS, REST_S, SHORT, TTL_S, aim, any_phase, row
 
 WATCH_S = 5
-CONTENDERS = [GaleraLease] if SHORT else [GaleraLease, EtcdLock]  # the short run needs nothing that is not installed for other tests
+# the short run needs nothing that is not installed for other tests
+CONTENDERS = [GaleraLease] if SHORT else [GaleraLease, EtcdLock]
 
 
 @contextlib.contextmanager
@@ -43,7 +44,9 @@ def contender(request, lab, tmp_path_factory):
 
 def next_start(contender, before, timeout):
     """The first controller that started after these."""
-    spans = wait_for("the next start", lambda: len(contender.observer.spans()) > len(before) and contender.observer.spans(), timeout)
+    spans = wait_for("the next start",
+                     lambda: len(contender.observer.spans()) > len(before) and contender.observer.spans(),
+                     timeout)
     return spans[len(before)]
 
 
@@ -61,8 +64,9 @@ def ends(contender, span):
 
 
 def fail_over(contender, strike, heal):
-    """Injects one fault. Returns the seconds to the next start, the seconds to the old controller's end, and how long both acted. Also returns whether
-    the old controller was stopped, and whether the fault hit the store's own leader."""
+    """Injects one fault. Returns the seconds to the next start, the seconds to the old controller's end, and
+    how long both acted. Also returns whether the old controller was stopped, and whether the fault hit the
+    store's own leader."""
     before = contender.observer.spans()
     old = before[-1]
     led = contender.leads_store(old[0])
@@ -87,12 +91,15 @@ def fail_overs(contender, what, strike, heal):
     if contender.who == "galera-lease":
         aim(f"{what}: next controller starts after", starts, "s", TTL_S, remark=ttl)
     else:
-        row(f"{what}: next controller starts after", starts, "s",
-            ttl + (f"; {led} of {len(found)} hosts carried etcd's own leader" if led and "host" in what else ""), contender.who)
+        row(
+            f"{what}: next controller starts after", starts, "s", ttl +
+            (f"; {led} of {len(found)} hosts carried etcd's own leader" if led and "host" in what else ""),
+            contender.who)
     row(f"{what}: the old one acts on for", [f[1] for f in found], "s", remark, contender.who)
     row(f"{what}: two act at once for", [f[2] for f in found], "s", remark, contender.who)
     if contender.begun_anew:
-        row(f"{what}: order did not come back by itself", [contender.begun_anew], "", f"of {len(found)}: a lease lost that no fault met, or "
+        row(f"{what}: order did not come back by itself", [contender.begun_anew], "",
+            f"of {len(found)}: a lease lost that no fault met, or "
             "a waiter that gave up", contender.who)
         contender.begun_anew = 0
 
@@ -164,7 +171,8 @@ def test_at_rest(contender):
     time.sleep(2)
 
     def used():
-        return [sum(cpu_s(p, children=True) for p in contender.processes(m)) for m in names], [cpu_s(contender.store(n)) for n in nodes]
+        return [sum(cpu_s(p, children=True) for p in contender.processes(m))
+                for m in names], [cpu_s(contender.store(n)) for n in nodes]
 
     begun, before = time.monotonic(), used()
     time.sleep(REST_S)
@@ -172,9 +180,11 @@ def test_at_rest(contender):
     of_members, of_store = [[(b - a) / took * 100 for a, b in zip(x, y)] for x, y in zip(before, after)]
     row("at rest: RSS of a member", [sum(smaps(p)[0] for p in contender.processes(m)) for m in names], "MB",
         "with its guardian" if ours else "", contender.who)
-    row("at rest: RSS of a member, its own part", [sum(smaps(p)[1] for p in contender.processes(m)) for m in names], "MB", "anonymous",
+    row("at rest: RSS of a member, its own part",
+        [sum(smaps(p)[1] for p in contender.processes(m)) for m in names], "MB", "anonymous", contender.who)
+    row("at rest: CPU of a member", of_members, "% of a core", "with its hooks" if ours else "",
         contender.who)
-    row("at rest: CPU of a member", of_members, "% of a core", "with its hooks" if ours else "", contender.who)
     remark = "MariaDB, which is there anyway" if ours else "etcd"
-    row("at rest: RSS of the store on a host", [smaps(contender.store(n))[0] for n in nodes], "MB", remark, contender.who)
+    row("at rest: RSS of the store on a host", [smaps(contender.store(n))[0] for n in nodes], "MB", remark,
+        contender.who)
     row("at rest: CPU of the store on a host", of_store, "% of a core", remark, contender.who)

@@ -56,18 +56,23 @@ def test_guard(group, lab):
     group.add(1)
     group.init()
     node = lab.nodes[0]
-    for sql in ("CREATE DATABASE IF NOT EXISTS app", "CREATE OR REPLACE TABLE app.plain (id BIGINT AUTO_INCREMENT PRIMARY KEY, v INT)",
-                "CREATE OR REPLACE TABLE app.protected LIKE app.plain", "CREATE USER IF NOT EXISTS bench@localhost",
-                "GRANT ALL ON app.* TO bench@localhost", "GRANT EXECUTE ON PROCEDURE galera_lease.guard TO bench@localhost",
-                f"UPDATE galera_lease.lease SET epoch = 1, counter = 1, nonce = '1', holder = 'm1', state = 'held' WHERE name = '{group.lease}'",
-                f"CALL galera_lease.allow_writer('bench', '{group.lease}', 'm1')",
-                f"CALL galera_lease.protect_table('app', 'protected', '{group.lease}')"):
+    for sql in (
+            "CREATE DATABASE IF NOT EXISTS app",
+            "CREATE OR REPLACE TABLE app.plain (id BIGINT AUTO_INCREMENT PRIMARY KEY, v INT)",
+            "CREATE OR REPLACE TABLE app.protected LIKE app.plain",
+            "CREATE USER IF NOT EXISTS bench@localhost", "GRANT ALL ON app.* TO bench@localhost",
+            "GRANT EXECUTE ON PROCEDURE galera_lease.guard TO bench@localhost",
+            "UPDATE galera_lease.lease SET epoch = 1, counter = 1, nonce = '1', holder = 'm1', state = "
+            f"'held' WHERE name = '{group.lease}'",
+            f"CALL galera_lease.allow_writer('bench', '{group.lease}', 'm1')",
+            f"CALL galera_lease.protect_table('app', 'protected', '{group.lease}')"):
         node.query(sql)
     connection = pymysql.connect(unix_socket=str(node.socket), user="bench", autocommit=True)
     guard = f"CALL galera_lease.guard('{group.lease}', 1)"
-    variants = {"no guard": ["START TRANSACTION", "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"],
-                "guard()": ["START TRANSACTION", guard, "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"],
-                "protected table": ["START TRANSACTION", "INSERT INTO app.protected (v) VALUES (1)", "COMMIT"]}
+    variants = {
+        "no guard": ["START TRANSACTION", "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"], "guard()":
+        ["START TRANSACTION", guard, "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"], "protected table":
+        ["START TRANSACTION", "INSERT INTO app.protected (v) VALUES (1)", "COMMIT"]}
     times, sizes = {name: [] for name in variants}, {name: [] for name in variants}
     for turn in range(TURNS + 1):  # alternate, because the machine's speed varies; the first turn warms up
         for name, statements in variants.items():
@@ -79,7 +84,9 @@ def test_guard(group, lab):
     for name in variants:
         row(f"a transaction, {name}", times[name], "ms", "")
         if name != "no guard":
-            row(f"a transaction, {name}: more than without", [statistics.median(times[name]) - plain], "ms", "<= 0.5 ms")
-            row(f"a transaction, {name}: more replicated", [statistics.median(sizes[name]) - plain_size], "bytes", "<= 700 bytes")
+            row(f"a transaction, {name}: more than without", [statistics.median(times[name]) - plain], "ms",
+                "<= 0.5 ms")
+            row(f"a transaction, {name}: more replicated", [statistics.median(sizes[name]) - plain_size],
+                "bytes", "<= 700 bytes")
     bulk(lab, connection)
     node.query("CALL galera_lease.unprotect_table('app', 'protected')")

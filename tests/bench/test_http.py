@@ -46,8 +46,11 @@ function delay() return pause end
 
 def load(member, pause_ms, script):
     script.write_text(PACE % pause_ms)
-    done = subprocess.run([*member.node.inside(), "wrk", "-t", "1", "-c", str(CONNECTIONS), "-d", f"{SECONDS}s", "-s", str(script),
-                           f"http://{member.node.address}:{PORT}/leader"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    done = subprocess.run([
+        *member.node.inside(), "wrk", "-t", "1", "-c",
+        str(CONNECTIONS), "-d", f"{SECONDS}s", "-s",
+        str(script), f"http://{member.node.address}:{PORT}/leader"], stdout=subprocess.PIPE, text=True,
+                          check=True).stdout
     assert "Non-2xx" not in done, done
     return float(re.search(r"Requests/sec:\s+([\d.]+)", done)[1])
 
@@ -79,11 +82,13 @@ def memory_rows(when, member):
 
 
 def test_memory(group):
-    """TLS, every path asked, webhooks delivered over TLS, and all places held by clients that have shaken hands."""
+    """TLS, every path asked, webhooks delivered over TLS, and all places held by clients that have shaken
+    hands."""
     m = group.add(1, ttl="20s")
     cert, key = m.dir / "http.pem", m.dir / "http.key"
     group.lab.authority.issue(cert, key, "http", address=m.node.address)
-    m.options |= {"http_listen": f"{m.node.address}:{PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
+    m.options |= {
+        "http_listen": f"{m.node.address}:{PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
     m.endpoints = [f"{n.address}:3306" for n in group.lab.nodes]  # TLS to the database too
     m.options |= {"tls": True, "tls_ca": str(group.lab.authority.certificate)}
     authority = Authority(group.dir / "receiver")  # for loopback, where the receiver is

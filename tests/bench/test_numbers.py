@@ -11,7 +11,8 @@ from table import CPU_NOISE, FEWER_RUNS, REST_S, RUNS, aim, row
 
 @pytest.fixture(scope="module")
 def memory():
-    """For run_dir, which is below /run on a real host. On a disk each status file would add to what is measured."""
+    """For run_dir, which is below /run on a real host. On a disk each status file would add to what is
+    measured."""
     with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
         yield pathlib.Path(folder)
 
@@ -39,7 +40,8 @@ def test_step_down(three):
 
 
 def note_fences(member):
-    """Makes the fence hook store its start time. The log shows a fence only after the first attempt has ended."""
+    """Makes the fence hook store its start time. The log shows a fence only after the first attempt has
+    ended."""
     hook = member.dir / "fence"
     hook.write_text(f"#!/bin/sh\ndate +%s.%N >>{member.dir}/fences\nexec {member.hook['fence']}\n")
     hook.chmod(0o755)
@@ -96,7 +98,8 @@ def test_at_rest(group, recorded):
     rss, anonymous = smaps(leader.process.pid)
     at_rest = "at rest, recorded: " if recorded else "at rest: "
     if recorded:
-        row(at_rest + "written by one member", [(leader.trace.stat().st_size - before_size) / took], "bytes/s", "32 MB in all")
+        row(at_rest + "written by one member", [(leader.trace.stat().st_size - before_size) / took],
+            "bytes/s", "32 MB in all")
     row(at_rest + "RSS", [rss], "MB", "mostly pages of shared libraries")
     aim(at_rest + "anonymous", [anonymous], "MB", 3)
     aim(at_rest + "guardian, anonymous", [smaps(leader.guardian())[1]], "MB", 0.3)
@@ -104,6 +107,7 @@ def test_at_rest(group, recorded):
     if recorded:  # with a trace, as used for debugging
         return
     aim(at_rest + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE)
-    aim(at_rest + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2, noise=CPU_NOISE)
+    aim(at_rest + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2,
+        noise=CPU_NOISE)
     aim(at_rest + "statements of all three members", [statements - counting / took], "/s", 12)
     aim(at_rest + "replicated by all three members", [bytes_], "bytes/s", 2000)

@@ -8,7 +8,8 @@ from table import summary
 
 @pytest.mark.alone
 def test_step():
-    said = subprocess.run([str(BUILD / "tests/bench/step")], check=True, capture_output=True, text=True).stdout
+    said = subprocess.run([str(BUILD / "tests/bench/step")], check=True, capture_output=True,
+                          text=True).stdout
     for line in said.splitlines():
         what, low, middle, high, unit, count, remark = line.split("|")
         summary(what, float(low), float(middle), float(high), unit, count, remark)

@@ -28,15 +28,19 @@ def members(group, request):
 
 
 def next_span(group, before):
-    return wait_for("the next start", lambda: len(group.observer.spans()) > len(before) and group.observer.spans(), 4 * TTL_S)[len(before)]
+    return wait_for("the next start",
+                    lambda: len(group.observer.spans()) > len(before) and group.observer.spans(),
+                    4 * TTL_S)[len(before)]
 
 
 def all_follow(group):
-    wait_for("a leader and its followers", lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 60)
+    wait_for("a leader and its followers",
+             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 60)
     wait_for("the controller", lambda: group.observer.watched, 10)
 
 
-@pytest.mark.parametrize("times, ttl_s, median, worst", [(GALERAS_OWN, TTL_S, 10.5, 11.5), (TUNED, TUNED_TTL_S, 4.5, 5.5)],
+@pytest.mark.parametrize("times, ttl_s, median, worst", [(GALERAS_OWN, TTL_S, 10.5, 11.5),
+                                                         (TUNED, TUNED_TTL_S, 4.5, 5.5)],
                          ids=["Galera's own times", "tuned"])
 def test_host_cut_off(members, lab, times, ttl_s, median, worst):
     members.start()
@@ -69,7 +73,8 @@ def test_another_node_dies(members, lab):
             (others[i % 2].kill if i % 4 < 2 else others[i % 2].cut)()
             time.sleep(TTL_S)
             changes += len(members.observer.spans()) - before
-    aim("another node killed or cut off, Galera's own times: leader changes", [changes], "", 0, remark=f"{RUNS} deaths")
+    aim("another node killed or cut off, Galera's own times: leader changes", [changes], "", 0,
+        remark=f"{RUNS} deaths")
 
 
 @pytest.mark.alone
@@ -102,6 +107,6 @@ def test_long_stop(members):
     leader.cli("step-down", "--timeout", "2m", timeout=130)
     new = next_span(members, before)
     old = members.observer.spans()[len(before) - 1]
-    aim(f"a stop that takes {STOP_S} s: from the old one's last act to the next's first", [(new[3] - old[4]) / 1e6], "ms", 100,
-        remark="the stop itself is not counted")
+    aim(f"a stop that takes {STOP_S} s: from the old one's last act to the next's first",
+        [(new[3] - old[4]) / 1e6], "ms", 100, remark="the stop itself is not counted")
     assert old[4] - asked >= STOP_S * 1e9, "its stop was cut short"

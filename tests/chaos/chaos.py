@@ -4,11 +4,12 @@
     chaos.py [--seed S] [--faults N] [--beyond] [--plan]
     chaos.py --self-test
 
---beyond: worlds that are not promised, where a controller outlives its lease: only the guard protects there, and all but S1 is
-judged. --plan: only tells what would be done. --self-test: sabotage, and every rule is seen to fire.
+--beyond: worlds that are not promised, where a controller outlives its lease: only the guard protects there,
+and all but S1 is judged. --plan: only tells what would be done. --self-test: sabotage, and every rule is seen
+to fire.
 
-The seed is printed first and decides everything that is done; how the processes take it is theirs. A run that found something
-keeps its logs and a timeline in build/chaos-SEED or build/beyond-SEED.
+The seed is printed first and decides everything that is done; how the processes take it is theirs. A run that
+found something keeps its logs and a timeline in build/chaos-SEED or build/beyond-SEED.
 Ends with "N passed, N failed"; a round is a test.
 """
 import argparse
@@ -36,9 +37,10 @@ BACKOFF_S = 2 * TTL_S  # after a failed promote or an unhealthy controller, wher
 WORK_LIMIT_S = 10
 PROBLEMS_MAX = 20
 ROUND_MIN_S = 5  # what was asked for takes effect
-NOTEWORTHY = {"role", "acquired", "released", "stopped", "lost", "rogue", "fence", "fence-unconfirmed", "hook-start", "hook-kill",
-              "regression", "no-row", "unstopped", "guardian", "lock", "request", "assert", "double",
-              "starting", "started", "start-timeout", "stalled", "stall-ended", "stall-timeout"}
+NOTEWORTHY = {
+    "role", "acquired", "released", "stopped", "lost", "rogue", "fence", "fence-unconfirmed", "hook-start",
+    "hook-kill", "regression", "no-row", "unstopped", "guardian", "lock", "request", "assert", "double",
+    "starting", "started", "start-timeout", "stalled", "stall-ended", "stall-timeout"}
 
 
 class Timeline:
@@ -58,7 +60,8 @@ class Timeline:
                       if event in NOTEWORTHY or (event == "write" and "renew" not in text)]
         for member, pid, epoch, first, end in world.observer.spans():
             lines.append((first, member, f"CONTROLLER pid {pid} epoch {epoch} begins to act"))
-            lines.append((end, member, f"CONTROLLER pid {pid} epoch {epoch} acted last, or was last seen alive"))
+            lines.append(
+                (end, member, f"CONTROLLER pid {pid} epoch {epoch} acted last, or was last seen alive"))
         return [f"{at / 1e9:12.3f} {who:6} {text}\n" for at, who, text in sorted(lines)]
 
 
@@ -195,12 +198,16 @@ def run(seed, faults, beyond):
             count += len(r.faults)
             begun = time.monotonic()
             problems = this.round(r)
-            print(f"{'FAIL' if problems else 'ok  '} round {r.number} ({time.monotonic() - begun:.0f} s): {'; '.join(map(str, r.faults))}", flush=True)
+            print(
+                f"{'FAIL' if problems else 'ok  '} round {r.number} ({time.monotonic() - begun:.0f} s): "
+                f"{'; '.join(map(str, r.faults))}",
+                flush=True)
             if problems:
                 break
             passed += 1
         if problems:
-            fail(this, directory, problems, f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}")
+            fail(this, directory, problems,
+                 f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}")
         summary(this)
     finally:
         if world:
@@ -219,7 +226,10 @@ def replay(world):
     except AssertionError as error:
         print(f"PROBLEM REPLAY: {error}")
         return [str(error)]
-    print(f"replayed: {sum(s['steps'] for s in said)} steps of {sum(s['runs'] for s in said)} runs of sidecars, all as recorded", flush=True)
+    print(
+        f"replayed: {sum(s['steps'] for s in said)} steps of {sum(s['runs'] for s in said)} runs of "
+        "sidecars, all as recorded",
+        flush=True)
     return []
 
 
@@ -229,7 +239,9 @@ def fail(this, directory, problems, again):
     for node in this.world.lab.nodes:
         shutil.copy(node.dir / "error.log", directory / f"{node.name}.error.log")
     try:
-        rows = this.world.causal("SELECT at, member, epoch, what, reason FROM galera_lease.event WHERE lease = %s ORDER BY at", (this.world.group.lease,))
+        rows = this.world.causal(
+            "SELECT at, member, epoch, what, reason FROM galera_lease.event WHERE lease = %s ORDER BY at",
+            (this.world.group.lease,))
         (directory / "history").write_text("".join("\t".join(map(str, row)) + "\n" for row in rows))
     except Exception as error:
         (directory / "history").write_text(f"cannot be read: {error}\n")
@@ -246,8 +258,11 @@ def summary(this):
     print("faults: " + ", ".join(f"{name} {n}" for name, n in sorted(this.done.items())))
     spans = this.world.observer.spans()
     took = sorted(this.recoveries) or [0]
-    print(f"{len(spans)} starts of controllers; " + ", ".join(f"{n} {what}" for what, n in this.judge.counts.items())
-          + f"; somebody led {took[len(took) // 2]:.1f} s after a healing (median), {took[-1]:.1f} s at most", flush=True)
+    print(
+        f"{len(spans)} starts of controllers; " + ", ".join(f"{n} {what}"
+                                                            for what, n in this.judge.counts.items())
+        + f"; somebody led {took[len(took) // 2]:.1f} s after a healing (median), {took[-1]:.1f} s at most",
+        flush=True)
 
 
 def main():

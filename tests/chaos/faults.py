@@ -24,7 +24,8 @@ def run(*args):
 
 
 class Act:
-    """One active fault on one host. begin() and end() name their target. A target that is already gone is not an error."""
+    """One active fault on one host. begin() and end() name their target. A target that is already gone is not
+    an error."""
 
     def __init__(self, world, fault, member):
         self.world = world
@@ -56,7 +57,9 @@ class Act:
         return ends() if ends else None
 
     def _signal(self, pid):
-        number = {"kill": signal.SIGKILL, "kill-again": signal.SIGKILL, "freeze": signal.SIGSTOP, "stop": signal.SIGTERM}[self.how]
+        number = {
+            "kill": signal.SIGKILL, "kill-again": signal.SIGKILL, "freeze": signal.SIGSTOP, "stop":
+            signal.SIGTERM}[self.how]
         self.pid = pid
         if pid <= 0:
             return "there is none"
@@ -140,7 +143,8 @@ class Act:
         keepers = [self.member.guardian(), self.pid]  # in this order, neither process has time to fence
         if self.how == "abandon":
             return self._signal_all(keepers, signal.SIGKILL)
-        self.frozen = [pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name] + keepers
+        self.frozen = [pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name
+                       ] + keepers
         return self._signal_all(self.frozen, signal.SIGSTOP)
 
     def end_host(self):
@@ -167,7 +171,9 @@ class Act:
     def begin_net(self):
         if self.how == "cut":
             return self.node.cut()
-        rules = [f"add chain inet chaos {way} {{ type filter hook {way}put priority 0; }}" for way in ("in", "out")]
+        rules = [
+            f"add chain inet chaos {way} {{ type filter hook {way}put priority 0; }}"
+            for way in ("in", "out")]
         rules += [f"add rule inet chaos {rule}" for rule in NFT[self.how]]
         run(*self.node.inside(), "nft", "add table inet chaos; " + "; ".join(rules))
         return None
@@ -232,8 +238,11 @@ class Act:
 
     def begin_ask(self):
         others = [m for m in self.world.group.members if m is not self.member]
-        words = {"step-down": ("step-down", "--no-wait"), "switchover": ("switchover", "--to", others[0].name, "--no-wait"),
-                 "hold": ("hold", "--for", "12s", "--reason", "chaos", "--no-wait"), "unhold": ("unhold", "--no-wait")}[self.how]
+        words = {
+            "step-down": ("step-down", "--no-wait"), "switchover":
+            ("switchover", "--to", others[0].name, "--no-wait"), "hold":
+            ("hold", "--for", "12s", "--reason", "chaos", "--no-wait"), "unhold":
+            ("unhold", "--no-wait")}[self.how]
         try:
             done = self.member.cli(*words, inside=True, timeout=15)
         except subprocess.TimeoutExpired:

@@ -1,7 +1,9 @@
-"""The rules, judged from outside: the controllers' ticks and true ends, what they were answered, what is in the database.
+"""The rules, judged from outside: the controllers' ticks and true ends, what they were answered, what is in
+the database.
 
-S1 no two controllers act at once          S2 epochs rise at every start         S3 no guarded row of an old epoch after a takeover
-S4 no release before the controller's end  S5 no promote twice for one start     L1 (chaos.py) healed: somebody leads
+S1 no two controllers act at once          S2 epochs rise at every start         S3 no guarded row of an old
+epoch after a takeover S4 no release before the controller's end  S5 no promote twice for one start     L1
+(chaos.py) healed: somebody leads
 """
 import re
 from collections import Counter
@@ -82,7 +84,8 @@ class Judge:
         self.counts = Counter()
 
     def problems(self, promised=True):
-        """Returns the new problems since the last call. Every node must be up. Unless @promised, overlapping controllers are only counted."""
+        """Returns the new problems since the last call. Every node must be up. Unless @promised, overlapping
+        controllers are only counted."""
         found = self.acting() + self.releases() + self.history() + self.starts() + self.rows()
         new = [p for p in found if p not in self.known]
         self.known.update(new)
@@ -111,21 +114,28 @@ class Judge:
         for member, pid, epoch, first, end in self.observer.spans():
             acted = self.observer.last_tick(member, pid, epoch)
             if member == name and first < at and max(acted, end) > end_of_ms:
-                return [f"S4: {name} sends a release at {at / 1e9:.3f} ({text}), its controller {pid} of epoch {epoch} lives at {end / 1e9:.3f}"]
+                return [
+                    f"S4: {name} sends a release at {at / 1e9:.3f} ({text}), its controller {pid} of epoch "
+                    f"{epoch} lives at {end / 1e9:.3f}"
+                ]
         return []
 
     def history(self):
         """In the history, in each sidecar's own order, the stop of an epoch must come before its release."""
-        rows = self.causal("SELECT member, epoch, what, origin, number FROM galera_lease.event WHERE lease = %s"
-                           " AND what IN ('stopped', 'released')", (self.group.lease,))
+        rows = self.causal(
+            "SELECT member, epoch, what, origin, number FROM galera_lease.event WHERE lease = %s"
+            " AND what IN ('stopped', 'released')", (self.group.lease,))
         stopped = {}
         for _, epoch, what, origin, number in rows:
             if what == "stopped":
                 stopped[(origin, epoch)] = min(number, stopped.get((origin, epoch), number))
         started = {(member, epoch) for member, _, epoch, _, _ in self.observer.spans()}
-        return [f"S4: the history has {member} release epoch {epoch} (its event {number}), and no stop of it before"
-                for member, epoch, what, origin, number in rows
-                if what == "released" and (member, epoch) in started and stopped.get((origin, epoch), number) >= number]
+        return [
+            f"S4: the history has {member} release epoch {epoch} (its event {number}), and no stop of it "
+            "before"
+            for member, epoch, what, origin, number in rows
+            if what == "released" and (member,
+                                       epoch) in started and stopped.get((origin, epoch), number) >= number]
 
     # ------------------------------------------------------------ S5
 
@@ -135,7 +145,10 @@ class Judge:
             for line in reader.lines():
                 epoch = int(line.split()[0])
                 if epoch in self.promoted:
-                    found.append(f"S5: promote ran twice for epoch {epoch}: on {self.promoted[epoch]} and on {member.name}")
+                    found.append(
+                        f"S5: promote ran twice for epoch {epoch}: on {self.promoted[epoch]} and on "
+                        f"{member.name}"
+                    )
                 self.promoted[epoch] = member.name
         return found
 
@@ -145,17 +158,29 @@ class Judge:
         """In this order: the answers, the rows, their places, and once more the answers."""
         self.jobs.read()
         answers = dict(self.jobs.answers)
-        present = set(self.causal("SELECT epoch, pid, writer, seq FROM chaos.job WHERE lease = %s", (self.group.lease,)))
+        present = set(
+            self.causal("SELECT epoch, pid, writer, seq FROM chaos.job WHERE lease = %s",
+                        (self.group.lease,)))
         for node in self.group.lab.nodes:
             self.order.harvest(node, running=True)
         self.jobs.read()
-        found = [f"S3: a guarded row (epoch {key[0]}, pid {key[1]}, writer {key[2]}, number {key[3]}) is committed at place {place}, "
-                 f"after epoch {epoch} began at place {begun}" for key, place, epoch, begun in self.order.stale()]
+        found = [
+            f"S3: a guarded row (epoch {key[0]}, pid {key[1]}, writer {key[2]}, number {key[3]}) is "
+            f"committed at place {place}, "
+            f"after epoch {epoch} began at place {begun}" for key, place, epoch, begun in self.order.stale()]
         found += [f"S3: the nodes' histories differ: {text}" for text in self.order.diverged]
-        found += [f"S3: a row was answered OK and is not there: {key}" for key, what in answers.items() if what == "ok" and key not in present]
-        found += [f"S3: a row was refused and is there: {key}" for key, what in answers.items() if what == "refused" and key in present]
-        found += [f"S3: a row is there whose COMMIT was never sent: {key}" for key in present if key not in self.jobs.answers]
-        found += [f"S3: a row is there and in no node's log, so nobody knows its place: {key}" for key in present if key not in self.order.jobs]
+        found += [
+            f"S3: a row was answered OK and is not there: {key}" for key, what in answers.items()
+            if what == "ok" and key not in present]
+        found += [
+            f"S3: a row was refused and is there: {key}" for key, what in answers.items()
+            if what == "refused" and key in present]
+        found += [
+            f"S3: a row is there whose COMMIT was never sent: {key}" for key in present
+            if key not in self.jobs.answers]
+        found += [
+            f"S3: a row is there and in no node's log, so nobody knows its place: {key}" for key in present
+            if key not in self.order.jobs]
         self._count(answers, present)
         return found
 

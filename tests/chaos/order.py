@@ -1,8 +1,9 @@
 """The database's commit order: the binary logs of all nodes, merged by Galera's sequence number.
 
-Neither auto_increment nor a clock gives an order across nodes. A row that every transaction updates would, but its conflicts would stop stale
-transactions even without the guard. In the binary log, a transaction's Xid is its position in the cluster's total order. The Xid is the same on every
-node, so an absent node leaves no gap. The binary log does not affect certification."""
+Neither auto_increment nor a clock gives an order across nodes. A row that every transaction updates would,
+but its conflicts would stop stale transactions even without the guard. In the binary log, a transaction's Xid
+is its position in the cluster's total order. The Xid is the same on every node, so an absent node leaves no
+gap. The binary log does not affect certification."""
 import re
 import subprocess
 
@@ -34,8 +35,9 @@ class Order:
                 self._read(file)
 
     def _read(self, file):
-        program = subprocess.Popen(["mariadb-binlog", "--no-defaults", "--base64-output=decode-rows", "-v", str(file)],
-                                   stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, errors="replace")
+        program = subprocess.Popen(
+            ["mariadb-binlog", "--no-defaults", "--base64-output=decode-rows", "-v",
+             str(file)], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, errors="replace")
         self.read_lines(program.stdout, file)
         program.wait()
 

@@ -9,7 +9,8 @@ HOSTS = ("leader", "second", "third")
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of fault. A host has at most one active fault per object. A wide fault runs alone in the cluster."""
+    """A kind of fault. A host has at most one active fault per object. A wide fault runs alone in the
+    cluster."""
     name: str
     weight: int
     shortest_s: float
@@ -59,22 +60,26 @@ class Round:
             for f in self.faults if f.kind not in STALLS)
 
 
-KINDS = (
-    Kind("sidecar.kill", 6, 0.05, 8), Kind("sidecar.freeze", 6, 0.5, 12), Kind("sidecar.stop", 4, 0.05, 5),
-    Kind("sidecar.released", 5, 6, 16),
-    Kind("guardian.kill", 4, 0.1, 1), Kind("guardian.kill-again", 2, 0.3, 1.5), Kind("guardian.freeze", 4, 0.2, 8),
-    Kind("guardian.stop", 3, 0.1, 1),
-    Kind("controller.kill", 4, 0.1, 1), Kind("controller.freeze", 6, 0.5, 12), Kind("controller.stop", 2, 0.1, 1),
-    Kind("database.kill", 5, 0.5, 8), Kind("database.freeze", 6, 0.5, 12), Kind("database.stop", 3, 0.5, 5),
-    Kind("net.cut", 6, 1, 12), Kind("net.deaf", 4, 1, 10), Kind("net.mute", 4, 1, 10), Kind("net.galera-deaf", 4, 1, 10),
-    Kind("net.galera-mute", 4, 1, 10), Kind("net.sql-cut", 2, 1, 8),
-    Kind("applier.held", 5, 1, 7), Kind("ddl.long", 3, 1, 5),
-    Kind("promote.slow", 3, 4, 12), Kind("promote.hang", 2, 4, 12), Kind("promote.fail", 3, 4, 12),
-    Kind("demote.slow", 3, 4, 12), Kind("demote.hang", 4, 4, 12), Kind("demote.fail", 3, 4, 12),
-    Kind("check.slow", 3, 2, 10), Kind("check.hang", 3, 2, 10), Kind("check.fail", 2, 2, 10),
-    Kind("ask.step-down", 4, 0.1, 0.2), Kind("ask.switchover", 4, 0.1, 0.2), Kind("ask.hold", 2, 0.1, 0.2), Kind("ask.unhold", 1, 0.1, 0.2),
-    Kind("cluster.kill", 1, 1, 4, wide=True), Kind("cluster.split", 2, 2, 10, wide=True),
-)
+KINDS = (Kind("sidecar.kill", 6, 0.05, 8), Kind("sidecar.freeze", 6, 0.5,
+                                                12), Kind("sidecar.stop", 4, 0.05, 5),
+         Kind("sidecar.released", 5, 6, 16), Kind("guardian.kill", 4, 0.1,
+                                                  1), Kind("guardian.kill-again", 2, 0.3,
+                                                           1.5), Kind("guardian.freeze", 4, 0.2, 8),
+         Kind("guardian.stop", 3, 0.1, 1), Kind("controller.kill", 4, 0.1,
+                                                1), Kind("controller.freeze", 6, 0.5,
+                                                         12), Kind("controller.stop", 2, 0.1,
+                                                                   1), Kind("database.kill", 5, 0.5, 8),
+         Kind("database.freeze", 6, 0.5, 12), Kind("database.stop", 3, 0.5, 5), Kind("net.cut", 6, 1, 12),
+         Kind("net.deaf", 4, 1, 10), Kind("net.mute", 4, 1, 10), Kind("net.galera-deaf", 4, 1, 10),
+         Kind("net.galera-mute", 4, 1, 10), Kind("net.sql-cut", 2, 1, 8), Kind("applier.held", 5, 1, 7),
+         Kind("ddl.long", 3, 1, 5), Kind("promote.slow", 3, 4, 12), Kind("promote.hang", 2, 4,
+                                                                         12), Kind("promote.fail", 3, 4, 12),
+         Kind("demote.slow", 3, 4, 12), Kind("demote.hang", 4, 4, 12), Kind("demote.fail", 3, 4,
+                                                                            12), Kind("check.slow", 3, 2, 10),
+         Kind("check.hang", 3, 2, 10), Kind("check.fail", 2, 2, 10), Kind("ask.step-down", 4, 0.1, 0.2),
+         Kind("ask.switchover", 4, 0.1, 0.2), Kind("ask.hold", 2, 0.1, 0.2), Kind("ask.unhold", 1, 0.1, 0.2),
+         Kind("cluster.kill", 1, 1, 4, wide=True), Kind("cluster.split", 2, 2, 10, wide=True),
+         )
 
 # A stall begins its round, and outlasts the ttl. The other faults come at any time during it.
 STALLS = tuple(Kind(f"stall.{name}", weight, 8, 16) for name, weight in
@@ -85,21 +90,25 @@ JOIN = Kind("database.join", 20, 0.5, 3)
 DURING_STALL = (*KINDS, JOIN, Kind("sidecar.released-before", 8, 2, 10))
 LOCAL = {"guardian", "promote", "demote", "check", "sidecar"}
 
-# With --beyond: a controller outlives its lease. Then S1 is not judged, and all the others are: above all, no row of it is committed.
+# With --beyond: a controller outlives its lease. Then S1 is not judged, and all the others are: above all, no
+# row of it is committed.
 BEYOND = (Kind("host.abandon", 25, 7, 14), Kind("host.freeze", 25, 7, 14))
 
-# Cases outside the promise: the controller may outlive its lease, and only guarded rows are safe. The simulator uses them as controls, and this suite's
-# self-test as sabotage.
+# Cases outside the promise: the controller may outlive its lease, and only guarded rows are safe. The
+# simulator uses them as controls, and this suite's self-test as sabotage.
 NEVER = {
-    "host.abandon": "sidecar and guardian killed: nobody is left who stops the controller",
-    "host.freeze": "a host that stands still as a whole has no clock that runs: its controller acts on until somebody there wakes",
-    "fence.slow": "a fence hook must kill within its share of K: one that does not is a controller that cannot be killed",
-    "fence.hang": "the same",
-    "check.lies": "'stopped' from a check hook is taken for true: nothing else says so",
-    "controller.immortal": "a controller that cannot be killed is stopped by nobody",
-    "hook.freeze": "a frozen fence or demote hook is a fence that does not kill",
-    "cluster.stale-bootstrap": "a cluster bootstrapped from a node that lags has lost commits that nobody can observe",
-}
+    "host.abandon":
+    "sidecar and guardian killed: nobody is left who stops the controller", "host.freeze":
+    "a host that stands still as a whole has no clock that runs: its controller acts on until somebody "
+    "there wakes",
+    "fence.slow":
+    "a fence hook must kill within its share of K: one that does not is a controller that cannot be killed",
+    "fence.hang":
+    "the same", "check.lies":
+    "'stopped' from a check hook is taken for true: nothing else says so", "controller.immortal":
+    "a controller that cannot be killed is stopped by nobody", "hook.freeze":
+    "a frozen fence or demote hook is a fence that does not kill", "cluster.stale-bootstrap":
+    "a cluster bootstrapped from a node that lags has lost commits that nobody can observe",}
 
 
 def _hit(faults, host, *names):
@@ -112,16 +121,17 @@ def _on_one_host(first, second):
 
 NOT_TOGETHER = {
     "sidecar and guardian of one host both killed or frozen: nobody is left who stops the controller in time":
-        _on_one_host(("sidecar.kill", "sidecar.freeze"), ("guardian.kill", "guardian.kill-again", "guardian.freeze")),
+    _on_one_host(("sidecar.kill", "sidecar.freeze"),
+                 ("guardian.kill", "guardian.kill-again", "guardian.freeze")),
     "guardian frozen, and a demote hook that does not stop: only the guardian kills a controller":
-        _on_one_host(("guardian.freeze",), ("demote.slow", "demote.hang", "demote.fail")),
+    _on_one_host(("guardian.freeze",), ("demote.slow", "demote.hang", "demote.fail")),
     "guardian frozen, and a check hook that does not say 'stopped': only the guardian goes on trying":
-        _on_one_host(("guardian.freeze",), ("check.slow", "check.hang", "check.fail")),
-}
+    _on_one_host(("guardian.freeze",), ("check.slow", "check.hang", "check.fail")),}
 
 
 HOOKS = {"promote", "demote", "check"}
-REASONS_TO_STOP = tuple(k for k in KINDS if k.name in ("ask.step-down", "ask.switchover", "sidecar.stop", "controller.kill"))
+REASONS_TO_STOP = tuple(k for k in KINDS
+                        if k.name in ("ask.step-down", "ask.switchover", "sidecar.stop", "controller.kill"))
 
 
 def _draw(rng, kinds=KINDS):
@@ -135,11 +145,14 @@ def _fits(faults, new):
     """Two faults of one object would undo each other's healing."""
     for f in faults:
         wide = (f.kind.wide or new.kind.wide) and {f.kind.object, new.kind.object} & {"cluster"}
-        if wide and {f.kind.object, new.kind.object} & {"database", "net", "applier", "ddl", "cluster"} - {"cluster"}:
+        if wide and {f.kind.object, new.kind.object
+                     } & {"database", "net", "applier", "ddl", "cluster"} - {"cluster"}:
             return False
-        if {f.kind.object, new.kind.object} - {"sidecar", "guardian", "controller"} == {"host"} and f.host == new.host:
+        if {f.kind.object, new.kind.object} - {"sidecar", "guardian", "controller"} == {
+                "host"} and f.host == new.host:
             return False
-        if f.kind.object == new.kind.object and (f.host == new.host or f.kind.wide or f.kind.object in ("applier", "ddl", "ask")):
+        if f.kind.object == new.kind.object and (f.host == new.host or f.kind.wide
+                                                 or f.kind.object in ("applier", "ddl", "ask")):
             return False
         if new.kind is JOIN and (f.kind is JOIN or (f.kind in STALLS and f.host == new.host)):
             return False  # a stall needs its own node, and one more
@@ -153,8 +166,8 @@ def not_promised(faults):
 
 def rounds(seed, count, beyond=False):
     """
-    Rounds with @count faults in all, and how often each reason left something out. More faults: the same ones first.
-    With @beyond each round has one of the worlds in which a controller outlives its lease.
+    Rounds with @count faults in all, and how often each reason left something out. More faults: the same ones
+    first. With @beyond each round has one of the worlds in which a controller outlives its lease.
     """
     rng = random.Random(seed)
     found, left_out, made = [], {}, 0

@@ -1,7 +1,9 @@
-"""Tests the judge: sabotaged members and forged evidence must make each rule fire, and only the expected rules.
+"""Tests the judge: sabotaged members and forged evidence must make each rule fire, and only the expected
+rules.
 
-Both worlds are outside the promise (plan.NEVER). Another daemon starts the controller, so no guardian finds it. The check hook lies, and the fence
-and demote hooks do nothing. The first world has no guard. In the second, the guard is the only protection, and it must hold."""
+Both worlds are outside the promise (plan.NEVER). Another daemon starts the controller, so no guardian finds
+it. The check hook lies, and the fence and demote hooks do nothing. The first world has no guard. In the
+second, the guard is the only protection, and it must hold."""
 import contextlib
 import os
 import shlex
@@ -40,9 +42,11 @@ class Daemon(threading.Thread):
                 with contextlib.suppress(FileNotFoundError):
                     environment = (m.dir / "order").read_bytes()
                     (m.dir / "order").unlink()
-                    self.started.append(subprocess.Popen(
-                        shlex.split(m.command), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                        start_new_session=True, env=dict(os.fsdecode(e).split("=", 1) for e in environment.split(b"\0") if e)))
+                    self.started.append(
+                        subprocess.Popen(
+                            shlex.split(m.command), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                            stderr=subprocess.DEVNULL, start_new_session=True,
+                            env=dict(os.fsdecode(e).split("=", 1) for e in environment.split(b"\0") if e)))
 
     def end(self):
         self.over.set()
@@ -114,7 +118,8 @@ def unguarded(directory, lab, results):
         wait_for("more work", lambda: run.judge.jobs.read() or len(run.judge.jobs.answers) > mark + 20, 15)
         problems = run.judge.problems()
         results.expect("S1: two controllers act", fired(problems, "S1"), problems)
-        results.expect("S3: unguarded rows of the old epoch behind the takeover", fired(problems, "S3: a guarded row"), problems)
+        results.expect("S3: unguarded rows of the old epoch behind the takeover",
+                       fired(problems, "S3: a guarded row"), problems)
         results.expect("S4: a release before the end", fired(problems, "S4: m"), problems)
         forged(world, run, results)
     finally:
@@ -123,8 +128,9 @@ def unguarded(directory, lab, results):
 
 def forged(world, run, results):
     epoch, pid, writer, seq = next(k for k, w in run.judge.jobs.answers.items() if w == "ok")
-    world.lab.nodes[0].query("DELETE FROM chaos.job WHERE lease = %s AND epoch = %s AND pid = %s AND writer = %s AND seq = %s",
-                             (world.group.lease, epoch, pid, writer, seq))
+    world.lab.nodes[0].query(
+        "DELETE FROM chaos.job WHERE lease = %s AND epoch = %s AND pid = %s AND writer = %s AND seq = %s",
+        (world.group.lease, epoch, pid, writer, seq))
     world.lab.nodes[0].query("INSERT INTO chaos.job VALUES (%s, 1, 1, 1, 1)", (world.group.lease,))
     with open(world.group.members[0].dir / "promotes", "a") as f:
         f.write("1\n1\n")
@@ -133,7 +139,8 @@ def forged(world, run, results):
         f.write(f"{last[4] + 1_000_000_000} 999999999 1\n")
     problems = run.judge.problems()
     results.expect("S2: a start with an old epoch", fired(problems, "S2"), problems)
-    results.expect("S3: an acknowledged row that is gone", fired(problems, "S3: a row was answered OK"), problems)
+    results.expect("S3: an acknowledged row that is gone", fired(problems, "S3: a row was answered OK"),
+                   problems)
     results.expect("S3: a row that nobody sent", fired(problems, "S3: a row is there whose"), problems)
     results.expect("S5: promote twice for one epoch", fired(problems, "S5"), problems)
 
@@ -150,7 +157,8 @@ def guarded(directory, lab, results):
         two_act(world, 1)
         work_of(run, 2)
         problems = run.judge.problems()
-        results.expect("S1: sidecar and guardian killed, and the controller acts on", fired(problems, "S1"), problems)
+        results.expect("S1: sidecar and guardian killed, and the controller acts on", fired(problems, "S1"),
+                       problems)
         results.expect("S3: and yet no row of it behind the takeover", not fired(problems, "S3"), problems)
         world.group.end()
         chaos.LEAD_LIMIT_S = 1
@@ -172,13 +180,15 @@ def without_pulses(directory, lab, results):
 
 
 def wall_clock(results):
-    """S4 compares what logs say with what was seen. A clock 5 s ahead, looked at every 10 ms, is set back and forth at 1 s and at 2 s."""
+    """S4 compares what logs say with what was seen. A clock 5 s ahead, looked at every 10 ms, is set back and
+    forth at 1 s and at 2 s."""
     wall, ms = WallTime(), 1_000_000
     wall.changes, wall.looked = [], 0
     for at in range(0, 3000, 10):
         wall.note(at * ms, (4920 if 1000 < at <= 2000 else 5000) * ms)
     said = [wall.boottime_ns(t * ms) // ms for t in (5500, 5950, 6420, 6919, 7100)]
-    results.expect("times of logs are understood where the wall clock is set", said == [500, 1030, 1500, 1999, 2100], said)
+    results.expect("times of logs are understood where the wall clock is set",
+                   said == [500, 1030, 1500, 1999, 2100], said)
 
 
 def run():

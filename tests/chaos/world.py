@@ -37,8 +37,9 @@ class World:
         directory.chmod(0o755)
         self.group = Group(lab, directory, lease)
         for index in (1, 2, 3):
-            self._equip(self.group.add(index, log_level="debug", restarts=2, promote_budget=f"{PROMOTE_S:.0f}s",
-                                       stop_timeout=f"{STOP_S:.0f}s", **sidecar_options), options)
+            self._equip(
+                self.group.add(index, log_level="debug", restarts=2, promote_budget=f"{PROMOTE_S:.0f}s",
+                               stop_timeout=f"{STOP_S:.0f}s", **sidecar_options), options)
         self.group.init()
         lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO jobber@localhost")
         self.order = Order(lease)
@@ -50,7 +51,8 @@ class World:
         (member.dir / "hooks").symlink_to(ROOT / "hooks")
         hook.chmod(0o755)
         member.hook = dict.fromkeys(member.hook, str(hook))
-        member.command = f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} {self.group.lease} {options}".strip()
+        member.command = f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} {self.group.lease} {options}".strip(
+        )
 
     def restart(self, member, released):
         """Restarts a member with the released build, or with this one. Configuration and state stay."""
@@ -96,7 +98,8 @@ class World:
         self._wait_whole()
 
     def _wait_primary(self, living):
-        """After a loss of quorum, the surviving nodes have all acknowledged commits. Bootstraps them, as an operator would."""
+        """After a loss of quorum, the surviving nodes have all acknowledged commits. Bootstraps them, as an
+        operator would."""
         waited = 0
         while not any(n.synced() for n in living):
             time.sleep(0.5)
@@ -106,11 +109,15 @@ class World:
                 wait_for("a Primary component", lambda: best.synced() or _bootstrap(best), 60)
 
     def _wait_whole(self):
-        """A node that was cut off still reports "synced" when its link returns, and becomes non-Primary a moment later."""
+        """A node that was cut off still reports "synced" when its link returns, and becomes non-Primary a
+        moment later."""
         end = time.monotonic() + WHOLE_S
         while not self.lab.whole():
             if time.monotonic() > end:
-                raise TimeoutError(f"the cluster is not whole within {WHOLE_S} s: {[n.cluster_size() for n in self.lab.nodes]}")
+                raise TimeoutError(
+                    f"the cluster is not whole within {WHOLE_S} s: "
+                    f"{[n.cluster_size() for n in self.lab.nodes]}"
+                )
             for node in self.lab.nodes:
                 self._wait_synced(node)
             time.sleep(0.1)
@@ -151,7 +158,8 @@ def _alive(node):
 
 
 def _bootstrap(node):
-    """A node refuses it while its group changes: the caller asks again. Returns whether it is Primary and Synced."""
+    """A node refuses it while its group changes: the caller asks again. Returns whether it is Primary and
+    Synced."""
     try:
         for statement in node.provided("pc.bootstrap=1"):
             node.query(statement)

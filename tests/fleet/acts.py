@@ -30,12 +30,14 @@ def number(epoch):
 
 
 def problems(machines, also_without_lease=False, log="acts"):
-    """Two at once, or an epoch that did not rise. ALSO_WITHOUT_LEASE: the controller may have run without one, before or after."""
+    """Two at once, or an epoch that did not rise. ALSO_WITHOUT_LEASE: the controller may have run without
+    one, before or after."""
     all_ = spans(machines, log)
     told = []
     for before, after in zip(all_, all_[1:]):
         if after.begin <= before.end:
-            told.append(f"two controllers for {(before.end - after.begin) / 1000:.0f} ms: {before} and {after}")
+            told.append(
+                f"two controllers for {(before.end - after.begin) / 1000:.0f} ms: {before} and {after}")
     with_lease = [s for s in all_ if s.epoch != "-"] if also_without_lease else all_
     for before, after in zip(with_lease, with_lease[1:]):
         if number(after.epoch) <= number(before.epoch):

@@ -1,4 +1,5 @@
-"""Three machines with a cluster, a vendor's controller and its lease; what ran where is judged after each test."""
+"""Three machines with a cluster, a vendor's controller and its lease; what ran where is judged after each
+test."""
 import concurrent.futures
 import os
 import pathlib
@@ -60,9 +61,9 @@ DISABLED = ("mariadb.service", "mariadb.socket", "haproxy", "cron", "atd", "moni
 DISABLE = f"for u in {' '.join(DISABLED)}; do systemctl disable $u || [ $u = mariadb.socket ]; done"
 DROP_IN = "/etc/systemd/system/cmon.service.d/zz-galera-lease.conf"
 FORGET = f"rm -rf /etc/galera-lease /var/lib/galera-lease {DROP_IN}; systemctl daemon-reload"
-SCHEMA_OF_NOBODY = "DROP DATABASE IF EXISTS galera_lease; " + "; ".join(
+SCHEMA_OF_NOBODY = ("DROP DATABASE IF EXISTS galera_lease; " + "; ".join(
     f"DROP ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")) + \
-    "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost"
+    "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost")
 
 
 def give_certificate(machine, authority):
@@ -78,7 +79,10 @@ def give_keys(machines):
     first = machines[0]
     ssh = first.root / "root/.ssh"
     host_key = (first.root / "etc/ssh/ssh_host_ed25519_key.pub").read_text()
-    subprocess.run(["chroot", str(first.root), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "/root/.ssh/id_ed25519"], check=True)
+    subprocess.run([
+        "chroot",
+        str(first.root), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "/root/.ssh/id_ed25519"],
+                   check=True)
     shutil.copy(ssh / "id_ed25519.pub", ssh / "authorized_keys")
     (ssh / "known_hosts").write_text("".join(f"{m.address} {host_key}" for m in machines))
     for machine in machines[1:]:
@@ -90,7 +94,8 @@ def furnish(machine, addresses):
         subprocess.run(["gcc", "-O1", "-static", "-o", machine.root / "usr/local/sbin" / program,
                         HERE / f"{program}.c"], check=True)
     write(machine, "etc/systemd/system/cmon.service", UNIT)
-    write(machine, "etc/mysql/mariadb.conf.d/60-galera.cnf", GALERA.format(all=",".join(addresses), own=machine.address, name=machine.name))
+    write(machine, "etc/mysql/mariadb.conf.d/60-galera.cnf",
+          GALERA.format(all=",".join(addresses), own=machine.address, name=machine.name))
     for words in (["sh", "-c", DISABLE], ["useradd", "--create-home", "worker"]):
         subprocess.run(["chroot", machine.root, *words], check=True, capture_output=True)
 
@@ -177,7 +182,8 @@ class Hosts:
         assert told == [], "\n".join(told)
 
     def role(self, machine):
-        found = re.search(r'"role": "(\w+)"', machine.run("galera-lease status --lease cmon --json", check=False).stdout)
+        found = re.search(r'"role": "(\w+)"',
+                          machine.run("galera-lease status --lease cmon --json", check=False).stdout)
         return found and found[1]
 
     def leader(self):
@@ -205,12 +211,17 @@ class Hosts:
 
 @pytest.fixture(scope="session")
 def builds(request, tmp_path_factory):
-    """They run in the background, while the machines boot and the first tests wait. GALERA_LEASE_FLEET_PACKAGE: a package that is there already."""
+    """They run in the background, while the machines boot and the first tests wait.
+    GALERA_LEASE_FLEET_PACKAGE: a package that is there already."""
     given = os.environ.get("GALERA_LEASE_FLEET_PACKAGE")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        started = {"package": pool.submit(pathlib.Path, given) if given else pool.submit(product.build, tmp_path_factory.mktemp("package"))}
+        started = {
+            "package":
+            pool.submit(pathlib.Path, given) if given else pool.submit(product.build,
+                                                                       tmp_path_factory.mktemp("package"))}
         if any("built_for_opt" in test.fixturenames for test in request.session.items):
-            started["opt"] = pool.submit(product.install_from_clone, tmp_path_factory.mktemp("clone"), "/opt/lease")
+            started["opt"] = pool.submit(product.install_from_clone, tmp_path_factory.mktemp("clone"),
+                                         "/opt/lease")
         if any("released_package" in test.fixturenames for test in request.session.items):
             started["released"] = pool.submit(released.LATEST.package)
         yield started
@@ -233,7 +244,8 @@ def built_for_opt(builds):
 
 @pytest.fixture(scope="session")
 def fleet(tmp_path_factory, builds):
-    fleet = Fleet(tmp_path_factory.mktemp("fleet"), pathlib.Path(os.environ.get("GALERA_LEASE_FLEET_BASE", BUILD / "fleet-base")))
+    fleet = Fleet(tmp_path_factory.mktemp("fleet"),
+                  pathlib.Path(os.environ.get("GALERA_LEASE_FLEET_BASE", BUILD / "fleet-base")))
     try:
         fleet.make()
         authority = Authority(fleet.folder)

@@ -1,5 +1,6 @@
-"""Booted Debian machines in containers, each with a systemd, a network address and a disk of its own: for what only a real service manager
-shows. They need root, cgroup v2 (a mount beside v1 will do) and overlayfs."""
+"""Booted Debian machines in containers, each with a systemd, a network address and a disk of its own: for
+what only a real service manager shows. They need root, cgroup v2 (a mount beside v1 will do) and
+overlayfs."""
 import os
 import pathlib
 import signal
@@ -12,9 +13,10 @@ RELEASE = os.environ.get("GALERA_LEASE_FLEET_RELEASE", "bookworm")
 LIBRARIES = {"bullseye": ("libconfig9", "libcurl4", "libmicrohttpd12"),
              "bookworm": ("libconfig9", "libcurl4", "libmicrohttpd12"),
              "trixie": ("libconfig11", "libcurl4t64", "libmicrohttpd12t64")}
-PACKAGES = ("systemd", "systemd-sysv", "dbus", "iproute2", "procps", "mariadb-server", "galera-4", "rsync", "libpam-systemd", "libmariadb3", "libsystemd0",
-            "libjansson4", "libsmartcols1", "openssl", "openssh-client", "openssh-server", "haproxy", "curl",
-            "cron", "at", "monit", "supervisor", "beanstalkd", *LIBRARIES[RELEASE])
+PACKAGES = ("systemd", "systemd-sysv", "dbus", "iproute2", "procps", "mariadb-server", "galera-4", "rsync",
+            "libpam-systemd", "libmariadb3", "libsystemd0", "libjansson4", "libsmartcols1", "openssl",
+            "openssh-client", "openssh-server", "haproxy", "curl", "cron", "at", "monit", "supervisor",
+            "beanstalkd", *LIBRARIES[RELEASE])
 BOOT_S = 180  # a busy host; an idle one needs 5
 DEBIAN = pathlib.Path(__file__).resolve().parent.parent / "lib/debian"
 
@@ -29,7 +31,8 @@ def is_of_release(root):
 
 def make_base(folder):
     """Makes the base system that all machines start from."""
-    assert not folder.exists() or is_of_release(folder), f"{folder} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
+    assert not folder.exists() or is_of_release(
+        folder), f"{folder} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
     command(str(DEBIAN), "make", str(folder), RELEASE, *PACKAGES)
 
 
@@ -61,7 +64,8 @@ class Machine:
         (self.root / "etc/machine-id").write_text("")
         bridge, port = self.fleet.bridge, f"p{self.name}"
         command("ip", "netns", "add", self.label)
-        command("ip", "-n", bridge, "link", "add", port, "type", "veth", "peer", "name", "host0", "netns", self.label)
+        command("ip", "-n", bridge, "link", "add", port, "type", "veth", "peer", "name", "host0", "netns",
+                self.label)
         command("ip", "-n", bridge, "link", "set", port, "master", "br0", "up")
         command("ip", "-n", self.label, "link", "set", "lo", "up")
         command("ip", "-n", self.label, "addr", "add", self.address + "/24", "dev", "host0")
@@ -87,7 +91,8 @@ class Machine:
         """The pid of the machine's init, as this host sees it. None if the machine is off."""
         if not self.nspawn or self.nspawn.poll() is not None:
             return None
-        for pid in pathlib.Path(f"/proc/{self.nspawn.pid}/task/{self.nspawn.pid}/children").read_text().split():
+        for pid in pathlib.Path(
+                f"/proc/{self.nspawn.pid}/task/{self.nspawn.pid}/children").read_text().split():
             try:
                 status = pathlib.Path(f"/proc/{pid}/status").read_text()
             except OSError:  # it has just ended
@@ -102,16 +107,24 @@ class Machine:
         self.cgroup.mkdir(exist_ok=True)
         with open(self.folder / "console", "ab") as console:
             # --keep-unit: it makes the cgroups of the machine below the one that it is in itself.
-            self.nspawn = subprocess.Popen(
-                ["sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"', str(self.cgroup), "systemd-nspawn", "--quiet", "--boot", "--directory", str(self.root),
-                 "--machine", self.label, "--register=no", "--keep-unit", f"--network-namespace-path=/run/netns/{self.label}", "--resolv-conf=off",
-                 "--timezone=off", "--link-journal=no", "--console=pipe"],
-                env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"}, stdin=subprocess.DEVNULL, stdout=console, stderr=console, start_new_session=True)
+            self.nspawn = subprocess.Popen([
+                "sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"',
+                str(self.cgroup), "systemd-nspawn", "--quiet", "--boot", "--directory",
+                str(self.root), "--machine", self.label, "--register=no", "--keep-unit",
+                f"--network-namespace-path=/run/netns/{self.label}", "--resolv-conf=off", "--timezone=off",
+                "--link-journal=no", "--console=pipe"],
+                                           env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY":
+                                                "1"}, stdin=subprocess.DEVNULL, stdout=console,
+                                           stderr=console, start_new_session=True)
 
     def wait_up(self):
         end = time.monotonic() + BOOT_S
-        while self.run("systemctl is-system-running", check=False).stdout.strip() not in ("running", "degraded"):
-            assert time.monotonic() < end, f"{self.name} does not come up: {(self.folder / 'console').read_text(errors='replace')[-2000:]}"
+        while self.run("systemctl is-system-running",
+                       check=False).stdout.strip() not in ("running", "degraded"):
+            assert (time.monotonic() < end), (
+                f"{self.name} does not come up: "
+                f"{(self.folder / 'console').read_text(errors='replace')[-2000:]}"
+            )
             time.sleep(0.1)
 
     def run(self, text, check=True, timeout=180):
@@ -122,10 +135,14 @@ class Machine:
             return subprocess.CompletedProcess(text, 255, "", "off")
         # In a cgroup of the machine, or what is started here would stand outside of its tree.
         scope = self.cgroup / "payload/visitor.scope"
-        enter = f'mkdir -p "{scope}"; echo 0 >"{scope}/cgroup.procs"; exec nsenter -t {pid} -m -u -i -n -p -C -r -w env -i ' \
-                'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb LANG=C.UTF-8 sh -c "$0"'
-        done = subprocess.run(["sh", "-c", enter, text], capture_output=True, text=True, timeout=timeout, check=False)
-        assert not check or done.returncode == 0, f"{self.name}: {text}: exit {done.returncode}\n{done.stdout}{done.stderr}"
+        enter = (f'mkdir -p "{scope}"; echo 0 >"{scope}/cgroup.procs"; exec nsenter -t {pid} -m -u -i -n -p '
+                 '-C -r -w env -i ' \
+                'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb '
+                'LANG=C.UTF-8 sh -c "$0"')
+        done = subprocess.run(["sh", "-c", enter, text], capture_output=True, text=True, timeout=timeout,
+                              check=False)
+        assert (not check or done.returncode
+                == 0), (f"{self.name}: {text}: exit {done.returncode}\n{done.stdout}{done.stderr}")
         return done
 
     def off(self):

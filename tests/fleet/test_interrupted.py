@@ -11,7 +11,8 @@ KILLED = 137
 
 @pytest.fixture
 def interrupted():
-    """Types a command on a machine once for each of its steps, and kills it there. Yields the step each time."""
+    """Types a command on a machine once for each of its steps, and kills it there. Yields the step each
+    time."""
     machines = []
 
     def each(machine, command):
@@ -19,7 +20,9 @@ def interrupted():
         machines.append(machine)
         for step in itertools.count():
             call, when = step // 2 + 1, ("before", "after")[step % 2]
-            ended = machine.run(f"echo {call} {when} >/run/killer; {command}; ended=$?; rm /run/killer; exit $ended", check=False).returncode
+            ended = machine.run(
+                f"echo {call} {when} >/run/killer; {command}; ended=$?; rm /run/killer; exit $ended",
+                check=False).returncode
             if ended != KILLED:
                 assert ended == 0 and call > 1, (call, when, ended)
                 return

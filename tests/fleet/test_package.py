@@ -37,7 +37,8 @@ def test_upgrade_on_the_leader(hosts, package, tmp_path):
 
 @pytest.mark.full
 def test_removed_host_by_host(hosts):
-    """A follower, the leader, and the last member, which keeps its controller. Then nothing is left, and all can be installed again."""
+    """A follower, the leader, and the last member, which keeps its controller. Then nothing is left, and all
+    can be installed again."""
     hosts.also_without_lease = True
     leader = hosts.leader()
     follower, last = hosts.followers()
@@ -73,7 +74,8 @@ def test_removed_host_by_host(hosts):
     assert_free(first)
 
     enable = "galera-lease enable --unit cmon.service"
-    assert "add --change-password here" in first.run(enable, check=False).stderr  # the purge has left the account in the database
+    # the purge has left the account in the database
+    assert "add --change-password here" in first.run(enable, check=False).stderr
     first.run(enable + " --change-password --i-stopped-it")
     assert controller(first) == runs
     for machine in hosts.machines[1:]:
@@ -118,11 +120,15 @@ def test_removed_with_a_mistake_in_the_configuration(hosts):
 
 
 def test_reinstalled_host(hosts):
-    """It has lost its state. galera-lease comes first, so the vendor's package cannot start a second controller."""
+    """It has lost its state. galera-lease comes first, so the vendor's package cannot start a second
+    controller."""
     leader, machine = hosts.leader(), hosts.followers()[0]
     machine.run("dpkg --purge galera-lease && rm /etc/systemd/system/cmon.service && systemctl daemon-reload")
     try:
-        machine.run(f"cd && dpkg --install build-deb/galera-lease_*.deb && scp -rp {leader.address}:/etc/galera-lease /etc/")
+        machine.run(
+            "cd && dpkg --install build-deb/galera-lease_*.deb && scp -rp "
+            f"{leader.address}:/etc/galera-lease /etc/"
+        )
         said = machine.run("galera-lease enable").stdout
         hosts.wait_whole()
     finally:
@@ -151,7 +157,10 @@ def test_built_from_a_clone_into_another_prefix(hosts, built_for_opt):
         machine.run(f"{program} disable")
         assert_blocked(machine)
     finally:
-        machine.run("systemctl disable --now galera-lease@cmon; rm -rf /opt/lease /usr/local/lib/systemd/system/galera-lease@.service")
+        machine.run(
+            "systemctl disable --now galera-lease@cmon; rm -rf /opt/lease "
+            "/usr/local/lib/systemd/system/galera-lease@.service"
+        )
         machine.run("cd && dpkg --install build-deb/galera-lease_*.deb && galera-lease enable")
     hosts.wait_whole()
 

@@ -23,9 +23,12 @@ def sample(machine, machines):
     """Its configuration, with what every user has to change."""
     text = released.FIRST.source("packaging/galera-lease.conf.sample")
     others = [m.address for m in machines if m is not machine]
-    for name, value in {"address": f'"{machine.address}"', "endpoints": f'("unix:/run/mysqld/mysqld.sock", "{others[0]}:3306", "{others[1]}:3306")',
-                        "tls_ca": '"/etc/mysql/tls/ca.pem"', "ttl": '"10s"'}.items():
-        text, found = re.subn(rf"(?m)^(# )?{name} = .*?;", lambda _, new=f"{name} = {value};": new, text, count=1)
+    for name, value in {
+            "address": f'"{machine.address}"', "endpoints":
+            f'("unix:/run/mysqld/mysqld.sock", "{others[0]}:3306", "{others[1]}:3306")', "tls_ca":
+            '"/etc/mysql/tls/ca.pem"', "ttl": '"10s"'}.items():
+        text, found = re.subn(rf"(?m)^(# )?{name} = .*?;", lambda _, new=f"{name} = {value};": new, text,
+                              count=1)
         assert found == 1, name
     return text
 
@@ -40,12 +43,14 @@ def furnished(fleet):
         write(machine, f"etc/systemd/system/{SERVICE}.service", unit())
         write(machine, "etc/galera-lease/cmon.conf", sample(machine, hosts.machines))
         write(machine, "etc/galera-lease/password", "0123456789abcdef\n", 0o600)
-        write(machine, "var/lib/galera-lease/cmon/process.conf", 'COMMAND="/usr/local/sbin/vendor --gentle"\n', 0o600)
+        write(machine, "var/lib/galera-lease/cmon/process.conf",
+              'COMMAND="/usr/local/sbin/vendor --gentle"\n', 0o600)
     hosts.machines[0].run("galera-lease init --lease cmon --socket /run/mysqld/mysqld.sock")
     yield hosts
     hosts.purge()  # first: the sidecars still use the old hooks
-    hosts.together(lambda m: m.run(f"systemctl disable --now {SERVICE}; rm -f /etc/systemd/system/{SERVICE}.service; "
-                                   "find /usr/local -name '*galera-lease*' -prune -exec rm -rf {} +", check=False))
+    hosts.together(lambda m: m.run(
+        f"systemctl disable --now {SERVICE}; rm -f /etc/systemd/system/{SERVICE}.service; "
+        "find /usr/local -name '*galera-lease*' -prune -exec rm -rf {} +", check=False))
     hosts.renew()
 
 
@@ -66,7 +71,9 @@ def old(furnished):
 
 def change_over(machine):
     """As the manual says under MAINTENANCE."""
-    machine.run(f"systemctl disable --now {SERVICE} && rm /usr/local/bin/galera-lease && /usr/bin/galera-lease enable")
+    machine.run(
+        f"systemctl disable --now {SERVICE} && rm /usr/local/bin/galera-lease && /usr/bin/galera-lease enable"
+    )
 
 
 def test_one_host_after_the_other(old):

@@ -18,21 +18,29 @@ def test_install_section(hosts, fleet):
         effective = machine.run("galera-lease run --print-config").stdout
         assert f'address = "{machine.address}"' in effective
         around = [m.address for m in hosts.machines * 2][hosts.machines.index(machine) + 1:][:2]
-        assert 'endpoints = ("unix:/run/mysqld/mysqld.sock", ' + ", ".join(f'"{a}:3306"' for a in around) + ")" in effective
+        assert 'endpoints = ("unix:/run/mysqld/mysqld.sock", ' + ", ".join(f'"{a}:3306"'
+                                                                           for a in around) + ")" in effective
         assert " 0 failed" in machine.run("galera-lease check", check=False).stdout
 
 
 def test_list_page_and_haproxy(hosts):
-    """HAProxy runs the package's example. The sidecar's page stands in for the controller's user interface."""
-    hosts.together(lambda m: m.run("""echo 'http_listen = "0.0.0.0:8008";' >>/etc/galera-lease/cmon.conf && systemctl restart galera-lease@cmon"""))
+    """HAProxy runs the package's example. The sidecar's page stands in for the controller's user
+    interface."""
+    hosts.together(lambda m: m.run(
+        """echo 'http_listen = "0.0.0.0:8008";' >>/etc/galera-lease/cmon.conf && systemctl restart galera-lease@cmon"""
+    ))
     hosts.wait_whole()
     leader, (successor, client) = hosts.leader(), hosts.followers()
 
     def listed():
-        return {row[2]: row[0] for row in map(str.split, client.run("galera-lease list", check=False).stdout.splitlines()[1:4])}
+        return {
+            row[2]: row[0]
+            for row in map(str.split,
+                           client.run("galera-lease list", check=False).stdout.splitlines()[1:4])}
 
     def get(path):
-        return client.run(f"curl --silent --fail --max-time 5 http://127.0.0.1:8080{path}", check=False).stdout
+        return client.run(f"curl --silent --fail --max-time 5 http://127.0.0.1:8080{path}",
+                          check=False).stdout
 
     def reaches(machine):
         status = json.loads(get("/status.json") or "{}")
@@ -61,7 +69,9 @@ def test_first_host_is_interrupted(bare):
     assert 'controller_unit = "cmon.service"' in planned and "galera-lease@cmon" in planned
     assert not (first.root / "etc/galera-lease").exists()
 
-    ends = [first.run(f"timeout -s KILL {seconds} galera-lease enable --unit cmon.service", check=False).returncode for seconds in KILLED_AFTER_S]
+    ends = [
+        first.run(f"timeout -s KILL {seconds} galera-lease enable --unit cmon.service",
+                  check=False).returncode for seconds in KILLED_AFTER_S]
     assert ends[0] == 137, ends
     first.run("galera-lease enable --unit cmon.service")
     assert bare.wait_leader(30) is first and controller(first) == runs
@@ -77,7 +87,8 @@ def test_first_host_is_interrupted(bare):
 
 @pytest.mark.full
 def test_two_hosts_at_the_same_moment(bare):
-    """One host creates the account. The other keeps no useless password and says what to do, even if a password was left behind."""
+    """One host creates the account. The other keeps no useless password and says what to do, even if a
+    password was left behind."""
     enable = "galera-lease enable --unit cmon.service"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         answers = list(pool.map(lambda m: m.run(enable, check=False), bare.machines[:2]))
@@ -89,6 +100,7 @@ def test_two_hosts_at_the_same_moment(bare):
     password.write_text("Gl-left-behind\n")
     password.chmod(0o600)
     refused = second.run(enable, check=False)
-    assert refused.returncode == 1 and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr, refused.stderr
+    assert (refused.returncode == 1
+            and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr), refused.stderr
     bare.join([m for m in bare.machines if m is not first], first)
     bare.wait_whole()

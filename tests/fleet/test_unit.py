@@ -1,4 +1,5 @@
-"""A vendor's systemd unit as the controller: it runs where the lease is held, whatever else starts or stops it."""
+"""A vendor's systemd unit as the controller: it runs where the lease is held, whatever else starts or stops
+it."""
 import os
 import signal
 import time
@@ -85,7 +86,9 @@ def test_service_manager_hangs_and_host_is_cut_off(hosts):
     os.kill(pid1, signal.SIGSTOP)
     try:
         leader.plug(False)
-        successor = wait_for("another leader", lambda: next((m for m in hosts.machines if m is not leader and hosts.role(m) == "leader"), None), 60)
+        successor = wait_for(
+            "another leader", lambda: next(
+                (m for m in hosts.machines if m is not leader and hosts.role(m) == "leader"), None), 60)
         wait_started(successor, 1)
     finally:
         os.kill(pid1, signal.SIGCONT)
@@ -99,7 +102,10 @@ def test_sidecar_and_guardian_killed_with_a_mistake_in_the_configuration(hosts):
     good = config.read_text()
     config.write_text(good + "nonsense = 1;\n")
     # Stopped first, or it starts another guardian at once. The brackets: pkill must not find its own shell.
-    leader.run("pkill -STOP -f 'galera-lease [r]un'; pkill -KILL -f 'galera-lease-guardian [0-9]'; pkill -KILL -f 'galera-lease [r]un'", check=False)
+    leader.run(
+        "pkill -STOP -f 'galera-lease [r]un'; pkill -KILL -f 'galera-lease-guardian [0-9]'; pkill -KILL -f "
+        "'galera-lease [r]un'",
+        check=False)
     assert hosts.wait_leader(30, other_than=leader)
     config.write_text(good)
     leader.run("systemctl restart galera-lease@cmon")

@@ -2,8 +2,9 @@
 import re
 
 ROLES = {"promoting": "promoting", "leader": "leading", "demoting": "demoting", "fenced": "fenced"}
-NOTES = ("acquired", "released", "stopped", "lost", "rogue", "regression", "no-row", "unstopped", "double", "hold", "unhold", "fenced", "starting",
-         "started", "start-timeout", "crashed", "not-adopted", "stalled", "stall-ended", "stall-timeout")
+NOTES = ("acquired", "released", "stopped", "lost", "rogue", "regression", "no-row", "unstopped", "double",
+         "hold", "unhold", "fenced", "starting", "started", "start-timeout", "crashed", "not-adopted",
+         "stalled", "stall-ended", "stall-timeout")
 LINE = re.compile(r"^ts=(\S+) level=\w+ event=(\S+) (.*)$")
 
 
@@ -33,17 +34,25 @@ def of_log(member):
 
 def account(group):
     """All logs as one, by their times: "m1 leading free 1"."""
-    lines = [(at, m.name, what, reason, epoch) for m in group.members for at, what, reason, epoch, _ in of_log(m)]
-    return [f"{name} {what} {reason} {epoch}" for _, name, what, reason, epoch in sorted(lines, key=lambda entry: entry[0])]
+    lines = [
+        (at, m.name, what, reason, epoch) for m in group.members for at, what, reason, epoch, _ in of_log(m)]
+    return [
+        f"{name} {what} {reason} {epoch}"
+        for _, name, what, reason, epoch in sorted(lines, key=lambda entry: entry[0])]
 
 
 def of_history(group):
     """The history events of each sidecar run, in that run's order: (member, [(what, reason)])."""
     node = group.lab.nodes[0]
-    if not node.causal("SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = 'event'"):
+    if not node.causal(
+            "SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = "
+            "'event'"
+    ):
         return []  # no test has used this cluster yet, nor has this one: it has a server of its own
     rows = node.causal(
-        "SELECT origin, member, what, reason FROM galera_lease.event WHERE lease = %s AND origin IS NOT NULL ORDER BY origin, number", (group.lease,))
+        "SELECT origin, member, what, reason FROM galera_lease.event WHERE lease = %s AND origin IS NOT "
+        "NULL ORDER BY origin, number",
+        (group.lease,))
     told = {}
     for origin, member, what, reason in rows:
         told.setdefault((origin, member), []).append((what, reason))
@@ -51,8 +60,8 @@ def of_history(group):
 
 
 def missing(story, lines):
-    """Returns the first part of a story ("L leading free 1; O acquired expired 2") that is missing or out of order in the lines, or None. L and O stand
-    for the first member that matches; "*" matches anything."""
+    """Returns the first part of a story ("L leading free 1; O acquired expired 2") that is missing or out of
+    order in the lines, or None. L and O stand for the first member that matches; "*" matches anything."""
     names, rest = {}, iter(lines)
     for part in filter(None, story.split("; ")):
         who, *words = part.split()
@@ -83,7 +92,8 @@ def contradictions(group):
     logs = {}
     for member in group.members:
         if member.log.exists():  # else it writes to somewhere else
-            logs.setdefault(member.name, []).append([(what, reason) for _, what, reason, _, kept in of_log(member) if kept])
+            logs.setdefault(member.name, []).append([
+                (what, reason) for _, what, reason, _, kept in of_log(member) if kept])
     found = []
     for member, events in of_history(group):
         first = [untold(events, log) for log in logs.get(member, [])]

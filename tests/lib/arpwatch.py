@@ -1,4 +1,5 @@
-"""Prints every ARP announcement (sender and target are one address) that reaches this host: kind, address, MAC."""
+"""Prints every ARP announcement (sender and target are one address) that reaches this host: kind, address,
+MAC."""
 import socket
 
 ETH_P_ARP = 0x0806

@@ -1,6 +1,7 @@
-"""Measures whether the machine is quiet enough for timing checks. The canary process imitates a sidecar's loop: it sleeps briefly, replaces a small
-file, and starts a program without waiting. Its longest round shows how long any process may be delayed here. Like the sidecar, it does not count the
-time that it waited for a CPU."""
+"""Measures whether the machine is quiet enough for timing checks. The canary process imitates a sidecar's
+loop: it sleeps briefly, replaces a small file, and starts a program without waiting. Its longest round shows
+how long any process may be delayed here. Like the sidecar, it does not count the time that it waited for a
+CPU."""
 import os
 import pathlib
 import subprocess
@@ -8,13 +9,14 @@ import sys
 import time
 
 PAUSE = 0.02
-# Spawn more often than the longest allowed stall. Then anything that blocks all forks for longer (such as the kernel's cgroup lock) also hits the
-# canary. The measurement misses at most the time between two spawns.
+# Spawn more often than the longest allowed stall. Then anything that blocks all forks for longer (such as the
+# kernel's cgroup lock) also hits the canary. The measurement misses at most the time between two spawns.
 SPAWN_EVERY = 2
 
 
 def pressure():
-    """Seconds since boot in which some process waited for a CPU. If the kernel does not report this, all time counts."""
+    """Seconds since boot in which some process waited for a CPU. If the kernel does not report this, all time
+    counts."""
     try:
         return int(pathlib.Path("/proc/pressure/cpu").read_text().split()[4].removeprefix("total=")) / 1e6
     except OSError:
@@ -25,10 +27,12 @@ class Canary:
     def __init__(self, folder):
         self.begun, self.pressed = time.monotonic(), pressure()
         self.file = pathlib.Path(folder) / "canary"
-        self.process = subprocess.Popen([sys.executable, __file__, str(self.file)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.process = subprocess.Popen([sys.executable, __file__, str(self.file)], stdin=subprocess.PIPE,
+                                        stdout=subprocess.PIPE)
 
     def worst(self):
-        """Stops the canary and returns its longest round in seconds. Returns infinity if a sabotaged test has already killed it."""
+        """Stops the canary and returns its longest round in seconds. Returns infinity if a sabotaged test has
+        already killed it."""
         out, _ = self.process.communicate()
         return float(out) if out else float("inf")
 

@@ -33,8 +33,8 @@ class Authority:
     def issue(self, certificate, key, subject, address=None, days=365):
         """Writes both files. With days < 0 the certificate ended before today."""
         request = self.folder / "request"
-        openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key,
-                "-out", request, "-subj", f"/CN={subject}")
+        openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+                "-keyout", key, "-out", request, "-subj", f"/CN={subject}")
         extensions = self.folder / "extensions"
         extensions.write_text(f"subjectAltName=IP:{address}\n" if address else "basicConstraints=CA:FALSE\n")
         # Only this openssl command can make an expired certificate in every version.
@@ -42,6 +42,8 @@ class Authority:
         signing.write_text(SIGNING.format(self.folder))
         (self.folder / "index").touch()
         now = datetime.datetime.now(datetime.timezone.utc)
-        begins, ends = (f"{now + datetime.timedelta(days=d):%Y%m%d%H%M%SZ}" for d in (min(days - 1, -1), days))
-        openssl("ca", "-batch", "-notext", "-config", signing, "-cert", self.certificate, "-keyfile", self.key, "-startdate", begins, "-enddate", ends,
-                "-extfile", extensions, "-in", request, "-out", certificate)
+        begins, ends = (f"{now + datetime.timedelta(days=d):%Y%m%d%H%M%SZ}"
+                        for d in (min(days - 1, -1), days))
+        openssl("ca", "-batch", "-notext", "-config", signing, "-cert", self.certificate, "-keyfile",
+                self.key, "-startdate", begins, "-enddate", ends, "-extfile", extensions, "-in", request,
+                "-out", certificate)

@@ -12,8 +12,9 @@ class FarEnd:
     def __init__(self, folder, node, certificate=None, key=None):
         self.log = folder / f"far-end-{node.index}{'-tls' if certificate else ''}"
         more = [str(certificate), str(key)] if certificate else []
-        self.process = subprocess.Popen([*node.inside(), "/usr/bin/python3", str(RECEIVER), str(self.log), *more],
-                                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen([
+            *node.inside(), "/usr/bin/python3",
+            str(RECEIVER), str(self.log), *more], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
         self.port = int(self.process.stdout.readline())
         self.scheme = "https" if certificate else "http"
 

@@ -19,7 +19,8 @@ def ptrace(request, thread):
 
 
 def freeze(pid, timeout=10):
-    """Sends SIGSTOP and waits until all threads have stopped. kill() returns earlier, while a thread may still answer requests."""
+    """Sends SIGSTOP and waits until all threads have stopped. kill() returns earlier, while a thread may
+    still answer requests."""
     os.kill(pid, signal.SIGSTOP)
     end = time.monotonic() + timeout
     while any(_state(task) not in "TtZX" for task in pathlib.Path(f"/proc/{pid}/task").iterdir()):

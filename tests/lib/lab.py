@@ -1,8 +1,9 @@
 """A real three-node Galera cluster, each node in a network namespace of its own.
 
-Nodes n1..n3 have the addresses 10.77.X.1..3 on a bridge in the root namespace (X from the process id). Data directories are
-copies of three that are made once for each build. Unix sockets reach into namespaces, so SQL needs no entering. The host's
-own MariaDB is never touched: own folders, own ports, own namespaces; cleaned up also after a crash of the tests.
+Nodes n1..n3 have the addresses 10.77.X.1..3 on a bridge in the root namespace (X from the process id). Data
+directories are copies of three that are made once for each build. Unix sockets reach into namespaces, so SQL
+needs no entering. The host's own MariaDB is never touched: own folders, own ports, own namespaces; cleaned up
+also after a crash of the tests.
 """
 import contextlib
 import os
@@ -19,14 +20,18 @@ import pymysql
 from certificates import Authority
 from freezer import freeze
 
-BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
+BUILD = pathlib.Path(
+    os.environ.get("GALERA_LEASE_BUILD",
+                   pathlib.Path(__file__).resolve().parents[2] / "build"))
 NO_UUID = "00000000-0000-0000-0000-000000000000"
 TRUSTED_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 STARTING = 10  # nice value of a node until it is synced
 TUNED = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
          "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S")
-GALERAS_OWN = ("evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;evs.install_timeout=PT7.5S;"
-               "evs.join_retrans_period=PT1S")  # but evs.inactive_check_period, which is set at a node's start
+GALERAS_OWN = ((
+    "evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;evs.install_timeout=PT7.5S;"
+    # but evs.inactive_check_period, which is set at a node's start
+    "evs.join_retrans_period=PT1S"))
 
 if pymysql.VERSION < (1,):  # on Debian 11, "with connection" gives a cursor and leaves the connection open
     pymysql.connections.Connection.__enter__ = lambda connection: connection
@@ -54,27 +59,32 @@ class Node:
 
     def _server(self, binlog=True):
         """The server arguments that all kinds of start share."""
-        # A starting server removes the temporary tables in its tmpdir. In /tmp it would remove those of other running servers.
-        args = [*self.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data", f"--tmpdir={self.dir}",
-                "--binlog-format=ROW",
-                "--default-storage-engine=InnoDB", "--innodb-autoinc-lock-mode=2", "--innodb-buffer-pool-size=64M",
-                "--innodb-log-file-size=16M", "--innodb-flush-log-at-trx-commit=1", "--wsrep-on=ON",
-                "--wsrep-provider=/usr/lib/galera/libgalera_smm.so"]
+        # A starting server removes the temporary tables in its tmpdir. In /tmp it would remove those of other
+        # running servers.
+        args = [
+            *self.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data",
+            f"--tmpdir={self.dir}", "--binlog-format=ROW", "--default-storage-engine=InnoDB",
+            "--innodb-autoinc-lock-mode=2", "--innodb-buffer-pool-size=64M", "--innodb-log-file-size=16M",
+            "--innodb-flush-log-at-trx-commit=1", "--wsrep-on=ON",
+            "--wsrep-provider=/usr/lib/galera/libgalera_smm.so"]
         if self.lab.binlog and binlog:
             args += [f"--log-bin={self.binlog}/b", "--log-slave-updates", f"--server-id={self.index}"]
         return args
 
     def start(self, bootstrap=False, tls=True, position=None, binlog=True):
         options = f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;{TUNED}"
-        args = [*self._server(binlog), f"--socket={self.socket}", f"--pid-file={self.dir}/pid", f"--log-error={self.dir}/error.log",
-                f"--bind-address={self.address}", "--port=3306", "--skip-name-resolve", "--performance-schema=off",
-                "--wsrep-sst-method=rsync",
-                f"--wsrep-node-name={self.name}", f"--wsrep-node-address={self.address}",
-                f"--wsrep-sst-receive-address={self.address}:4444", f"--wsrep-provider-options={options}",
-                "--wsrep-cluster-name=lab", "--wsrep-cluster-address=gcomm://" + ("" if bootstrap else ",".join(
-                    n.address for n in self.lab.nodes))]
+        args = [
+            *self._server(binlog), f"--socket={self.socket}", f"--pid-file={self.dir}/pid",
+            f"--log-error={self.dir}/error.log", f"--bind-address={self.address}", "--port=3306",
+            "--skip-name-resolve", "--performance-schema=off", "--wsrep-sst-method=rsync",
+            f"--wsrep-node-name={self.name}", f"--wsrep-node-address={self.address}",
+            f"--wsrep-sst-receive-address={self.address}:4444", f"--wsrep-provider-options={options}",
+            "--wsrep-cluster-name=lab", "--wsrep-cluster-address=gcomm://" +
+            ("" if bootstrap else ",".join(n.address for n in self.lab.nodes))]
         if tls:  # offered, not demanded
-            args += [f"--ssl-ca={self.lab.authority.certificate}", f"--ssl-cert={self.dir}/tls.pem", f"--ssl-key={self.dir}/tls.key"]
+            args += [
+                f"--ssl-ca={self.lab.authority.certificate}", f"--ssl-cert={self.dir}/tls.pem",
+                f"--ssl-key={self.dir}/tls.key"]
         else:
             args.append("--skip-ssl")  # newer servers make a certificate of their own
         if bootstrap:
@@ -82,10 +92,12 @@ class Node:
         if position:
             args.append(f"--wsrep-start-position={position}")
         self.process = subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                        stderr=subprocess.DEVNULL, start_new_session=True, preexec_fn=lambda: os.nice(STARTING))
+                                        stderr=subprocess.DEVNULL, start_new_session=True,
+                                        preexec_fn=lambda: os.nice(STARTING))
 
     def come_up(self):
-        """Gives the node normal priority. It starts with a low priority, because a state transfer would disturb the timing of other tests."""
+        """Gives the node normal priority. It starts with a low priority, because a state transfer would
+        disturb the timing of other tests."""
         for task in pathlib.Path(f"/proc/{self.pid()}/task").iterdir():
             with contextlib.suppress(ProcessLookupError):
                 os.setpriority(os.PRIO_PROCESS, int(task.name), 0)
@@ -99,7 +111,8 @@ class Node:
             self.query("FLUSH LOCAL SSL")
 
     def inside(self):
-        """What to put before a command that is to run on this host; unlike `ip netns exec` it needs no mount of its own."""
+        """What to put before a command that is to run on this host; unlike `ip netns exec` it needs no mount
+        of its own."""
         return ["nsenter", f"--net=/run/netns/{self.ns}"]
 
     def pid(self):
@@ -128,14 +141,16 @@ class Node:
             time.sleep(0.2)
 
     def provided(self, options):
-        """The statements that set these options of Galera's, "a.b=1;c.d=PT1S". Where the provider is a plugin (MariaDB 11.8), each has a
-        variable of its own, with a type: a time is a number of seconds."""
+        """The statements that set these options of Galera's, "a.b=1;c.d=PT1S". Where the provider is a plugin
+        (MariaDB 11.8), each has a variable of its own, with a type: a time is a number of seconds."""
         if not self.insist("SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_pc_weight'"):
             return [f"SET GLOBAL wsrep_provider_options = '{options}'"]
         words = {"true": "1", "yes": "1", "false": "0", "no": "0"}
         pairs = [option.replace(" ", "").split("=") for option in options.split(";")]
-        return [f"SET GLOBAL wsrep_provider_{name.replace('.', '_')} = {words.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
-                for name, value in pairs]
+        return [
+            f"SET GLOBAL wsrep_provider_{name.replace('.', '_')} = "
+            f"{words.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
+            for name, value in pairs]
 
     def provide(self, options):
         for statement in self.provided(options):
@@ -147,11 +162,13 @@ class Node:
 
     def synced(self):
         try:
-            rows = dict(self.query("SHOW STATUS WHERE Variable_name IN "
-                                   "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')"))
+            rows = dict(
+                self.query("SHOW STATUS WHERE Variable_name IN "
+                           "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')"))
         except pymysql.MySQLError:
             return False
-        return rows.get("wsrep_cluster_status") == "Primary" and rows.get("wsrep_local_state_comment") == "Synced"
+        return rows.get("wsrep_cluster_status") == "Primary" and rows.get(
+            "wsrep_local_state_comment") == "Synced"
 
     def cluster_size(self):
         try:
@@ -172,16 +189,19 @@ class Node:
         return sum(int(v) for _, v in self.query("SHOW GLOBAL STATUS LIKE 'Innodb_master_thread_%_loops'"))
 
     def position(self):
-        """How far a stopped node has come: (seqno, "uuid:seqno"). After a crash only its InnoDB knows, and says so when asked to recover."""
+        """How far a stopped node has come: (seqno, "uuid:seqno"). After a crash only its InnoDB knows, and
+        says so when asked to recover."""
         state = (self.dir / "data" / "grastate.dat").read_text()
         uuid, seqno = (re.search(rf"^{word}:\s*(\S+)", state, re.M).group(1) for word in ("uuid", "seqno"))
         if int(seqno) < 0:
-            said = sh(*self._server(), "--wsrep-recover", "--wsrep-cluster-address=gcomm://", "--skip-networking", f"--socket={self.dir}/recover.sock", check=False)
+            said = sh(*self._server(), "--wsrep-recover", "--wsrep-cluster-address=gcomm://",
+                      "--skip-networking", f"--socket={self.dir}/recover.sock", check=False)
             uuid, seqno = re.search(r"Recovered position:?\s*(\S+):(-?\d+)", said).groups()
         return int(seqno), f"{uuid}:{seqno}"
 
     def last_view(self):
-        """Of a stopped node: the Primary component that it was in, as Galera keeps it for its next start; "" if it had left."""
+        """Of a stopped node: the Primary component that it was in, as Galera keeps it for its next start; ""
+        if it had left."""
         state = self.dir / "data/gvwstate.dat"
         return state.read_text().partition("#vwbeg")[2] if state.exists() else ""
 
@@ -230,7 +250,8 @@ class Lab:
             node.binlog.mkdir()
             node.certify()
         version = re.search(r"Ver (\S+)", sh("mariadbd", "--no-defaults", "--version")).group(1)
-        kept = self.kept = BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"  # specific to this version of lab.py
+        # specific to this version of lab.py
+        kept = self.kept = BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"
         if not kept.exists():
             self._make(kept)
         for node in self.nodes:
@@ -242,14 +263,16 @@ class Lab:
         return self
 
     def _make(self, kept):
-        """Makes the template data in the build folder: three nodes that lost power at once, and one server that was never in a cluster. Copies of the
-        three recover their Primary component when they start together (pc.recovery). That needs no state transfer, and takes a quarter of the time."""
+        """Makes the template data in the build folder: three nodes that lost power at once, and one server
+        that was never in a cluster. Copies of the three recover their Primary component when they start
+        together (pc.recovery). That needs no state transfer, and takes a quarter of the time."""
         first = self.nodes[0]
         for node in self.nodes[1:]:
             (node.dir / "data").mkdir()
         sh("chown", "-R", "mysql:mysql", *(str(node.dir) for node in self.nodes))
-        sh("env", f"TMPDIR={first.dir}", "mariadb-install-db", "--no-defaults", "--user=mysql", f"--datadir={first.dir}/data",
-           "--skip-test-db", "--force", "--auth-root-authentication-method=socket")
+        sh("env", f"TMPDIR={first.dir}", "mariadb-install-db", "--no-defaults", "--user=mysql",
+           f"--datadir={first.dir}/data", "--skip-test-db", "--force",
+           "--auth-root-authentication-method=socket")
         made = BUILD / f"{kept.name}.{self.tag}"
         shutil.copytree(first.dir / "data", made / "alone")
         first.start(bootstrap=True, binlog=False)
@@ -299,7 +322,8 @@ class Lab:
 
     @contextlib.contextmanager
     def times(self, values):
-        """Sets these Galera timeouts on all nodes. A node that restarts meanwhile returns to the lab's timeouts."""
+        """Sets these Galera timeouts on all nodes. A node that restarts meanwhile returns to the lab's
+        timeouts."""
         def give(times):
             for node in self.nodes:
                 node.provide(times)
@@ -311,20 +335,25 @@ class Lab:
             give(";".join(part for part in TUNED.split(";") if "inactive_check" not in part))
 
     def whole(self):
-        """All nodes are synced and see each other. A thawed node reports "synced" before it learns that the others have evicted it."""
+        """All nodes are synced and see each other. A thawed node reports "synced" before it learns that the
+        others have evicted it."""
         return all(node.synced() and node.cluster_size() == len(self.nodes) for node in self.nodes)
 
     def wait_whole(self, timeout=90):
         end = time.monotonic() + timeout
         while not self.whole():
             if time.monotonic() > end:
-                raise TimeoutError(f"the cluster is not whole within {timeout} s: {[node.cluster_size() for node in self.nodes]}")
+                raise TimeoutError(
+                    f"the cluster is not whole within {timeout} s: "
+                    f"{[node.cluster_size() for node in self.nodes]}"
+                )
             time.sleep(0.1)
         for node in self.nodes:
             node.come_up()
 
     def wait_trusted(self):
-        """Waits until the servers are old enough. On a freshly started server, even a free lease is watched for one ttl (R4)."""
+        """Waits until the servers are old enough. On a freshly started server, even a free lease is watched
+        for one ttl (R4)."""
         for node in self.nodes:
             while node.age_s() < TRUSTED_S:
                 time.sleep(0.1)

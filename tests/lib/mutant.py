@@ -9,14 +9,16 @@ from sidecars import ROOT
 
 def copy_sources(to):
     """Without what earlier builds left, and without git, which need not be there."""
-    names = subprocess.run(["tests/lint/list-sources"], cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()
+    names = subprocess.run(["tests/lint/list-sources"], cwd=ROOT, capture_output=True, text=True,
+                           check=True).stdout.splitlines()
     for name in names:
         (to / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, to / name, follow_symlinks=False)
 
 
 class Mutants:
-    """One source tree. Each patch is applied and then reverted, so each build recompiles only the patched files."""
+    """One source tree. Each patch is applied and then reverted, so each build recompiles only the patched
+    files."""
 
     def __init__(self):
         self.tree = pathlib.Path(tempfile.mkdtemp(prefix="gl-mutants-"))
@@ -27,7 +29,8 @@ class Mutants:
         source = self.tree / "source"
         if not source.exists():
             copy_sources(source)
-            subprocess.run(["meson", "setup", source / "build", source], check=True, stdout=subprocess.DEVNULL)
+            subprocess.run(["meson", "setup", source / "build", source], check=True,
+                           stdout=subprocess.DEVNULL)
         return source
 
     def binary(self, name):
@@ -36,7 +39,8 @@ class Mutants:
             source = self._sources()
             patch = ["patch", "-s", "-p1", "-d", source, "-i", ROOT / f"tests/mutants/{name}.patch"]
             subprocess.run(patch, check=True)
-            subprocess.run(["ninja", "-C", source / "build", "sidecar/cli/galera-lease"], check=True, stdout=subprocess.DEVNULL)
+            subprocess.run(["ninja", "-C", source / "build", "sidecar/cli/galera-lease"], check=True,
+                           stdout=subprocess.DEVNULL)
             self.built[name] = self.tree / name
             shutil.copy(source / "build/sidecar/cli/galera-lease", self.built[name])
             subprocess.run([*patch, "-R"], check=True)

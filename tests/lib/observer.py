@@ -73,8 +73,9 @@ class Observer:
         return self.acts[(member, pid, epoch)][1]
 
     def spans(self):
-        """(member, pid, epoch, start, end), sorted by start. The end is normally the last tick. If the process lived much longer without acting, the end
-        is when it was last seen alive. For a live process, the end is now."""
+        """(member, pid, epoch, start, end), sorted by start. The end is normally the last tick. If the
+        process lived much longer without acting, the end is when it was last seen alive. For a live process,
+        the end is now."""
         with self.lock:
             self._new_ticks()
             now = time.clock_gettime_ns(time.CLOCK_BOOTTIME)

@@ -15,7 +15,8 @@ BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build")).resol
 def installed(build, folder):
     """The files of a build as they lie on a host."""
     if not folder.exists():
-        subprocess.run(["meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", folder], check=True)
+        subprocess.run(["meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", folder],
+                       check=True)
     return folder
 
 

@@ -1,4 +1,5 @@
-"""Named sabotages of a sidecar. They prove that a test notices the fault. Each is applied when its member starts."""
+"""Named sabotages of a sidecar. They prove that a test notices the fault. Each is applied when its member
+starts."""
 import os
 import shutil
 import subprocess
@@ -16,12 +17,16 @@ def script(member, name, text):
 
 
 def another_daemon_starts_it(member):
-    """So the controller does not live below the supervisors of its promote hook, and nothing but hooks can stop it."""
+    """So the controller does not live below the supervisors of its promote hook, and nothing but hooks can
+    stop it."""
     orders = member.dir / "orders"
     if not orders.exists():
         os.mkfifo(orders)
-        subprocess.Popen(["/bin/sh", "-c", f"while read -r epoch <{orders}; do GALERA_LEASE_EPOCH=$epoch {member.command} & done"],
-                         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
+        subprocess.Popen([
+            "/bin/sh", "-c",
+            f"while read -r epoch <{orders}; do GALERA_LEASE_EPOCH=$epoch {member.command} & done"],
+                         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                         start_new_session=True)
     member.hook["promote"] = str(script(member, "order", f'echo "$GALERA_LEASE_EPOCH" >{orders}\n'))
 
 
@@ -35,7 +40,8 @@ def fence_does_nothing(member):
     """The fence does nothing, but counts as successful. The test keeps its own demote hook."""
     another_daemon_starts_it(member)
     member.hook["fence"] = "/bin/true"
-    member.hook["check"] = str(script(member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n'))
+    member.hook["check"] = str(
+        script(member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n'))
 
 
 def guardian_never_fences(member):
@@ -54,19 +60,27 @@ def guardian_starts_once(member):
     shutil.copy(LIBEXEC / "galera-lease-launch", libexec)
     shutil.copy(LIBEXEC / "galera-lease-process", libexec)
     # Later guardians live just long enough for the test to see them.
-    script(member, "libexec/galera-lease-guardian",
-           f'mkdir {member.dir}/once 2>/dev/null || {{ sleep 0.2; exit 1; }}\nexec {LIBEXEC}/galera-lease-guardian "$@"\n')
+    script(
+        member, "libexec/galera-lease-guardian",
+        f'mkdir {member.dir}/once 2>/dev/null || {{ sleep 0.2; exit 1; }}\nexec '
+        f'{LIBEXEC}/galera-lease-guardian "$@"\n'
+    )
     member.options["libexec_dir"] = str(libexec)
 
 
 def check_sees_nothing(member):
     """The check always reports the expected state, whatever really runs."""
-    member.hook["check"] = str(script(member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; follower) exit 3 ;; esac\n'
-                                      'exec %s "$@"\n' % member.hook["check"]))
+    member.hook["check"] = str(
+        script(
+            member, "lie",
+            'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; follower) exit 3 ;; esac\n'
+            'exec %s "$@"\n' % member.hook["check"]))
 
 
 def check_hangs_when_it_cannot_tell(member):
-    member.hook["check"] = str(script(member, "hangs", '%s "$@"\ncode=$?\n[ $code != 1 ] || exec sleep 60\nexit $code\n' % member.hook["check"]))
+    member.hook["check"] = str(
+        script(member, "hangs",
+               '%s "$@"\ncode=$?\n[ $code != 1 ] || exec sleep 60\nexit $code\n' % member.hook["check"]))
 
 
 def own_node_only(member):

@@ -23,13 +23,16 @@ def boottime_ns():
 
 
 PATIENT_FROM = 5  # seconds: a timeout this long only waits for an event, and does not check speed
-patience = int(os.environ.get("PATIENCE", 3))  # multiplies such timeouts, for busy machines; 1 where they should expire
-LATE_MS = int(os.environ.get("LATE_MS", 0))  # controllers begin to act so much later: a test that looks too early fails
+# multiplies such timeouts, for busy machines; 1 where they should expire
+patience = int(os.environ.get("PATIENCE", 3))
+# controllers begin to act so much later: a test that looks too early fails
+LATE_MS = int(os.environ.get("LATE_MS", 0))
 closest = {"used": 0.0, "what": ""}  # the successful wait of this test that came closest to its timeout
 
 
 def wait_for(what, condition, timeout, strict=False):
-    """Returns condition() once it is true. After `timeout` seconds, raises an error that names `what`. With `strict`, the timeout is not extended."""
+    """Returns condition() once it is true. After `timeout` seconds, raises an error that names `what`. With
+    `strict`, the timeout is not extended."""
     begun, limit = time.monotonic(), timeout * (patience if timeout >= PATIENT_FROM and not strict else 1)
     while True:
         value = condition()
@@ -89,9 +92,10 @@ class Sidecar:
         endpoints = self.endpoints or [f"unix:{nodes[0].socket}"] + [f"{n.address}:3306" for n in nodes[1:]]
         plain = CONNECTOR_RESTRICTS_AUTH or "tls" in self.options
         tls = {"tls": False} if plain else {"tls_ca": str(self.group.lab.authority.certificate)}
-        settings = {"name": self.group.lease, "member": self.name, "address": self.node.address, "user": "sidecar",
-                    "password_file": str(self.group.dir / "password"), **tls, "state_dir": str(self.state),
-                    "run_dir": str(self.run), "libexec_dir": str(LIBEXEC)} | self.times() | self.hook | self.options
+        settings = {
+            "name": self.group.lease, "member": self.name, "address": self.node.address, "user": "sidecar",
+            "password_file": str(self.group.dir / "password"), **tls, "state_dir": str(self.state), "run_dir":
+            str(self.run), "libexec_dir": str(LIBEXEC)} | self.times() | self.hook | self.options
         lines = [f"{k} = {v if isinstance(v, Raw) else json.dumps(v)};" for k, v in settings.items()]
         lines.append(f"endpoints = ({', '.join(json.dumps(e) for e in endpoints)});")
         self.config = self.dir / "config"
@@ -102,17 +106,21 @@ class Sidecar:
             self.group.sabotage(self)
         self.write_config()
         recording = ["--trace", str(self.trace)] if self.trace else []
-        self.process = subprocess.Popen(
-            ["nsenter", f"--net=/run/netns/{self.node.ns}", str(self.binary), "run", "--config", str(self.config), *recording],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=open(self.log, "ab"), start_new_session=True,
-            env=os.environ | self.environment, cwd=self.cwd)
+        self.process = subprocess.Popen([
+            "nsenter", f"--net=/run/netns/{self.node.ns}",
+            str(self.binary), "run", "--config",
+            str(self.config), *recording], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                                        stderr=open(self.log, "ab"), start_new_session=True,
+                                        env=os.environ | self.environment, cwd=self.cwd)
         return self
 
     def cli(self, *args, timeout=30, inside=False):
         """A verb; with inside, on the member's host, for endpoints that only hosts reach."""
         where = self.node.inside() if inside else []
-        return subprocess.run([*where, str(BINARY), *args[0].split(), "--config", str(self.config), *args[1:]],
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=timeout)
+        return subprocess.run(
+            [*where, str(BINARY), *args[0].split(), "--config",
+             str(self.config), *args[1:]], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+            timeout=timeout)
 
     def status(self):
         try:
@@ -146,14 +154,17 @@ class Sidecar:
         """The result of replaying the member's trace. None if the core took no step."""
         if not self.trace or "event=role " not in self.log_text():
             return None
-        done = subprocess.run([str(self.binary), "replay", "--json", str(self.trace)], capture_output=True, text=True, timeout=60)
+        done = subprocess.run([str(self.binary), "replay", "--json",
+                               str(self.trace)], capture_output=True, text=True, timeout=60)
         if done.returncode == 0:
             return json.loads(done.stdout)
         said = json.loads(done.stdout or "{}")
         # A signal can interrupt a write and leave half a line. All earlier lines were compared.
-        if self.process.returncode in (-signal.SIGKILL, -signal.SIGABRT) and said.get("what") == "the trace is cut off in this line":
+        if self.process.returncode in (
+                -signal.SIGKILL, -signal.SIGABRT) and said.get("what") == "the trace is cut off in this line":
             return said
-        again = subprocess.run([str(self.binary), "replay", str(self.trace)], capture_output=True, text=True, timeout=60)
+        again = subprocess.run([str(self.binary), "replay", str(self.trace)], capture_output=True, text=True,
+                               timeout=60)
         raise AssertionError(f"{self.name}: replay: exit {done.returncode}: {again.stdout}{again.stderr}")
 
     def log_text(self):
@@ -202,8 +213,8 @@ class Group:
         return self
 
     def stalls(self):
-        """Name -> the longest time that a callback blocked the loop, in seconds, without waits for a CPU. Skips sidecars that were frozen, or that run
-        with preloaded code or a sanitizer."""
+        """Name -> the longest time that a callback blocked the loop, in seconds, without waits for a CPU.
+        Skips sidecars that were frozen, or that run with preloaded code or a sanitizer."""
         if "SANITIZED" in os.environ:
             return {}
         stalls = {}
@@ -214,7 +225,8 @@ class Group:
         return stalls
 
     def leader(self):
-        """The living member that says it leads, with the highest epoch: a frozen one still says what it said last."""
+        """The living member that says it leads, with the highest epoch: a frozen one still says what it said
+        last."""
         leading = [m for m in self.members if m.role() == "leader" and m.process.poll() is None]
         return max(leading, key=lambda m: m.status().get("epoch", 0), default=None)
 

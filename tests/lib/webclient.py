@@ -16,7 +16,8 @@ def enter(fd):
 
 
 def dial(node, address, timeout=5.0):
-    """A connection from that host to (address, port). The namespace is this thread's, and only for the moment of socket()."""
+    """A connection from that host to (address, port). The namespace is this thread's, and only for the moment
+    of socket()."""
     there = os.open(f"/run/netns/{node.ns}", os.O_RDONLY)
     try:
         enter(there)
@@ -47,11 +48,13 @@ def read_reply(connection, method="GET"):
 
 
 def ask(node, address, path, method="GET", headers=None, tls=None, timeout=5.0):
-    """One request on a connection of its own; with tls, the certificate that must have signed the server's."""
+    """One request on a connection of its own; with tls, the certificate that must have signed the
+    server's."""
     with dial(node, address, timeout) as plain:
         connection = plain
         if tls:
-            connection = ssl.create_default_context(cafile=str(tls)).wrap_socket(plain, server_hostname=address[0])
+            connection = ssl.create_default_context(cafile=str(tls)).wrap_socket(
+                plain, server_hostname=address[0])
         lines = [f"{method} {path} HTTP/1.1", f"Host: {address[0]}", "Connection: close"]
         lines += [f"{k}: {v}" for k, v in (headers or {}).items()]
         connection.sendall(("\r\n".join(lines) + "\r\n\r\n").encode())

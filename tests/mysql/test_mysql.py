@@ -35,8 +35,9 @@ def server(request):
         number = port.getsockname()[1]
         port.close()
         (folder / "users.sql").write_text(USERS.format(method))
-        mysqld = [os.environ["GALERA_LEASE_MYSQLD"], "--no-defaults", "--user=root",
-                  f"--datadir={folder}/data", f"--log-error={folder}/error.log", "--innodb-flush-method=nosync"]
+        mysqld = [
+            os.environ["GALERA_LEASE_MYSQLD"], "--no-defaults", "--user=root", f"--datadir={folder}/data",
+            f"--log-error={folder}/error.log", "--innodb-flush-method=nosync"]
         subprocess.run([*mysqld, "--initialize-insecure"], check=True)
         process = subprocess.Popen([*mysqld, *options, f"--socket={folder}/socket", "--mysqlx=OFF",
                                     "--bind-address=127.0.0.1", f"--port={number}",

@@ -8,7 +8,8 @@ import zlib
 import pytest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "lib"), str(HERE)]  # the benches load this file, too: for them pytest adds another folder
+# the benches load this file, too: for them pytest adds another folder
+sys.path[:0] = [str(HERE.parent / "lib"), str(HERE)]
 
 from account import account, contradictions, missing
 from accounts import ACCOUNTS, FAULTS
@@ -59,7 +60,8 @@ def pytest_runtest_teardown(item):
 
 @pytest.fixture(autouse=True)
 def room(request, tmp_path_factory):
-    """Two tests run at a time. A test that uses all CPUs is marked `alone`, because it would distort the other test's stall times."""
+    """Two tests run at a time. A test that uses all CPUs is marked `alone`, because it would distort the
+    other test's stall times."""
     alone = request.node.get_closest_marker("alone")
     folder = tmp_path_factory.getbasetemp().parent  # the same for all workers of a run
     with open(folder / "next", "w") as turn, open(folder / "room", "w") as room:
@@ -72,13 +74,14 @@ def room(request, tmp_path_factory):
 
 @pytest.fixture
 def group(lab, tmp_path, request):
-    """An empty group; the test adds members. After every test, the observer judges the run and the traces are replayed."""
+    """An empty group; the test adds members. After every test, the observer judges the run and the traces are
+    replayed."""
     lab.repair()
     for parent in (tmp_path, *tmp_path.parents):
         if str(parent).startswith("/tmp/"):
             parent.chmod(0o755)
-    # The lease name must be unique on this machine, or the hooks of another run would take our processes for theirs. The checksum distinguishes test
-    # cases whose truncated names are equal.
+    # The lease name must be unique on this machine, or the hooks of another run would take our processes for
+    # theirs. The checksum distinguishes test cases whose truncated names are equal.
     name = re.sub("[^A-Za-z0-9_]+", ".", request.node.name)
     lease = f"{name[:40].strip('.')}.{zlib.crc32(request.node.name.encode()):08x}.{lab.tag}"
     group = Group(lab, tmp_path, lease)
@@ -99,7 +102,8 @@ def group(lab, tmp_path, request):
     for said in group.replay():
         role_coverage.add(said)
     lines = account(group)
-    request.node.user_properties += [("starts", len(observer.spans())), ("longest_gap_s", observer.longest_gap_s()),
+    request.node.user_properties += [("starts", len(observer.spans())),
+                                     ("longest_gap_s", observer.longest_gap_s()),
                                      ("account", "\n".join(lines))]
     problems = observer.judge()
     if problems:
@@ -117,7 +121,8 @@ def group(lab, tmp_path, request):
         request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), worst)))
     # A delay that also hit the canary is not the sidecar's fault.
     bound = (CROWDED_STALL_MAX if crowded > CROWDED else STALL_MAX) + worst
-    assert all(s <= bound for s in stalls.values()), f"the loop stalled: {stalls} s, others here {worst} s, {crowded:.0%} crowded"
+    assert all(s <= bound for s in
+               stalls.values()), f"the loop stalled: {stalls} s, others here {worst} s, {crowded:.0%} crowded"
 
 
 def judge_account(group, node, lines):
@@ -127,7 +132,8 @@ def judge_account(group, node, lines):
     group.lab.repair()
     assert contradictions(group) == [], "\n".join(lines)
     if node.module.__name__ in FAULTS:
-        assert node.name in ACCOUNTS or node.originalname in ACCOUNTS, "a fault without an account: system/accounts.py"
+        assert (node.name in ACCOUNTS
+                or node.originalname in ACCOUNTS), ("a fault without an account: system/accounts.py")
     stories = ACCOUNTS.get(node.name, ACCOUNTS.get(node.originalname, ""))
     for story in (stories,) if isinstance(stories, str) else stories:
         untold = missing(story, lines)
@@ -141,6 +147,7 @@ def three(group):
     group.init().start()
     group.wait_leader(10)
     # The others may still be settling a claim that they lost: faults come after that.
-    wait_for("two followers", lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
+    wait_for("two followers",
+             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
     wait_for("the controller", group.observer.spans, 5)  # a moment after its promote hook has ended
     return group

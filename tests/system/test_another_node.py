@@ -1,4 +1,5 @@
-"""A node other than the leader's dies, and all writes stall. The ttl of the sample configuration survives this."""
+"""A node other than the leader's dies, and all writes stall. The ttl of the sample configuration survives
+this."""
 import contextlib
 import time
 
@@ -20,7 +21,8 @@ def writes_stop(node):
 
 @pytest.mark.deep
 @pytest.mark.full
-@pytest.mark.parametrize("ttl, values, least", [("10s", GALERAS_OWN, 4.5), ("4s", None, 0.8)], ids=["default", "tuned"])
+@pytest.mark.parametrize("ttl, values, least", [("10s", GALERAS_OWN, 4.5), ("4s", None, 0.8)],
+                         ids=["default", "tuned"])
 @pytest.mark.parametrize("how", ["kill", "cut"])
 def test_the_leader_stays(group, lab, ttl, values, least, how):
     """The worst case is the node of the leader's spare connection. Even then the leader must not change."""

@@ -18,16 +18,20 @@ LOAD = 30
 
 @contextlib.contextmanager
 def crowd():
-    marks = {"PATH": os.environ["PATH"], "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_HOOK": "promote", "GALERA_LEASE_NAME": "other",
-             "GALERA_LEASE_MEMBER": "m1"}
+    marks = {
+        "PATH": os.environ["PATH"], "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_HOOK": "promote",
+        "GALERA_LEASE_NAME": "other", "GALERA_LEASE_MEMBER": "m1"}
     # They wait for the end of their input, which comes also where this process is killed.
-    idle = subprocess.Popen(["bash", "-c", f"for ((i = 0; i < {FOREIGN}; i++)); do {{ echo; read -r; }} <&0 & done; wait"],
-                            env=marks, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+    idle = subprocess.Popen(
+        ["bash", "-c", f"for ((i = 0; i < {FOREIGN}; i++)); do {{ echo; read -r; }} <&0 & done; wait"],
+        env=marks, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
     started = [idle]
     try:
         for _ in range(FOREIGN):
             assert idle.stdout.readline()
-        started += [subprocess.Popen(["timeout", "120", "sh", "-c", "while :; do :; done"], start_new_session=True) for _ in range(LOAD)]
+        started += [
+            subprocess.Popen(["timeout", "120", "sh", "-c", "while :; do :; done"], start_new_session=True)
+            for _ in range(LOAD)]
         yield
     finally:
         for process in started:
@@ -52,7 +56,8 @@ def memory():
 @pytest.mark.full
 @pytest.mark.alone
 def test_stops_and_starts_as_ever(memory, group, request):
-    """Regression test. A scan of all processes took minutes here, and no member could lead meanwhile. Waiting for a CPU made a stop take 0.4 to 0.9 s."""
+    """Regression test. A scan of all processes took minutes here, and no member could lead meanwhile. Waiting
+    for a CPU made a stop take 0.4 to 0.9 s."""
     m = group.add(1, ttl="20s")
     m.run = memory
     group.init().start()

@@ -1,5 +1,5 @@
-"""galera-lease check, the doctor, on a real cluster: a healthy lease, values that are set wrong while it runs, and a database that is
-away, closed, without a quorum or without the schema."""
+"""galera-lease check, the doctor, on a real cluster: a healthy lease, values that are set wrong while it
+runs, and a database that is away, closed, without a quorum or without the schema."""
 import json
 import os
 import pathlib
@@ -41,8 +41,8 @@ class Checked:
         self.code, self.findings, self.text = done.returncode, answer["findings"], done.stdout
 
     def says(self, level, topic, text, where="", fix=""):
-        return any(f["level"] == level and f["topic"] == topic and text in f["text"] and where in f["where"] and fix in f["fix"]
-                   for f in self.findings)
+        return any(f["level"] == level and f["topic"] == topic and text in f["text"] and where in f["where"]
+                   and fix in f["fix"] for f in self.findings)
 
     def bad(self):
         return [f for f in self.findings if f["level"] in ("WARN", "FAIL")]
@@ -55,7 +55,8 @@ def well(group):
         by_sockets(group.add(index))
     group.init().start()
     group.wait_leader(10)
-    wait_for("two followers", lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
+    wait_for("two followers",
+             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
     return group
 
 
@@ -84,27 +85,34 @@ def test_nothing_to_say(well):
     assert all(line[:6] in ("OK    ", "SKIP  ") for line in lines[1:])
 
 
-# Each row has a setting for the running first node, how to undo it, and the expected finding. A group is applied at once, so that one check finds all
-# of it. A setting that is not a statement is a Galera option. (evs.inactive_check_period cannot be set.)
-WRONG = [
-    [("evs.suspect_timeout=PT2.9S", "evs.suspect_timeout=PT1S", "FAIL", "times", "up to 3450ms", 'ttl = "7s"'),
-     ("pc.ignore_sb=true", "pc.ignore_sb=false", "FAIL", "setting", "pc.ignore_sb is ", "SET GLOBAL wsrep_provider_"),
-     ("SET GLOBAL innodb_flush_log_at_trx_commit = 2", "SET GLOBAL innodb_flush_log_at_trx_commit = 1", "WARN", "setting",
-      "innodb_flush_log_at_trx_commit is 2", "innodb_flush_log_at_trx_commit = 1"),
-     ("SET GLOBAL wait_timeout = 10", "SET GLOBAL wait_timeout = 28800", "WARN", "setting", "wait_timeout is 10 s", "28800"),
-     ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "WARN", "quorum", "read_only is on", "read_only = 0"),
-     ("GRANT SELECT ON galera_lease.epoch TO galera_lease_sidecar", "REVOKE SELECT ON galera_lease.epoch FROM galera_lease_sidecar", "WARN",
-      "rights", "rights on epoch", "REVOKE"),
-     ("REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
-      "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator", "FAIL", "rights", "EXECUTE on hold", "init")],
-    [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times", "leaves no time to retry",
-      "evs.join_retrans_period"),
-     ("SET GLOBAL wsrep_desync = ON", "SET GLOBAL wsrep_desync = OFF", "WARN", "setting", "wsrep_desync is ON", "wsrep_desync = OFF")],
-]
+# Each row has a setting for the running first node, how to undo it, and the expected finding. A group is
+# applied at once, so that one check finds all of it. A setting that is not a statement is a Galera option.
+# (evs.inactive_check_period cannot be set.)
+WRONG = [[
+    ("evs.suspect_timeout=PT2.9S", "evs.suspect_timeout=PT1S", "FAIL", "times", "up to 3450ms", 'ttl = "7s"'),
+    ("pc.ignore_sb=true", "pc.ignore_sb=false", "FAIL", "setting", "pc.ignore_sb is ",
+     "SET GLOBAL wsrep_provider_"),
+    ("SET GLOBAL innodb_flush_log_at_trx_commit = 2", "SET GLOBAL innodb_flush_log_at_trx_commit = 1", "WARN",
+     "setting", "innodb_flush_log_at_trx_commit is 2", "innodb_flush_log_at_trx_commit = 1"),
+    ("SET GLOBAL wait_timeout = 10", "SET GLOBAL wait_timeout = 28800", "WARN", "setting",
+     "wait_timeout is 10 s", "28800"),
+    ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "WARN", "quorum", "read_only is on",
+     "read_only = 0"),
+    ("GRANT SELECT ON galera_lease.epoch TO galera_lease_sidecar",
+     "REVOKE SELECT ON galera_lease.epoch FROM galera_lease_sidecar", "WARN", "rights", "rights on epoch",
+     "REVOKE"),
+    ("REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
+     "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator", "FAIL", "rights",
+     "EXECUTE on hold", "init")],
+         [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times",
+           "leaves no time to retry", "evs.join_retrans_period"),
+          ("SET GLOBAL wsrep_desync = ON", "SET GLOBAL wsrep_desync = OFF", "WARN", "setting",
+           "wsrep_desync is ON", "wsrep_desync = OFF")],]
 
 
 def test_values_that_are_wrong_are_named(well):
-    """check names each wrong value with its node and its fix. The finding disappears when the value is reset."""
+    """check names each wrong value with its node and its fix. The finding disappears when the value is
+    reset."""
     member = well.members[0]
     with member.node.connect() as admin, admin.cursor() as cursor:
         def do(what):
@@ -123,7 +131,8 @@ def test_values_that_are_wrong_are_named(well):
             for wrong, _, level, topic, text, fix in group:
                 assert checked.says(level, topic, text, fix=fix), (wrong, checked.text)
             # The other two nodes are as they were: nothing is said of them but that times differ.
-            assert all(f["where"] not in member.endpoints[1:] or "differ from" in f["text"] for f in checked.bad()), checked.text
+            assert all(f["where"] not in member.endpoints[1:] or "differ from" in f["text"]
+                       for f in checked.bad()), checked.text
     checked = settled(member)
     assert checked.code == OK, checked.text
 
@@ -134,8 +143,10 @@ def test_check_hook_that_lies(well):
     follower = next(m for m in well.members if m is not leader)
     for member, answer, text in ((follower, "exit 0", "the controller runs, but this member is follower"),
                                  (leader, "exit 3", "nothing runs, but this member leads"),
-                                 (leader, "echo odd; exit 9", "odd"), (follower, "sleep 60", "no answer within check_budget")):
-        member.hook["check"] = hook_script(member, answer + "\n")  # of the file that check reads; the sidecar has read its own
+                                 (leader, "echo odd; exit 9", "odd"), (follower, "sleep 60",
+                                                                       "no answer within check_budget")):
+        # of the file that check reads; the sidecar has read its own
+        member.hook["check"] = hook_script(member, answer + "\n")
         member.write_config()
         by_sockets(member)
         checked = Checked(member, "--hooks")
@@ -149,11 +160,14 @@ def test_configuration_of_a_hook(group):
     group.init()
     by_sockets(member)
     conf = member.state / "process.conf"
-    assert Checked(member).says("OK", "config", "no mistakes") and not Checked(member).says("FAIL", "hooks", "")
+    assert Checked(member).says("OK", "config",
+                                "no mistakes") and not Checked(member).says("FAIL", "hooks", "")
     conf.write_text("COMAND=/usr/sbin/cmon\n")
-    assert Checked(member).says("FAIL", "hooks", f"{conf} does not set COMMAND, although line 1 seems to try", fix="does not start on this host")
+    assert Checked(member).says("FAIL", "hooks", f"{conf} does not set COMMAND, although line 1 seems to try",
+                                fix="does not start on this host")
     conf.unlink()
-    assert Checked(member).says("FAIL", "hooks", f"{conf} cannot be read: No such file", fix="write that file")
+    assert Checked(member).says("FAIL", "hooks", f"{conf} cannot be read: No such file",
+                                fix="write that file")
 
 
 @pytest.mark.deep
@@ -164,7 +178,9 @@ def test_last_words_of_the_controller(group):
     group.init()
     for log in member.run / "controller.log", member.dir / "cmon.log":
         member.start()
-        wait_for("what it printed", lambda log=log: Checked(member).says("WARN", "members", "controller: no licence", fix=f"read {log}"), 30)
+        wait_for(
+            "what it printed", lambda log=log: Checked(member).says(
+                "WARN", "members", "controller: no licence", fix=f"read {log}"), 30)
         member.terminate()
         member.command += f'"\nLOG="{member.dir}/cmon.log'
 
@@ -174,7 +190,8 @@ def test_last_words_of_the_controller(group):
 def test_sidecar_that_hangs_or_is_gone(well):
     member = next(m for m in well.members if m is not well.leader())
     member.signal(19)  # SIGSTOP
-    wait_for("the doctor to notice", lambda: Checked(member).says("FAIL", "sidecar", "it hangs, is stopped"), 10)
+    wait_for("the doctor to notice", lambda: Checked(member).says("FAIL", "sidecar", "it hangs, is stopped"),
+             10)
     member.signal(18)
     member.terminate()
     checked = Checked(member)
@@ -229,7 +246,8 @@ def test_password_wrong_or_not_private(group):
     password.write_text("wrong\n")
     checked = Checked(member)
     assert checked.code == FAIL
-    assert sum(f["topic"] == "endpoint" and "Access denied" in f["text"] and "(error 1045)" in f["text"] for f in checked.bad()) == 3
+    assert sum(f["topic"] == "endpoint" and "Access denied" in f["text"] and "(error 1045)" in f["text"]
+               for f in checked.bad()) == 3
     password.write_text("secret\n")
     password.chmod(0o644)
     checked = Checked(member)
@@ -251,8 +269,9 @@ def test_without_a_quorum(well):
         for node in well.lab.nodes:
             node.heal()
     assert checked.code == FAIL
-    assert all(checked.says("FAIL", "quorum", "without a quorum no member can lead", where=e, fix="bring the other nodes back")
-               for e in member.endpoints)
+    assert all(
+        checked.says("FAIL", "quorum", "without a quorum no member can lead", where=e,
+                     fix="bring the other nodes back") for e in member.endpoints)
     assert checked.says("OK", "times", "ttl 6s")  # what can be seen without a quorum is looked at
 
 
@@ -266,11 +285,13 @@ def test_bootstrapped_twice(group, lab):
     assert Checked(member).says("OK", "cluster", "one cluster of 3 node(s)")
     half = lab.nodes[0]
     half.cut()
-    wait_for("no quorum there", lambda: half.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary", 20)
+    wait_for("no quorum there",
+             lambda: half.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary", 20)
     try:
         half.provide("pc.bootstrap=YES")
         wait_for("its own component", half.synced, 20)
-        wait_for("the other component", lambda: all(n.synced() and n.cluster_size() == 2 for n in lab.nodes[1:]), 20)
+        wait_for("the other component",
+                 lambda: all(n.synced() and n.cluster_size() == 2 for n in lab.nodes[1:]), 20)
         checked = Checked(member)
     finally:
         half.stop()  # not killed: as the last node of its component it would restart as Primary
@@ -281,7 +302,8 @@ def test_bootstrapped_twice(group, lab):
         lab.wait_trusted()
     assert checked.code == FAIL, checked.text
     for other in member.endpoints[1:]:
-        assert checked.says("FAIL", "cluster", f"{member.endpoints[0]} in another, of 1 ", where=other, fix="bootstrapped twice"), checked.text
+        assert checked.says("FAIL", "cluster", f"{member.endpoints[0]} in another, of 1 ", where=other,
+                            fix="bootstrapped twice"), checked.text
     assert not checked.says("OK", "cluster", ""), checked.text
 
 
@@ -289,9 +311,11 @@ def test_bootstrapped_twice(group, lab):
 def foreign(lab, tmp_path):
     """An unrelated one-node cluster without our schema."""
     server = Plain(lab, tmp_path / "foreign")
-    server.start("--wsrep-on=ON", f"--wsrep-provider={PROVIDER}", "--wsrep-new-cluster", "--wsrep-cluster-address=gcomm://",
-                 "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2", "--wsrep-node-address=127.0.0.1",
-                 "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681")
+    server.start(
+        "--wsrep-on=ON", f"--wsrep-provider={PROVIDER}", "--wsrep-new-cluster",
+        "--wsrep-cluster-address=gcomm://", "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2",
+        "--wsrep-node-address=127.0.0.1",
+        "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681")
     yield server
     server.stop(9)
 
@@ -310,7 +334,8 @@ def test_endpoint_of_another_cluster_and_without_a_schema(group, foreign):
     checked = Checked(member)
     assert checked.code == FAIL
     assert checked.says("FAIL", "cluster", "another cluster", where=member.endpoints[1])
-    assert checked.says("FAIL", "schema", "there is no schema galera_lease", where=member.endpoints[1], fix="galera-lease init")
+    assert checked.says("FAIL", "schema", "there is no schema galera_lease", where=member.endpoints[1],
+                        fix="galera-lease init")
 
 
 def query(connection, sql):
@@ -326,20 +351,23 @@ def test_parts_of_the_schema_that_were_dropped(group, lab):
     member = group.add(1)
     group.init()
     by_sockets(member)
-    for drop, topic, text in (
-            ("DROP TABLE galera_lease.event", "schema", "1 part(s) are missing: TABLE event"),
-            ("DROP TRIGGER galera_lease.lease_moves_epoch", "schema", "1 part(s) are missing: TRIGGER lease_moves_epoch"),
-            ("DROP USER galera_lease_owner@localhost", "lease", "the lease cannot be read: "),
-            ("DROP VIEW galera_lease.lease_and_epoch", "lease", "the lease cannot be read: "),
-            ("DROP PROCEDURE galera_lease.hold", "rights", "EXECUTE on hold"),
-            ("DROP ROLE galera_lease_sidecar", "schema", "")):
+    for drop, topic, text in (("DROP TABLE galera_lease.event", "schema",
+                               "1 part(s) are missing: TABLE event"),
+                              ("DROP TRIGGER galera_lease.lease_moves_epoch", "schema",
+                               "1 part(s) are missing: TRIGGER lease_moves_epoch"),
+                              ("DROP USER galera_lease_owner@localhost", "lease",
+                               "the lease cannot be read: "), ("DROP VIEW galera_lease.lease_and_epoch",
+                                                               "lease", "the lease cannot be read: "),
+                              ("DROP PROCEDURE galera_lease.hold", "rights",
+                               "EXECUTE on hold"), ("DROP ROLE galera_lease_sidecar", "schema", "")):
         assert not Checked(member).says("FAIL", topic, text), drop
         lab.nodes[0].query(drop)
         try:
             checked = Checked(member)
         finally:
             group.init()
-        assert checked.code == FAIL and checked.says("FAIL", topic, text, fix="galera-lease init"), (drop, checked.text)
+        assert checked.code == FAIL and checked.says("FAIL", topic, text,
+                                                     fix="galera-lease init"), (drop, checked.text)
     # No sidecar runs here, so nobody leads.
     assert {f["topic"] for f in Checked(member).findings if f["level"] == "FAIL"} == {"members"}
 
@@ -360,7 +388,8 @@ def test_unit_that_starts_at_boot(group):
         assert Checked(member).says("OK", "unit", "is disabled", where=name)
         wanted.symlink_to(unit)
         checked = Checked(member)
-        assert checked.code == FAIL and checked.says("FAIL", "unit", "it starts at boot", fix=f"systemctl disable {name}")
+        assert checked.code == FAIL and checked.says("FAIL", "unit", "it starts at boot",
+                                                     fix=f"systemctl disable {name}")
     finally:
         wanted.unlink(missing_ok=True)
         unit.unlink(missing_ok=True)
@@ -402,4 +431,5 @@ def test_http_port_that_is_closed_to_this_host(group):
         (finding,) = found()
     finally:
         subprocess.run([*where, "nft", "delete table inet doctor"], check=True)
-    assert finding["where"] == other.name and f"{other.node.address}:8002 cannot be reached" in finding["text"]
+    assert (finding["where"] == other.name
+            and f"{other.node.address}:8002 cannot be reached" in finding["text"])

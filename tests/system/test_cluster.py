@@ -32,7 +32,8 @@ def test_leaders_host_cut_off(three, lab):
     cut = boottime_ns()
     leader.node.cut()
     other = three.wait_leader(20, other_than=leader)
-    spans = wait_for("the next controller", lambda: len(three.observer.spans()) > 1 and three.observer.spans(), 5)
+    spans = wait_for("the next controller",
+                     lambda: len(three.observer.spans()) > 1 and three.observer.spans(), 5)
     # ttl(1+epsilon) + poll + 0.3 s after the last renewal; a margin for a loaded machine.
     assert (spans[1][3] - cut) / 1e9 < TTL * 1.01 + 0.15 + 0.3 + 2.0
     leader.node.heal()
@@ -43,7 +44,9 @@ def test_leaders_host_cut_off(three, lab):
     def told_late():
         done = other.cli("history", "--json")  # refused while the view changes
         events = json.loads(done.stdout) if done.returncode == 0 else []
-        of_the_cut = {e["what"] for e in events if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"}
+        of_the_cut = {
+            e["what"] for e in events
+            if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"}
         return {"demoting", "stopped"} <= of_the_cut and events
     events = wait_for("its story", told_late, 20)
     assert moment(events, leader.name, "demoting") <= moment(events, leader.name, "stopped", epoch=1) \

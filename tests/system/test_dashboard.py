@@ -20,7 +20,8 @@ def shown(member):
 
 def whole(member):
     """Waits until the dashboard has also read the history."""
-    return wait_for("the history", lambda: (lambda s: s if s["history_read_s"] is not None else None)(shown(member)), 5)
+    return wait_for("the history", lambda: (lambda s: s
+                                            if s["history_read_s"] is not None else None)(shown(member)), 5)
 
 
 def names(entries):
@@ -28,7 +29,8 @@ def names(entries):
 
 
 def test_page(group):
-    """Runs its own script and nothing else, and health checks that ask for / with OPTIONS are answered as before."""
+    """Runs its own script and nothing else, and health checks that ask for / with OPTIONS are answered as
+    before."""
     m = three_served(group).members[0]
     page = web(m, "/")
     assert page.status == 200 and page.headers["Content-Type"] == "text/html; charset=utf-8"
@@ -45,15 +47,20 @@ def test_page(group):
 
 
 def test_what_it_shows(group):
-    """Every member shows the same, through a switchover, a hold and an alarm; texts of people stay as they were typed."""
+    """Every member shows the same, through a switchover, a hold and an alarm; texts of people stay as they
+    were typed."""
     three_served(group)
     leader = group.leader()
     other, third = (m for m in group.members if m is not leader)
     assert leader.cli("switchover", "--to", other.name, "--reason", EVIL).returncode == 0
     for m in group.members:
-        wait_for("the new leader", lambda m=m: (lambda s: (s["state"], s["holder"]) == ("leads", other.name))(shown(m)), 5)
+        wait_for("the new leader", lambda m=m: (lambda s: (s["state"], s["holder"]) == ("leads", other.name))
+                 (shown(m)), 5)
         wait_for("all of them", lambda m=m: sorted(names(shown(m)["members"]).values()) == ["f", "f", "l"], 5)
-        s = wait_for("the answer", lambda m=m: (lambda s: s if any(e["what"] == "answered: switchover" for e in s["events"]) else None)(whole(m)), 5)
+        s = wait_for(
+            "the answer", lambda m=m:
+            (lambda s: s
+             if any(e["what"] == "answered: switchover" for e in s["events"]) else None)(whole(m)), 5)
         assert (s["lease"], s["member"], s["epoch"], s["unwell"]) == (group.lease, m.name, 2, "")
         assert s["since"] and s["hold"] is None and s["alarms"] == [] and s["redirect"]
         asked, = (e for e in s["events"] if e["what"] == "asked: switchover")
@@ -66,11 +73,16 @@ def test_what_it_shows(group):
     assert other.cli("unhold").returncode == 0
     wait_for("its end", lambda: shown(third)["hold"] is None, 5)
     # Database content is untrusted, both member rows and alarms.
-    group.lab.nodes[0].query("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) VALUES (%s, 7, 'm9', 'rogue', %s, "
-                             "UTC_TIMESTAMP(3), 1)", (group.lease, EVIL))
-    group.lab.nodes[0].query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, role, address, http_port, seen_at) "
-                             "VALUES (%s, 'm9', '', 1, 1, %s, 'x/?<b>', 80, UTC_TIMESTAMP(3))", (group.lease, EVIL))
-    s = wait_for("the alarm", lambda: (lambda s: s if s["alarms"] and "m9" in names(s["members"]) else None)(shown(third)), 5)
+    group.lab.nodes[0].query(
+        "INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) VALUES (%s, 7, "
+        "'m9', 'rogue', %s, "
+        "UTC_TIMESTAMP(3), 1)", (group.lease, EVIL))
+    group.lab.nodes[0].query(
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, role, address, "
+        "http_port, seen_at) "
+        "VALUES (%s, 'm9', '', 1, 1, %s, 'x/?<b>', 80, UTC_TIMESTAMP(3))", (group.lease, EVIL))
+    s = wait_for("the alarm", lambda: (lambda s: s if s["alarms"] and "m9" in names(s["members"]) else None)
+                 (shown(third)), 5)
     assert [(a["what"], a["member"], a["reason"]) for a in s["alarms"]] == [("rogue", "m9", EVIL)]
     assert [m["page"] for m in s["members"] if m["name"] == "m9"] == [""]
 
@@ -90,22 +102,30 @@ def test_the_first_view_has_the_open_alarms(group):
 
 
 def test_without_a_database(group):
-    """The dashboard shows since when the state is unknown, the last known state, and this member's own later events."""
+    """The dashboard shows since when the state is unknown, the last known state, and this member's own later
+    events."""
     three_served(group)
     leader = group.leader()
     before = whole(leader)
     leader.disturbed = True
     leader.node.cut()
     try:
-        s = wait_for("the word about it", lambda: (lambda s: s if s["state"] == "unknown" else None)(shown(leader)), 3 * TTL)
+        s = wait_for("the word about it", lambda: (lambda s: s if s["state"] == "unknown" else None)
+                     (shown(leader)), 3 * TTL)
         assert s["unwell"] == "the database does not answer"
-        s = wait_for("its own stop", lambda: (lambda s: s if any(e["what"] == "stopped" and not e["stored"] for e in s["events"]) else None)(shown(leader)), 3 * TTL)
+        s = wait_for(
+            "its own stop", lambda: (lambda s: s
+                                     if any(e["what"] == "stopped" and not e["stored"]
+                                            for e in s["events"]) else None)(shown(leader)), 3 * TTL)
         assert s["database_heard_s"] >= TTL / 2 and s["members_read_s"] >= TTL / 2
-        assert names(s["members"]).keys() == names(before["members"]).keys() and names(s["members"])[leader.name] != "l"
+        assert names(s["members"]).keys() == names(before["members"]).keys() and names(
+            s["members"])[leader.name] != "l"
         assert all(e in s["events"] for e in before["events"])
     finally:
         leader.node.heal()
-    wait_for("its return", lambda: shown(leader)["state"] == "leads" and all(e["stored"] for e in shown(leader)["events"]), 60)
+    wait_for("its return",
+             lambda: shown(leader)["state"] == "leads" and all(e["stored"] for e in shown(leader)["events"]),
+             60)
 
 
 def test_the_database_is_asked_only_while_somebody_looks(group):
@@ -119,7 +139,9 @@ def test_the_database_is_asked_only_while_somebody_looks(group):
             if look:
                 shown(m)
             time.sleep(0.05)
-        return node.query("SELECT COUNT(*) FROM mysql.general_log WHERE argument LIKE %s AND argument NOT LIKE %s", ("%AS newest%", "%general_log%"))[0][0]
+        return node.query(
+            "SELECT COUNT(*) FROM mysql.general_log WHERE argument LIKE %s AND argument NOT LIKE %s",
+            ("%AS newest%", "%general_log%"))[0][0]
     node.query("SET GLOBAL log_output = 'TABLE', general_log = 1")
     try:
         quiet, busy = reads(4, False), reads(6, True)

@@ -33,7 +33,8 @@ def small_disk(group):
 
 @pytest.fixture
 def frozen_log(group):
-    """The log of the first member on a file system that can be frozen, as a snapshot or a failing array does it."""
+    """The log of the first member on a file system that can be frozen, as a snapshot or a failing array does
+    it."""
     m = group.add(1)
     image, folder = group.dir / "log.image", group.dir / "log.d"
     folder.mkdir()
@@ -100,7 +101,8 @@ def test_unhold_with_a_full_disk_keeps_no_other_request_waiting(group, small_dis
     assert small_disk.cli("hold", "--for", "100s", "--reason", "new disks").returncode == 0
     fill(small_disk.state)
     refused = small_disk.cli("unhold", "--timeout", "30s")
-    assert refused.returncode == 1 and "refused: not confirmed in time" in refused.stdout, (refused.stdout, refused.stderr)
+    assert refused.returncode == 1 and "refused: not confirmed in time" in refused.stdout, (refused.stdout,
+                                                                                            refused.stderr)
     known = len(small_disk.log_text())
     small_disk.cli("step-down", "--no-wait")
     wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[known:], 10)
@@ -115,8 +117,10 @@ def test_log_on_a_disk_that_hangs_while_the_lease_is_lost(group, frozen_log):
     watched(group)
     leader.disturbed = True  # a log that is a file is written on the loop
     subprocess.run(["fsfreeze", "-f", str(disk)], check=True)
-    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,))
-    wait_for("the controller's end", lambda: not group.observer.watched, TTL / 2, strict=True)  # long before the deadline
+    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
+                             (group.lease,))
+    # long before the deadline
+    wait_for("the controller's end", lambda: not group.observer.watched, TTL / 2, strict=True)
     subprocess.run(["fsfreeze", "-u", str(disk)], check=True)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 4 * TTL)
 
@@ -131,7 +135,8 @@ def test_state_disk_read_only_at_start(group, small_disk):
     small_disk.start()
     assert small_disk.process.wait(10) == 1
     (line,) = re.findall("level=error .*", small_disk.log_text())
-    assert f"path={small_disk.state} " in line and 'error="Read-only file system"' in line and "The sidecar cannot start" in line
+    assert (f"path={small_disk.state} " in line and 'error="Read-only file system"' in line
+            and "The sidecar cannot start" in line)
     mend(small_disk.state)
     small_disk.start()
     assert group.wait_leader(15) is small_disk
@@ -175,7 +180,8 @@ def of_another_boot(file):
     file.write_text(signed(text[:text.index("sum ")]))
 
 
-@pytest.mark.parametrize("spoil, says", [(truncated, "damaged"), (of_another_boot, "found=other-boot")], ids=["truncated", "another_boot"])
+@pytest.mark.parametrize("spoil, says", [(truncated, "damaged"), (of_another_boot, "found=other-boot")],
+                         ids=["truncated", "another_boot"])
 def test_state_file_that_does_not_count(three, spoil, says):
     """The sidecar does not resume from such a state file."""
     leader = three.leader()

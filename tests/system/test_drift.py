@@ -1,4 +1,5 @@
-"""Drift: the controller's files differ between hosts. The member is reported and ranked last. With require_match it does not lead."""
+"""Drift: the controller's files differ between hosts. The member is reported and ranked last. With
+require_match it does not lead."""
 import signal
 
 import pytest
@@ -12,7 +13,8 @@ def member(group, index, **options):
     m.file = m.dir.parent / f"etc-{index}" / "cmon.cnf"
     m.file.parent.mkdir()
     m.file.write_text(TEXT.format(m.name))
-    # On hosts of their own all would have the same path: here it leads each sidecar to its own working folder.
+    # On hosts of their own all would have the same path: here it leads each sidecar to its own working
+    # folder.
     m.cwd = m.file.parent
     m.options |= {"files": Raw('("/proc/self/cwd/cmon.cnf")'), "ignore_lines": Raw('("^#", "^hostname *=")')}
     return m
@@ -24,7 +26,8 @@ def comment(m, about):
 
 
 def view(m, about):
-    return m.node.query("SELECT comment FROM galera_lease.controllers WHERE lease = %s AND name = %s", (m.group.lease, about.name))[0][0]
+    return m.node.query("SELECT comment FROM galera_lease.controllers WHERE lease = %s AND name = %s",
+                        (m.group.lease, about.name))[0][0]
 
 
 def follow(m):
@@ -42,17 +45,20 @@ def test_who_differs_says_so_and_leads_last(group):
     follow(third)
     # Lines that are ignored do not count: all three differ in one.
     wait_for("all digests", lambda: all("event=files" in m.log_text() for m in group.members), 10)
-    wait_for("a second that competes, and differs in nothing", lambda: comment(first, second).endswith("Accepting heartbeats."), 10)
+    wait_for("a second that competes, and differs in nothing",
+             lambda: comment(first, second).endswith("Accepting heartbeats."), 10)
     assert second.status()["drift"] == ""
     # A fresh member makes sure of its name first, and does not compete until then.
     wait_for("a third that competes", lambda: comment(first, third).endswith("Accepting heartbeats."), 10)
     second.file.write_text(TEXT.format("m2").replace("4", "5"))
     said = "Accepting heartbeats. cmon.cnf differs from the leader's."
     wait_for("the list", lambda: comment(third, second).endswith(said), 10)
-    assert view(third, second) == said and "differs" not in comment(first, third) and "differs" not in comment(second, first)
+    assert view(third, second) == said and "differs" not in comment(
+        first, third) and "differs" not in comment(second, first)
     wait_for("its own status", lambda: second.status()["drift"] == "cmon.cnf differs from the leader's.", 10)
     assert "drift:      cmon.cnf differs from the leader's." in second.cli("status").stdout
-    # The drifted member ranks last, whatever its priority, and stays there. The current leader's files are the reference.
+    # The drifted member ranks last, whatever its priority, and stays there. The current leader's files are
+    # the reference.
     wait_for("the ranks", lambda: (third.status().get("rank"), second.status().get("rank")) == (0, 1), 10)
     moved = second.cli("switchover", "--to", third.name, "--reason", "x")
     assert moved.returncode == 0 and group.wait_leader(15, other_than=first) is third, moved.stderr
@@ -61,7 +67,8 @@ def test_who_differs_says_so_and_leads_last(group):
     wait_for("the list", lambda: comment(third, second).endswith(said), 5)
     # A missing file is reported as missing. The drift ends when the files are equal again.
     second.file.unlink()
-    wait_for("missing", lambda: comment(third, second).endswith("cmon.cnf is missing; the leader has it."), 10)
+    wait_for("missing", lambda: comment(third, second).endswith("cmon.cnf is missing; the leader has it."),
+             10)
     wait_for("its own news", lambda: "is missing" in second.status()["drift"], 10)
     second.file.write_text(TEXT.format("elsewhere"))
     wait_for("a match", lambda: comment(third, second).endswith("Accepting heartbeats."), 10)
@@ -81,10 +88,13 @@ def test_with_require_match_it_does_not_lead(group):
     first.start()
     assert group.wait_leader(15) is first
     follow(second)
-    why = "Its files are not known to match the leader's: it does not lead. cmon.cnf differs from the leader's."
+    why = (
+        "Its files are not known to match the leader's: it does not lead. cmon.cnf differs from the leader's."
+    )
     wait_for("its reason", lambda: comment(first, second).endswith(why), 10)
     refused = second.cli("switchover", "--to", second.name, "--reason", "x")
-    assert refused.returncode == 1 and "cannot take the lease now: Its files are not known to match" in refused.stderr
+    assert (refused.returncode == 1
+            and "cannot take the lease now: Its files are not known to match" in refused.stderr)
     assert first.terminate() == 0
     try:
         wait_for("nobody", lambda: group.leader(), 6)  # longer than the ttl, and the lease is free

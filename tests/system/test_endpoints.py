@@ -1,4 +1,5 @@
-"""Endpoints that misbehave, while leading and while following. The group fixture judges overlap and epochs after each."""
+"""Endpoints that misbehave, while leading and while following. The group fixture judges overlap and epochs
+after each."""
 import contextlib
 import pathlib
 import subprocess
@@ -15,12 +16,16 @@ PROXY = pathlib.Path(__file__).resolve().parents[1] / "lib/crooked.py"
 
 @pytest.fixture
 def crooked(group):
-    """The first host's member reaches its own node through a proxy only, which turns as `mode` says; the others are as usual."""
+    """The first host's member reaches its own node through a proxy only, which turns as `mode` says; the
+    others are as usual."""
     member = group.add(1)
     mode = group.dir / "mode"
     mode.write_text("pass")
-    proxy = subprocess.Popen([*member.node.inside(), sys.executable, str(PROXY), "3399", str(member.node.socket), str(mode)],
-                             stdout=subprocess.PIPE, text=True)
+    proxy = subprocess.Popen(
+        [*member.node.inside(), sys.executable,
+         str(PROXY), "3399",
+         str(member.node.socket),
+         str(mode)], stdout=subprocess.PIPE, text=True)
     assert proxy.stdout.readline() == "ready\n"
     member.endpoints = ["127.0.0.1:3399"] + [f"{n.address}:3306" for n in group.lab.nodes[1:]]
     member.options["controller_endpoint"] = member.endpoints[1]
@@ -77,7 +82,8 @@ def test_follower_from_the_start(crooked, group, mode):
     group.wait_leader(10)
     crooked.turn(mode)
     crooked.start()
-    wait_for("a follower", lambda: crooked.role() == "follower" and crooked.status().get("holder") == leader.name, 8)
+    wait_for("a follower",
+             lambda: crooked.role() == "follower" and crooked.status().get("holder") == leader.name, 8)
     killed = boottime_ns()
     leader.kill()
     group.wait_leader(TTL + 6, other_than=leader)
@@ -88,12 +94,15 @@ def test_follower_from_the_start(crooked, group, mode):
 
 
 def test_follower_does_not_wait_for_a_silent_endpoint(crooked, group):
-    """It counts the ttl from its first sight of the last renewal, so each second without a read delays a failover."""
+    """It counts the ttl from its first sight of the last renewal, so each second without a read delays a
+    failover."""
     leader = group.add(2).start()
     group.wait_leader(10)
     crooked.options |= {"ttl": "60s", "renew": "500ms", "poll": "500ms"}  # an endpoint may be silent for 24 s
     crooked.start()
-    wait_for("a follower", lambda: crooked.status().get("holder") == leader.name and in_use(crooked) == crooked.endpoints[:1], 8)
+    wait_for(
+        "a follower",
+        lambda: crooked.status().get("holder") == leader.name and in_use(crooked) == crooked.endpoints[:1], 8)
     crooked.turn("silent")
     wait_for("another endpoint", lambda: elsewhere(crooked, crooked.endpoints[0]), 10, strict=True)
     crooked.turn("pass")
@@ -110,7 +119,8 @@ def test_back_to_the_first_endpoint(crooked, group):
     wait_for("another endpoint", lambda: elsewhere(crooked, crooked.endpoints[0]), 5)
     moved = time.monotonic()
     crooked.turn("pass")
-    wait_for("the first endpoint", lambda: in_use(crooked) == crooked.endpoints[:1], 60)  # a look that meets a renewal is repeated 16 s later
+    # a look that meets a renewal is repeated 16 s later
+    wait_for("the first endpoint", lambda: in_use(crooked) == crooked.endpoints[:1], 60)
     assert time.monotonic() - moved > 12
     time.sleep(1)
     assert in_use(crooked) == crooked.endpoints[:1]
@@ -124,7 +134,8 @@ def setting(node, name, bad):
     try:
         yield
     finally:
-        node.insist(f"SET GLOBAL {name} = %s", (good,))  # with max_connections the last ones may not have ended yet
+        # with max_connections the last ones may not have ended yet
+        node.insist(f"SET GLOBAL {name} = %s", (good,))
 
 
 def kill_sessions(nodes):
@@ -147,7 +158,8 @@ def test_leaders_node_refuses(three, name, bad, error):
 
 
 def test_verbs_write_through_an_endpoint_that_takes_writes(group):
-    """The first endpoint refuses writes, or may lag without limit. If there is no other endpoint, its error is reported."""
+    """The first endpoint refuses writes, or may lag without limit. If there is no other endpoint, its error
+    is reported."""
     leader, asked = group.add(1), group.add(2)
     group.init()
     leader.start()
@@ -156,7 +168,8 @@ def test_verbs_write_through_an_endpoint_that_takes_writes(group):
 
     def newest_is_from(node):
         """Each node gives its requests numbers of its own."""
-        newest = max(n.query("SELECT MAX(id) FROM galera_lease.request")[0][0] for n in (leader.node, asked.node))
+        newest = max(
+            n.query("SELECT MAX(id) FROM galera_lease.request")[0][0] for n in (leader.node, asked.node))
         step, first = node.query("SELECT @@auto_increment_increment, @@auto_increment_offset")[0]
         return step > 1 and (newest - first) % step == 0
 
@@ -177,7 +190,8 @@ def test_verbs_write_through_an_endpoint_that_takes_writes(group):
         assert done.returncode == 0 and "done" in done.stdout, done.stdout + done.stderr
     assert newest_is_from(leader.node)
     group.wait_leader(10)
-    assert asked.cli(*words, "--no-wait").returncode == 0 and newest_is_from(asked.node)  # well again, it is the first
+    # well again, it is the first
+    assert asked.cli(*words, "--no-wait").returncode == 0 and newest_is_from(asked.node)
 
 
 def test_first_endpoint_has_no_connection_left(group, lab):
@@ -204,7 +218,8 @@ def test_first_endpoint_has_no_connection_left(group, lab):
 @pytest.mark.deep
 @pytest.mark.full
 def test_leaders_node_has_no_connection_left(group):
-    """The leader's connections to its node are killed. The node accepts no new ones, even when the leader tries to return."""
+    """The leader's connections to its node are killed. The node accepts no new ones, even when the leader
+    tries to return."""
     member = group.add(1)
     group.init().start()
     group.wait_leader(10)
@@ -214,7 +229,8 @@ def test_leaders_node_has_no_connection_left(group):
             with others[0].cursor() as cursor:
                 cursor.execute("KILL USER sidecar@localhost")
             wait_for("another endpoint", lambda: elsewhere(member, f"unix:{member.node.socket}"), 5)
-            wait_for("its try to go back", lambda: "Too many connections" in error_of(member, f"unix:{member.node.socket}"), 45)
+            wait_for("its try to go back",
+                     lambda: "Too many connections" in error_of(member, f"unix:{member.node.socket}"), 45)
             assert member.role() == "leader"
             assert [span[2] for span in group.observer.spans()] == [1]
         finally:

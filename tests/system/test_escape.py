@@ -1,5 +1,5 @@
-"""Controllers that escape their session, process group, cgroup, user or environment. However the leader changes, the old controller is dead before the
-next one acts, and no process is left."""
+"""Controllers that escape their session, process group, cgroup, user or environment. However the leader
+changes, the old controller is dead before the next one acts, and no process is left."""
 import pathlib
 import shutil
 import signal
@@ -23,9 +23,12 @@ def cgroup_mount():
 
 
 def clean(ticker, ticks, *options):
-    """The ticker command, with only the epoch in its environment. Its file is opened beforehand, because other users cannot reach the path. The name at
-    the end lets the cleanup find the process."""
-    return " ".join(["env -i GALERA_LEASE_EPOCH=$GALERA_LEASE_EPOCH", str(ticker), "/dev/fd/3", *options, str(ticks)])
+    """The ticker command, with only the epoch in its environment. Its file is opened beforehand, because
+    other users cannot reach the path. The name at the end lets the cleanup find the process."""
+    return " ".join([
+        "env -i GALERA_LEASE_EPOCH=$GALERA_LEASE_EPOCH",
+        str(ticker), "/dev/fd/3", *options,
+        str(ticks)])
 
 
 def as_user(command):
@@ -34,11 +37,13 @@ def as_user(command):
 
 # What the controller's command does, as a shell script.
 FORMS = {
-    "su": lambda ticker, ticks, cgroup: f"exec {as_user(clean(ticker, ticks))}",
-    "daemon": lambda ticker, ticks, cgroup: f"exec {clean(ticker, ticks, '--stubborn')}",
-    "login": lambda ticker, ticks, cgroup: f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(clean(ticker, ticks))}",
-    "all": lambda ticker, ticks, cgroup: f"echo 0 >{cgroup}/cgroup.procs; {as_user(clean(ticker, ticks, '--stubborn'))} &",
-}
+    "su":
+    lambda ticker, ticks, cgroup: f"exec {as_user(clean(ticker, ticks))}", "daemon":
+    lambda ticker, ticks, cgroup: f"exec {clean(ticker, ticks, '--stubborn')}", "login":
+    lambda ticker, ticks, cgroup: f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(clean(ticker, ticks))}",
+    "all":
+    lambda ticker, ticks, cgroup:
+    f"echo 0 >{cgroup}/cgroup.procs; {as_user(clean(ticker, ticks, '--stubborn'))} &",}
 
 
 @pytest.fixture
@@ -102,7 +107,8 @@ def reign_ends(group, ticker, form, cgroup, end, options):
 @pytest.mark.deep
 @pytest.mark.parametrize("end", ENDS)
 def test_everything_at_once(session_cgroup, group, ticker, end):
-    """In the background, in another session, another cgroup, as another user, without its environment, deaf to TERM."""
+    """In the background, in another session, another cgroup, as another user, without its environment, deaf
+    to TERM."""
     reign_ends(group, ticker, "all", session_cgroup, end, {})
 
 
@@ -146,7 +152,8 @@ def test_death_is_noticed_at_once(group):
 
 
 def test_output_after_the_hook(group):
-    """The simplest hook is `controller &`. That controller keeps printing after the hook ends. It must survive, and its output must reach the log."""
+    """The simplest hook is `controller &`. That controller keeps printing after the hook ends. It must
+    survive, and its output must reach the log."""
     m = group.add(1)
     hook = m.dir / "promote"
     hook.write_text(f"#!/bin/sh\n(while sleep 0.05; do echo alive; done) &\nexec {m.hook['promote']}\n")
@@ -186,8 +193,8 @@ esac
 
 @pytest.mark.deep
 def test_process_limit_used_up(group, lab):
-    """The controller has forked until nothing can be forked any more, and the host is cut off: no hook can be started, and it is
-    stopped in time all the same."""
+    """The controller has forked until nothing can be forked any more, and the host is cut off: no hook can be
+    started, and it is stopped in time all the same."""
     uid = 54321
     m, other = group.add(1, cgroup="off", password_file=str(group.dir / "m1-password")), group.add(2)
     shutil.copy(group.dir / "password", group.dir / "m1-password")
@@ -201,7 +208,10 @@ def test_process_limit_used_up(group, lab):
     m.write_config()
     subprocess.run(["chown", "-R", f"{uid}:{uid}", str(m.dir), str(group.dir / "m1-password")], check=True)
     wrapper = group.dir / "limited"
-    wrapper.write_text(f"#!/bin/sh\nexec setpriv --reuid {uid} --regid {uid} --clear-groups prlimit --nproc=40:40 {m.binary} \"$@\"\n")
+    wrapper.write_text(
+        f"#!/bin/sh\nexec setpriv --reuid {uid} --regid {uid} --clear-groups prlimit --nproc=40:40 "
+        f"{m.binary} \"$@\"\n"
+    )
     wrapper.chmod(0o755)
     m.binary = wrapper
     m.start()
@@ -209,7 +219,8 @@ def test_process_limit_used_up(group, lab):
     wait_for("its controller", lambda: spans(group), 10)
     watched(group)
     m.binary = LIBEXEC.parent / "cli/galera-lease"
-    wait_for("nothing can be forked", lambda: "cannot fork" in (m.run / "controller.log").read_text().lower(), 10)
+    wait_for("nothing can be forked", lambda: "cannot fork" in (m.run / "controller.log").read_text().lower(),
+             10)
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     m.node.cut()

@@ -31,21 +31,25 @@ def every_second(node, name="ev.tick", body="INSERT INTO ev.t (node, at) VALUES 
 
 
 def ran_on(node, last="1500000 MICROSECOND"):
-    return {row[0] for row in node.query(f"SELECT DISTINCT node FROM ev.t WHERE at > NOW(3) - INTERVAL {last}")}
+    return {
+        row[0] for row in node.query(f"SELECT DISTINCT node FROM ev.t WHERE at > NOW(3) - INTERVAL {last}")}
 
 
 def statuses(node):
-    return dict(node.query("SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME), STATUS FROM information_schema.EVENTS"))
+    return dict(
+        node.query("SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME), STATUS FROM information_schema.EVENTS"))
 
 
 def hook(node, kind, folder, budget_ms=3000, run_dir=None, **conf):
     settings = {"SOCKET": str(node.socket)} | conf
     (folder / "event-scheduler.conf").write_text("".join(f'{k}="{v}"\n' for k, v in settings.items()))
-    environment = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR": str(folder),
-                   "GALERA_LEASE_BUDGET_MS": str(budget_ms)}
+    environment = {
+        "PATH": os.environ["PATH"], "LANG": "C.UTF-8", "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR":
+        str(folder), "GALERA_LEASE_BUDGET_MS": str(budget_ms)}
     if run_dir:  # promote stores per-host state there; some tests use one folder for several hosts
         environment["GALERA_LEASE_RUNDIR"] = str(run_dir)
-    return subprocess.run([str(HOOK)], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=20)
+    return subprocess.run([str(HOOK)], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, timeout=20)
 
 
 def test_promote_enables_and_keeps_definitions(events, tmp_path):
@@ -61,12 +65,15 @@ def test_promote_enables_and_keeps_definitions(events, tmp_path):
         every_second(first)
         with first.connect() as c, c.cursor() as cursor:
             cursor.execute("SET sql_mode = 'ANSI_QUOTES', time_zone = '+03:00'")
-            cursor.execute("CREATE DEFINER = `o'd@d``user`@localhost EVENT ev.`a\\b``c\n'd` ON SCHEDULE EVERY 1 DAY"
-                           " STARTS '2020-01-01 01:02:03' COMMENT 'daily' DO INSERT INTO ev.t (node) VALUES ('daily')")
+            cursor.execute(
+                "CREATE DEFINER = `o'd@d``user`@localhost EVENT ev.`a\\b``c\n'd` ON SCHEDULE EVERY 1 DAY"
+                " STARTS '2020-01-01 01:02:03' COMMENT 'daily' DO INSERT INTO ev.t (node) VALUES ('daily')")
         first.query("CREATE EVENT ev.off ON SCHEDULE EVERY 1 SECOND DISABLE COMMENT 'disabled: not yet'"
                     " DO INSERT INTO ev.t (node) VALUES ('off')")
-        columns = ("EVENT_NAME, DEFINER, TIME_ZONE, SQL_MODE, EVENT_DEFINITION, INTERVAL_VALUE, STARTS, ON_COMPLETION,"
-                   " EVENT_COMMENT, CHARACTER_SET_CLIENT, COLLATION_CONNECTION, DATABASE_COLLATION")
+        columns = ((
+            "EVENT_NAME, DEFINER, TIME_ZONE, SQL_MODE, EVENT_DEFINITION, INTERVAL_VALUE, STARTS, "
+            "ON_COMPLETION,"
+            " EVENT_COMMENT, CHARACTER_SET_CLIENT, COLLATION_CONNECTION, DATABASE_COLLATION"))
         before = first.query(f"SELECT {columns} FROM information_schema.EVENTS ORDER BY 1")
         assert len(before) == 3
         assert hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
@@ -75,7 +82,8 @@ def test_promote_enables_and_keeps_definitions(events, tmp_path):
         assert hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == RUNNING
         assert hook(first, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
         assert second.query(f"SELECT {columns} FROM information_schema.EVENTS ORDER BY 1") == before
-        assert statuses(second) == {"ev.tick": "ENABLED", "ev.a\\b`c\n'd": "ENABLED", "ev.off": "SLAVESIDE_DISABLED"}
+        assert statuses(second) == {
+            "ev.tick": "ENABLED", "ev.a\\b`c\n'd": "ENABLED", "ev.off": "SLAVESIDE_DISABLED"}
         assert statuses(third)["ev.tick"] == statuses(first)["ev.tick"] == "SLAVESIDE_DISABLED"
         wait_for("an event", lambda: ran_on(second), 5)
         assert ran_on(second, "1 HOUR") == {"n2"}
@@ -91,7 +99,9 @@ def test_events_under_way_are_seen_to_their_end(events, tmp_path, kind, least, m
     node = events.nodes[1]
     every_second(node, "ev.slow", "BEGIN DO SLEEP(60); INSERT INTO ev.t (node) VALUES ('late'); END")
     assert hook(node, "promote", tmp_path).returncode == 0
-    wait_for("the event", lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"), 5)
+    wait_for("the event",
+             lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
+             5)
     node.query("SET GLOBAL event_scheduler = OFF")  # as a person would
     assert hook(node, "check", tmp_path).returncode == RUNNING  # not stopped while an event is running
     start = time.monotonic()
@@ -108,7 +118,9 @@ def test_demote_lets_short_events_end(events, tmp_path):
     node.query("CREATE EVENT ev.short ON SCHEDULE AT NOW() ON COMPLETION PRESERVE DO BEGIN DO SLEEP(1);"
                " INSERT INTO ev.t (node) VALUES ('done'); END")
     assert hook(node, "promote", tmp_path).returncode == 0
-    wait_for("the event", lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"), 5)
+    wait_for("the event",
+             lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
+             5)
     assert hook(node, "demote", tmp_path).returncode == 0
     assert node.query("SELECT COUNT(*) FROM ev.t") == ((1,),)
 
@@ -123,9 +135,10 @@ def test_a_server_that_is_gone_and_one_that_hangs(events, tmp_path):
     try:
         for kind in ("check", "fence"):
             with pytest.raises(subprocess.TimeoutExpired):  # the budget ends it: that is not "stopped"
-                subprocess.run([str(HOOK)], timeout=2, env={
-                    "PATH": os.environ["PATH"], "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR": str(tmp_path),
-                    "GALERA_LEASE_BUDGET_MS": "2000"})
+                subprocess.run(
+                    [str(HOOK)], timeout=2, env={
+                        "PATH": os.environ["PATH"], "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR":
+                        str(tmp_path), "GALERA_LEASE_BUDGET_MS": "2000"})
     finally:
         node.signal(signal.SIGCONT)
     node.wait_synced()
@@ -184,7 +197,8 @@ def test_events_run_where_the_leader_is(events, three):
     # A scheduler that is switched on by hand on a follower is switched off again.
     follower = next(m for m in three.members if m is not second and m is not first)
     follower.node.query("SET GLOBAL event_scheduler = ON")
-    wait_for("the scheduler off again", lambda: follower.node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),), 10)
+    wait_for("the scheduler off again", lambda: follower.node.query("SELECT @@GLOBAL.event_scheduler") ==
+             (("OFF",),), 10)
 
     # All stopped: nothing runs any more.
     three.end()

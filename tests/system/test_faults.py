@@ -17,7 +17,8 @@ TTL = 6.0
 
 
 def test_whole_cluster_without_quorum(three, lab):
-    """All nodes are isolated: they answer, but cannot commit. The leader stops in time. Later a member leads again without help."""
+    """All nodes are isolated: they answer, but cannot commit. The leader stops in time. Later a member leads
+    again without help."""
     watched(three)
     for node in lab.nodes:
         node.cut()
@@ -30,7 +31,8 @@ def test_whole_cluster_without_quorum(three, lab):
 
 
 def test_commit_outcome_unknown(three, lab):
-    """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The nonce resolves them."""
+    """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The
+    nonce resolves them."""
     leader = three.leader()
     watched(three)
     rules = ("add table inet deaf; add chain inet deaf incoming { type filter hook input priority 0; };"
@@ -59,7 +61,8 @@ def without_pulses(group):
 
 
 def test_applier_held_longer_than_the_budget(three, lab):
-    """Flow control stops every write of the cluster, on every endpoint: a clean step-down, and back afterwards."""
+    """Flow control stops every write of the cluster, on every endpoint: a clean step-down, and back
+    afterwards."""
     leader = without_pulses(three)
     watched(three)
     other = next(n for n in lab.nodes if n is not leader.node)
@@ -67,10 +70,12 @@ def test_applier_held_longer_than_the_budget(three, lab):
     lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.brake (id INT PRIMARY KEY AUTO_INCREMENT)")
     with applier_held(lab, other.index):
         # A few dozen write sets fill the queue; from then on nobody commits.
-        filler = subprocess.Popen(["mariadb", "--no-defaults", "--skip-ssl-verify-server-cert", f"--socket={leader.node.socket}", "--force", "-e",
-                                   "CREATE DATABASE IF NOT EXISTS app; CREATE TABLE IF NOT EXISTS app.fill (id INT PRIMARY KEY AUTO_INCREMENT);"
-                                   + "INSERT INTO app.fill VALUES ();" * 400],
-                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        filler = subprocess.Popen([
+            "mariadb", "--no-defaults", "--skip-ssl-verify-server-cert", f"--socket={leader.node.socket}",
+            "--force", "-e",
+            "CREATE DATABASE IF NOT EXISTS app; CREATE TABLE IF NOT EXISTS app.fill (id INT PRIMARY KEY "
+            "AUTO_INCREMENT);"
+            + "INSERT INTO app.fill VALUES ();" * 400], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         stopped(three, 2 * TTL)
         assert "reason=deadline" in leader.log_text()
     filler.wait(60)
@@ -79,7 +84,8 @@ def test_applier_held_longer_than_the_budget(three, lab):
 
 
 def long_ddl(node, seconds):
-    """Starts one statement of DDL that keeps a core busy for about so long; every write of the cluster waits for it."""
+    """Starts one statement of DDL that keeps a core busy for about so long; every write of the cluster waits
+    for it."""
     work = "SHA2(REPEAT('x', 8000000), 512)"
     with node.connect() as connection, connection.cursor() as cursor:
         begun = time.monotonic()
@@ -88,8 +94,11 @@ def long_ddl(node, seconds):
         cursor.execute("CREATE DATABASE IF NOT EXISTS app")
         cursor.execute("CREATE OR REPLACE TABLE app.long_ddl (id INT PRIMARY KEY, x VARBINARY(1) NOT NULL)")
         cursor.execute("INSERT INTO app.long_ddl VALUES " + ", ".join(f"({i}, 'x')" for i in range(rows)))
-    return subprocess.Popen(["mariadb", "--no-defaults", "--skip-ssl-verify-server-cert", f"--socket={node.socket}", "-e",
-                             f"ALTER TABLE app.long_ddl ADD COLUMN y CHAR(128) AS ({work.replace(chr(39) + 'x' + chr(39), 'x')}) STORED"])
+    return subprocess.Popen([
+        "mariadb", "--no-defaults", "--skip-ssl-verify-server-cert", f"--socket={node.socket}", "-e",
+        f"ALTER TABLE app.long_ddl ADD COLUMN y CHAR(128) AS ({work.replace(chr(39) + 'x' + chr(39), 'x')}) "
+        "STORED"
+    ])
 
 
 @pytest.mark.deep
@@ -109,18 +118,23 @@ def test_ddl_longer_than_the_budget(three, lab):
 
 @pytest.mark.deep
 def test_database_away_at_start(group, lab):
-    """Without a quorum the sidecar waits, reports that, and exits at once on request. It leads when the quorum returns."""
+    """Without a quorum the sidecar waits, reports that, and exits at once on request. It leads when the
+    quorum returns."""
     for index in (1, 2):
         group.add(index)
     group.init()
     for node in lab.nodes:
         node.cut()
     for node in lab.nodes:
-        wait_for("no quorum there", lambda n=node: n.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary", 20)
+        wait_for("no quorum there",
+                 lambda n=node: n.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary", 20)
     group.start()
     first, second = group.members
     for m in group.members:
-        wait_for("its word about it", lambda m=m: "no quorum" in m.status().get("why_not_leader", "") or m.status().get("last_error"), 15)
+        wait_for(
+            "its word about it",
+            lambda m=m: "no quorum" in m.status().get("why_not_leader", "") or m.status().get("last_error"),
+            15)
         assert m.role() in ("boot", "follower")
     terminate_at_once(second, 4)
     for node in lab.nodes:
@@ -132,7 +146,8 @@ def test_database_away_at_start(group, lab):
 def clocks_with(environment):
     """(CLOCK_REALTIME, CLOCK_BOOTTIME) in seconds, as a program sees them that runs in that environment."""
     probe = "import time; print(time.time(), time.clock_gettime(time.CLOCK_BOOTTIME))"
-    done = subprocess.run([sys.executable, "-c", probe], env=os.environ | environment, capture_output=True, text=True, check=True)
+    done = subprocess.run([sys.executable, "-c", probe], env=os.environ | environment, capture_output=True,
+                          text=True, check=True)
     return map(float, done.stdout.split())
 
 
@@ -143,7 +158,10 @@ def guardian_in(environment, member):
     (libexec / "galera-lease-launch").symlink_to(LIBEXEC / "galera-lease-launch")
     (libexec / "galera-lease-process").symlink_to(LIBEXEC / "galera-lease-process")
     guardian = libexec / "galera-lease-guardian"
-    guardian.write_text(f"#!/bin/sh\nexec env {' '.join(f'{k}={v}' for k, v in environment.items())} {LIBEXEC}/galera-lease-guardian \"$@\"\n")
+    guardian.write_text(
+        f"#!/bin/sh\nexec env {' '.join(f'{k}={v}' for k, v in environment.items())} "
+        f"{LIBEXEC}/galera-lease-guardian \"$@\"\n"
+    )
     guardian.chmod(0o755)
     member.options["libexec_dir"] = str(libexec)
 
@@ -151,15 +169,16 @@ def guardian_in(environment, member):
 @pytest.mark.deep
 @pytest.mark.full
 def test_wall_clock_an_hour_off(group):
-    """The wall clock of every sidecar and guardian jumps, as after a wrong NTP server; the clocks of leases do not. At last no two
-    hosts agree on the time, and the leader dies."""
+    """The wall clock of every sidecar and guardian jumps, as after a wrong NTP server; the clocks of leases
+    do not. At last no two hosts agree on the time, and the leader dies."""
     offsets = []
     for index in (1, 2, 3):
         m = group.add(index)
         offset = m.dir / "offset"
         offset.write_text("0\n")
         offsets.append(offset)
-        m.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libwallclock.so"), "WALLCLOCK_OFFSET": str(offset)}
+        m.environment = {
+            "LD_PRELOAD": str(BUILD / "tests/lib/libwallclock.so"), "WALLCLOCK_OFFSET": str(offset)}
         guardian_in(m.environment, m)
     group.init().start()
     leader = group.wait_leader(10)
@@ -181,4 +200,5 @@ def test_wall_clock_an_hour_off(group):
     start = wait_for("the next controller", lambda: spans(group)[1:], 5)[0][3]
     assert TTL * 0.8 < (start - killed) / 1e9 < TTL * 1.01 + 2.2
     fenced, = re.findall("^ts=(\\S+)Z .*event=fence ", leader.log_text(), re.M)
-    assert abs(datetime.datetime.fromisoformat(fenced + "+00:00").timestamp() - time.time() - 3600) < 60  # its guardian believed it
+    # its guardian believed it
+    assert abs(datetime.datetime.fromisoformat(fenced + "+00:00").timestamp() - time.time() - 3600) < 60

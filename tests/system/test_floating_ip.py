@@ -1,4 +1,5 @@
-"""hooks/floating-ip in network namespaces: two hosts that may carry the address, and a neighbour that has to notice."""
+"""hooks/floating-ip in network namespaces: two hosts that may carry the address, and a neighbour that has to
+notice."""
 import os
 import signal
 import subprocess
@@ -21,7 +22,8 @@ class Host:
         net.spaces.append(self.ns)
         sh("ip", "link", "add", f"{self.ns}v", "type", "veth", "peer", "name", "eth0", "netns", self.ns)
         sh("ip", "link", "set", f"{self.ns}v", "netns", net.switch)
-        sh("nsenter", f"--net=/run/netns/{net.switch}", "ip", "link", "set", f"{self.ns}v", "master", "br0", "up")
+        sh("nsenter", f"--net=/run/netns/{net.switch}", "ip", "link", "set", f"{self.ns}v", "master", "br0",
+           "up")
         for words in ("link set lo up", "link set eth0 up", f"addr add {address}/24 dev eth0"):
             self.ip(*words.split())
         self.mac = self.ip("-o", "link", "show", "eth0").split("link/ether ")[1].split()[0]
@@ -38,8 +40,8 @@ class Host:
     def hook(self, kind, path="/usr/sbin:/usr/bin:/sbin:/bin"):
         environment = {"PATH": path, "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_RUNDIR": str(self.dir),
                        "GALERA_LEASE_STATEDIR": str(self.dir)}
-        return subprocess.run(self.inside(str(HOOK)), env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, timeout=20)
+        return subprocess.run(self.inside(str(HOOK)), env=environment, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=20)
 
     def has(self, address="10.9.8.100"):
         return f" {address}/" in self.ip("-o", "-4", "addr", "show")
@@ -53,20 +55,25 @@ class Net:
         sh("ip", "netns", "add", self.switch)
         sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", "link", "add", "br0", "type", "bridge")
         sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", "link", "set", "br0", "up")
-        self.a, self.b, self.neighbour = (Host(self, n, f"10.9.8.{i}", folder) for i, n in enumerate("abn", 1))
+        self.a, self.b, self.neighbour = (Host(self, n, f"10.9.8.{i}", folder)
+                                          for i, n in enumerate("abn", 1))
         for host in (self.a, self.b):
             host.configure()
         self.heard = folder / "heard"
-        self.watcher = subprocess.Popen(self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
-                                        stdout=open(self.heard, "wb"))
+        self.watcher = subprocess.Popen(
+            self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
+            stdout=open(self.heard, "wb"))
         wait_for("the neighbour's ear", lambda: self.heard.read_text().startswith("ready"), 5)
 
     def announced(self, host, address="10.9.8.100"):
-        return {line.split()[0] for line in self.heard.read_text().splitlines()[1:] if line.split()[1:] == [address, host.mac]}
+        return {
+            line.split()[0] for line in self.heard.read_text().splitlines()[1:]
+            if line.split()[1:] == [address, host.mac]}
 
     def believed(self, address="10.9.8.100"):
         """The MAC in the neighbour's cache. Reading it sends no request."""
-        return next((w for w in self.neighbour.ip("neigh", "show", address).split() if w.count(":") == 5), None)
+        return next((w for w in self.neighbour.ip("neigh", "show", address).split() if w.count(":") == 5),
+                    None)
 
     def end(self):
         self.watcher.send_signal(signal.SIGTERM)
@@ -165,10 +172,14 @@ def test_a_leading_zero(net):
     assert "10.9.8.56" not in net.a.ip("-o", "addr", "show")
 
 
-@pytest.mark.parametrize("address, interface, words", [
-    ("", "eth0", "not an IPv4 address"), ("fd00::1", "eth0", "not an IPv4 address"), ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
-    ("10.9.8", "eth0", "not an IPv4 address"), ("10.9.8.100", "", "not a valid interface"), ("10.9.8.100", "-all", "not a valid interface"),
-    ("10.9.8.300", "eth0", "10.9.8.300"), ("10.9.8.100", "eth7", "cannot be added to eth7")])
+@pytest.mark.parametrize("address, interface, words", [("", "eth0", "not an IPv4 address"),
+                                                       ("fd00::1", "eth0", "not an IPv4 address"),
+                                                       ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
+                                                       ("10.9.8", "eth0", "not an IPv4 address"),
+                                                       ("10.9.8.100", "", "not a valid interface"),
+                                                       ("10.9.8.100", "-all", "not a valid interface"),
+                                                       ("10.9.8.300", "eth0", "10.9.8.300"),
+                                                       ("10.9.8.100", "eth7", "cannot be added to eth7")])
 def test_a_wrong_configuration_starts_nothing(net, address, interface, words):
     net.a.configure(address, interface)
     done = net.a.hook("promote")
@@ -177,7 +188,8 @@ def test_a_wrong_configuration_starts_nothing(net, address, interface, words):
 
 
 def test_the_address_is_with_the_leader(three, tmp_path):
-    """Beside the controller, in hook folders, on the real cluster: the address goes where the controller goes."""
+    """Beside the controller, in hook folders, on the real cluster: the address goes where the controller
+    goes."""
     address = f"10.77.{three.lab.net}.200"
     three.end()
     for m in three.members:
@@ -191,7 +203,9 @@ def test_the_address_is_with_the_leader(three, tmp_path):
         m.start()
 
     def carriers():
-        return [m for m in three.members if f" {address}/" in sh(*m.node.inside(), "ip", "-o", "-4", "addr", "show")]
+        return [
+            m for m in three.members
+            if f" {address}/" in sh(*m.node.inside(), "ip", "-o", "-4", "addr", "show")]
 
     first = three.wait_leader(20)
     assert carriers() == [first]

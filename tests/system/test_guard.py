@@ -1,7 +1,8 @@
-"""The guarded epoch on a real cluster: a stale transaction never commits, also where the takeover is not applied yet.
+"""The guarded epoch on a real cluster: a stale transaction never commits, also where the takeover is not
+applied yet.
 
-Writers are plain connections, as a controller would have; takeovers are the statement that the sidecar sends. Each refusal has
-its control: the same transaction without a guard commits.
+Writers are plain connections, as a controller would have; takeovers are the statement that the sidecar sends.
+Each refusal has its control: the same transaction without a guard commits.
 """
 import contextlib
 import os
@@ -28,7 +29,8 @@ class Session:
     """A connection whose statements answer with their rows or with their error's number."""
 
     def __init__(self, node, user="root"):
-        self.connection = pymysql.connect(unix_socket=str(node.socket), user=user, autocommit=True, read_timeout=60)
+        self.connection = pymysql.connect(unix_socket=str(node.socket), user=user, autocommit=True,
+                                          read_timeout=60)
 
     def __call__(self, *statements):
         for sql in statements:
@@ -59,8 +61,10 @@ class Lease:
     def statement(self, epoch, holder, expected=None):
         """An acquire: the epoch rises, on the version last seen."""
         was = "" if expected is None else f" AND epoch = {expected}"
-        return (f"UPDATE galera_lease.lease SET epoch = {epoch}, counter = counter + 1, nonce = UNHEX(MD5(UUID())), holder = '{holder}', "
-                f"state = 'held' WHERE name = '{self.name}'{was}")
+        return ((
+            f"UPDATE galera_lease.lease SET epoch = {epoch}, counter = counter + 1, nonce = "
+            f"UNHEX(MD5(UUID())), holder = '{holder}', "
+            f"state = 'held' WHERE name = '{self.name}'{was}"))
 
     def take(self, node, holder):
         """Takes the lease through this node; as the sidecar does, again after a 1213."""
@@ -85,25 +89,30 @@ class Lease:
 
     def done(self):
         """What was committed, as seen by every node; the nodes agree."""
-        seen = [self.root[n]("SET wsrep_sync_wait = 1", f"SELECT epoch, what FROM app.work WHERE lease = '{self.name}' ORDER BY what")
-                for n in range(3)]
+        seen = [
+            self.root[n]("SET wsrep_sync_wait = 1",
+                         f"SELECT epoch, what FROM app.work WHERE lease = '{self.name}' ORDER BY what")
+            for n in range(3)]
         assert seen[0] == seen[1] == seen[2]
         return list(seen[0])
 
 
 @contextlib.contextmanager
 def applier_held(lab, index):
-    """The only applier of this node waits for a table lock: what other nodes commit meanwhile is ordered, and not applied there."""
+    """The only applier of this node waits for a table lock: what other nodes commit meanwhile is ordered, and
+    not applied there."""
     node, other, brake = lab.nodes[index - 1], lab.nodes[index % 3], Session(lab.nodes[index - 1])
     waiting = ("SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "
                "info LIKE 'INSERT INTO app.brake%%' AND state LIKE 'Waiting%%'")
     # Apply the pending write sets first: DDL in the applier would break the lock.
-    assert brake("SET wsrep_sync_wait = 1", "SELECT COUNT(*) FROM app.brake", "SET wsrep_sync_wait = 0", "LOCK TABLES app.brake WRITE") == ()
+    assert brake("SET wsrep_sync_wait = 1", "SELECT COUNT(*) FROM app.brake", "SET wsrep_sync_wait = 0",
+                 "LOCK TABLES app.brake WRITE") == ()
     try:
         other.query("INSERT INTO app.brake VALUES ()")
         wait_for("the applier held", lambda: node.query(waiting, ())[0][0] == 1, 5)
         yield
-        assert node.query(waiting, ())[0][0] == 1, "the applier was not held all the time: this test has shown nothing"
+        assert node.query(waiting,
+                          ())[0][0] == 1, "the applier was not held all the time: this test has shown nothing"
     finally:
         brake.connection.close()
 
@@ -133,14 +142,16 @@ def lease(group, lab):
 
 @pytest.mark.parametrize("guarded", [False, True])
 def test_begun_before_the_takeover_committed_after_it(lease, lab, guarded):
-    """The stale transaction is on a node that has not applied the takeover; its commit is ordered after it."""
+    """The stale transaction is on a node that has not applied the takeover; its commit is ordered after
+    it."""
     stale = Session(lab.nodes[1])
     stale("START TRANSACTION", lease.guard(1) if guarded else "DO 0", lease.work(1, "stale"))
     with applier_held(lab, 2):
         lease.take(1, "m1")
         commit = stale.later("COMMIT")
         still_running(commit)
-        assert lab.nodes[1].query("SELECT epoch FROM galera_lease.lease WHERE name = %s", lease.name) == ((1,),)
+        assert lab.nodes[1].query("SELECT epoch FROM galera_lease.lease WHERE name = %s",
+                                  lease.name) == ((1,),)
     commit.join()
     assert commit.result == (DEADLOCK if guarded else ())
     assert lease.done() == ([] if guarded else [(1, "stale")])
@@ -165,7 +176,8 @@ def test_where_it_is_applied_the_guard_refuses_at_once(lease, lab):
     stale = Session(lab.nodes[0])
     lease.take(1, "m1")
     assert stale("START TRANSACTION", lease.guard(1)) == NO_PARENT
-    assert stale("ROLLBACK", "START TRANSACTION", lease.guard(3)) == NO_PARENT  # a future epoch is refused too
+    # a future epoch is refused too
+    assert stale("ROLLBACK", "START TRANSACTION", lease.guard(3)) == NO_PARENT
     assert stale("ROLLBACK", "START TRANSACTION", lease.guard(2), lease.work(2, "living"), "COMMIT") == ()
     assert lease.done() == [(2, "living")]
 
@@ -186,7 +198,8 @@ def test_on_the_same_node_the_open_transaction_holds_the_takeover_up_elsewhere_i
 
 def test_rollback_to_a_savepoint_does_not_take_the_guard_off(lease, lab):
     stale = Session(lab.nodes[1])
-    stale("START TRANSACTION", lease.work(1, "first"), "SAVEPOINT s", lease.guard(1), "ROLLBACK TO s", lease.work(1, "second"))
+    stale("START TRANSACTION", lease.work(1, "first"), "SAVEPOINT s", lease.guard(1), "ROLLBACK TO s",
+          lease.work(1, "second"))
     with applier_held(lab, 2):
         lease.take(1, "m1")
         commit = stale.later("COMMIT")
@@ -205,7 +218,8 @@ def test_a_late_acquire_never_reopens_its_epoch(lease, lab):
         acquire = late.later(lease.statement(2, "m3", expected=1))
         still_running(acquire)
     acquire.join()
-    assert acquire.result in (DEADLOCK, ())  # () is no change: the server tried again and found no such version
+    # () is no change: the server tried again and found no such version
+    assert acquire.result in (DEADLOCK, ())
     for node in (1, 2, 3):
         assert lease.rows(f"galera_lease.epoch WHERE name = '{lease.name}'", node) == ((lease.name, 3),)
     # Lowering the lease row by hand does not reopen the epoch either.
@@ -239,19 +253,23 @@ def test_guard_refuses_what_it_could_not_guard(lease, lab):
     assert session(lease.guard(1)) == SIGNAL  # autocommit: it would guard only itself
     assert session("SET autocommit = 0", lease.guard(1), "ROLLBACK", "SET autocommit = 1") == ()
     for setting, value in (("foreign_key_checks", 0), ("wsrep_trx_fragment_size", 1000), ("wsrep_on", 0)):
-        assert session(f"SET @was = @@{setting}", f"SET {setting} = {value}", "START TRANSACTION", lease.guard(1)) == SIGNAL
+        assert session(f"SET @was = @@{setting}", f"SET {setting} = {value}", "START TRANSACTION",
+                       lease.guard(1)) == SIGNAL
         assert session("ROLLBACK", f"SET {setting} = @was") == ()
     for lax in ("STRICT_TRANS_TABLES", ""):
         for name, epoch in (("NULL", "1"), (f"'{lease.name}'", "NULL"), (f"'{lease.name}'", "0")):
-            assert session(f"SET sql_mode = '{lax}'", "START TRANSACTION", f"CALL galera_lease.guard({name}, {epoch})") == SIGNAL
+            assert session(f"SET sql_mode = '{lax}'", "START TRANSACTION",
+                           f"CALL galera_lease.guard({name}, {epoch})") == SIGNAL
             session("ROLLBACK")
     assert session("START TRANSACTION", "CALL galera_lease.guard('nosuch', 1)") == NO_PARENT
 
 
 @pytest.mark.parametrize("autocommit", [0, 1])
 @pytest.mark.parametrize("snapshot", [0, 1])
-def test_a_controller_that_goes_on_after_an_error_of_the_guard_commits_nothing(lease, lab, snapshot, autocommit):
-    """An error ends only the statement. With innodb_snapshot_isolation, MariaDB 11.8's default, the living epoch can meet one, too."""
+def test_a_controller_that_goes_on_after_an_error_of_the_guard_commits_nothing(
+        lease, lab, snapshot, autocommit):
+    """An error ends only the statement. With innodb_snapshot_isolation, MariaDB 11.8's default, the living
+    epoch can meet one, too."""
     controller = Session(lab.nodes[0])
     assert controller(f"SET autocommit = {autocommit} "
                       f"/*M!100618 , innodb_snapshot_isolation = {snapshot} */") == ()
@@ -264,7 +282,8 @@ def test_a_controller_that_goes_on_after_an_error_of_the_guard_commits_nothing(l
         return answer
     assert goes_on(lease.guard(7)) == NO_PARENT
     assert goes_on(lease.guard(1), "SET foreign_key_checks = 0") == SIGNAL
-    assert controller("SET foreign_key_checks = 1", "START TRANSACTION", "SELECT COUNT(*) FROM app.job") == ((0,),)
+    assert controller("SET foreign_key_checks = 1", "START TRANSACTION",
+                      "SELECT COUNT(*) FROM app.job") == ((0,),)
     lease.take(2, "m1")
     lease.settle()
     if snapshot:
@@ -276,9 +295,13 @@ def test_a_controller_that_goes_on_after_an_error_of_the_guard_commits_nothing(l
 
 
 def test_guard_called_from_a_trigger(lease, lab):
-    """Users may call guard() from their own triggers. There it refuses the statement, as in earlier versions."""
+    """Users may call guard() from their own triggers. There it refuses the statement, as in earlier
+    versions."""
     session = Session(lab.nodes[0])
-    assert session(f"CREATE TRIGGER app.own BEFORE INSERT ON app.job FOR EACH ROW CALL galera_lease.guard('{lease.name}', NEW.v)") == ()
+    assert (session(
+        "CREATE TRIGGER app.own BEFORE INSERT ON app.job FOR EACH ROW CALL "
+        f"galera_lease.guard('{lease.name}', NEW.v)"
+    ) == ())
     assert session("START TRANSACTION", "INSERT INTO app.job VALUES (1, 7)") == NO_PARENT
     assert session("INSERT INTO app.job VALUES (1, 1)", "COMMIT") == ()
     assert lease.rows("app.job") == ((1, 1),)
@@ -286,7 +309,8 @@ def test_guard_called_from_a_trigger(lease, lab):
 
 def test_an_idle_guarded_transaction_blocks_no_takeover_for_ever(lease, lab):
     idle = Session(lab.nodes[0])
-    idle("SET idle_write_transaction_timeout = 600", "START TRANSACTION", lease.guard(1), lease.work(1, "stale"))
+    idle("SET idle_write_transaction_timeout = 600", "START TRANSACTION", lease.guard(1),
+         lease.work(1, "stale"))
     begun = time.monotonic()
     assert lease.root[0](lease.statement(2, "m1")) == ()
     assert 2 < time.monotonic() - begun < 12
@@ -305,7 +329,8 @@ def protected(lease, lab):
     lease.settle()
     yield lease
     assert lease.root[0]("CALL galera_lease.unprotect_table('app', 'job')") == ()
-    assert lease.root[0]("SELECT COUNT(*) FROM information_schema.triggers WHERE event_object_table = 'job'") == ((0,),)
+    assert lease.root[0](
+        "SELECT COUNT(*) FROM information_schema.triggers WHERE event_object_table = 'job'") == ((0,),)
 
 
 @pytest.mark.parametrize("protect", [False, True])
@@ -329,7 +354,8 @@ def test_a_stale_controller_that_knows_no_epoch(lease, lab, protect, autocommit)
     assert lease.rows("app.job") == (((1, 1),) if protect else ((1, 1), (2, 2)))
     if protect:
         assert stale("UPDATE app.job SET v = 3") == NO_PARENT
-        assert Session(lab.nodes[2], "cmon_m2")("DELETE FROM app.job") == NO_PARENT  # a new connection, another node
+        # a new connection, another node
+        assert Session(lab.nodes[2], "cmon_m2")("DELETE FROM app.job") == NO_PARENT
         living = Session(lab.nodes[2], "cmon_m1")
         wait_for("the takeover applied", lambda: living("UPDATE app.job SET v = 4") == (), 5)
         lease.root[0]("CALL galera_lease.unprotect_table('app', 'job')")
@@ -339,13 +365,16 @@ def test_who_may_write_to_a_protected_table(protected, lab):
     lease = protected
     assert Session(lab.nodes[0], "cmon_m2")("INSERT INTO app.job VALUES (1, 1)") == ()
     for user in ("cmon_m1", "stranger", "root"):  # m1 has not led yet; the others are named nowhere
-        for sql in ("INSERT INTO app.job VALUES (2, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)", "UPDATE app.job SET v = 2",
-                    "UPDATE IGNORE app.job SET v = 2", "DELETE FROM app.job", "REPLACE INTO app.job VALUES (1, 2)",
+        for sql in ("INSERT INTO app.job VALUES (2, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)",
+                    "UPDATE app.job SET v = 2", "UPDATE IGNORE app.job SET v = 2", "DELETE FROM app.job",
+                    "REPLACE INTO app.job VALUES (1, 2)",
                     "INSERT INTO app.job VALUES (1, 1) ON DUPLICATE KEY UPDATE v = 2"):
             assert Session(lab.nodes[0], user)(sql) == SIGNAL, (user, sql)
-    assert Session(lab.nodes[0], "cmon_m2")("SET foreign_key_checks = 0", "INSERT INTO app.job VALUES (2, 1)") == SIGNAL
+    assert Session(lab.nodes[0], "cmon_m2")("SET foreign_key_checks = 0",
+                                            "INSERT INTO app.job VALUES (2, 1)") == SIGNAL
     assert lease.root[0](f"CALL galera_lease.exempt_writer('visitor', '{lease.name}')") == ()
-    assert Session(lab.nodes[0], "visitor")("SET foreign_key_checks = 0", "INSERT INTO app.job VALUES (2, 2)") == ()
+    assert Session(lab.nodes[0], "visitor")("SET foreign_key_checks = 0",
+                                            "INSERT INTO app.job VALUES (2, 2)") == ()
     assert lease.root[0](f"CALL galera_lease.forget_writer('visitor', '{lease.name}')") == ()
     assert Session(lab.nodes[0], "visitor")("INSERT INTO app.job VALUES (3, 3)") == SIGNAL
     assert lease.rows("app.job") == ((1, 1), (2, 2))
@@ -353,16 +382,20 @@ def test_who_may_write_to_a_protected_table(protected, lab):
 
 @pytest.mark.parametrize("snapshot", [0, 1])
 def test_no_row_of_a_protected_table_without_a_guard(protected, lab, snapshot):
-    """This holds whatever the controller does after an error. It also holds with IGNORE, which turns some errors into warnings."""
+    """This holds whatever the controller does after an error. It also holds with IGNORE, which turns some
+    errors into warnings."""
     lease = protected
     stale, new = Session(lab.nodes[0], "cmon_m2"), Session(lab.nodes[0], "cmon_m1")
     for session in (stale, new):
-        assert session(f"SET innodb_snapshot_isolation = {snapshot}", "START TRANSACTION", "SELECT COUNT(*) FROM app.job") == ((0,),)
+        assert session(f"SET innodb_snapshot_isolation = {snapshot}", "START TRANSACTION",
+                       "SELECT COUNT(*) FROM app.job") == ((0,),)
     lease.take(2, "m1")
     lease.settle()
-    statements = ("INSERT INTO app.job VALUES (1, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)", "REPLACE INTO app.job VALUES (3, 1)")
+    statements = ("INSERT INTO app.job VALUES (1, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)",
+                  "REPLACE INTO app.job VALUES (3, 1)")
     refusals = {session(sql) for session in (stale, new) for sql in statements}
-    assert refusals <= {NO_PARENT, CHANGED, SIGNAL}, refusals  # a transaction from before the takeover sees the old epochs
+    # a transaction from before the takeover sees the old epochs
+    assert refusals <= {NO_PARENT, CHANGED, SIGNAL}, refusals
     assert (stale("COMMIT"), new("COMMIT")) == ((), ()) and lease.rows("app.job") == ()
     assert {stale(sql) for sql in statements} == {NO_PARENT}
     assert new("START TRANSACTION", *statements, "COMMIT") == ()
@@ -370,7 +403,8 @@ def test_no_row_of_a_protected_table_without_a_guard(protected, lab, snapshot):
 
 
 def test_a_connection_stays_with_its_epoch(protected, lab):
-    """After a restart in place, work on the old process's connection must not continue under the new epoch."""
+    """After a restart in place, work on the old process's connection must not continue under the new
+    epoch."""
     lease = protected
     old = Session(lab.nodes[0], "cmon_m2")
     assert old("INSERT INTO app.job VALUES (1, 1)") == ()
@@ -391,19 +425,29 @@ def test_an_account_named_late_has_the_epoch_its_member_won(lease, lab):
 def test_protect_table_names_the_mistake(lease, lab):
     root = lease.root[0]
     root("CREATE OR REPLACE TABLE app.old (i INT PRIMARY KEY) ENGINE=Aria")
-    for call in (f"protect_table('app', 'job', '{lease.name}')",  # no account may write yet
-                 f"protect_table('app', 'nosuch', '{lease.name}')", f"protect_table(NULL, 'job', '{lease.name}')",
-                 f"protect_table('app', 'old', '{lease.name}')", "protect_table('app', 'job', 'nosuch')",
-                 "protect_table('app', 'job', NULL)", f"protect_table('galera_lease', 'member', '{lease.name}')",
-                 "unprotect_table('app', 'job')", "unprotect_table('app', NULL)", f"allow_writer('', '{lease.name}', 'm1')",
-                 "allow_writer('x', 'nosuch', 'm1')", f"allow_writer('x', '{lease.name}', NULL)", "exempt_writer('x', 'nosuch')",
-                 f"forget_writer('x', '{lease.name}')"):
+    for call in (
+            f"protect_table('app', 'job', '{lease.name}')",  # no account may write yet
+            f"protect_table('app', 'nosuch', '{lease.name}')",
+            f"protect_table(NULL, 'job', '{lease.name}')",
+            f"protect_table('app', 'old', '{lease.name}')",
+            "protect_table('app', 'job', 'nosuch')",
+            "protect_table('app', 'job', NULL)",
+            f"protect_table('galera_lease', 'member', '{lease.name}')",
+            "unprotect_table('app', 'job')",
+            "unprotect_table('app', NULL)",
+            f"allow_writer('', '{lease.name}', 'm1')",
+            "allow_writer('x', 'nosuch', 'm1')",
+            f"allow_writer('x', '{lease.name}', NULL)",
+            "exempt_writer('x', 'nosuch')",
+            f"forget_writer('x', '{lease.name}')"):
         assert root(f"CALL galera_lease.{call}") == SIGNAL, call
-    root(f"CALL galera_lease.allow_writer('cmon_m1', '{lease.name}', 'm1')", "CREATE OR REPLACE TABLE app.`it's ``odd``` (i INT PRIMARY KEY)")
+    root(f"CALL galera_lease.allow_writer('cmon_m1', '{lease.name}', 'm1')",
+         "CREATE OR REPLACE TABLE app.`it's ``odd``` (i INT PRIMARY KEY)")
     assert root("SET GLOBAL slave_run_triggers_for_rbr = 'YES'") == ()
     refused = root(f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')")
     assert root("SET GLOBAL slave_run_triggers_for_rbr = 'NO'") == () and refused == SIGNAL
-    assert root("SET SESSION wsrep_OSU_method = 'RSU'") == ()  # triggers on one node only would look like a protection
+    # triggers on one node only would look like a protection
+    assert root("SET SESSION wsrep_OSU_method = 'RSU'") == ()
     refused = root(f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')")
     assert root("SET SESSION wsrep_OSU_method = 'TOI'") == () and refused == SIGNAL
     name = "'it''s `odd`'"
@@ -415,18 +459,26 @@ def test_protect_table_names_the_mistake(lease, lab):
 
 
 def test_a_protected_table_that_is_renamed_or_replaced(lease, lab):
-    root, triggers = lease.root[0], "SELECT event_object_table, COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'app' GROUP BY 1"
+    root, triggers = (
+        lease.root[0],
+        "SELECT event_object_table, COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'app' "
+        "GROUP BY 1"
+    )
     root("DROP TABLE IF EXISTS app.moved, app.old", "CREATE TABLE app.moved (i INT PRIMARY KEY)",
          f"CALL galera_lease.allow_writer('cmon_m1', '{lease.name}', 'm1')")
 
     def call(what, table, *lease_name):
-        return root(f"CALL galera_lease.{what}_table('app', '{table}'{''.join(f', {name!r}' for name in lease_name)})")
+        return root(
+            f"CALL galera_lease.{what}_table('app', '{table}'{''.join(f', {name!r}' for name in lease_name)})"
+        )
     assert call("protect", "moved", lease.name) == ()
-    assert root("RENAME TABLE app.moved TO app.old") == () and root("INSERT INTO app.old VALUES (1)") not in ((), SIGNAL)
+    assert root("RENAME TABLE app.moved TO app.old") == () and root("INSERT INTO app.old VALUES (1)") not in (
+        (), SIGNAL)
     assert call("protect", "old", lease.name) == () and root("INSERT INTO app.old VALUES (1)") == SIGNAL
     assert root(triggers) == (("old", 3),)
     # As tools for an online change do it: a new table in the place of the old one.
-    assert root("CREATE TABLE app.new LIKE app.old", "RENAME TABLE app.old TO app.moved, app.new TO app.old") == ()
+    assert root("CREATE TABLE app.new LIKE app.old",
+                "RENAME TABLE app.old TO app.moved, app.new TO app.old") == ()
     assert root("INSERT INTO app.old VALUES (1)") == ()
     assert call("protect", "old", lease.name) == () and root("INSERT INTO app.old VALUES (2)") == SIGNAL
     assert root("DROP TABLE app.moved", "RENAME TABLE app.old TO app.moved") == ()
@@ -466,7 +518,8 @@ def test_with_real_sidecars_the_right_to_write_goes_with_the_lease(group, lab):
     before = other.status()["epoch"]
     pid = wait_for("its controller", other.starts, 5)[-1][0]
     os.kill(pid, signal.SIGKILL)
-    wait_for("the restart in place", lambda: other.role() == "leader" and other.status()["epoch"] > before, 10)
+    wait_for("the restart in place", lambda: other.role() == "leader" and other.status()["epoch"] > before,
+             10)
     assert (write(other, session), write(other)) == (SIGNAL, ())
     assert root("CALL galera_lease.unprotect_table('app', 'job')") == ()
 
@@ -475,8 +528,8 @@ def test_with_real_sidecars_the_right_to_write_goes_with_the_lease(group, lab):
 
 @pytest.mark.parametrize("how", ["unguarded", "guard", "protected"])
 def test_under_load_and_lag(lease, lab, how):
-    """Writers on two nodes continue for a while after each takeover, like stale controllers. Galera's sequence numbers give the order. The unguarded
-    case is the control: some stale work must commit there."""
+    """Writers on two nodes continue for a while after each takeover, like stale controllers. Galera's
+    sequence numbers give the order. The unguarded case is the control: some stale work must commit there."""
     root = lease.root[0]
     for sql in ("CREATE OR REPLACE TABLE app.lag (id INT PRIMARY KEY, v INT) ENGINE=InnoDB",
                 "INSERT INTO app.lag SELECT seq, 0 FROM app.seq_1_to_20000"):
@@ -504,7 +557,8 @@ def test_under_load_and_lag(lease, lab, how):
     members = ["m2", "m1"]
     for turn in range(10):
         epoch, end = lease.epoch, [time.monotonic() + 60]
-        threads = [threading.Thread(target=write, args=(n % 2, n, epoch, members[turn % 2], end)) for n in range(4)]
+        threads = [
+            threading.Thread(target=write, args=(n % 2, n, epoch, members[turn % 2], end)) for n in range(4)]
         for thread in threads:
             thread.start()
         time.sleep(0.2)

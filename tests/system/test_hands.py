@@ -36,14 +36,16 @@ def schema(lab):
 
 
 def test_schema_of_another_version_at_start(group, schema):
-    """Waiting cannot fix this, so the sidecar prints one line and exits with the code for a bad configuration."""
+    """Waiting cannot fix this, so the sidecar prints one line and exits with the code for a bad
+    configuration."""
     member = group.add(1)
     group.init()
     schema(99)
     group.start()
     assert member.process.wait(10) == 2
     (line,) = re.findall("level=error .*", member.log_text())
-    assert 'event=schema ' in line and "the database's schema has version 99, this program knows 1" in line and "this sidecar ends" in line
+    assert ('event=schema ' in line and "the database's schema has version 99, this program knows 1" in line
+            and "this sidecar ends" in line)
     assert spans(group) == []
     schema(1)
     member.start()
@@ -63,7 +65,8 @@ def test_schema_of_another_version_while_one_leads(group, lab, schema):
     kill_sessions(lab.nodes)
     stopped(group, TTL + 1)
     for m in group.members:
-        wait_for("its word about it", lambda m=m: "schema has version 99" in m.status().get("last_error", ""), 5)
+        wait_for("its word about it", lambda m=m: "schema has version 99" in m.status().get("last_error", ""),
+                 5)
     time.sleep(TTL)
     assert group.leader() is None and all(m.process.poll() is None for m in group.members)
     assert "reason=deadline" in leader.log_text()
@@ -77,7 +80,8 @@ def put_back(group):
 
 
 def last_resort(group):
-    """Even an absurd ttl is respected, because a holder may rely on it. An operator must confirm that the holder is gone."""
+    """Even an absurd ttl is respected, because a holder may rely on it. An operator must confirm that the
+    holder is gone."""
     time.sleep(TTL)
     assert group.leader() is None and "silent for" in group.members[1].status()["why_not_leader"]
     assert float(group.members[1].status()["why_not_leader"].split(" in ")[-1].split()[0]) > 86000
@@ -86,11 +90,14 @@ def last_resort(group):
 
 
 HANDS = {  # the edit made while no member leads, the follower's message, and the repair
-    "row_deleted": (("DELETE FROM galera_lease.epoch WHERE name = '{0}'", "DELETE FROM galera_lease.lease WHERE name = '{0}'"),
+    "row_deleted": (("DELETE FROM galera_lease.epoch WHERE name = '{0}'", "DELETE FROM galera_lease.lease "
+                                                                          "WHERE name = '{0}'"),
                     "does not exist", put_back),
-    "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 WHERE name = '{0}'",), "silent for", None),
+    "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter "
+                    "+ 1 WHERE name = '{0}'",), "silent for", None),
     "schema_dropped": (("DROP DATABASE galera_lease",), "doesn't exist", put_back),
-    "epoch_lowered": (("UPDATE galera_lease.lease SET epoch = 0, counter = counter - 1 WHERE name = '{0}'",), "silent for", None),
+    "epoch_lowered": (("UPDATE galera_lease.lease SET epoch = 0, counter = counter - 1 WHERE name = "
+                       "'{0}'",), "silent for", None),
     "ttl_absurd": (("UPDATE galera_lease.lease SET ttl_ms = 86400000 WHERE name = '{0}'",), "silent for", last_resort),
 }
 
@@ -113,8 +120,11 @@ def test_hands_in_the_database_while_following(group, lab, what):
     edited = boottime_ns()
     for sql in statements:
         lab.nodes[0].query(sql.format(group.lease))
-    wait_for("its word about it", lambda: says in "".join([follower.status().get("why_not_leader", ""), follower.status().get("last_error", ""),
-                                                           follower.log_text()]), 10)
+    wait_for(
+        "its word about it", lambda: says in "".join([
+            follower.status().get("why_not_leader", ""),
+            follower.status().get("last_error", ""),
+            follower.log_text()]), 10)
     time.sleep(1)
     assert follower.process.poll() is None and follower.role() == "follower"
     if cure:

@@ -1,4 +1,5 @@
-"""The shipped HAProxy configuration in front of three user interfaces that are all up: clients reach the leader's only."""
+"""The shipped HAProxy configuration in front of three user interfaces that are all up: clients reach the
+leader's only."""
 import subprocess
 import sys
 import threading
@@ -99,13 +100,15 @@ def test_clients_reach_the_leader_only(group, outsider, processes):
     for index in (1, 2, 3):
         m = group.add(index)
         m.options["http_listen"] = f"{m.node.address}:{CHECKED}"
-        processes.start(*m.node.inside(), sys.executable, ROOT / "tests/lib/interface.py", m.node.address, INTERFACE, m.name, ready=True)
+        processes.start(*m.node.inside(), sys.executable, ROOT / "tests/lib/interface.py", m.node.address,
+                        INTERFACE, m.name, ready=True)
     config = group.dir / "haproxy.cfg"
     config.write_text(adapted(SAMPLE, outsider, group.members))
     group.init().start()
     first = group.wait_leader(10)
     # Followers leave the row to the switchover target only after they have seen each other.
-    wait_for("followers that know each other", lambda: sorted(m.status().get("rank", 9) for m in group.members if m is not first) == [0, 1], 10)
+    wait_for("followers that know each other",
+             lambda: sorted(m.status().get("rank", 9) for m in group.members if m is not first) == [0, 1], 10)
     processes.start(*outsider.inside(), "haproxy", "-db", "-f", config, ready=False)
     client = Client(outsider)
     wait_for("the way to the leader", lambda: client.last() == first.name, 10)
@@ -125,10 +128,12 @@ def test_clients_reach_the_leader_only(group, outsider, processes):
 def judge(seen, spans, leaders):
     assert [s[0] for s in spans] == [m.name for m in leaders]
     names = {m.name for m in leaders}
-    # Each answer came from a host whose controller was running, or had stopped at most one check earlier. No answer came before the start.
+    # Each answer came from a host whose controller was running, or had stopped at most one check earlier. No
+    # answer came before the start.
     for sent, received, who in seen:
         if who in names:
-            assert any(s[0] == who and s[3] < received and sent < s[4] + (CHECK_S + SLACK_S) * 1e9 for s in spans), (sent, received, who)
+            assert any(s[0] == who and s[3] < received and sent < s[4] + (CHECK_S + SLACK_S) * 1e9
+                       for s in spans), (sent, received, who)
     # Requests failed only during a switchover: from its announcement to the first check of the new leader.
     for sent, _, who in seen:
         if who not in names:
@@ -136,4 +141,5 @@ def judge(seen, spans, leaders):
                        for before, after in zip(spans, spans[1:])), (sent, who, spans)
     # One after the other, and never back.
     answered = [who for _, _, who in seen if who in names]
-    assert [who for i, who in enumerate(answered) if i == 0 or who != answered[i - 1]] == [m.name for m in leaders]
+    assert [who for i, who in enumerate(answered)
+            if i == 0 or who != answered[i - 1]] == [m.name for m in leaders]

@@ -17,8 +17,10 @@ def pair(group):
         m.health = m.dir / "health"
         m.health.write_text("200 all is well")
         ends.append(m.far_end)
-        m.options |= {"restarts": 2, "check_failures": 2, "health_url": m.far_end.url(f"/file{m.health}"), "health_text": "is well",
-                      "health_timeout": "300ms", "start_timeout": "1s", "http_listen": f"{m.node.address}:{PORT}"}
+        m.options |= {
+            "restarts": 2, "check_failures": 2, "health_url": m.far_end.url(f"/file{m.health}"),
+            "health_text": "is well", "health_timeout": "300ms", "start_timeout": "1s", "http_listen":
+            f"{m.node.address}:{PORT}"}
     group.init()
     yield group
     for end in ends:
@@ -33,7 +35,9 @@ def epochs(m):
     return sorted(epoch for _, epoch, _, _ in m.starts())
 
 
-@pytest.mark.parametrize("answer, why", [("500 all is well", "it answered 500"), ("200 all is lost", "without the expected text"), ("hang", "timed out")])
+@pytest.mark.parametrize("answer, why", [("500 all is well", "it answered 500"),
+                                         ("200 all is lost", "without the expected text"),
+                                         ("hang", "timed out")])
 def test_restarted_in_place_then_released(pair, answer, why):
     first, second = pair.members
     first.start()
@@ -42,7 +46,8 @@ def test_restarted_in_place_then_released(pair, answer, why):
     wait_for("a follower", lambda: second.role() == "follower", 10)
     wait_for("a good answer", lambda: first.status().get("health_url", {}).get("state") == "healthy", 10)
     assert "health URL: healthy" in first.cli("status").stdout
-    assert asked(second) == 0 and second.status()["health_url"]["state"] == "not asked"  # a follower's controller is stopped
+    # a follower's controller is stopped
+    assert asked(second) == 0 and second.status()["health_url"]["state"] == "not asked"
     first.health.write_text(answer)
     wait_for("a bad answer", lambda: why in first.status().get("health_url", {}).get("why", ""), 10)
     pair.wait_leader(30, other_than=first)
@@ -50,7 +55,8 @@ def test_restarted_in_place_then_released(pair, answer, why):
     assert epochs(first) == [1, 2] and pair.leader() is second  # its second start never answered well
     assert "event=start-timeout" in first.log_text()
     assert "healthy=no" in first.log_text() and first.status()["loop_stall_own_max_us"] < 300_000
-    wait_for("the other one's good answer", lambda: second.status().get("health_url", {}).get("state") == "healthy", 10)
+    wait_for("the other one's good answer",
+             lambda: second.status().get("health_url", {}).get("state") == "healthy", 10)
     start = time.monotonic()
     second.health.write_text("hang")
     time.sleep(0.6)  # a health request is hanging by now
@@ -70,11 +76,13 @@ def test_one_bad_answer_is_forgiven(pair):
     assert epochs(first) == [1] and pair.leader() is first
     seen = metrics(first)
     assert seen["galera_lease_controller_healthy"] == 1
-    assert all(seen[f'galera_lease_health_answers_total{{outcome="{o}"}}'] > 0 for o in ("healthy", "unhealthy"))
+    assert all(seen[f'galera_lease_health_answers_total{{outcome="{o}"}}'] > 0
+               for o in ("healthy", "unhealthy"))
 
 
 def test_an_api_that_opens_later(group):
-    """The controller runs, but its port is not open yet. It gets time, and list, status and history report that."""
+    """The controller runs, but its port is not open yet. It gets time, and list, status and history report
+    that."""
     m = group.add(1, check_failures=2, health_url="http://127.0.0.1:8100/", health_timeout="300ms")
     opens, program = m.dir / "opens", m.dir / "controller"
     program.write_text(f"#!/bin/sh\n{m.command} &\nwhile [ ! -e {opens} ]; do sleep 0.1; done\n"
@@ -93,4 +101,5 @@ def test_an_api_that_opens_later(group):
     opens.touch()
     wait_for("a good answer", lambda: not m.status()["starting"], 20)
     wait_for("the history", lambda: " started " in m.cli("history").stdout, 10)
-    assert " starting " in m.cli("history").stdout and epochs(m) == [1] and "reason=unhealthy" not in m.log_text()
+    assert " starting " in m.cli("history").stdout and epochs(m) == [
+        1] and "reason=unhealthy" not in m.log_text()

@@ -1,4 +1,5 @@
-"""Holds (R12): a longer lease instead of a pause. And names (R10): of two live sidecars with one name the newcomer ends."""
+"""Holds (R12): a longer lease instead of a pause. And names (R10): of two live sidecars with one name the
+newcomer ends."""
 import contextlib
 import json
 import os
@@ -15,8 +16,9 @@ TTL = 6.0
 
 
 def row(group, node=None):
-    return (node or group.lab.nodes[0]).causal("SELECT state, holder, ttl_ms, hold_until IS NOT NULL, hold_reason"
-                                               " FROM galera_lease.lease WHERE name = %s", (group.lease,))[0]
+    return (node or group.lab.nodes[0]).causal(
+        "SELECT state, holder, ttl_ms, hold_until IS NOT NULL, hold_reason"
+        " FROM galera_lease.lease WHERE name = %s", (group.lease,))[0]
 
 
 @pytest.mark.deep
@@ -33,7 +35,8 @@ def test_hold_survives_a_cluster_that_is_away(three):
     assert leader.status()["hold_left_ms"] > 100000
     assert re.search(r"^hold: +for 1[01]\d s more$", leader.cli("status").stdout, re.M)
     assert json.loads(leader.cli("list", "--json").stdout)["hold"]["reason"] == reason
-    assert re.search(r"^Held until \d{4}-\S+ \S+ \(UTC\), .*upgrade of the database$", leader.cli("list").stdout, re.M)
+    assert re.search(r"^Held until \d{4}-\S+ \S+ \(UTC\), .*upgrade of the database$",
+                     leader.cli("list").stdout, re.M)
     for node in three.lab.nodes:
         node.kill()
     time.sleep(2.5 * TTL)
@@ -71,7 +74,8 @@ def pair(group):
 @pytest.mark.deep
 @pytest.mark.full
 def test_told_to_end_during_a_hold_with_the_database_away(pair):
-    """As in a reboot of the leader's host: the sidecar exits after one ttl. Its next start resumes the lease without waiting for the hold to end."""
+    """As in a reboot of the leader's host: the sidecar exits after one ttl. Its next start resumes the lease
+    without waiting for the hold to end."""
     leader = pair.leader()
     assert leader.cli("hold", "--for", "120s", "--reason", "upgrade of everything").returncode == 0
     for node in pair.lab.nodes:
@@ -87,7 +91,8 @@ def test_told_to_end_during_a_hold_with_the_database_away(pair):
 
 
 def reset(member):
-    """As when its host loses power: all processes end at once, and what lies in memory is gone. Its state is that of an earlier boot."""
+    """As when its host loses power: all processes end at once, and what lies in memory is gone. Its state is
+    that of an earlier boot."""
     for pid in (member.process.pid, member.guardian(), member.starts()[-1][0]):
         with contextlib.suppress(ProcessLookupError):  # its supervisors or its guardian were quicker
             os.kill(pid, signal.SIGKILL)
@@ -97,7 +102,8 @@ def reset(member):
 
 
 def test_host_reset_during_a_hold(pair):
-    """Other hosts cannot know that the controller is dead, and would wait ten minutes. The reset host knows, and releases the lease."""
+    """Other hosts cannot know that the controller is dead, and would wait ten minutes. The reset host knows,
+    and releases the lease."""
     leader = pair.leader()
     assert leader.cli("hold", "--for", "600s", "--reason", "new kernel").returncode == 0
     reset(leader)
@@ -108,14 +114,16 @@ def test_host_reset_during_a_hold(pair):
 
 
 def test_copy_of_a_leaders_disk_during_a_hold(pair):
-    """The original is cut off and keeps leading, as the hold allows. The copy has the same name and state file, and sees no renewals. It must not
-    release the lease."""
+    """The original is cut off and keeps leading, as the hold allows. The copy has the same name and state
+    file, and sees no renewals. It must not release the lease."""
     leader = pair.leader()
     assert leader.cli("hold", "--for", "600s", "--reason", "new switch").returncode == 0
     leader.node.cut()
     try:
-        copy = Sidecar(pair, next(n for n in pair.lab.nodes if n not in [m.node for m in pair.members]), name=leader.name, folder="copy", cgroup="off")
-        hook = copy.dir / "hook"  # the lab's hosts share one kernel: the shipped one would find the original's controller
+        copy = Sidecar(pair, next(n for n in pair.lab.nodes if n not in [m.node for m in pair.members]),
+                       name=leader.name, folder="copy", cgroup="off")
+        # the lab's hosts share one kernel: the shipped one would find the original's controller
+        hook = copy.dir / "hook"
         hook.write_text('#!/bin/sh\n[ "$GALERA_LEASE_HOOK" != check ] || exit 3\n')
         hook.chmod(0o755)
         copy.hook = dict.fromkeys(copy.hook, str(hook))
@@ -132,7 +140,8 @@ def test_copy_of_a_leaders_disk_during_a_hold(pair):
 def ask(group, call, *args):
     """Sends a request through SQL. Returns its id."""
     group.lab.nodes[0].query(f"CALL galera_lease.{call}", (group.lease, *args))
-    return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s", (group.lease,))[0][0]
+    return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s",
+                                    (group.lease,))[0][0]
 
 
 def outcome(group, request):
@@ -149,8 +158,9 @@ def steps_down(group, leader):
 @contextlib.contextmanager
 def trigger(group, table, condition, action):
     """Adds a trigger that runs before each change of a matching row of this lease, on every node."""
-    group.lab.nodes[0].query(f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} FOR EACH ROW "
-                             f"IF {condition} THEN {action}; END IF")
+    group.lab.nodes[0].query(
+        f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} FOR EACH ROW "
+        f"IF {condition} THEN {action}; END IF")
     try:
         yield
     finally:
@@ -158,9 +168,11 @@ def trigger(group, table, condition, action):
 
 
 def test_hold_that_ends_before_it_is_confirmed(pair):
-    """No write with the hold succeeds, and the core does not report the hold's end. The next request must still be handled."""
+    """No write with the hold succeeds, and the core does not report the hold's end. The next request must
+    still be handled."""
     leader = pair.leader()
-    with trigger(pair, "lease", f"NEW.name = '{pair.lease}' AND NEW.hold_until IS NOT NULL", "SIGNAL SQLSTATE '45000'"):
+    with trigger(pair, "lease", f"NEW.name = '{pair.lease}' AND NEW.hold_until IS NOT NULL",
+                 "SIGNAL SQLSTATE '45000'"):
         request = ask(pair, "hold(%s, %s, %s)", "1", "short")
         assert outcome(pair, request) == "refused: the hold was over before the database confirmed it"
     assert leader.role() == "leader"
@@ -168,9 +180,11 @@ def test_hold_that_ends_before_it_is_confirmed(pair):
 
 
 def test_claim_whose_answer_is_lost(pair):
-    """The claim is applied after the sidecar gave up on it. The request is not executed, but still gets an outcome."""
+    """The claim is applied after the sidecar gave up on it. The request is not executed, but still gets an
+    outcome."""
     leader = pair.leader()
-    with trigger(pair, "request", f"NEW.lease = '{pair.lease}' AND OLD.claimed_by = ''", f"DO SLEEP({0.75 * TTL})"):
+    with trigger(pair, "request", f"NEW.lease = '{pair.lease}' AND OLD.claimed_by = ''",
+                 f"DO SLEEP({0.75 * TTL})"):
         request = ask(pair, "hold(%s, %s, %s)", "600", "long")
         assert outcome(pair, request).startswith("refused: the database did not say in time")
     assert row(pair)[3] == 0 and leader.role() == "leader"

@@ -1,4 +1,5 @@
-"""What a sidecar answers through HTTP: to load balancers, to people, to Prometheus; and to clients that misbehave."""
+"""What a sidecar answers through HTTP: to load balancers, to people, to Prometheus; and to clients that
+misbehave."""
 import json
 import os
 import re
@@ -55,7 +56,8 @@ def three_served(group):
         add(group, index)
     group.init().start()
     group.wait_leader(10)
-    wait_for("two followers", lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
+    wait_for("two followers",
+             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
     return group
 
 
@@ -82,41 +84,48 @@ def test_every_role(group):
     shows("follower", nobody | {"/follower": 200})
     reload(m, priority=100)
     wait_for("leader again", lambda: m.role() == "leader", 15)
-    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,))
+    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
+                             (group.lease,))
     shows("fenced", nobody)
 
 
 def test_no_before_the_demote_hook(group):
     """Requests /leader just before each hook starts. It may answer yes only before a check hook."""
     m = add(group, 1, http_listen=f"127.0.0.1:{PORT}", restarts=1)
-    m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")  # the shipped one alone need not run
+    # the shipped one alone need not run
+    m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")
     log = m.dir / "asked"
-    m.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libasker.so"), "ASKER_PORT": str(PORT), "ASKER_LOG": str(log)}
+    m.environment = {
+        "LD_PRELOAD": str(BUILD / "tests/lib/libasker.so"), "ASKER_PORT": str(PORT), "ASKER_LOG": str(log)}
     group.init().start()
 
     def asked(*hooks):
         return [line for line in log.read_text().splitlines() if line.split()[0] in hooks]
     group.wait_leader(10)
     wait_for("a check while leading", lambda: "check 200" in asked("check"), 5)
-    # No handover is announced before a restart in place: finding the controller dead and stopping it are one step.
+    # No handover is announced before a restart in place: finding the controller dead and stopping it are one
+    # step.
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
     os.kill(group.observer.spans()[-1][1], signal.SIGKILL)
     wait_for("the restart", lambda: len(asked("promote")) == 2 and m.role() == "leader", 10)
     m.cli("step-down")
     group.wait_leader(10)
-    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,))
+    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
+                             (group.lease,))
     wait_for("the fence", lambda: asked("fence"), 5)
     wait_for("leader again", lambda: m.role() == "leader", 15)
     assert m.terminate() == 0
     assert len(asked("promote")) >= 4 and set(asked("promote")) == {"promote 503"}
     assert len(asked("demote")) >= 4
     # The first demote is that of the boot: maybe nobody listens yet.
-    assert asked("demote")[0] in ("demote 0", "demote 503") and set(asked("demote")[1:]) == {"demote 503"}, asked("demote")
+    assert asked("demote")[0] in ("demote 0", "demote 503") and set(asked("demote")[1:]) == {
+        "demote 503"}, asked("demote")
     assert set(asked("fence")) == {"fence 503"}
 
 
 def test_a_loop_that_hangs_is_not_believed(group):
-    """The event loop hangs, but the HTTP process runs. It uses the deadline to answer no before the guardian fences."""
+    """The event loop hangs, but the HTTP process runs. It uses the deadline to answer no before the guardian
+    fences."""
     three_served(group)
     leader = group.leader()
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
@@ -128,7 +137,8 @@ def test_a_loop_that_hangs_is_not_believed(group):
             last_yes = boottime_ns()
             assert last_yes - began < 2 * TTL * 1e9
         assert group.observer.watched, "the controller was stopped before /leader said no"
-        health = wait_for("the word about it", lambda: (lambda r: r if r.status == 503 else None)(web(leader, "/health")), 5)
+        health = wait_for("the word about it", lambda: (lambda r: r if r.status == 503 else None)
+                          (web(leader, "/health")), 5)
         assert health.body == "the sidecar's loop hangs\n"
         assert web(leader, "/redirect").status == 503
         assert json.loads(web(leader, "/status").body)["answers"] is False
@@ -180,7 +190,8 @@ def test_the_lease_does_not_need_the_http_process(group):
 
 
 def test_many_that_stall(group):
-    """500 clients that say half a request: others are answered at once, the lease and the memory do not notice."""
+    """500 clients that say half a request: others are answered at once, the lease and the memory do not
+    notice."""
     m = add(group, 1)
     group.init().start()
     group.wait_leader(10)
@@ -203,7 +214,8 @@ def test_many_that_stall(group):
     assert found["galera_lease_http_connections"] <= 40
     assert rss_kb() - before < 4096
     assert m.status()["loop_stall_own_max_us"] < 300_000
-    assert found['galera_lease_loop_lateness_seconds_count'] - found['galera_lease_loop_lateness_seconds_bucket{le="0.25"}'] <= 1
+    assert found['galera_lease_loop_lateness_seconds_count'] - found[
+        'galera_lease_loop_lateness_seconds_bucket{le="0.25"}'] <= 1
     for connection in stalled:
         connection.close()
 
@@ -215,7 +227,8 @@ def test_tls(group):
     authority.issue(cert, key, "http", address=m.node.address)
     for file in cert, key:  # as Windows saves them
         file.write_bytes(file.read_text().replace("\n", "\r\n").encode("utf-8-sig"))
-    m.options |= {"http_listen": f"{m.node.address}:{PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
+    m.options |= {
+        "http_listen": f"{m.node.address}:{PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
     group.init().start()
     group.wait_leader(10)
     wait_for("its yes", lambda: web(m, "/leader", tls=authority.certificate).status == 200, 3)
@@ -239,19 +252,22 @@ def test_tls(group):
 
 def test_a_port_that_is_taken_harms_no_lease(group):
     m = add(group, 1, http_listen=f"127.0.0.1:{PORT}")
-    squatter = subprocess.Popen([*m.node.inside(), "python3", "-c", "import socket, time\n"
-                                 f"s = socket.create_server(('127.0.0.1', {PORT}))\nprint('ready', flush=True)\ntime.sleep(600)"],
+    squatter = subprocess.Popen([
+        *m.node.inside(), "python3", "-c", "import socket, time\n"
+        f"s = socket.create_server(('127.0.0.1', {PORT}))\nprint('ready', flush=True)\ntime.sleep(600)"],
                                 stdout=subprocess.PIPE)
     squatter.stdout.readline()
     try:
         group.init().start()
         assert group.wait_leader(10) is m
-        wait_for("the word about it", lambda: "event=http" in m.log_text() and "Address already in use" in m.log_text(), 5)
+        wait_for("the word about it",
+                 lambda: "event=http" in m.log_text() and "Address already in use" in m.log_text(), 5)
     finally:
         squatter.kill()
         squatter.wait()
         squatter.stdout.close()
-    wait_for("the next try", lambda: f"event=http lease={group.lease} listen=127.0.0.1:{PORT} tls=no" in m.log_text(), 10)
+    wait_for("the next try",
+             lambda: f"event=http lease={group.lease} listen=127.0.0.1:{PORT} tls=no" in m.log_text(), 10)
     assert ask(m.node, ("127.0.0.1", PORT), "/leader").status == 200
 
 
@@ -276,21 +292,27 @@ def test_what_it_says(group):
     checked = subprocess.run(["promtool", "check", "metrics"], input=web(leader, "/metrics").body, text=True,
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert checked.returncode == 0 and checked.stdout == "", checked.stdout
-    before = wait_for("a renewal", lambda: (lambda f: f if f["galera_lease_renewal_duration_seconds_count"] > 0 else None)(metrics(leader)), 5)
+    before = wait_for(
+        "a renewal", lambda: (lambda f: f if f["galera_lease_renewal_duration_seconds_count"] > 0 else None)
+        (metrics(leader)), 5)
     assert before['galera_lease_role{role="leader"}'] == 1 and before["galera_lease_leader"] == 1
     assert before["galera_lease_elections_total"] == 1 and before["galera_lease_epoch"] == 1
     assert 0 < before["galera_lease_remaining_seconds"] < TTL
-    assert before['galera_lease_renewals_total{outcome="confirmed"}'] == before["galera_lease_renewal_duration_seconds_count"] > 0
+    assert before['galera_lease_renewals_total{outcome="confirmed"}'] == before[
+        "galera_lease_renewal_duration_seconds_count"] > 0
     assert before['galera_lease_hook_duration_seconds_count{hook="promote"}'] == 1
     assert before["galera_lease_guardian_up"] == 1 and before["galera_lease_guardian_restarts_total"] == 0
-    wait_for("the endpoint", lambda: sum(v for k, v in metrics(leader).items() if k.startswith("galera_lease_endpoint_in_use")) == 1, 5)
+    wait_for(
+        "the endpoint", lambda: sum(v for k, v in metrics(leader).items()
+                                    if k.startswith("galera_lease_endpoint_in_use")) == 1, 5)
     assert leader.cli("switchover", "--to", other.name, "--reason", "x").returncode == 0
     wait_for("the other's yes", lambda: code(other, "/leader") == 200, 10)
     for m in group.members:
         wait_for("the way to the new leader", lambda m=m: web(m, "/redirect").headers["Location"] ==
                  f"http://{other.node.address}:{other.options['controller_port']}/", 5)
     after = metrics(leader)
-    assert after["galera_lease_leader"] == 0 and after['galera_lease_role_changes_total{role="demoting"}'] == 1
+    assert (after["galera_lease_leader"] == 0
+            and after['galera_lease_role_changes_total{role="demoting"}'] == 1)
     assert after['galera_lease_hook_duration_seconds_count{hook="demote"}'] == 2  # one at the start
     # The other members are frozen, so no leader is left to redirect to.
     for m in group.members:

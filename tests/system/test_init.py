@@ -1,4 +1,5 @@
-"""Many runs of init at once, as from a configuration manager. All succeed, and the cluster's other writes continue."""
+"""Many runs of init at once, as from a configuration manager. All succeed, and the cluster's other writes
+continue."""
 import contextlib
 import os
 import signal
@@ -12,10 +13,13 @@ from sidecars import BINARY, wait_for
 
 HOSTS = 10
 ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))  # of each kind
-HELD_MAX = 4.0  # seconds that an ordinary INSERT may be held: a deadlock never ends, and one DDL on a busy disk can take a second
-DDL = "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(", ".join(
-    f"'Com_{word}'" for word in ("create_db", "create_table", "create_user", "create_role", "create_view", "create_function", "create_procedure",
-                                 "create_trigger", "alter_user", "grant", "grant_role")))
+# seconds that an ordinary INSERT may be held: a deadlock never ends, and one DDL on a busy disk can take a
+# second
+HELD_MAX = 4.0
+DDL = "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(
+    ", ".join(f"'Com_{word}'" for word in ("create_db", "create_table", "create_user", "create_role",
+                                           "create_view", "create_function", "create_procedure",
+                                           "create_trigger", "alter_user", "grant", "grant_role")))
 
 
 class Writer(threading.Thread):
@@ -47,7 +51,8 @@ class Writer(threading.Thread):
 def hosts(group, lab):
     """Ten configurations spread over the nodes, for two leases that share their account."""
     lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
-    lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) ENGINE=InnoDB")
+    lab.nodes[0].query(
+        "CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) ENGINE=InnoDB")
     for index in range(HOSTS):
         member = group.add(index % 3 + 1, name=f"h{index}")
         member.write_config()
@@ -58,8 +63,10 @@ def hosts(group, lab):
 
 
 def begin(member, *args):
-    return subprocess.Popen([str(BINARY), "init", "--config", str(member.config), "--socket", str(member.node.socket), *args],
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return subprocess.Popen(
+        [str(BINARY), "init", "--config",
+         str(member.config), "--socket",
+         str(member.node.socket), *args], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
 def forget(lab):
@@ -92,11 +99,14 @@ def test_all_hosts_at_once(hosts, group, lab):
                 lab.nodes[0].insist("DROP TABLE galera_lease.schema_code")
             seen.append(together(hosts, lab))
             for node in lab.nodes:
-                assert node.causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name IN (%s, %s)", (group.lease, f"{group.lease}.b")) == ((2,),)
+                assert node.causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name IN (%s, %s)",
+                                   (group.lease, f"{group.lease}.b")) == ((2,),)
                 assert node.causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((1,),)
         took, held = (max(values) for values in zip(*seen))
-        print(f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, a write was held for {held:.3f} s at most: "
-              f"{' '.join(f'{h:.3f}' for _, h in seen)}")
+        print(
+            f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, a write was held for {held:.3f} s at "
+            "most: "
+            f"{' '.join(f'{h:.3f}' for _, h in seen)}")
         assert held < HELD_MAX, seen
 
 
@@ -134,8 +144,10 @@ def test_an_init_that_died_is_completed(hosts, lab):
     """The next init sees that the lock is not renewed, takes it, and creates the rest."""
     forget(lab)
     first = begin(hosts[0])
-    wait_for("the first has begun with what comes after the tables", lambda: lab.nodes[0].query(
-        "SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = 'galera_lease'")[0][0] > 0, 20)
+    wait_for(
+        "the first has begun with what comes after the tables", lambda: lab.nodes[0].query(
+            "SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = 'galera_lease'")[0][0] >
+        0, 20)
     first.send_signal(signal.SIGKILL)
     first.wait()
     assert lab.nodes[0].causal("SELECT COUNT(*) FROM galera_lease.schema_version") == ((0,),)

@@ -1,4 +1,5 @@
-"""Under systemd: what sidecar and guardian say goes to the journal, with its priority and the name of the lease."""
+"""Under systemd: what sidecar and guardian say goes to the journal, with its priority and the name of the
+lease."""
 import os
 import socket
 import subprocess
@@ -7,20 +8,26 @@ from sidecars import BINARY, wait_for
 
 
 def start_under_a_journal(member, folder):
-    """As systemd starts it: stderr is a socket that JOURNAL_STREAM names, and the journal's own stands in /run/systemd/journal; here
-    only in a mount namespace of the sidecar's."""
+    """As systemd starts it: stderr is a socket that JOURNAL_STREAM names, and the journal's own stands in
+    /run/systemd/journal; here only in a mount namespace of the sidecar's."""
     folder.mkdir()
     journal = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     journal.bind(str(folder / "socket"))
     ours, stderr = socket.socketpair()
     at = os.fstat(stderr.fileno())
     member.write_config()
-    inside = 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal && mount --bind "$0" /run/systemd/journal && exec "$@"'
-    member.process = subprocess.Popen(
-        ["nsenter", f"--net=/run/netns/{member.node.ns}", "unshare", "--mount", "--propagation", "private", "sh", "-c", inside,
-         str(folder), str(BINARY), "run", "--config", str(member.config)],
-        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=stderr, start_new_session=True,
-        env=os.environ | {"JOURNAL_STREAM": f"{at.st_dev}:{at.st_ino}"})
+    inside = (
+        'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal && mount --bind "$0" '
+        '/run/systemd/journal && exec "$@"'
+    )
+    member.process = subprocess.Popen([
+        "nsenter", f"--net=/run/netns/{member.node.ns}", "unshare", "--mount", "--propagation", "private",
+        "sh", "-c", inside,
+        str(folder),
+        str(BINARY), "run", "--config",
+        str(member.config)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=stderr,
+                                      start_new_session=True,
+                                      env=os.environ | {"JOURNAL_STREAM": f"{at.st_dev}:{at.st_ino}"})
     stderr.close()
     return journal, ours
 
@@ -47,7 +54,9 @@ def test_the_guardians_lines_have_a_priority_too(group, tmp_path):
     told = entries(journal)
     member.kill()
     wait_for("the controller's end", lambda: not group.observer.watched, 5)
-    wait_for("the guardian's words", lambda: told.extend(entries(journal)) or [e for e in told if e["GALERA_LEASE_EVENT"] == "fence"], 5)
+    wait_for("the guardian's words",
+             lambda: told.extend(entries(journal)) or [e for e in told if e["GALERA_LEASE_EVENT"] == "fence"],
+             5)
     by_event = {e["GALERA_LEASE_EVENT"]: e for e in told}
     assert by_event["acquired"]["PRIORITY"] == "6" and by_event["fence"]["PRIORITY"] == "4"
     assert "reason=sidecar-died" in by_event["fence"]["MESSAGE"]

@@ -1,4 +1,5 @@
-"""A temporary problem of a member's host or node must not exclude the member for long, or delay the others."""
+"""A temporary problem of a member's host or node must not exclude the member for long, or delay the
+others."""
 import shutil
 import time
 
@@ -19,16 +20,20 @@ def looks(member, count):
     """Waits until it has read the members that often: it writes its status each time."""
     for _ in range(count):
         before = written(member)
-        wait_for("another look at the members", lambda before=before: written(member) not in (None, before), 10)
+        wait_for("another look at the members", lambda before=before: written(member) not in (None, before),
+                 10)
 
 
 def heartbeat(node, member):
-    rows = node.query("SELECT HEX(incarnation), heartbeat FROM galera_lease.member WHERE lease = %s AND name = %s", (member.group.lease, member.name))
+    rows = node.query(
+        "SELECT HEX(incarnation), heartbeat FROM galera_lease.member WHERE lease = %s AND name = %s",
+        (member.group.lease, member.name))
     return rows[0] if rows else (None, 0)
 
 
 def test_rebooted_while_its_endpoint_lags(group, lab):
-    """The member's row changes while the node catches up. These are its own old heartbeats, not another sidecar with its name."""
+    """The member's row changes while the node catches up. These are its own old heartbeats, not another
+    sidecar with its name."""
     leader, member = group.add(3), group.add(1)
     group.init()
     leader.start()
@@ -41,12 +46,14 @@ def test_rebooted_while_its_endpoint_lags(group, lab):
     with setting(late, "wsrep_desync", 1):
         with applier_held(lab, late.index):
             incarnation, seen = heartbeat(late, member)
-            wait_for("heartbeats that are not applied there", lambda: heartbeat(member.node, member)[1] > seen + 3, 20)
+            wait_for("heartbeats that are not applied there",
+                     lambda: heartbeat(member.node, member)[1] > seen + 3, 20)
             guardian = member.guardian()
             member.kill()
             wait_for("the end of its guardian", lambda: guardian not in [pid for pid, _ in group.left()], 10)
             shutil.rmtree(member.run)  # as a reboot leaves it
-            member.endpoints = [f"unix:{late.socket}"] + [f"{n.address}:3306" for n in lab.nodes if n is not late]
+            member.endpoints = [f"unix:{late.socket}"] + [
+                f"{n.address}:3306" for n in lab.nodes if n is not late]
             member.start()
             wait_for("a follower", lambda: member.role() == "follower", 10)
             looks(member, 2)
@@ -60,13 +67,15 @@ UNREACHED = "The database node that its controller uses does not answer: "
 
 
 def test_not_elected_without_its_controllers_node(group):
-    """Otherwise the member would hold the lease for a ttl and start nothing, while another member could act."""
+    """Otherwise the member would hold the lease for a ttl and start nothing, while another member could
+    act."""
     group.add(2)
     group.add(3)
     group.init().start()
     leader = group.wait_leader(10)
     first = group.add(1, priority=200).start()
-    wait_for("a follower that may lead", lambda: first.status().get("why_not_leader") == "Another member holds the lease.", 10)
+    wait_for("a follower that may lead",
+             lambda: first.status().get("why_not_leader") == "Another member holds the lease.", 10)
     with setting(first.node, "wsrep_reject_queries", "ALL"):
         wait_for("its word about it", lambda: UNREACHED in first.status().get("why_not_leader", ""), 5)
         wait_for("the others' knowledge", lambda: UNREACHED in leader.cli("list").stdout, 5)
@@ -87,10 +96,12 @@ def test_nobody_reaches_its_controllers_node(group):
     group.init().start()
     wait_for("its word about it", lambda: UNREACHED in member.status().get("why_not_leader", ""), 10)
     time.sleep(1)
-    assert member.role() == "follower" and member.node.causal("SELECT epoch FROM galera_lease.lease WHERE name = %s", (group.lease,)) == ((0,),)
+    assert member.role() == "follower" and member.node.causal(
+        "SELECT epoch FROM galera_lease.lease WHERE name = %s", (group.lease,)) == ((0,),)
     assert UNREACHED in member.cli("list").stdout and UNREACHED in member.cli("status").stdout
     said = member.cli("check").stdout
-    assert f"this one says: {UNREACHED}" in said and "until it answers, this member is not elected" in said, said
+    assert (f"this one says: {UNREACHED}" in said
+            and "until it answers, this member is not elected" in said), said
     socket.symlink_to(member.node.socket)
     group.wait_leader(5)
 
@@ -103,19 +114,23 @@ def test_switchover_to_a_dead_member_is_refused(three):
     wait_for("its silence", lambda: "Not seen since" in leader.cli("list").stdout, 15)
     time.sleep(TTL)  # the leader goes by its own clock, and has more patience
     refused = other.cli("switchover", "--to", dead.name)
-    assert refused.returncode == 1 and f"refused: {dead.name} is not alive: last seen at 20" in refused.stdout, refused.stdout + refused.stderr
+    assert (refused.returncode == 1
+            and f"refused: {dead.name} is not alive: last seen at 20" in refused.stdout), (refused.stdout
+                                                                                           + refused.stderr)
     assert f"Alive and able to lead: {other.name}\n" in refused.stdout
     assert three.leader() is leader and len(three.observer.spans()) == 1
 
 
 @pytest.fixture
 def two(group):
-    """At a ttl of 20 s, a back-off of 10 s cannot be taken for a slow machine. No server is so young that a free lease is watched."""
+    """At a ttl of 20 s, a back-off of 10 s cannot be taken for a slow machine. No server is so young that a
+    free lease is watched."""
     for index in (1, 2):
         group.add(index, ttl="20s")
     group.init()
     for m in group.members:
-        wait_for("a server that was up for a ttl", lambda m=m: int(m.node.query("SHOW GLOBAL STATUS LIKE 'Uptime'")[0][1]) > 25, 40)
+        wait_for("a server that was up for a ttl",
+                 lambda m=m: int(m.node.query("SHOW GLOBAL STATUS LIKE 'Uptime'")[0][1]) > 25, 40)
     return group
 
 
@@ -124,7 +139,8 @@ def begin(group):
     first.start()
     group.wait_leader(10)
     second.start()
-    wait_for("a follower that may lead", lambda: second.status().get("why_not_leader") == "Another member holds the lease.", 10)
+    wait_for("a follower that may lead",
+             lambda: second.status().get("why_not_leader") == "Another member holds the lease.", 10)
     wait_for("the controller", group.observer.spans, 5)
     return first, second
 
@@ -141,7 +157,8 @@ def test_two_members_hand_over_and_back(two):
 
 
 def test_a_successor_that_fails_gives_back_at_once(two):
-    """The successor takes and releases the lease between two reads of the old leader. The old leader need not wait any longer."""
+    """The successor takes and releases the lease between two reads of the old leader. The old leader need not
+    wait any longer."""
     for m in two.members:
         m.options["poll"] = "2s"
     broken = two.members[1]

@@ -13,13 +13,17 @@ FEW = 10_000  # rows; a look that goes through the whole history reads ten times
 def fill(server, lease):
     """Inserts events half a minute apart, up to now, and requests that were answered without a sidecar."""
     server.query(
-        "INSERT INTO event (lease, epoch, member, what, reason, at, origin, number, alarm, acked_at) SELECT %s, 0, 'm1', 'leading', 'free', "
-        "UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 30 SECOND, 'of somebody else', seq, seq %% 100 = 0, IF(seq %% 100 = 0, UTC_TIMESTAMP(3), NULL) "
+        "INSERT INTO event (lease, epoch, member, what, reason, at, origin, number, alarm, acked_at) SELECT "
+        "%s, 0, 'm1', 'leading', 'free', "
+        "UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 30 SECOND, 'of somebody else', seq, seq %% 100 = 0, "
+        "IF(seq %% 100 = 0, UTC_TIMESTAMP(3), NULL) "
         f"FROM seq_1_to_{EVENTS}", (lease, EVENTS), database="galera_lease")
     server.query(
-        "INSERT INTO request (lease, action, epoch, who, why, asked_at, claimed_at, outcome, finished_at) SELECT %s, 'ack', 0, 'x', 'x', "
+        "INSERT INTO request (lease, action, epoch, who, why, asked_at, claimed_at, outcome, finished_at) "
+        "SELECT %s, 'ack', 0, 'x', 'x', "
         "UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 60 SECOND, UTC_TIMESTAMP(3), 'done: x', UTC_TIMESTAMP(3) "
-        f"- INTERVAL (%s - seq) * 60 SECOND FROM seq_1_to_{REQUESTS}", (lease, REQUESTS, REQUESTS), database="galera_lease")
+        f"- INTERVAL (%s - seq) * 60 SECOND FROM seq_1_to_{REQUESTS}", (lease, REQUESTS, REQUESTS),
+        database="galera_lease")
     server.query("ANALYZE TABLE event, request", database="galera_lease")
 
 
@@ -38,7 +42,8 @@ def test_a_long_history(made, group):  # noqa: F811 (the fixture)
     time.sleep(2)  # of some renewals, each with a look for requests
     server.query("CALL galera_lease.prune_requests(%s, 90)", (group.lease,))
     assert reads(server) - before < FEW
-    for verb, most in ("list", FEW), ("history --since 1h", FEW + 3 * REQUESTS), ("history --since 8760h", FEW + 3 * REQUESTS):
+    for verb, most in ("list", FEW), ("history --since 1h", FEW + 3 * REQUESTS), ("history --since 8760h",
+                                                                                  FEW + 3 * REQUESTS):
         before = reads(server)
         done(member, verb)
         assert reads(server) - before < most, verb
@@ -47,33 +52,42 @@ def test_a_long_history(made, group):  # noqa: F811 (the fixture)
     other.derived_times, other.endpoints = True, member.endpoints
     other.start()
     wait_for("a follower", lambda: "Accepting heartbeats." in done(member, "list"), 10)
-    server.query("UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'of somebody else' AND number = 100")
+    server.query(
+        "UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'of somebody else' AND number = 100")
     cost = {}
     for name, works in (("page", lambda: whole(member)["alarms"]),
                         ("ack", lambda: "1 alarm(s)" in done(member, "alarm ack", "--reason", "seen")),
-                        ("switchover", lambda: "leads now" in done(member, "switchover", "--to", other.name))):
+                        ("switchover",
+                         lambda: "leads now" in done(member, "switchover", "--to", other.name))):
         before = reads(server)
         assert works(), name
         cost[name] = reads(server) - before
     assert max(cost.values()) < EVENTS / 2, cost
 
     # Hosts of all those years: more than a sidecar ranks.
-    server.query("INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
-                 "SELECT %s, CONCAT('gone-', seq), 'x', 1, 0, 'ended', UTC_TIMESTAMP(3) FROM seq_1_to_300", (group.lease,), database="galera_lease")
+    server.query(
+        "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
+        "SELECT %s, CONCAT('gone-', seq), 'x', 1, 0, 'ended', UTC_TIMESTAMP(3) FROM seq_1_to_300",
+        (group.lease,), database="galera_lease")
     assert done(member, "list").count("gone-") == 300
 
 
 def test_old_history_goes_as_fast_as_it_came(made, group):  # noqa: F811 (the fixture)
     """Old history is deleted in several small batches."""
     server, member = made
-    server.query("INSERT INTO event (lease, epoch, member, what, at) SELECT %s, 0, 'm1', 'leading', UTC_TIMESTAMP(3) - INTERVAL 1 YEAR "
-                 "FROM seq_1_to_350", (group.lease,), database="galera_lease")
+    server.query(
+        "INSERT INTO event (lease, epoch, member, what, at) SELECT %s, 0, 'm1', 'leading', UTC_TIMESTAMP(3) "
+        "- INTERVAL 1 YEAR "
+        "FROM seq_1_to_350", (group.lease,), database="galera_lease")
     member.start()
     group.wait_leader(10)
     left = []
 
     def gone():
-        left.append(server.query("SELECT COUNT(*) FROM galera_lease.event WHERE at < UTC_TIMESTAMP() - INTERVAL 100 DAY")[0][0])
+        left.append(
+            server.query(
+                "SELECT COUNT(*) FROM galera_lease.event WHERE at < UTC_TIMESTAMP() - INTERVAL 100 DAY")[0]
+            [0])
         return left[-1] == 0
 
     wait_for("the end of old events", gone, 15)

@@ -36,9 +36,11 @@ def logged(text, event):
 
 
 def test_a_controller_that_takes_its_time(group):
-    """The stop is not cut short, no other controller starts meanwhile, and the operator sees the reason for the wait."""
+    """The stop is not cut short, no other controller starts meanwhile, and the operator sees the reason for
+    the wait."""
     for index in (1, 2, 3):
-        group.add(index, ttl="20s", check_interval="5s", poll=f"{POLL:.0f}s", stop_timeout="30s").command += f" --ends-after {TAKES * 1000:.0f}"
+        group.add(index, ttl="20s", check_interval="5s", poll=f"{POLL:.0f}s",
+                  stop_timeout="30s").command += f" --ends-after {TAKES * 1000:.0f}"
     group.init().start()
     leader = group.wait_leader(10)
     target = next(m for m in group.members if m is not leader)
@@ -46,14 +48,18 @@ def test_a_controller_that_takes_its_time(group):
     watched(group)
     begun = boottime_ns()
     code, said = on_a_terminal(BINARY, "switchover", "--config", leader.config, "--to", target.name)
-    assert code == 0 and f"{leader.name}: done: the controller is stopped and the lease is given back" in said, said
+    assert (code == 0
+            and f"{leader.name}: done: the controller is stopped and the lease is given back" in said), said
     shown = re.findall(r"\rstopping the controller on (\w+): (\d+) s of at most (\d+) s", said)
-    assert {(name, most) for name, _, most in shown} == {(leader.name, "30")} and int(shown[-1][1]) >= TAKES - 2, said
+    assert {(name, most) for name, _, most in shown} == {
+        (leader.name, "30")} and int(shown[-1][1]) >= TAKES - 2, said
     assert group.wait_leader(10, other_than=leader) is target
     old, new = wait_for("the next controller", lambda: len(spans(group)) == 2 and spans(group), 10)
     assert (old[4] - begun) / 1e9 >= TAKES and old[4] < new[3]
     log = leader.log_text()
-    assert logged(target.log_text(), "acquired") - logged(log, "released") < POLL / 3  # hundredths where there is a free CPU
+    # hundredths where there is a free CPU
+    assert logged(target.log_text(), "acquired") - logged(log, "released") < POLL / 3
     stop = log[log.index("to=demoting reason=switchover"):]
     assert "killing what is left" not in stop and "event=hook-kill" not in stop, stop
-    assert stop.count("event=hook-start ") == 1 and re.search("event=hook-end .* hook=demote .* outcome=ok", stop), stop
+    assert stop.count("event=hook-start ") == 1 and re.search("event=hook-end .* hook=demote .* outcome=ok",
+                                                              stop), stop

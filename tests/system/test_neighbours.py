@@ -34,7 +34,8 @@ def test_the_same_names_for_two_databases(group, neighbour):
     group.init().start()
     group.wait_leader()
     neighbour.start()
-    wait_for("the neighbour's controller", lambda: neighbour.role() == "leader" and controllers(neighbour), 20)
+    wait_for("the neighbour's controller", lambda: neighbour.role() == "leader" and controllers(neighbour),
+             20)
     for end in (neighbour.kill, neighbour.terminate):
         end()
         wait_for("the end of the neighbour's controller", lambda: not controllers(neighbour), 10)

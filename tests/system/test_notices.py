@@ -26,8 +26,9 @@ def test_notify_hears_roles_and_alarms_in_order(group):
     log = group.dir / "heard"
     for i in (1, 2):
         m = group.add(i)
-        m.options["notify"] = script(m.dir / "notify", f'echo "$GALERA_LEASE_MEMBER|$GALERA_LEASE_EVENT|$GALERA_LEASE_FROM|'
-                                     f'$GALERA_LEASE_ROLE|$GALERA_LEASE_REASON|$GALERA_LEASE_EPOCH|$GALERA_LEASE_ALARM" >>{log}\n')
+        m.options["notify"] = script(
+            m.dir / "notify", f'echo "$GALERA_LEASE_MEMBER|$GALERA_LEASE_EVENT|$GALERA_LEASE_FROM|'
+            f'$GALERA_LEASE_ROLE|$GALERA_LEASE_REASON|$GALERA_LEASE_EPOCH|$GALERA_LEASE_ALARM" >>{log}\n')
     group.init().start()
     leader = group.wait_leader(15)
     other = next(m for m in group.members if m is not leader)
@@ -39,11 +40,14 @@ def test_notify_hears_roles_and_alarms_in_order(group):
     wait_for("a follower", lambda: other.role() == "follower", 10)
     rogue = subprocess.Popen(["sleep", "60"], env=os.environ | {
         "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_NAME": group.lease, "GALERA_LEASE_MEMBER": other.name})
-    wait_for("the alarm", lambda: [h[0] for h in heard(log) if h[1] == "rogue" and h[6] == "1"] == [other.name], 10)
+    wait_for("the alarm",
+             lambda: [h[0] for h in heard(log) if h[1] == "rogue" and h[6] == "1"] == [other.name], 10)
     rogue.wait(10)
     # The notices of the shutdown are delivered too.
     leader.terminate()
-    wait_for("its end", lambda: any(h[0] == leader.name and h[3] == "follower" and h[4] == "shutdown" for h in heard(log)), 5)
+    wait_for(
+        "its end",
+        lambda: any(h[0] == leader.name and h[3] == "follower" and h[4] == "shutdown" for h in heard(log)), 5)
     group.wait_leader(15, other_than=leader)
 
 
@@ -65,8 +69,10 @@ def test_a_notify_hook_that_hangs_disturbs_nothing(group):
 
 def test_a_notify_hook_that_fails_is_counted(group):
     m = group.add(1)
-    m.options |= {"notify_budget": "300ms", "notify": script(m.dir / "notify", '[ "$GALERA_LEASE_ROLE" = leader ] && exit 9\n'
-                                                             'sleep 600\n')}
+    m.options |= {
+        "notify_budget": "300ms", "notify":
+        script(m.dir / "notify", '[ "$GALERA_LEASE_ROLE" = leader ] && exit 9\n'
+               'sleep 600\n')}
     group.init().start()
     group.wait_leader(15)
     wait_for("all given up", lambda: receiver(m).get("failed", 0) == receiver(m).get("put", -1) >= 3, 10)
@@ -74,7 +80,8 @@ def test_a_notify_hook_that_fails_is_counted(group):
 
 
 def test_precheck_keeps_a_member_from_leading(group):
-    """The precheck fails on the member with the highest priority. The member reports why, and leads once the precheck passes."""
+    """The precheck fails on the member with the highest priority. The member reports why, and leads once the
+    precheck passes."""
     for i in (1, 2):
         group.add(i)
     first, second = group.members
@@ -90,7 +97,8 @@ def test_precheck_keeps_a_member_from_leading(group):
     comment = "Its precheck does not let it lead: the disk is full"
     wait_for("the list", lambda: comment in second.cli("list", "--long").stdout, 5)
     refused = second.cli("switchover", "--to", first.name, "--reason", "x")
-    assert refused.returncode == 1 and "cannot take the lease now: Its precheck does not let it lead" in refused.stderr
+    assert (refused.returncode == 1
+            and "cannot take the lease now: Its precheck does not let it lead" in refused.stderr)
     (first.dir / "ready").touch()
     wait_for("its yes", lambda: "precheck" not in first.status().get("why_not_leader", "precheck"), 10)
     second.signal(signal.SIGTERM)
@@ -105,6 +113,7 @@ def test_precheck_keeps_a_member_from_leading(group):
 def test_a_precheck_that_hangs_is_no(group):
     first = group.add(1, precheck=script(group.dir / "hang", "sleep 600\n"))
     group.init().start()
-    wait_for("its no", lambda: "no answer within check_budget" in first.status().get("why_not_leader", ""), 15)
+    wait_for("its no", lambda: "no answer within check_budget" in first.status().get("why_not_leader", ""),
+             15)
     assert group.leader() is None and first.status()["loop_stall_own_max_us"] < 300_000
     assert first.terminate() == 0

@@ -1,4 +1,5 @@
-"""Members of an earlier release and of this version share a schema. Each leads in turn, whichever version created the schema."""
+"""Members of an earlier release and of this version share a schema. Each leads in turn, whichever version
+created the schema."""
 import re
 import shutil
 import signal
@@ -37,10 +38,12 @@ def sample(member, release):
     """The configuration that came with the release, with what every user has to change, and one ttl."""
     text = release.source("packaging/galera-lease.conf.sample")
     nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
-    values = {"name": f'"{member.group.lease}"', "member": f'"{member.name}"', "address": f'"{member.node.address}"',
-              "endpoints": "(" + ", ".join(f'"unix:{n.socket}"' for n in nodes) + ")", "user": '"sidecar"',
-              "password_file": f'"{member.group.dir}/password"', "state_dir": f'"{member.state}"', "run_dir": f'"{member.run}"',
-              "libexec_dir": f'"{member.dir}/libexec"', "ttl": f'"{TTL_S}s"'}
+    values = {
+        "name": f'"{member.group.lease}"', "member": f'"{member.name}"', "address":
+        f'"{member.node.address}"', "endpoints": "(" + ", ".join(f'"unix:{n.socket}"'
+                                                                 for n in nodes) + ")", "user": '"sidecar"',
+        "password_file": f'"{member.group.dir}/password"', "state_dir": f'"{member.state}"', "run_dir":
+        f'"{member.run}"', "libexec_dir": f'"{member.dir}/libexec"', "ttl": f'"{TTL_S}s"'}
     for name, value in values.items():
         text, found = re.subn(rf"(?m)^(# )?{name} = .*?;", lambda _: f"{name} = {value};", text, count=1)
         assert found == 1, name
@@ -68,7 +71,8 @@ def add(group, index, release, root):
 
 
 def verb(member, *words):
-    done = subprocess.run([member.binary, *words, "--config", member.config], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=90)
+    done = subprocess.run([member.binary, *words, "--config", member.config], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, timeout=90)
     assert done.returncode == 0, done.stdout
     return done.stdout
 
@@ -82,8 +86,10 @@ def lead_in_turn(group, rounds=1):
     for _ in range(2 * rounds):
         leader = group.wait_leader(30)
         other = next(m for m in group.members if m is not leader)
-        wait_for("a follower that stands back no more", lambda: other.role() == "follower" and leader.node.query(
-            "SELECT priority > 0 FROM galera_lease.member WHERE lease = %s AND name = %s", (group.lease, other.name)) == ((1,),), 30)
+        wait_for(
+            "a follower that stands back no more", lambda: other.role() == "follower" and leader.node.query(
+                "SELECT priority > 0 FROM galera_lease.member WHERE lease = %s AND name = %s",
+                (group.lease, other.name)) == ((1,),), 30)
         verb(other, "switchover", "--to", other.name, "--reason", "its turn")
         assert group.wait_leader(30, other_than=leader) is other
         wait_for("its controller", lambda: [key[0] for key in group.observer.watched] == [other.name], 10)
@@ -91,8 +97,9 @@ def lead_in_turn(group, rounds=1):
 
 def forget_schema(node):
     node.insist("DROP DATABASE IF EXISTS galera_lease")
-    for account in ("USER IF EXISTS galera_lease_owner@localhost", *(f"ROLE IF EXISTS galera_lease_{role}" for role in (
-            "reader", "operator", "sidecar", "controller"))):
+    for account in ("USER IF EXISTS galera_lease_owner@localhost",
+                    *(f"ROLE IF EXISTS galera_lease_{role}"
+                      for role in ("reader", "operator", "sidecar", "controller"))):
         node.insist(f"DROP {account}")
 
 
@@ -162,7 +169,8 @@ def test_an_upgrade_member_by_member(group, pair, released, current):
     install(new, current)
     new.start()
     lead_in_turn(group)
-    wait_for("its warning", lambda: re.search("event=schema .*run galera-lease init once", new.log_text()), 10)
+    wait_for("its warning", lambda: re.search("event=schema .*run galera-lease init once", new.log_text()),
+             10)
     assert re.search("WARN  schema: .* from an earlier version", check(new))
     starts = len(group.observer.spans())
     assert "schema: replaced PROCEDURE release_stopped\n" in init(new)

@@ -1,4 +1,5 @@
-"""SIGHUP on a leader: reloadable options change, and the controller keeps running. See also unit/test_reload.py."""
+"""SIGHUP on a leader: reloadable options change, and the controller keeps running. See also
+unit/test_reload.py."""
 import os
 import signal
 
@@ -10,9 +11,11 @@ def reload(member, **options):
     member.write_config()
     known = len(member.log_text())
     member.signal(signal.SIGHUP)
-    wait_for("the reload", lambda: "taken=" in member.log_text()[known:] or "mistakes=" in member.log_text()[known:], 5)
+    wait_for("the reload",
+             lambda: "taken=" in member.log_text()[known:] or "mistakes=" in member.log_text()[known:], 5)
     file = member.run / "status.json"
-    seen = file.stat().st_mtime_ns  # any status written after that log line includes the reload; the next heartbeat writes one
+    # any status written after that log line includes the reload; the next heartbeat writes one
+    seen = file.stat().st_mtime_ns
     wait_for("the status", lambda: file.stat().st_mtime_ns > seen, 5)
 
 

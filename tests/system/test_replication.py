@@ -1,4 +1,5 @@
-"""The database answers OK to a lease write but does not replicate it. No member leads on such a row, and the lease recovers after the fix."""
+"""The database answers OK to a lease write but does not replicate it. No member leads on such a row, and the
+lease recovers after the fix."""
 import json
 import re
 import signal
@@ -12,7 +13,8 @@ TTL = 6
 
 @pytest.fixture
 def configured(lab):
-    """Restarts the whole cluster with other options, as after a change of every my.cnf. In the end all is as it was."""
+    """Restarts the whole cluster with other options, as after a change of every my.cnf. In the end all is as
+    it was."""
     server = labmodule.Node._server
 
     def restart(options=None):
@@ -20,7 +22,8 @@ def configured(lab):
             node.signal(signal.SIGSTOP)  # all at one instant: then they come up together
         for node in lab.nodes:
             node.kill()
-        labmodule.Node._server = lambda self, binlog=True: server(self, binlog) + (options or {}).get(self.index, [])
+        labmodule.Node._server = lambda self, binlog=True: server(self, binlog) + (options or {}).get(
+            self.index, [])
         lab.start_whole()
         lab.wait_trusted()
 
@@ -42,7 +45,8 @@ def leads_nowhere(group, why, verdict):
     wait_for("its reason", lambda: why in m.status().get("why_not_leader", ""), TTL)
     assert why in m.cli("status").stdout
     listed = m.cli("list", inside=True)
-    assert listed.returncode == 3 and re.search(f"^Nobody can lead through .*{why}", listed.stdout, re.M), listed.stdout
+    assert listed.returncode == 3 and re.search(f"^Nobody can lead through .*{why}", listed.stdout,
+                                                re.M), listed.stdout
     assert why in json.loads(m.cli("list", "--json", inside=True).stdout)["obstacle"]
     checked = m.cli("check", inside=True)
     assert checked.returncode == 2 and verdict in checked.stdout, checked.stdout
@@ -50,17 +54,21 @@ def leads_nowhere(group, why, verdict):
 
 def same_everywhere(lab):
     """Compares only the member rows, because the lease is renewed between two reads."""
-    return len({node.causal("SELECT lease, name FROM galera_lease.member ORDER BY lease, name") for node in lab.nodes}) == 1
+    return len({
+        node.causal("SELECT lease, name FROM galera_lease.member ORDER BY lease, name")
+        for node in lab.nodes}) == 1
 
 
-@pytest.mark.parametrize("engine", ["MyISAM", *(pytest.param(e, marks=pytest.mark.deep) for e in ("Aria", "MEMORY"))])
+@pytest.mark.parametrize("engine",
+                         ["MyISAM", *(pytest.param(e, marks=pytest.mark.deep) for e in ("Aria", "MEMORY"))])
 def test_engine_under_a_leader(three, lab, engine):
     """ALTER TABLE, or a restore with another default engine, while one leads."""
     starts = acted(three)
     lab.nodes[0].query(f"ALTER TABLE galera_lease.lease ENGINE = {engine}")
     try:
         wait_for("the leader's end", lambda: not three.leader(), TTL + 2)
-        wait_for("a reason in every log", lambda: all(f"has the engine {engine}" in m.log_text() for m in three.members), 3 * TTL)
+        wait_for("a reason in every log",
+                 lambda: all(f"has the engine {engine}" in m.log_text() for m in three.members), 3 * TTL)
         assert acted(three) == starts
         leads_nowhere(three, f"has the engine {engine}", f"the table's engine is {engine}")
     finally:
@@ -77,7 +85,8 @@ def test_binlog_filters(group, lab, configured):
     group.init()
     configured({1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"], 3: ["--binlog-do-db=app"]})
     group.start()
-    wait_for("a reason in every log", lambda: all("binlog_ignore_db or binlog_do_db" in m.log_text() for m in group.members), 3 * TTL)
+    wait_for("a reason in every log",
+             lambda: all("binlog_ignore_db or binlog_do_db" in m.log_text() for m in group.members), 3 * TTL)
     assert acted(group) == 0
     leads_nowhere(group, "binlog_ignore_db or binlog_do_db", "binlog_ignore_db or binlog_do_db")
     configured()
@@ -100,7 +109,8 @@ def test_bootstrapped_after_a_full_stop(three, lab):
 
 @pytest.fixture
 def split(three, lab):
-    """A member whose own node is bootstrapped as a new cluster, with the data it had: as after a restore, or on a copied disk."""
+    """A member whose own node is bootstrapped as a new cluster, with the data it had: as after a restore, or
+    on a copied disk."""
     m = next(m for m in three.members if m is not three.leader())
     m.terminate()
     m.node.stop()
@@ -119,15 +129,20 @@ def split(three, lab):
 @pytest.mark.full
 def test_bootstrapped_as_a_new_cluster(three, split):
     leader, why = three.leader(), "the lease belongs to cluster"
-    by_sockets = [f"unix:{n.socket}" for n in (split.node, *(m.node for m in three.members if m is not split))]
+    by_sockets = [
+        f"unix:{n.socket}" for n in (split.node, *(m.node for m in three.members if m is not split))]
 
-    # With other endpoints it is a member of the lease, but does not lead: its controller would work on the node of the other cluster.
+    # With other endpoints it is a member of the lease, but does not lead: its controller would work on the
+    # node of the other cluster.
     split.endpoints = by_sockets
     split.start()
-    wait_for("it follows", lambda: split.role() == "follower" and by_sockets[0] in split.status()["why_not_leader"], 3 * TTL)
+    wait_for("it follows",
+             lambda: split.role() == "follower" and by_sockets[0] in split.status()["why_not_leader"],
+             3 * TTL)
     assert why in split.log_text()
     checked = split.cli("check", inside=True).stdout
-    assert re.search(f"^WARN  cluster {by_sockets[0]}: .*{why}", checked, re.M) and "FAIL  cluster" not in checked, checked
+    assert re.search(f"^WARN  cluster {by_sockets[0]}: .*{why}", checked,
+                     re.M) and "FAIL  cluster" not in checked, checked
     assert split.cli("list", inside=True).returncode == 0
     split.terminate()
 
@@ -138,7 +153,8 @@ def test_bootstrapped_as_a_new_cluster(three, split):
     assert why in split.cli("status").stdout
     assert why in split.cli("list", inside=True).stderr
     checked = split.cli("check", inside=True)
-    assert checked.returncode == 2 and re.search(f"^FAIL  cluster {by_sockets[0]}: .*{why}", checked.stdout, re.M), checked.stdout
+    assert checked.returncode == 2 and re.search(f"^FAIL  cluster {by_sockets[0]}: .*{why}", checked.stdout,
+                                                 re.M), checked.stdout
     assert three.leader() is leader and not split.starts()
 
     # The new cluster is to replace the old one, whose controllers have ended.

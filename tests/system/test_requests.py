@@ -1,4 +1,5 @@
-"""Every request gets an outcome, even if the sidecar ends while handling it, or the leader is still starting."""
+"""Every request gets an outcome, even if the sidecar ends while handling it, or the leader is still
+starting."""
 import datetime
 import json
 import re
@@ -18,21 +19,27 @@ def request_row(group, request):
     """(standing, member, outcome, the answers in the history) as people see them."""
     query = group.lab.nodes[0].causal
     (row,) = query("SELECT standing, member, outcome FROM galera_lease.requests WHERE id = %s", (request,))
-    ((told,),) = query("SELECT COUNT(*) FROM galera_lease.history WHERE lease = %s AND what LIKE 'answered: %%'", (group.lease,))
+    ((told,),) = query(
+        "SELECT COUNT(*) FROM galera_lease.history WHERE lease = %s AND what LIKE 'answered: %%'",
+        (group.lease,))
     return (*row, told)
 
 
 def claimed(group):
-    rows = group.lab.nodes[0].query("SELECT id FROM galera_lease.request WHERE lease = %s AND claimed_by = 'm1' AND outcome = ''", (group.lease,))
+    rows = group.lab.nodes[0].query(
+        "SELECT id FROM galera_lease.request WHERE lease = %s AND claimed_by = 'm1' AND outcome = ''",
+        (group.lease,))
     return rows[0][0] if rows else None
 
 
 @pytest.fixture
 def slow(group):
-    """Its leader, m1, takes a second to stop its controller, so that a request stays claimed for as long. m2 asks."""
+    """Its leader, m1, takes a second to stop its controller, so that a request stays claimed for as long. m2
+    asks."""
     leader = group.add(1)
     group.add(2)
-    leader.hook["demote"] = hook_script(leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
+    leader.hook["demote"] = hook_script(
+        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
     group.init()
     leader.start()
     group.wait_leader(15)
@@ -43,17 +50,21 @@ def slow(group):
 
 def asked_by_hand(group, member):
     """Inserts a claimed request without an outcome."""
-    group.lab.nodes[0].query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, claimed_by, claimed_at) VALUES "
-                             "(%s, 'step_down', 1, 'somebody', UTC_TIMESTAMP(3), %s, UTC_TIMESTAMP(3))", (group.lease, member))
-    return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s", (group.lease,))[0][0]
+    group.lab.nodes[0].query(
+        "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, claimed_by, claimed_at) "
+        "VALUES "
+        "(%s, 'step_down', 1, 'somebody', UTC_TIMESTAMP(3), %s, UTC_TIMESTAMP(3))", (group.lease, member))
+    return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s",
+                                    (group.lease,))[0][0]
 
 
 def test_sidecar_killed_over_a_request(slow):
-    """The restarted sidecar reports the outcome, also to the waiting client. It leaves the requests of other members alone."""
+    """The restarted sidecar reports the outcome, also to the waiting client. It leaves the requests of other
+    members alone."""
     leader, other = slow.members
     of_another = asked_by_hand(slow, "m3")
-    asking = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "25s"], stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True)
+    asking = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "25s"],
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     request = wait_for("its claim", lambda: claimed(slow), 5)
     leader.kill()
     leader.start()
@@ -68,7 +79,8 @@ def test_sidecar_killed_over_a_request(slow):
 
 def test_told_to_end_and_the_outcome_cannot_be_written(slow):
     leader, _ = slow.members
-    with trigger(slow, "request", f"NEW.lease = '{slow.lease}' AND NEW.outcome <> ''", "SIGNAL SQLSTATE '45000'"):
+    with trigger(slow, "request", f"NEW.lease = '{slow.lease}' AND NEW.outcome <> ''",
+                 "SIGNAL SQLSTATE '45000'"):
         request = ask(slow, "step_down(%s, %s)", "ends before it can say so")
         wait_for("its claim", lambda: claimed(slow), 5)
         assert leader.terminate() == 0
@@ -78,12 +90,14 @@ def test_told_to_end_and_the_outcome_cannot_be_written(slow):
 
 
 def test_the_word_of_the_next_life_is_lost(slow):
-    """The first writes of the outcome are refused, then one times out. The sidecar retries until the outcome is stored, exactly once."""
+    """The first writes of the outcome are refused, then one times out. The sidecar retries until the outcome
+    is stored, exactly once."""
     leader, _ = slow.members
     leader.signal(signal.SIGSTOP)  # or this run mistakes some requests for those of the previous run
     requests = [asked_by_hand(slow, leader.name) for _ in range(40)]
     leader.kill()
-    with trigger(slow, "request", f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'", "SIGNAL SQLSTATE '45000'"):
+    with trigger(slow, "request", f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'",
+                 "SIGNAL SQLSTATE '45000'"):
         leader.start()
         wait_for("a refusal", lambda: "error=1644" in leader.log_text(), 15)
     with trigger(slow, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'", "DO SLEEP(4)"):
@@ -106,20 +120,24 @@ def test_switchover_ends_when_the_next_controller_runs(slow):
     assert done.returncode == 0, done.stderr
     stopped, leads = done.stdout.splitlines()
     assert stopped == f"{leader.name}: done: the controller is stopped and the lease is given back"
-    told = re.fullmatch(rf"{other.name} leads now with epoch 2; no controller acted for about (\d+\.\d) s", leads)
+    told = re.fullmatch(rf"{other.name} leads now with epoch 2; no controller acted for about (\d+\.\d) s",
+                        leads)
     assert told and float(told[1]) >= 1, leads
     # Hand the lease back, without a target and with JSON output.
     done = other.cli("step-down", "--json")
     answer = json.loads(done.stdout)
-    assert (answer["done"], answer["member"], answer["leader"], answer["epoch"]) == (True, other.name, leader.name, 3), done
-    stop, start = (slow.lab.nodes[0].causal("SELECT at FROM galera_lease.event WHERE lease = %s AND epoch = %s AND what = %s",
-                                            (slow.lease, *event))[0][0] for event in ((2, "stopped"), (3, "leading")))
+    assert (answer["done"], answer["member"], answer["leader"], answer["epoch"]) == (True, other.name,
+                                                                                     leader.name, 3), done
+    stop, start = (slow.lab.nodes[0].causal(
+        "SELECT at FROM galera_lease.event WHERE lease = %s AND epoch = %s AND what = %s",
+        (slow.lease, *event))[0][0] for event in ((2, "stopped"), (3, "leading")))
     assert answer["gap_ms"] == (start - stop) // datetime.timedelta(milliseconds=1)
 
 
 def test_switchover_back_waits_for_no_heartbeat(group):
     first, second = (group.add(index, ttl="8s", renew="2s") for index in (1, 2))
-    first.options |= {"ttl": "60s", "renew": "20s", "poll": "200ms", "demote_budget": "2s"}  # its heartbeats are 20 s apart
+    # its heartbeats are 20 s apart
+    first.options |= {"ttl": "60s", "renew": "20s", "poll": "200ms", "demote_budget": "2s"}
     group.init()
     first.start()
     group.wait_leader(10)
@@ -127,14 +145,17 @@ def test_switchover_back_waits_for_no_heartbeat(group):
     wait_for("a follower", lambda: second.role() == "follower", 10)
     assert first.cli("step-down").returncode == 0
     priority = "SELECT priority FROM galera_lease.member WHERE lease = %s AND name = %s AND role = 'follower'"
-    wait_for("a member that can be named", lambda: first.node.causal(priority, (group.lease, first.name)) == ((100,),), 6, strict=True)
+    wait_for("a member that can be named", lambda: first.node.causal(priority, (group.lease, first.name)) ==
+             ((100,),), 6, strict=True)
 
 
 @pytest.fixture
 def starting(group):
     """m1 leads as soon as its promote hook finds the file "go"; m2 follows."""
     leader = group.add(1, promote_budget="40s")
-    leader.hook["promote"] = hook_script(leader, "promote", f'while [ ! -e "{leader.dir}/go" ]; do sleep 0.05; done\nexec {leader.hook["promote"]}\n')
+    leader.hook["promote"] = hook_script(
+        leader, "promote",
+        f'while [ ! -e "{leader.dir}/go" ]; do sleep 0.05; done\nexec {leader.hook["promote"]}\n')
     group.add(2)
     group.init()
     leader.start()
@@ -147,14 +168,18 @@ def starting(group):
 @pytest.mark.parametrize("verb", [("step-down",), ("switchover", "--to", "m2")], ids=lambda v: v[0])
 def test_a_start_that_hangs_is_ended_by_an_operator(starting, verb):
     leader, other = starting.members
-    able = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0", (starting.lease, other.name)
+    able = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0", (
+        starting.lease, other.name)
     wait_for("a follower that can lead", lambda: other.node.query(*able), 10)
     hold = ask(starting, "hold(%s, %s, %s)", "60", "not while it starts")
     done = other.cli(*verb, "--timeout", "12s")
-    assert done.returncode == 0 and "done: the controller is stopped and the lease is given back" in done.stdout, (done.stdout, done.stderr)
+    assert (done.returncode == 0
+            and "done: the controller is stopped and the lease is given back" in done.stdout), (done.stdout,
+                                                                                                done.stderr)
     # No member led before, so there is no time to report.
     assert done.stdout.splitlines()[1:] == [f"{other.name} leads now with epoch 2"]
-    assert request_row(starting, hold)[:2] in (("open", ""), ("claimed", other.name), ("refused", other.name))  # left alone by m1
+    # left alone by m1
+    assert request_row(starting, hold)[:2] in (("open", ""), ("claimed", other.name), ("refused", other.name))
     assert starting.wait_leader(15) is other
     assert outcome(starting, hold) == "refused: it was meant for another epoch"
     wait_for("its controller", starting.observer.spans, 5)
@@ -173,16 +198,20 @@ def test_a_hold_waits_until_it_leads(starting):
 
 
 def test_nobody_leads_after_a_switchover(slow):
-    """The successor's promote hook hangs. The old leader has done its part, and the operator is told what blocks the start."""
+    """The successor's promote hook hangs. The old leader has done its part, and the operator is told what
+    blocks the start."""
     leader, other = slow.members
-    other.hook["promote"] = hook_script(other, "promote", f'while [ ! -e "{other.dir}/go" ]; do sleep 0.05; done\nexec {other.hook["promote"]}\n')
+    other.hook["promote"] = hook_script(
+        other, "promote",
+        f'while [ ! -e "{other.dir}/go" ]; do sleep 0.05; done\nexec {other.hook["promote"]}\n')
     other.options["promote_budget"] = "60s"
     other.terminate()
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     done = leader.cli("switchover", "--to", other.name, "--timeout", "8s")
     assert (done.returncode, len(done.stdout.splitlines())) == (0, 1), done
-    assert "nobody leads yet" in done.stderr and f"  {other.name}: promoting: Its promote hook is running.\n" in done.stderr, done.stderr
+    assert ("nobody leads yet" in done.stderr
+            and f"  {other.name}: promoting: Its promote hook is running.\n" in done.stderr), done.stderr
     assert other.role() == "promoting"
     (other.dir / "go").touch()
     assert slow.wait_leader(10) is other

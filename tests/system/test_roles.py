@@ -24,8 +24,11 @@ SLOW = {  # how to make a role last: which hook sleeps, and when
 def slow_claims(group):
     """Every claim of the group's lease takes its time in the database."""
     node = group.lab.nodes[0]
-    yield lambda: node.query("CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease FOR EACH ROW "
-                             f"IF NEW.name = '{group.lease}' AND OLD.state = 'free' AND NEW.state = 'held' THEN DO SLEEP(1.2); END IF")
+    yield lambda: node.query(
+        "CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease FOR EACH ROW "
+        f"IF NEW.name = '{group.lease}' AND OLD.state = 'free' AND NEW.state = 'held' THEN DO SLEEP(1.2); "
+        "END IF"
+    )
     group.end()
     node.query("DROP TRIGGER IF EXISTS galera_lease.slow_claims")
 
@@ -53,10 +56,14 @@ def in_role(group, role, slow_claims):
     if role == "demoting":
         first.cli("step-down", "--no-wait")
     if role == "fenced":
-        group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,))
+        group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
+                                 (group.lease,))
     wait_for(role, lambda: first.role() == role, 10)
     if role == "follower":  # it may not have read the member table yet, and writes no row before that
-        wait_for("its row", lambda: first.node.causal("SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s", (group.lease, first.name)), 10)
+        wait_for(
+            "its row",
+            lambda: first.node.causal("SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s",
+                                      (group.lease, first.name)), 10)
     if role in ("promoting", "acquiring"):
         group.members[1].start()
     return first
@@ -67,7 +74,8 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
 
 @pytest.mark.parametrize("role", ROLES)
 def test_terminated_in_every_role(group, role, slow_claims):
-    """The sidecar exits cleanly: none of its processes is left, its row says so, and the other member leads."""
+    """The sidecar exits cleanly: none of its processes is left, its row says so, and the other member
+    leads."""
     member = in_role(group, role, slow_claims)
     assert member.terminate(15) == 0
     assert [key for key in group.observer.watched if key[0] == member.name] == []
@@ -87,7 +95,8 @@ def test_killed_in_every_role(group, role, later, slow_claims):
         time.sleep(TTL * 1.1)
     member.start()
     group.wait_leader(20)
-    wait_for("two members at rest", lambda: sorted(str(m.role()) for m in group.members) == ["follower", "leader"], 20)
+    wait_for("two members at rest",
+             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "leader"], 20)
     wait_for("a controller", lambda: group.observer.watched, 10)
     time.sleep(1)
     assert len(group.observer.watched) == 1, "\n".join(m.log_text() for m in group.members)
@@ -95,14 +104,16 @@ def test_killed_in_every_role(group, role, later, slow_claims):
 
 @pytest.mark.parametrize("first", ("sidecar", "guardian"))
 def test_sidecar_and_guardian_frozen_together(group, first):
-    """No process can fence in time, which is outside the promise. But the first process that thaws stops the old controller. The guardian does so at
-    once. A sidecar gives its guardian the time of a fence, then starts another guardian."""
+    """No process can fence in time, which is outside the promise. But the first process that thaws stops the
+    old controller. The guardian does so at once. A sidecar gives its guardian the time of a fence, then
+    starts another guardian."""
     group.sabotaged = True  # the observer is asked here
     for index in (1, 2):
         member = group.add(index)
         if first == "sidecar":  # its demote hook would race with the news that the lease is lost
-            member.hook["demote"] = hook_script(member, "demote", "[ \"$GALERA_LEASE_REASON\" != deadline ] || exec sleep 600\n"
-                                                f"exec {member.hook['demote']} \"$@\"\n")
+            member.hook["demote"] = hook_script(
+                member, "demote", "[ \"$GALERA_LEASE_REASON\" != deadline ] || exec sleep 600\n"
+                f"exec {member.hook['demote']} \"$@\"\n")
     group.init().start()
     leader = group.wait_leader(10)
     watched(group)

@@ -1,4 +1,5 @@
-"""init on a schema that is there: it adds what is missing, replaces what differs, and leaves rows and leaders alone."""
+"""init on a schema that is there: it adds what is missing, replaces what differs, and leaves rows and leaders
+alone."""
 import concurrent.futures
 import re
 import subprocess
@@ -15,15 +16,20 @@ DAMAGE = {  # what happened to the schema, and how init names what it mends
     "DROP INDEX request_unanswered ON galera_lease.request": "added INDEX request_unanswered",
     "DROP VIEW galera_lease.lease_and_epoch": "added VIEW lease_and_epoch",
     "DROP FUNCTION galera_lease.file_drift": "added FUNCTION file_drift",
-    "DROP PROCEDURE galera_lease.hold": "granted EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator",
+    "DROP PROCEDURE galera_lease.hold": "granted EXECUTE ON PROCEDURE galera_lease.hold TO "
+                                        "galera_lease_operator",
     "DROP TRIGGER galera_lease.lease_moves_epoch": "added TRIGGER lease_moves_epoch",
     "DROP ROLE galera_lease_sidecar": "added ROLE galera_lease_sidecar",
     "DROP USER galera_lease_owner@localhost": "added USER galera_lease_owner@localhost",
-    "REVOKE UPDATE (ttl_ms) ON galera_lease.lease FROM galera_lease_sidecar": "granted UPDATE ON galera_lease.lease TO galera_lease_sidecar",
-    "REVOKE galera_lease_reader FROM galera_lease_operator": "granted galera_lease_reader TO galera_lease_operator",
+    "REVOKE UPDATE (ttl_ms) ON galera_lease.lease FROM galera_lease_sidecar": "granted UPDATE ON "
+                                                                              "galera_lease.lease TO "
+                                                                              "galera_lease_sidecar",
+    "REVOKE galera_lease_reader FROM galera_lease_operator": "granted galera_lease_reader TO "
+                                                             "galera_lease_operator",
     "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 1 AS lease": "replaced VIEW leader",
     "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 1": "replaced PROCEDURE guard",
-    "CREATE OR REPLACE TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease FOR EACH ROW SET NEW.epoch = 1":
+    "CREATE OR REPLACE TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease FOR EACH "
+    "ROW SET NEW.epoch = 1":
         "replaced TRIGGER lease_keeps_epoch",
 }
 
@@ -62,7 +68,8 @@ def test_a_leader_leads_on_while_all_code_is_replaced(group, lab):
     group.init().start()
     group.wait_leader(10)
     lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
-    lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) ENGINE=InnoDB")
+    lab.nodes[0].query(
+        "CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) ENGINE=InnoDB")
     writers = [Writer(node) for node in lab.nodes]
     try:
         for _ in range(3):
@@ -77,16 +84,25 @@ def test_a_leader_leads_on_while_all_code_is_replaced(group, lab):
 
 
 def test_no_text_of_a_later_revision_is_replaced(one, lab):
-    """This build's init runs after a later build's. It keeps the later view, and creates the missing objects."""
+    """This build's init runs after a later build's. It keeps the later view, and creates the missing
+    objects."""
     root = lab.nodes[0].connect()
-    later = "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost VIEW galera_lease.alarms AS SELECT 'later' AS lease"
+    later = (
+        "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost VIEW galera_lease.alarms AS SELECT "
+        "'later' AS lease"
+    )
     answer(root, later)
-    answer(root, "UPDATE galera_lease.schema_code SET revision = 999, source = 'later' WHERE object IN ('VIEW alarms', 'SCHEMA')")
+    answer(
+        root,
+        "UPDATE galera_lease.schema_code SET revision = 999, source = 'later' WHERE object IN ('VIEW "
+        "alarms', 'SCHEMA')"
+    )
     answer(root, "DROP VIEW galera_lease.requests")
     try:
         assert init(one) == ["added VIEW requests"]
         assert answer(root, "SELECT lease FROM galera_lease.alarms") == (("later",),)
-        assert answer(root, "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'") == ((999,),)
+        assert answer(root,
+                      "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'") == ((999,),)
     finally:
         answer(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
 
@@ -94,8 +110,10 @@ def test_no_text_of_a_later_revision_is_replaced(one, lab):
 def test_protected_tables_after_their_owner_was_dropped(one, group, lab):
     """The owner's rights were dropped too, so no account could write to the tables."""
     root = lab.nodes[0].connect()
-    for sql in ("CREATE DATABASE `it's ``app`", "CREATE TABLE `it's ``app`.`a table` (id INT PRIMARY KEY) ENGINE=InnoDB",
-                f"CALL galera_lease.exempt_writer('root', '{group.lease}')", f"CALL galera_lease.protect_table('it''s `app', 'a table', '{group.lease}')",
+    for sql in ("CREATE DATABASE `it's ``app`",
+                "CREATE TABLE `it's ``app`.`a table` (id INT PRIMARY KEY) ENGINE=InnoDB",
+                f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
+                f"CALL galera_lease.protect_table('it''s `app', 'a table', '{group.lease}')",
                 "INSERT INTO `it's ``app`.`a table` VALUES (1)", "DROP USER galera_lease_owner@localhost"):
         assert not isinstance(answer(root, sql), int), sql
     try:
@@ -109,17 +127,20 @@ def test_protected_tables_after_their_owner_was_dropped(one, group, lab):
 
 
 def test_a_dump_without_routines_is_completed(group, lab):
-    """As mariadb-dump makes it unless it is told otherwise: its restore stops at the first view that calls a function."""
+    """As mariadb-dump makes it unless it is told otherwise: its restore stops at the first view that calls a
+    function."""
     member = group.add(1)
     group.init()
     node = lab.nodes[0]
     client = ["--no-defaults", f"--socket={node.socket}", "--user=root"]
-    dump = subprocess.run(["mariadb-dump", *client, "--single-transaction", "--databases", "galera_lease"], stdout=subprocess.PIPE, check=True).stdout
+    dump = subprocess.run(["mariadb-dump", *client, "--single-transaction", "--databases", "galera_lease"],
+                          stdout=subprocess.PIPE, check=True).stdout
     node.insist("DROP DATABASE galera_lease")
     restored = subprocess.run(["mariadb", *client], input=dump, capture_output=True)
     assert restored.returncode == 1 and b"file_drift does not exist" in restored.stderr
     said = init(member)
-    assert {"added FUNCTION file_drift", "added VIEW controllers", "added PROCEDURE switchover"} <= set(said), said
+    assert {"added FUNCTION file_drift", "added VIEW controllers",
+            "added PROCEDURE switchover"} <= set(said), said
     assert init(member) == []
     member.start()
     group.wait_leader(20)
@@ -131,7 +152,8 @@ def test_what_is_printed_makes_the_same(one, lab):
     sql = one.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
     node.insist("DROP VIEW galera_lease.leader")
     node.insist("DELETE FROM galera_lease.schema_code")
-    subprocess.run(["mariadb", "--no-defaults", f"--socket={node.socket}", "--user=root"], input=sql, text=True, check=True)
+    subprocess.run(["mariadb", "--no-defaults", f"--socket={node.socket}", "--user=root"], input=sql,
+                   text=True, check=True)
     assert init(one) == []
 
 
@@ -140,18 +162,28 @@ def test_nothing_is_begun_that_may_not_be_ended(one, group, lab):
     root = lab.nodes[0].connect()
     (group.dir / "dba").write_text("secret\n")
     (group.dir / "dba").chmod(0o600)
-    for sql in ("CREATE OR REPLACE USER dba3@localhost IDENTIFIED BY 'secret'", "GRANT SELECT ON mysql.* TO dba3@localhost",
-                "GRANT ALL ON galera_lease.* TO dba3@localhost WITH GRANT OPTION", "DROP TABLE galera_lease.writer",
+    for sql in ("CREATE OR REPLACE USER dba3@localhost IDENTIFIED BY 'secret'",
+                "GRANT SELECT ON mysql.* TO dba3@localhost",
+                "GRANT ALL ON galera_lease.* TO dba3@localhost WITH GRANT OPTION",
+                "DROP TABLE galera_lease.writer",
                 "CREATE OR REPLACE VIEW galera_lease.alarms AS SELECT 1 AS lease"):
         assert not isinstance(answer(root, sql), int), sql
-    arguments = ("init", "--socket", str(one.node.socket), "--user", "dba3", "--password-file", str(group.dir / "dba"))
+    arguments = ("init", "--socket", str(one.node.socket), "--user", "dba3", "--password-file",
+                 str(group.dir / "dba"))
     before = answer(root, DDL)
     done = one.cli(*arguments)
-    assert done.returncode == 1 and "it lacks CREATE USER, SET USER, SUPER. Nothing was changed" in done.stderr, done.stderr
+    assert (done.returncode == 1
+            and "it lacks CREATE USER, SET USER, SUPER. Nothing was changed" in done.stderr), done.stderr
     assert answer(root, DDL) == before
-    answer(root, "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), epoch BIGINT, PRIMARY KEY (lease, account))")
+    answer(
+        root,
+        "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
+        "epoch BIGINT, PRIMARY KEY (lease, account))"
+    )
     done = one.cli(*arguments)  # what is left works as it is
-    assert done.returncode == 0 and "schema: left as it is: this account lacks CREATE USER, SET USER, SUPER\n" in done.stdout, done.stdout + done.stderr
+    assert (done.returncode == 0
+            and "schema: left as it is: this account lacks CREATE USER, SET USER, SUPER\n"
+            in done.stdout), (done.stdout + done.stderr)
     answer(root, "DROP TABLE galera_lease.writer")
     answer(root, "DROP USER dba3@localhost")
     assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(one))
@@ -180,11 +212,14 @@ def test_forget(three, lab):
 
 
 def test_what_a_member_remembers_is_not_forgotten(one, group, lab):
-    """forget refuses a member that remembers a higher epoch than the lease: commits were lost, and the next epoch must be higher still. It also refuses
-    a live member whose clock differs."""
+    """forget refuses a member that remembers a higher epoch than the lease: commits were lost, and the next
+    epoch must be higher still. It also refuses a live member whose clock differs."""
     root = lab.nodes[0].connect()
-    answer(root, "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) VALUES "
-                 f"('{group.lease}', 'm7', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 DAY, 'ended')")
+    answer(
+        root,
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) "
+        "VALUES "
+        f"('{group.lease}', 'm7', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 DAY, 'ended')")
     answer(root, "CREATE OR REPLACE USER alice@localhost IDENTIFIED BY 'secret'")
     answer(root, "GRANT galera_lease_operator TO alice@localhost")
     answer(root, "SET DEFAULT ROLE galera_lease_operator FOR alice@localhost")
@@ -193,7 +228,8 @@ def test_what_a_member_remembers_is_not_forgotten(one, group, lab):
     assert answer(alice, call) == 1644
     answer(root, f"UPDATE galera_lease.lease SET epoch = 7, counter = 1 WHERE name = '{group.lease}'")
     assert answer(alice, call) == ((1,),)
-    assert answer(root, f"SELECT what, reason FROM galera_lease.history WHERE lease = '{group.lease}'") == (("forgotten", "alice@localhost: gone"),)
+    assert answer(root, f"SELECT what, reason FROM galera_lease.history WHERE lease = '{group.lease}'") == ((
+        "forgotten", "alice@localhost: gone"),)
     answer(root, "DROP USER alice@localhost")
 
 
@@ -201,8 +237,11 @@ def test_who_writes_again_after_a_stall_is_not_forgotten(one, group, lab):
     """When a database node dies, all writes stall for 6.5 s, including heartbeats."""
     root = lab.nodes[0].connect()
     answer(root, f"UPDATE galera_lease.lease SET ttl_ms = 10000 WHERE name = '{group.lease}'")
-    answer(root, "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) VALUES "
-                 f"('{group.lease}', 'm8', '', 1, 0, UTC_TIMESTAMP(3), 'follower')")
+    answer(
+        root,
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) "
+        "VALUES "
+        f"('{group.lease}', 'm8', '', 1, 0, UTC_TIMESTAMP(3), 'follower')")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         forgetting = pool.submit(one.cli, "forget", "--member", "m8", timeout=60)
         time.sleep(7)

@@ -1,4 +1,5 @@
-"""Servers that a DBA configured for other needs: galera-lease works there as anywhere, from the first `init` on, or every verb names the option.
+"""Servers that a DBA configured for other needs: galera-lease works there as anywhere, from the first `init`
+on, or every verb names the option.
 
 Each row is a my.cnf: a cluster of one node, with these options from its start and without our schema."""
 import pathlib
@@ -11,33 +12,49 @@ import pytest
 from sidecars import wait_for
 from test_standalone import Plain
 
-GALERA = ("--wsrep-on=ON", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", "--wsrep-new-cluster", "--wsrep-cluster-address=gcomm://",
-          "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2", "--wsrep-node-address=127.0.0.1",
+GALERA = ("--wsrep-on=ON", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", "--wsrep-new-cluster",
+          "--wsrep-cluster-address=gcomm://", "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2",
+          "--wsrep-node-address=127.0.0.1",
           "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681")
 pytestmark = pytest.mark.deep
 PASSWORD = "Gl-0a1b2c3d4e5f"  # has every character class that password plugins require
 PASSWORD_PLUGINS = ("--plugin-load-add=simple_password_check", "--plugin-load-add=password_reuse_check")
 
 WORKS = {
-    "latin1": ["--character-set-server=latin1", "--skip-character-set-client-handshake", "--default-time-zone=-07:00", "--sql-mode=",
-               "--lower-case-table-names=1", "--default-storage-engine=Aria", "--old-mode="],
-    "transactions": ["--autocommit=0", "--completion-type=CHAIN", "--transaction-read-only=1", "--transaction-isolation=SERIALIZABLE",
-                     "--innodb-snapshot-isolation=ON", "--wsrep-sync-wait=15", "--wsrep-osu-method=RSU", "--wsrep-trx-fragment-size=1",
-                     "--sql-mode=ORACLE,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH"],
-    "limits": ["--log-bin=b", "--innodb-strict-mode=OFF", "--sql-mode=ANSI_QUOTES,TRADITIONAL", "--character-set-server=utf8mb4",
-               "--collation-server=utf8mb4_unicode_520_ci", "--max-connections=10",
-               # Galera itself does not start with these:
-               "SET GLOBAL innodb_force_primary_key = ON", "SET GLOBAL sql_safe_updates = 1", "SET GLOBAL sql_select_limit = 1",
-               "SET GLOBAL max_join_size = 1", "SET GLOBAL max_statement_time = 0.001"],
+    "latin1": [
+        "--character-set-server=latin1", "--skip-character-set-client-handshake",
+        "--default-time-zone=-07:00", "--sql-mode=", "--lower-case-table-names=1",
+        "--default-storage-engine=Aria", "--old-mode="],
+    "transactions": [
+        "--autocommit=0", "--completion-type=CHAIN", "--transaction-read-only=1",
+        "--transaction-isolation=SERIALIZABLE", "--innodb-snapshot-isolation=ON", "--wsrep-sync-wait=15",
+        "--wsrep-osu-method=RSU", "--wsrep-trx-fragment-size=1",
+        "--sql-mode=ORACLE,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH"],
+    "limits": [
+        "--log-bin=b",
+        "--innodb-strict-mode=OFF",
+        "--sql-mode=ANSI_QUOTES,TRADITIONAL",
+        "--character-set-server=utf8mb4",
+        "--collation-server=utf8mb4_unicode_520_ci",
+        "--max-connections=10",
+        # Galera itself does not start with these:
+        "SET GLOBAL innodb_force_primary_key = ON",
+        "SET GLOBAL sql_safe_updates = 1",
+        "SET GLOBAL sql_select_limit = 1",
+        "SET GLOBAL max_join_size = 1",
+        "SET GLOBAL max_statement_time = 0.001"],
     "passwords": [*PASSWORD_PLUGINS, "--default-password-lifetime=1", "--disconnect-on-expired-password=ON"],
-    "init_connect": ["--init-connect=SET NAMES latin1, autocommit=0, sql_mode='ANSI_QUOTES', completion_type=2; SET SESSION TRANSACTION READ ONLY"],
-}
+    "init_connect": [
+        "--init-connect=SET NAMES latin1, autocommit=0, sql_mode='ANSI_QUOTES', completion_type=2; SET "
+        "SESSION TRANSACTION READ ONLY"
+    ],}
 
 
 class Cluster(Plain):
     def query(self, sql, args=None, **options):
         """As root, in a session that any client could have; the options are the server's own."""
-        with pymysql.connect(**{"unix_socket": str(self.socket), "user": "root", "autocommit": True} | options) as c, c.cursor() as cursor:
+        with pymysql.connect(**{"unix_socket": str(self.socket), "user": "root", "autocommit": True}
+                             | options) as c, c.cursor() as cursor:
             cursor.execute(sql, args)
             return cursor.fetchall()
 
@@ -109,13 +126,19 @@ def made(cluster, group):
     return server, member
 
 
-RENEWED = "UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, acquired_at, renewed_at) ON galera_lease.lease"
+RENEWED = (
+    "UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, acquired_at, "
+    "renewed_at) ON galera_lease.lease"
+)
 INIT = "init"
 OBSTACLES = {  # what is done; what undoes it; the reason; what to do
-    "updates": ("ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1", "ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 0",
+    "updates": ("ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1", "ALTER USER sidecar@localhost "
+                                                                            "WITH MAX_UPDATES_PER_HOUR 0",
                 "has exceeded the 'max_updates_per_hour' resource", "MAX_UPDATES_PER_HOUR 0"),
-    "locked": ("ALTER USER sidecar@localhost ACCOUNT LOCK", "ALTER USER sidecar@localhost ACCOUNT UNLOCK", "this account is locked", "ACCOUNT UNLOCK"),
-    "expired": ("ALTER USER sidecar@localhost PASSWORD EXPIRE", f"ALTER USER sidecar@localhost IDENTIFIED BY '{PASSWORD}' PASSWORD EXPIRE NEVER",
+    "locked": ("ALTER USER sidecar@localhost ACCOUNT LOCK", "ALTER USER sidecar@localhost ACCOUNT "
+                                                            "UNLOCK", "this account is locked", "ACCOUNT UNLOCK"),
+    "expired": ("ALTER USER sidecar@localhost PASSWORD EXPIRE", "ALTER USER sidecar@localhost IDENTIFIED "
+                                                                f"BY '{PASSWORD}' PASSWORD EXPIRE NEVER",
                 "You must SET PASSWORD", "PASSWORD EXPIRE NEVER"),
     "init_connect": ("SET GLOBAL init_connect = 'SET nonsense = 1'", "SET GLOBAL init_connect = ''", "init_connect command failed", "fix init_connect"),
     "read_only": ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "read-only", "read_only = 0"),
@@ -132,8 +155,10 @@ def same_word(member, reason, action):
     """Every verb gives this reason for the missing leader, and the same first step."""
     wait_for("its reason", lambda: reason in member.status().get("why_not_leader", ""), 10)
     status, listed, checked = (member.cli(verb) for verb in ("status", "list", "check"))
-    for verb, said in ("status", status.stdout), ("list", listed.stdout + listed.stderr), ("check", checked.stdout):
-        assert reason in said and any("do:" in line and action in line for line in said.splitlines()), f"{verb}: {said}"
+    for verb, said in ("status", status.stdout), ("list", listed.stdout + listed.stderr), ("check",
+                                                                                           checked.stdout):
+        assert reason in said and any("do:" in line and action in line
+                                      for line in said.splitlines()), f"{verb}: {said}"
     assert listed.returncode in (1, 3, 4) and checked.returncode == 2, checked.stdout
     assert " 0 failed" not in checked.stdout
 
@@ -143,7 +168,8 @@ def test_one_reason_for_all_who_ask(made, group):
     for name, (wrong, right, reason, action) in OBSTACLES.items():
         server.query(wrong)
         if name == "updates":  # the only one is used up
-            server.query("UPDATE galera_lease.member SET heartbeat = 0 WHERE lease = ''", user="sidecar", password=PASSWORD)
+            server.query("UPDATE galera_lease.member SET heartbeat = 0 WHERE lease = ''", user="sidecar",
+                         password=PASSWORD)
         member.start()
         try:
             same_word(member, reason, action)
@@ -161,7 +187,8 @@ def test_one_reason_for_all_who_ask(made, group):
 
 @pytest.mark.full
 def test_check_hook_that_cannot_tell(made, group):
-    """The only member never confirms that its controller is stopped. The database does not know this member."""
+    """The only member never confirms that its controller is stopped. The database does not know this
+    member."""
     _, member = made
     hook = member.hook["check"]
     member.hook["check"] = str(member.dir / "hook")
@@ -179,7 +206,9 @@ def test_check_hook_that_cannot_tell(made, group):
 def test_password_that_a_plugin_refuses(cluster, group):
     server = cluster(*PASSWORD_PLUGINS)
     refused = on(group, server, "0a1b2c3d4e5f").cli("init", "--socket", str(server.socket))
-    assert refused.returncode == 1 and "do: a password plugin of the server refuses the password in password_file" in refused.stderr, refused.stderr
+    assert (refused.returncode == 1
+            and "do: a password plugin of the server refuses the password in password_file"
+            in refused.stderr), refused.stderr
 
 
 @pytest.mark.parametrize("option", ["--binlog-do-db=app", "--binlog-ignore-db=galera_lease"])
@@ -190,16 +219,21 @@ def test_init_where_rows_stay_on_their_node(cluster, group, option):
     member = on(group, server)
     for _ in range(2):
         refused = member.cli("init", "--socket", str(server.socket))
-        assert refused.returncode == 1 and "binlog_ignore_db or binlog_do_db" in refused.stderr and "restart the server" in refused.stderr, refused.stderr
-    assert server.query("SELECT table_name FROM information_schema.tables WHERE table_schema = 'galera_lease'") == (("schema_lock",),)
+        assert (refused.returncode == 1 and "binlog_ignore_db or binlog_do_db" in refused.stderr
+                and "restart the server" in refused.stderr), refused.stderr
+    assert server.query("SELECT table_name FROM information_schema.tables WHERE table_schema = 'galera_lease'"
+                        ) == (("schema_lock",),)
     assert server.query("SELECT COUNT(*) FROM galera_lease.schema_lock") == ((0,),)
-    assert server.query("SELECT COUNT(*) FROM mysql.global_priv WHERE User LIKE 'galera%%' OR User = 'sidecar'", ()) == ((0,),)
+    assert server.query(
+        "SELECT COUNT(*) FROM mysql.global_priv WHERE User LIKE 'galera%%' OR User = 'sidecar'",
+        ()) == ((0,),)
 
 
 @pytest.mark.parametrize("right", ["BINLOG ADMIN", ""])
 @pytest.mark.full
 def test_what_is_printed_makes_all_of_it(cluster, group, right):
-    """Runs the printed SQL with the client on an empty server. Only the last part needs a special privilege."""
+    """Runs the printed SQL with the client on an empty server. Only the last part needs a special
+    privilege."""
     server = cluster()
     member = on(group, server)
     server.query(f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'")
@@ -207,8 +241,9 @@ def test_what_is_printed_makes_all_of_it(cluster, group, right):
     if not right:
         server.query("REVOKE BINLOG ADMIN ON *.* FROM dba@localhost")
     sql = done(member, "init", "--print-sql").replace("<password>", f"'{PASSWORD}'")
-    ran = subprocess.run(["mariadb", "--no-defaults", "--skip-ssl", f"--socket={server.socket}", "--user=dba", f"--password={PASSWORD}"],
-                         input=sql, capture_output=True, text=True)
+    ran = subprocess.run([
+        "mariadb", "--no-defaults", "--skip-ssl", f"--socket={server.socket}", "--user=dba",
+        f"--password={PASSWORD}"], input=sql, capture_output=True, text=True)
     assert ran.returncode == (0 if right else 1), ran.stderr
     said = done(member, "init", "--socket", str(server.socket)) if right else "lease "
     assert said.startswith("lease "), said  # nothing was left to do
@@ -218,19 +253,24 @@ def test_what_is_printed_makes_all_of_it(cluster, group, right):
 
 @pytest.mark.full
 def test_administrator_without_super(cluster, group):
-    """Without the right to create triggers, init changes nothing. With only the rights that it names, it creates everything."""
+    """Without the right to create triggers, init changes nothing. With only the rights that it names, it
+    creates everything."""
     server = cluster()
     member = on(group, server)
-    for sql in (f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'", "GRANT ALL ON galera_lease.* TO dba@localhost WITH GRANT OPTION",
-                "CREATE ROLE dbas", "GRANT CREATE USER, SET USER ON *.* TO dbas", "GRANT dbas TO dba@localhost", "SET DEFAULT ROLE dbas FOR dba@localhost"):
+    for sql in (f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'",
+                "GRANT ALL ON galera_lease.* TO dba@localhost WITH GRANT OPTION", "CREATE ROLE dbas",
+                "GRANT CREATE USER, SET USER ON *.* TO dbas", "GRANT dbas TO dba@localhost",
+                "SET DEFAULT ROLE dbas FOR dba@localhost"):
         server.query(sql)
-    as_dba = ("init", "--socket", str(server.socket), "--user", "dba", "--password-file", str(group.dir / "password"))
+    as_dba = ("init", "--socket", str(server.socket), "--user", "dba", "--password-file",
+              str(group.dir / "password"))
 
     def refused(lacks):
         said = member.cli(*as_dba)
         assert said.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in said.stderr, said.stderr
     refused("SUPER, UPDATE ON mysql.*")
-    assert server.query("SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'") == ((0,),)
+    assert server.query(
+        "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'") == ((0,),)
     server.query("SET GLOBAL log_bin_trust_function_creators = 1")
     server.query("GRANT UPDATE ON mysql.* TO dbas")
     done(member, *as_dba)

@@ -31,7 +31,8 @@ def test_three_at_once_elect_exactly_one(group):
 
 
 def stays(member, role):
-    """For a second: longer than it takes to read the lease, and to take it. Every sidecar that starts is a follower for a moment."""
+    """For a second: longer than it takes to read the lease, and to take it. Every sidecar that starts is a
+    follower for a moment."""
     end = time.monotonic() + 1
     while time.monotonic() < end:
         if member.role() != role:
@@ -66,8 +67,13 @@ def test_sidecar_killed_is_fenced_and_resumes(three):
     wait_for("its controller", lambda: epochs(three) == [1, 2], 3)
     assert "reason=resume" in leader.log_text()
     # No sidecar was running to write the fence to the history when it happened.
-    told = "SELECT what, reason, epoch FROM galera_lease.event WHERE lease = %s AND member = %s ORDER BY at, number"
-    wait_for("the fence in the history", lambda: ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(told, (three.lease, leader.name)), 5)
+    told = (
+        "SELECT what, reason, epoch FROM galera_lease.event WHERE lease = %s AND member = %s ORDER BY at, "
+        "number"
+    )
+    wait_for(
+        "the fence in the history", lambda:
+        ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(told, (three.lease, leader.name)), 5)
 
 
 def test_sidecar_killed_for_good(three):
@@ -93,7 +99,8 @@ def test_sidecar_frozen_past_its_deadline(three):
 def guardians(member):
     """The pids of the member's live guardians."""
     found = []
-    for pid in pathlib.Path(f"/proc/{member.process.pid}/task/{member.process.pid}/children").read_text().split():
+    for pid in pathlib.Path(
+            f"/proc/{member.process.pid}/task/{member.process.pid}/children").read_text().split():
         with contextlib.suppress(OSError):
             if b"galera-lease-guardian" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes():
                 found.append(int(pid))
@@ -128,7 +135,8 @@ def test_controller_dies_is_restarted_then_released(group):
     group.init().start()
     leader = group.wait_leader(10)
     for count in (1, 2, 3):
-        spans = wait_for("a controller", lambda c=count: len(group.observer.spans()) == c and group.observer.spans(), 10)
+        spans = wait_for("a controller",
+                         lambda c=count: len(group.observer.spans()) == c and group.observer.spans(), 10)
         assert spans[-1][0] == leader.name
         wait_for("the watch on it", lambda: group.observer.watched, 5)
         os.kill(spans[-1][1], signal.SIGKILL)
@@ -141,9 +149,10 @@ def test_controller_dies_is_restarted_then_released(group):
 def test_controller_started_behind_our_back_is_stopped(three):
     follower = next(m for m in three.members if m is not three.leader())
     rogue, ticks = follower.dir / "rogue", follower.dir / "rogue-ticks"
-    environment = {"GALERA_LEASE_HOOK": "promote", "GALERA_LEASE_NAME": three.lease, "GALERA_LEASE_MEMBER": follower.name,
-                   "GALERA_LEASE_STATEDIR": str(follower.state), "GALERA_LEASE_RUNDIR": str(follower.dir),
-                   "GALERA_LEASE_EPOCH": "0", "PATH": os.environ["PATH"], "GALERA_LEASE_PROCESS_CONF": str(rogue)}
+    environment = {
+        "GALERA_LEASE_HOOK": "promote", "GALERA_LEASE_NAME": three.lease, "GALERA_LEASE_MEMBER":
+        follower.name, "GALERA_LEASE_STATEDIR": str(follower.state), "GALERA_LEASE_RUNDIR": str(follower.dir),
+        "GALERA_LEASE_EPOCH": "0", "PATH": os.environ["PATH"], "GALERA_LEASE_PROCESS_CONF": str(rogue)}
     rogue.write_text(f'COMMAND="{TICKER} {ticks}"\n')
     # Not in the cgroup of the controller, as from a shell: the hook's check must find it all the same.
     environment["GALERA_LEASE_LIBEXECDIR"] = str(LIBEXEC)  # the hook is not installed
@@ -189,7 +198,8 @@ def hook_script(member, name, text):
 
 
 def test_a_part_of_the_fence_that_hangs(group):
-    """The hanging script comes first. Without a budget per script, the script that stops the controller would never run."""
+    """The hanging script comes first. Without a budget per script, the script that stops the controller would
+    never run."""
     for index in (1, 2):
         m = group.add(index)
         (m.dir / "fence.d").mkdir()
@@ -216,21 +226,27 @@ def test_demote_hangs_is_fenced_never_released_early(group):
     group.wait_leader(10, other_than=leader)
     wait_for("the next controller", lambda: len(group.observer.spans()) == 2, 5)
     log = leader.log_text()
-    assert log.index("event=fence") < log.index("event=stopped lease=%s member=%s epoch=1" % (group.lease, leader.name))
+    assert log.index("event=fence") < log.index("event=stopped lease=%s member=%s epoch=1" %
+                                                (group.lease, leader.name))
     assert re.search('event=hook-kill .* hook=demote .* why="its budget is used up"', log), log
 
 
 def test_step_down_that_loses_the_lease_says_so(group):
-    """Another member takes the row before the stop is confirmed. The outcome must not say that the lease was released."""
+    """Another member takes the row before the stop is confirmed. The outcome must not say that the lease was
+    released."""
     leader = group.add(1)
-    leader.hook["demote"] = hook_script(leader, "demote", "[ \"$GALERA_LEASE_REASON\" = start ] || sleep 600\n")
+    leader.hook["demote"] = hook_script(leader, "demote",
+                                        "[ \"$GALERA_LEASE_REASON\" = start ] || sleep 600\n")
     group.init().start()
     group.wait_leader(10)
     wait_for("its ticks", lambda: group.observer.watched, 5)
     leader.cli("step-down", "--no-wait")
     wait_for("the demote", lambda: leader.role() == "demoting", 5)
     query = leader.node.query
-    query("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 WHERE name = %s", (group.lease,))
+    query(
+        "UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 WHERE "
+        "name = %s",
+        (group.lease,))
     (outcome,) = wait_for("the outcome", lambda: next((row for row in query(
         "SELECT outcome FROM galera_lease.request WHERE lease = %s", (group.lease,)) if row[0]), None), 15)
     assert outcome == "done: the controller is stopped; the lease was not given back: it ran out or was lost"
@@ -238,20 +254,24 @@ def test_step_down_that_loses_the_lease_says_so(group):
 
 
 def test_a_check_that_says_1_for_stopped(group):
-    """As `pidof` does. No controller is ever started; status says what is expected, and the sidecar ends when told."""
+    """As `pidof` does. No controller is ever started; status says what is expected, and the sidecar ends when
+    told."""
     m = group.add(1)
     m.hook["check"] = hook_script(m, "check", "exit 1\n")
     group.init().start()
     wait_for("the fence", lambda: "event=unstopped" in m.log_text(), 10)
-    why = wait_for("what is expected", lambda: (lambda w: w if "exit code 1" in w else "")(m.status().get("why_not_leader", "")), 10)
+    why = wait_for("what is expected", lambda: (lambda w: w if "exit code 1" in w else "")
+                   (m.status().get("why_not_leader", "")), 10)
     assert "3: nothing of it is left" in why
     assert m.terminate() == 1
     assert "It has started no controller" in m.log_text() and m.starts() == []
-    wait_for("the guardian's end", lambda: not [words for _, words in group.left() if "galera-lease-guardian" in words], 5)
+    wait_for("the guardian's end",
+             lambda: not [words for _, words in group.left() if "galera-lease-guardian" in words], 5)
 
 
 def test_a_guardian_whose_check_cannot_tell_ends_when_told(group):
-    """Its sidecar was killed, and the check hook answers 1 for ever. The configuration names a better one by now."""
+    """Its sidecar was killed, and the check hook answers 1 for ever. The configuration names a better one by
+    now."""
     m = group.add(1)
     good = m.hook["check"]
     m.hook["check"] = hook_script(m, "check", f"[ -e {m.dir}/spoilt ] && exit 1\n{good}\n")
@@ -291,13 +311,16 @@ def lives(pid):
 
 @pytest.mark.parametrize("cgroup", ("auto", "off"))
 def test_killed_with_its_guardian_during_a_slow_promote(group, cgroup):
-    """The processes of the unfinished script die with the sidecar and guardian. Earlier scripts leave a half-started controller. The next sidecar does
-    not resume with it, but stops it first (R9)."""
+    """The processes of the unfinished script die with the sidecar and guardian. Earlier scripts leave a
+    half-started controller. The next sidecar does not resume with it, but stops it first (R9)."""
     m = group.add(1, cgroup=cgroup)
     parts = m.dir / "promote.d"
     parts.mkdir()
     (parts / "10-process").write_text(f"#!/bin/sh\nexec {m.hook['promote']}\n")
-    (parts / "20-slow").write_text(f"#!/bin/sh\n[ ! -e {m.dir}/forked ] || exit 0\nsleep 600 &\necho $! >{m.dir}/forked\necho $$ >{m.dir}/hook\nwait\n")
+    (parts / "20-slow").write_text(
+        f"#!/bin/sh\n[ ! -e {m.dir}/forked ] || exit 0\nsleep 600 &\necho $! >{m.dir}/forked\necho $$ "
+        f">{m.dir}/hook\nwait\n"
+    )
     for part in parts.iterdir():
         part.chmod(0o755)
     m.hook["promote"] = str(parts)

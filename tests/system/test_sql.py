@@ -13,17 +13,20 @@ SIGNAL = 1644
 NO_TABLE, NO_COLUMN, NO_PROCEDURE = 1142, 1143, 1370
 MATRIX = [
     *[(f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
-      for view in ("controllers", "leader", "history", "requests", "alarms", "lease", "lease_and_epoch", "member", "request", "event",
-                   "writer", "schema_version", "schema_code", "cluster", "flaws", "stops")],
+      for view in ("controllers", "leader", "history", "requests", "alarms", "lease", "lease_and_epoch",
+                   "member", "request", "event", "writer", "schema_version", "schema_code", "cluster",
+                   "flaws", "stops")],
     *[(f"SELECT * FROM galera_lease.{table}", "", NO_TABLE) for table in ("epoch", "guard")],
     *[(f"DELETE FROM galera_lease.{table}", "", NO_TABLE)
-      for table in ("lease", "epoch", "guard", "writer", "member", "request", "schema_version", "cluster", "leader", "controllers")],
+      for table in ("lease", "epoch", "guard", "writer", "member", "request", "schema_version", "cluster",
+                    "leader", "controllers")],
     ("DELETE FROM galera_lease.event", "sidecar", NO_TABLE),
     ("UPDATE galera_lease.epoch SET epoch = 9", "", NO_TABLE),
     ("UPDATE galera_lease.writer SET epoch = 9", "", NO_TABLE),
     ("UPDATE galera_lease.event SET what = ''", "", NO_TABLE),
     ("UPDATE galera_lease.lease SET counter = counter + 1", "sidecar", NO_TABLE),
-    ("UPDATE galera_lease.lease SET epoch = epoch + 1", "sidecar", NO_TABLE),  # moves the epoch row with the owner's right
+    # moves the epoch row with the owner's right
+    ("UPDATE galera_lease.lease SET epoch = epoch + 1", "sidecar", NO_TABLE),
     ("UPDATE galera_lease.lease SET name = 'x'", "", (NO_TABLE, NO_COLUMN)),
     ("UPDATE galera_lease.lease SET created_at = NOW()", "", (NO_TABLE, NO_COLUMN)),
     ("UPDATE galera_lease.lease_and_epoch SET counter = 1", "", NO_TABLE),
@@ -35,8 +38,11 @@ MATRIX = [
     ("INSERT INTO galera_lease.epoch VALUES ('x', 1)", "", NO_TABLE),
     ("INSERT INTO galera_lease.guard VALUES ('1', 'x', 1)", "", NO_TABLE),
     ("INSERT INTO galera_lease.writer VALUES ('x', 'x', 'x', 1)", "", NO_TABLE),
-    ("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) VALUES ('x', 'ack', 1, 'x', NOW())", "", NO_TABLE),
-    ("INSERT INTO galera_lease.event (lease, epoch, member, what, at) VALUES ('x', 1, 'x', 'x', NOW())", "sidecar", NO_TABLE),
+    ("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) VALUES ('x', 'ack', 1, 'x', "
+     "NOW())",
+     "", NO_TABLE),
+    ("INSERT INTO galera_lease.event (lease, epoch, member, what, at) VALUES ('x', 1, 'x', 'x', NOW())",
+     "sidecar", NO_TABLE),
     ("CALL galera_lease.step_down('{lease}', '')", "operator sidecar", NO_PROCEDURE),
     ("CALL galera_lease.switchover('{lease}', 'm2', '')", "operator sidecar", NO_PROCEDURE),
     ("CALL galera_lease.hold('{lease}', 60, 'disks')", "operator sidecar", NO_PROCEDURE),
@@ -73,12 +79,12 @@ MATRIX = [
     ("DROP TABLE galera_lease.guard", "", NO_TABLE),
     ("TRUNCATE TABLE galera_lease.event", "", NO_TABLE),
     ("DROP TRIGGER galera_lease.lease_moves_epoch", "", (NO_TABLE, 1419)),
-    ("CREATE USER x", "", 1227),
-]
+    ("CREATE USER x", "", 1227),]
 
 
 def login(node, user):
-    return pymysql.connect(unix_socket=str(node.socket), user=user, password="secret", autocommit=True, read_timeout=20)
+    return pymysql.connect(unix_socket=str(node.socket), user=user, password="secret", autocommit=True,
+                           read_timeout=20)
 
 
 def answer(connection, sql):
@@ -105,15 +111,24 @@ def held(group, lab):
     group.init()
     root = lab.nodes[0].connect()
     for role in ROLES:
-        for sql in ("CREATE USER IF NOT EXISTS sql_{0}@localhost IDENTIFIED BY 'secret'", "GRANT galera_lease_{0} TO sql_{0}@localhost",
+        for sql in ("CREATE USER IF NOT EXISTS sql_{0}@localhost IDENTIFIED BY 'secret'",
+                    "GRANT galera_lease_{0} TO sql_{0}@localhost",
                     "SET DEFAULT ROLE galera_lease_{0} FOR sql_{0}@localhost"):
             answer(root, sql.format(role))
-    answer(root, "UPDATE galera_lease.lease SET epoch = 7, counter = 1, nonce = UNHEX(MD5(UUID())), holder = 'm1', state = 'held', "
-                 f"acquired_at = UTC_TIMESTAMP(3), renewed_at = UTC_TIMESTAMP(3) WHERE name = '{group.lease}'")
-    for name, role, priority, age in (("m1", "leader", 100, 0), ("m2", "follower", 100, 0), ("m3", "follower", 0, 3600)):
-        answer(root, "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role, priority, address, "
-                     f"port, version, why_not) VALUES ('{group.lease}', '{name}', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL {age} SECOND, "
-                     f"'{role}', {priority}, '10.0.0.1', 9501, '2.3.4', 'Another member holds the lease.')")
+    answer(
+        root,
+        "UPDATE galera_lease.lease SET epoch = 7, counter = 1, nonce = UNHEX(MD5(UUID())), holder = 'm1', "
+        "state = 'held', "
+        f"acquired_at = UTC_TIMESTAMP(3), renewed_at = UTC_TIMESTAMP(3) WHERE name = '{group.lease}'")
+    for name, role, priority, age in (("m1", "leader", 100, 0), ("m2", "follower", 100, 0), ("m3", "follower",
+                                                                                             0, 3600)):
+        answer(
+            root,
+            "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
+            "role, priority, address, "
+            f"port, version, why_not) VALUES ('{group.lease}', '{name}', '', 1, 7, UTC_TIMESTAMP(3) - "
+            f"INTERVAL {age} SECOND, "
+            f"'{role}', {priority}, '10.0.0.1', 9501, '2.3.4', 'Another member holds the lease.')")
     group.root = root
     yield group
     root.close()
@@ -152,8 +167,11 @@ def test_an_operator_has_an_account_of_his_own(held):
 
 def test_history_of_an_eventful_day(held):
     """There are more events than fit in one answer. The newest are shown, in order."""
-    rows = ", ".join(f"('{held.lease}', {n}, 'm1', 'promoted', 'start {n}', UTC_TIMESTAMP(3) - INTERVAL {2000 - n} SECOND)" for n in range(1200))
-    answer(held.root, f"INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) VALUES {rows}")
+    rows = ", ".join(
+        f"('{held.lease}', {n}, 'm1', 'promoted', 'start {n}', UTC_TIMESTAMP(3) - INTERVAL {2000 - n} SECOND)"
+        for n in range(1200))
+    answer(held.root,
+           f"INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) VALUES {rows}")
     done = held.members[0].cli("history", "--json")
     assert done.returncode == 0 and "these are the newest 500" in done.stderr, done.stderr
     assert [e["epoch"] for e in json.loads(done.stdout)] == list(range(700, 1200))
@@ -162,17 +180,25 @@ def test_history_of_an_eventful_day(held):
 
 
 def test_switchover_to_one_that_backs_off_says_so(held, lab):
-    answer(held.root, "UPDATE galera_lease.member SET priority = 0, why_not = 'It backs off after a failed start or a step-down.' "
-                      f"WHERE lease = '{held.lease}' AND name = 'm2'")
-    text = complaint(login(lab.nodes[0], "sql_operator"), f"CALL galera_lease.switchover('{held.lease}', 'm2', 'back')")
+    answer(
+        held.root,
+        "UPDATE galera_lease.member SET priority = 0, why_not = 'It backs off after a failed start or a "
+        "step-down.' "
+        f"WHERE lease = '{held.lease}' AND name = 'm2'")
+    text = complaint(login(lab.nodes[0], "sql_operator"),
+                     f"CALL galera_lease.switchover('{held.lease}', 'm2', 'back')")
     assert "m2 cannot take the lease now: It backs off after a failed start or a step-down." in text
 
 
 def test_switchover_to_one_that_has_ended_says_who_is_there(held, lab):
-    answer(held.root, "UPDATE galera_lease.member SET role = 'ended', priority = 0, seen_at = '2026-01-02 03:04:05' "
-                      f"WHERE lease = '{held.lease}' AND name = 'm3'")
-    text = complaint(login(lab.nodes[0], "sql_operator"), f"CALL galera_lease.switchover('{held.lease}', 'm3', 'back')")
-    assert "m3 is not alive: its sidecar ended at 2026-01-02 03:04:05 (UTC). Alive and able to lead: m2" in text
+    answer(
+        held.root,
+        "UPDATE galera_lease.member SET role = 'ended', priority = 0, seen_at = '2026-01-02 03:04:05' "
+        f"WHERE lease = '{held.lease}' AND name = 'm3'")
+    text = complaint(login(lab.nodes[0], "sql_operator"),
+                     f"CALL galera_lease.switchover('{held.lease}', 'm3', 'back')")
+    assert ("m3 is not alive: its sidecar ended at 2026-01-02 03:04:05 (UTC). Alive and able to lead: m2"
+            in text)
 
 
 @pytest.mark.parametrize("call, says", [
@@ -210,14 +236,17 @@ def test_procedures_name_the_mistake(held, lab, call, says):
         answer(connection, f"SET sql_mode = '{mode}'")
         text = complaint(connection, "CALL galera_lease." + call.format(lease=held.lease, long="x" * 70))
         assert says in text and text.startswith("galera_lease." + call.split("(")[0] + ": "), text
-    assert answer(held.root, f"SELECT COUNT(*) FROM galera_lease.request WHERE lease = '{held.lease}'") == ((0,),)
+    assert answer(held.root,
+                  f"SELECT COUNT(*) FROM galera_lease.request WHERE lease = '{held.lease}'") == ((0,),)
 
 
 def test_nobody_leads_only_alarms_are_acknowledged(held, lab):
-    answer(held.root, f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held.lease}'")
+    answer(
+        held.root,
+        f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held.lease}'")
     connection = login(lab.nodes[0], "sql_operator")
-    for call in ("step_down('{0}', '')", "switchover('{0}', 'm2', '')", "hold('{0}', 60, 'disks')", "unhold('{0}')",
-                 "release_stopped('{0}', 7, 'off')"):
+    for call in ("step_down('{0}', '')", "switchover('{0}', 'm2', '')", "hold('{0}', 60, 'disks')",
+                 "unhold('{0}')", "release_stopped('{0}', 7, 'off')"):
         assert "nobody holds" in complaint(connection, "CALL galera_lease." + call.format(held.lease))
     assert answer(connection, f"CALL galera_lease.alarm_ack('{held.lease}', 'restored on purpose')")[0][0] > 0
 
@@ -225,22 +254,28 @@ def test_nobody_leads_only_alarms_are_acknowledged(held, lab):
 def test_requests_say_who_asked_and_are_read_back_from_another_node(held, lab):
     operator = login(lab.nodes[0], "sql_operator")
     ids = {}
-    for action, call in (("hold", "hold('{0}', 600, 'new disks')"), ("unhold", "unhold('{0}')"), ("ack", "alarm_ack('{0}', 'seen')"),
-                         ("switchover", "switchover('{0}', 'm2', 'new kernel')"), ("step_down", "step_down('{0}', NULL)")):
+    for action, call in (("hold", "hold('{0}', 600, 'new disks')"), ("unhold", "unhold('{0}')"),
+                         ("ack", "alarm_ack('{0}', 'seen')"),
+                         ("switchover", "switchover('{0}', 'm2', 'new kernel')"), ("step_down",
+                                                                                   "step_down('{0}', NULL)")):
         ids[action] = answer(operator, "CALL galera_lease." + call.format(held.lease))[0][0]
     assert len(set(ids.values())) == 5
     rows = answer(held.root, "SELECT action, target, hold_ms, epoch, who, why FROM galera_lease.request "
                              f"WHERE lease = '{held.lease}' ORDER BY id")
     who = "sql_operator@localhost"  # the caller, not the owner of the procedure
-    assert rows == (("hold", "", 600000, 7, who, "new disks"), ("unhold", "", 0, 7, who, ""), ("ack", "", 0, 7, who, "seen"),
-                    ("switchover", "m2", 0, 7, who, "new kernel"), ("step_down", "", 0, 7, who, ""))
+    assert rows == (("hold", "", 600000, 7, who, "new disks"), ("unhold", "", 0, 7, who, ""),
+                    ("ack", "", 0, 7, who, "seen"), ("switchover", "m2", 0, 7, who,
+                                                     "new kernel"), ("step_down", "", 0, 7, who, ""))
 
     answer(held.root, "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'done: held until noon', "
                       f"finished_at = UTC_TIMESTAMP(3) WHERE id = {ids['hold']}")
-    lab.nodes[1].causal("SELECT COUNT(*) FROM mysql.global_priv")  # a node applies accounts as it applies rows
+    # a node applies accounts as it applies rows
+    lab.nodes[1].causal("SELECT COUNT(*) FROM mysql.global_priv")
     elsewhere = login(lab.nodes[1], "sql_operator")
     (row,) = answer(elsewhere, f"CALL galera_lease.request_outcome({ids['hold']})")
-    assert row[0] == ids["hold"] and row[2:7] == (held.lease, "hold", "", 600, who) and row[8:11] == ("done", "m1", "done: held until noon")
+    assert row[0] == ids["hold"] and row[2:7] == (held.lease, "hold", "", 600,
+                                                  who) and row[8:11] == ("done", "m1",
+                                                                         "done: held until noon")
     (row,) = answer(elsewhere, f"CALL galera_lease.request_outcome({ids['unhold']})")
     assert row[8] == "open"
 
@@ -256,19 +291,26 @@ def test_alarms_last_until_acknowledged(held, lab):
     for member in ("m1", "m2"):
         answer(held.root, "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES "
                           f"('{held.lease}', 7, '{member}', 'regression', UTC_TIMESTAMP(3), TRUE)")
-    assert answer(operator, f"SELECT member, what FROM galera_lease.alarms {of_lease}") == (("m1", "regression"), ("m2", "regression"))
+    assert answer(operator,
+                  f"SELECT member, what FROM galera_lease.alarms {of_lease}") == (("m1", "regression"),
+                                                                                  ("m2", "regression"))
     assert outcome("alarm_ack('{0}', 'restored on purpose')") == ("done", "", "done: 2 alarm(s) acknowledged")
     assert answer(operator, f"SELECT * FROM galera_lease.alarms {of_lease}") == ()
-    assert answer(operator, f"SELECT DISTINCT acked_by, ack_reason FROM galera_lease.event {of_lease} AND alarm") == (
-        ("sql_operator@localhost", "restored on purpose"),)
+    assert answer(operator,
+                  f"SELECT DISTINCT acked_by, ack_reason FROM galera_lease.event {of_lease} AND alarm") == ((
+                      "sql_operator@localhost", "restored on purpose"),)
 
 
 def test_break_glass_release_frees_only_the_epoch_that_was_named(held, lab):
     operator = login(lab.nodes[0], "sql_operator")
-    row = f"SELECT state, epoch, counter, HEX(nonce) = REPEAT('0', 32) FROM galera_lease.lease WHERE name = '{held.lease}'"
+    row = (
+        "SELECT state, epoch, counter, HEX(nonce) = REPEAT('0', 32) FROM galera_lease.lease WHERE name = "
+        f"'{held.lease}'"
+    )
     for epoch, standing in (("6", "refused"), ("NULL", "refused"), ("8", "refused"), ("7", "done")):
         assert answer(held.root, row) == (("held", 7, 1, 0),)
-        request = answer(operator, f"CALL galera_lease.release_stopped('{held.lease}', {epoch}, 'its host is off')")[0][0]
+        request = answer(
+            operator, f"CALL galera_lease.release_stopped('{held.lease}', {epoch}, 'its host is off')")[0][0]
         assert answer(operator, f"CALL galera_lease.request_outcome({request})")[0][8] == standing
     assert answer(held.root, row) == (("free", 7, 2, 1),)
 
@@ -281,24 +323,37 @@ def columns(connection, view):
 
 def test_views_read_well(held, lab):
     reader = login(lab.nodes[0], "sql_reader")
-    assert columns(reader, "controllers") == ["lease", "name", "standing", "version", "address", "port", "epoch", "seen_s",
-                                              "priority", "comment"]
-    rows = answer(reader, f"SELECT name, standing, epoch, comment FROM galera_lease.controllers WHERE lease = '{held.lease}'")
+    assert columns(reader, "controllers") == [
+        "lease", "name", "standing", "version", "address", "port", "epoch", "seen_s", "priority", "comment"]
+    rows = answer(
+        reader,
+        f"SELECT name, standing, epoch, comment FROM galera_lease.controllers WHERE lease = '{held.lease}'")
     assert rows[0] == ("m1", "leader", 7, "Acting as leader.")
     assert rows[1] == ("m2", "follower", 7, "Accepting heartbeats.")
     assert rows[2][:3] == ("m3", "not seen", 7) and rows[2][3].startswith("Not seen since ")
 
-    answer(held.root, f"UPDATE galera_lease.member SET role = 'ended' WHERE name = 'm2' AND lease = '{held.lease}'")
-    ((standing, comment),) = answer(reader, "SELECT standing, comment FROM galera_lease.controllers WHERE name = 'm2' AND "
-                                            f"lease = '{held.lease}'")
+    answer(held.root,
+           f"UPDATE galera_lease.member SET role = 'ended' WHERE name = 'm2' AND lease = '{held.lease}'")
+    ((standing, comment),) = answer(
+        reader, "SELECT standing, comment FROM galera_lease.controllers WHERE name = 'm2' AND "
+        f"lease = '{held.lease}'")
     assert standing == "ended" and comment.startswith("Ended at ")
 
-    assert columns(reader, "leader") == ["lease", "leader", "state", "epoch", "address", "port", "since", "renewed_at", "ttl_ms",
-                                         "hold_until", "hold_reason"]
-    assert answer(reader, f"SELECT leader, state, epoch, address FROM galera_lease.leader WHERE lease = '{held.lease}'") == (
-        ("m1", "held", 7, "10.0.0.1"),)
-    answer(held.root, f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held.lease}'")
-    assert answer(reader, f"SELECT leader, state, address FROM galera_lease.leader WHERE lease = '{held.lease}'") == ((None, "free", None),)
+    assert columns(reader, "leader") == [
+        "lease", "leader", "state", "epoch", "address", "port", "since", "renewed_at", "ttl_ms", "hold_until",
+        "hold_reason"]
+    assert answer(
+        reader,
+        f"SELECT leader, state, epoch, address FROM galera_lease.leader WHERE lease = '{held.lease}'") == ((
+            "m1", "held", 7, "10.0.0.1"),)
+    answer(
+        held.root,
+        f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held.lease}'")
+    assert answer(
+        reader,
+        f"SELECT leader, state, address FROM galera_lease.leader WHERE lease = '{held.lease}'") == ((None,
+                                                                                                     "free",
+                                                                                                     None),)
     # A member that reports "leader" without holding the lease is not shown as leader.
     assert answer(reader, "SELECT standing FROM galera_lease.controllers WHERE name = 'm1' AND "
                           f"lease = '{held.lease}'") == (("unclear",),)
@@ -312,15 +367,18 @@ DRIFT = [  # a member's files, the leader's, what is said
     ("?", "/etc/a:1", "Its files have not been read yet."),
     ("/etc/a:1", "?", ""),
     ("?", "?", ""),
-    ("/etc/a:1,/etc/b:2,/etc/c:3", "/etc/a:0,/etc/b:2,/etc/c:4", "a differs from the leader's. c differs from the leader's."),
+    ("/etc/a:1,/etc/b:2,/etc/c:3", "/etc/a:0,/etc/b:2,/etc/c:4",
+     "a differs from the leader's. c differs from the leader's."),
     ("/etc/a:missing", "/etc/a:1", "a is missing; the leader has it."),
     ("/etc/a:1", "/etc/a:missing", "a is missing on the leader's host."),
     ("/etc/a:unreadable", "/etc/a:1", "a is unreadable here."),
     ("/etc/a:1", "/etc/a:too-big", "a is too-big on the leader's host."),
     ("/etc/a:1,/etc/b:2", "/etc/b:2", "a is not among the leader's files."),
-    ("/etc/b:2", "/etc/a:1,/etc/b:2,/etc/c:3", "a is among the leader's files only. c is among the leader's files only."),
+    ("/etc/b:2", "/etc/a:1,/etc/b:2,/etc/c:3",
+     "a is among the leader's files only. c is among the leader's files only."),
     ("/etc/a/x:1,/etc/b/x:2", "/etc/a/x:1,/etc/b/x:3", "/etc/b/x differs from the leader's."),
-    ("/x:1,/etc/x:2", "/x:2,/etc/x:2", "/x differs from the leader's."),  # neither path is found within another
+    # neither path is found within another
+    ("/x:1,/etc/x:2", "/x:2,/etc/x:2", "/x differs from the leader's."),
     ("/etc/aa:1", "/etc/a:1,/etc/aa:2", "aa differs from the leader's. a is among the leader's files only."),
     (",".join(f"/{i}{'x' * 100}:1" for i in range(8)), ",".join(f"/{i}{'x' * 100}:2" for i in range(8)), 255),
     ("nonsense", "/etc/a:1", "nonsense is not among the leader's files. a is among the leader's files only."),
@@ -353,26 +411,38 @@ def test_history_holds_what_happened_and_who_asked(group):
     assert ' who="sidecar@' in line
 
     def rows():
-        return other.node.query("SELECT member, what, reason, who, epoch FROM galera_lease.history WHERE lease = %s", group.lease)
-    wait_for("the second leader", lambda: [r[0] for r in rows() if r[1] == "leading"] == [leader.name, other.name], 10)
+        return other.node.query(
+            "SELECT member, what, reason, who, epoch FROM galera_lease.history WHERE lease = %s", group.lease)
+
+    wait_for("the second leader",
+             lambda: [r[0] for r in rows() if r[1] == "leading"] == [leader.name, other.name], 10)
     wait_for("the answer", lambda: "answered: step_down" in [r[1] for r in rows()], 5)
     found = [r[1] for r in rows()]
     assert found.index("leading") < found.index("asked: step_down") < found.index("answered: step_down")
     asked = next(r for r in rows() if r[1] == "asked: step_down")
     assert asked[2] == FORGED and asked[3].startswith("sidecar@") and asked[4] == 1
     answered = next(r for r in rows() if r[1] == "answered: step_down")
-    assert answered[0] == leader.name and answered[2] == "done: the controller is stopped and the lease is given back"
-    wait_for("its standing", lambda: other.node.query("SELECT name, standing FROM galera_lease.controllers WHERE lease = %s "
-                                                      "AND standing = 'leader'", group.lease) == ((other.name, "leader"),), 5)
+    assert answered[0] == leader.name and answered[
+        2] == "done: the controller is stopped and the lease is given back"
+    wait_for(
+        "its standing", lambda: other.node.query(
+            "SELECT name, standing FROM galera_lease.controllers WHERE lease = %s "
+            "AND standing = 'leader'", group.lease) == ((other.name, "leader"),), 5)
 
 
-BODIES = ("SELECT 'procedure', routine_name, definer FROM information_schema.routines WHERE routine_schema = 'galera_lease' "
-          "UNION SELECT 'trigger', trigger_name, definer FROM information_schema.triggers WHERE trigger_schema = 'galera_lease' "
-          "UNION SELECT 'view', table_name, definer FROM information_schema.views WHERE table_schema = 'galera_lease'")
+BODIES = ((
+    "SELECT 'procedure', routine_name, definer FROM information_schema.routines WHERE routine_schema = "
+    "'galera_lease' "
+    "UNION SELECT 'trigger', trigger_name, definer FROM information_schema.triggers WHERE trigger_schema = "
+    "'galera_lease' "
+    "UNION SELECT 'view', table_name, definer FROM information_schema.views WHERE table_schema = "
+    "'galera_lease'"
+))
 
 
 def test_init_replaces_older_bodies_and_keeps_rows(held, lab):
-    """A half-made or older schema: the version row is written last, so without it init goes through everything again."""
+    """A half-made or older schema: the version row is written last, so without it init goes through
+    everything again."""
     owned = answer(held.root, BODIES)
     assert len(owned) > 15 and {row[2] for row in owned} == {"galera_lease_owner@localhost"}
     answer(held.root, "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 'old'")
@@ -383,7 +453,10 @@ def test_init_replaces_older_bodies_and_keeps_rows(held, lab):
     for _ in range(2):
         held.init()
     assert sorted(answer(held.root, BODIES)) == sorted(owned)
-    assert answer(held.root, f"SELECT epoch, holder, ttl_ms FROM galera_lease.lease WHERE name = '{held.lease}'") == ((7, "m1", 6000),)
+    assert answer(
+        held.root,
+        f"SELECT epoch, holder, ttl_ms FROM galera_lease.lease WHERE name = '{held.lease}'") == ((7, "m1",
+                                                                                                  6000),)
     assert answer(held.root, f"SELECT COUNT(*) FROM galera_lease.request WHERE id = {request}") == ((1,),)
     assert answer(held.root, "SELECT version FROM galera_lease.schema_version") == ((1,),)
     answer(held.root, f"UPDATE galera_lease.lease SET epoch = 8, counter = 9 WHERE name = '{held.lease}'")
@@ -393,7 +466,8 @@ def test_init_replaces_older_bodies_and_keeps_rows(held, lab):
 def test_nobody_can_log_in_as_the_owner(held, lab):
     for password in ("", "invalid"):
         with pytest.raises(pymysql.MySQLError) as caught:
-            pymysql.connect(unix_socket=str(lab.nodes[0].socket), user="galera_lease_owner", password=password)
+            pymysql.connect(unix_socket=str(lab.nodes[0].socket), user="galera_lease_owner",
+                            password=password)
         assert caught.value.args[0] in (1045, 1698, 4151)
 
 
@@ -403,7 +477,8 @@ def test_init_makes_accounts_as_narrow_as_the_endpoints(group, lab):
     hosts = "SELECT host FROM mysql.user WHERE user = 'narrow' ORDER BY host"
 
     def init(endpoints, *args):
-        lab.nodes[0].query("DROP USER IF EXISTS narrow@'%', narrow@localhost, narrow@'10.77.%'".replace("%", "%%"), ())
+        lab.nodes[0].query(
+            "DROP USER IF EXISTS narrow@'%', narrow@localhost, narrow@'10.77.%'".replace("%", "%%"), ())
         text = member.config.read_text().splitlines()
         member.config.write_text("\n".join([t for t in text if not t.startswith(("endpoints", "user"))] +
                                            [f"endpoints = ({endpoints});", 'user = "narrow";']) + "\n")
@@ -431,10 +506,13 @@ def test_init_leaves_the_accounts_of_others_alone(group, lab):
         before = answer(root, "SHOW CREATE USER other@localhost")
         done = member.cli("init", "--socket", str(member.node.socket))
         return done, before == answer(root, "SHOW CREATE USER other@localhost")
-    member.config.write_text("\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n")
+
+    member.config.write_text(
+        "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n")
     done, same = init("GRANT SELECT ON app.* TO other@localhost")
     assert done.returncode == 1 and same and "account 'other'@'localhost' already exists" in done.stderr
-    done, same = init("REVOKE SELECT ON app.* FROM other@localhost")  # made for us, by hand: with another password
+    # made for us, by hand: with another password
+    done, same = init("REVOKE SELECT ON app.* FROM other@localhost")
     assert done.returncode == 1 and same and "does not log in with" in done.stderr
     answer(root, "ALTER USER other@localhost IDENTIFIED BY 'secret'")
     done, same = init()
@@ -449,10 +527,13 @@ def test_init_changes_no_password_in_passing(group, lab):
     member, root = group.add(1), lab.nodes[0].connect()
     member.write_config()
     text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
-    member.config.write_text("\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "shared";']) + "\n")
+    member.config.write_text(
+        "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "shared";']) + "\n")
 
     def login():
-        return answer(root, "SELECT JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv WHERE User = 'shared'")
+        return answer(
+            root,
+            "SELECT JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv WHERE User = 'shared'")
 
     def init(*args):
         before = login()
@@ -472,7 +553,8 @@ def test_init_changes_no_password_in_passing(group, lab):
     assert done.returncode == 0 and not same, done.stderr
     done, same = init()
     assert done.returncode == 0 and same, done.stderr
-    member.config.write_text("\n".join(t for t in member.config.read_text().splitlines() if not t.startswith("password_file")) + "\n")
+    member.config.write_text("\n".join(
+        t for t in member.config.read_text().splitlines() if not t.startswith("password_file")) + "\n")
     done, same = init()
     assert done.returncode == 1 and same and "does not log in with unix_socket" in done.stderr, done.stderr
     answer(root, "DROP USER shared@localhost")
@@ -489,7 +571,8 @@ def test_init_reaches_every_node_also_where_changes_are_rolled(group, lab):
     finally:
         answer(root, "SET GLOBAL wsrep_OSU_method = 'TOI'")
     lab.wait_whole()
-    assert lab.nodes[1].causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name = %s", group.lease) == ((1,),)
+    assert lab.nodes[1].causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name = %s",
+                               group.lease) == ((1,),)
 
 
 def test_init_by_a_second_administrator(group, lab):
@@ -500,13 +583,15 @@ def test_init_by_a_second_administrator(group, lab):
     root = lab.nodes[0].connect()
     answer(root, "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'")
     answer(root, "GRANT ALL ON *.* TO dba2@localhost WITH GRANT OPTION")
-    arguments = ("init", "--socket", str(member.node.socket), "--user", "dba2", "--password-file", str(group.dir / "dba"))
+    arguments = ("init", "--socket", str(member.node.socket), "--user", "dba2", "--password-file",
+                 str(group.dir / "dba"))
     done = member.cli(*arguments)
     assert done.returncode == 0, done.stderr  # nothing is left to give
     answer(root, "SET DEFAULT ROLE NONE FOR sidecar@'%'")
     answer(root, "REVOKE galera_lease_sidecar FROM sidecar@'%'")
     done = member.cli(*arguments)
-    assert done.returncode == 1 and "GRANT galera_lease_sidecar TO 'dba2'@'HOST' WITH ADMIN OPTION" in done.stderr
+    assert (done.returncode == 1
+            and "GRANT galera_lease_sidecar TO 'dba2'@'HOST' WITH ADMIN OPTION" in done.stderr)
     answer(root, "GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION")
     done = member.cli(*arguments)
     assert done.returncode == 0, done.stderr
@@ -528,12 +613,16 @@ def test_the_examples_of_the_man_page_run(group, lab):
     group.lease = "cmon"
     group.add(1)
     group.init()
-    for sql in ("UPDATE galera_lease.lease SET epoch = 42, counter = 1, nonce = '1', holder = 'node1', state = 'held' WHERE name = 'cmon'",
-                *("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at) VALUES "
-                  f"('cmon', '{name}', '', 1, 42, UTC_TIMESTAMP(3))" for name in ("node1", "node2")),
-                "CREATE DATABASE IF NOT EXISTS app", "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
-                "INSERT INTO app.job VALUES (7, 0)", "DROP USER IF EXISTS alice@'%', cmon@'%'",
-                "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'"):
+    for sql in (
+            "UPDATE galera_lease.lease SET epoch = 42, counter = 1, nonce = '1', holder = 'node1', state = "
+            "'held' WHERE name = 'cmon'",
+            *("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at) "
+              "VALUES "
+              f"('cmon', '{name}', '', 1, 42, UTC_TIMESTAMP(3))"
+              for name in ("node1", "node2")), "CREATE DATABASE IF NOT EXISTS app",
+            "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
+            "INSERT INTO app.job VALUES (7, 0)", "DROP USER IF EXISTS alice@'%', cmon@'%'",
+            "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'"):
         assert not isinstance(answer(root, sql), int), sql
     request = 0
     for sql in examples():

@@ -1,4 +1,5 @@
-"""A server without Galera: refused, unless the configuration says that it is the only one. And a server that is too old."""
+"""A server without Galera: refused, unless the configuration says that it is the only one. And a server that
+is too old."""
 import shutil
 import signal
 import subprocess
@@ -24,11 +25,12 @@ class Plain:
         sh("chown", "-R", "mysql:mysql", str(folder))
 
     def start(self, *more):
-        self.process = subprocess.Popen(
-            [*self.node.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data", f"--tmpdir={self.dir}",
-             f"--socket={self.socket}", f"--pid-file={self.dir}/pid", f"--log-error={self.dir}/error.log", "--skip-networking",
-             "--innodb-buffer-pool-size=32M", "--innodb-log-file-size=16M", *more],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
+        self.process = subprocess.Popen([
+            *self.node.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data",
+            f"--tmpdir={self.dir}", f"--socket={self.socket}", f"--pid-file={self.dir}/pid",
+            f"--log-error={self.dir}/error.log", "--skip-networking", "--innodb-buffer-pool-size=32M",
+            "--innodb-log-file-size=16M", *more], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                                        stderr=subprocess.DEVNULL, start_new_session=True)
         wait_for("the plain server", self.answers, 60)
 
     def answers(self):
@@ -63,8 +65,9 @@ def test_refused_unless_it_is_meant(group, plain):
     member = on(group, plain)
     refused = member.cli("init")
     assert refused.returncode == 1
-    assert refused.stderr == (f"galera-lease: unix:{plain.socket} is not a member of a Galera cluster (or wsrep_on is off): "
-                              "nothing was changed; a single server needs standalone = true\n")
+    assert refused.stderr == (
+        f"galera-lease: unix:{plain.socket} is not a member of a Galera cluster (or wsrep_on is off): "
+        "nothing was changed; a single server needs standalone = true\n")
     # Set standalone, create the schema, then unset it.
     member.options["standalone"] = True
     member.write_config()
@@ -86,21 +89,24 @@ def test_alone_it_leads(group, plain):
     member = on(group, plain, standalone=True)
     checked = member.cli("run", "--check-config")
     assert checked.returncode == 0
-    assert checked.stderr == (f"{member.config}: warning: standalone = true: one server without a quorum decides; when it is down, "
-                              "nobody leads\n")
+    assert checked.stderr == (
+        f"{member.config}: warning: standalone = true: one server without a quorum decides; when it is down, "
+        "nobody leads\n")
     assert member.cli("init").returncode == 0
     member.start()
     group.wait_leader(15)
     assert member.log_text().count("event=standalone ") == 1
     assert "event=server " not in member.log_text()
-    wait_for("its word in the database", lambda: member.cli("list").returncode == 0, 5)  # the member row is written after the lease
+    # the member row is written after the lease
+    wait_for("its word in the database", lambda: member.cli("list").returncode == 0, 5)
     # The server dies and returns as an old version. The member leads again, with a warning.
     plain.stop(signal.SIGKILL)
     wait_for("the stop", lambda: member.role() not in ("leader", "promoting"), 15)
     plain.start("--version=10.11.8-MariaDB-0ubuntu0.24.04.1")
     wait_for("a new reign", lambda: len(group.observer.spans()) == 2 and member.role() == "leader", 40)
     said = [line for line in member.log_text().splitlines() if "event=server " in line]
-    assert len(said) == 1 and 'version="10.11.8-MariaDB-0ubuntu0.24.04.1"' in said[0] and "older than 10.11.11" in said[0]
+    assert len(said) == 1 and 'version="10.11.8-MariaDB-0ubuntu0.24.04.1"' in said[
+        0] and "older than 10.11.11" in said[0]
     assert "warning: unix:" in member.cli("init").stderr
 
 
@@ -111,5 +117,7 @@ def test_not_beside_others(group, plain):
     refused = member.cli("run", "--check-config")
     line = member.config.read_text().splitlines().index("standalone = true;") + 1
     assert refused.returncode == 2
-    assert refused.stderr == (f"{member.config}:{line}: standalone: true is for a single endpoint, but there are 2: servers that are not in one "
-                              "cluster would each have a leader\n")
+    assert (refused.stderr == (
+        f"{member.config}:{line}: standalone: true is for a single endpoint, but there are 2: servers that "
+        "are not in one "
+        "cluster would each have a leader\n"))

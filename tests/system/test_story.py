@@ -18,16 +18,18 @@ def history(member):
 
 
 def told(events, *story):
-    """The story's (member, what, part of the reason) come in that order; other events may stand between them."""
+    """The story's (member, what, part of the reason) come in that order; other events may stand between
+    them."""
     rest = iter(events)
     for member, what, reason in story:
         for e in rest:
             if (e["member"], e["what"]) == (member, what) and reason in e["reason"]:
                 break
         else:
-            raise AssertionError(f"the history does not tell {member}, {what}, {reason} at its place: "
-                                 + "\n".join(f'{e["at"]} {e["member"]} {e["epoch"]} {e["what"]}: {e["reason"]} ({e["who"]})'
-                                             for e in events))
+            raise AssertionError(
+                f"the history does not tell {member}, {what}, {reason} at its place: "
+                + "\n".join(f'{e["at"]} {e["member"]} {e["epoch"]} {e["what"]}: {e["reason"]} ({e["who"]})'
+                            for e in events))
 
 
 def moment(events, member, what, **more):
@@ -36,11 +38,14 @@ def moment(events, member, what, **more):
 
 
 def edit(group, sql):
-    return group.lab.nodes[0].query("UPDATE galera_lease.lease SET " + sql + " WHERE name = %s", (group.lease,))
+    return group.lab.nodes[0].query("UPDATE galera_lease.lease SET " + sql + " WHERE name = %s",
+                                    (group.lease,))
 
 
 def alarms(group):
-    return [what for what, in group.lab.nodes[0].causal("SELECT what FROM galera_lease.alarms WHERE lease = %s", (group.lease,))]
+    return [
+        what for what, in group.lab.nodes[0].causal("SELECT what FROM galera_lease.alarms WHERE lease = %s", (
+            group.lease,))]
 
 
 def test_history_is_kept_for_its_days(group):
@@ -49,13 +54,17 @@ def test_history_is_kept_for_its_days(group):
     group.init()
     node = group.lab.nodes[0]
     for what, days, alarm in (("old", 8, False), ("young", 6, False), ("old alarm", 8, True)):
-        node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES (%s, 0, 'm1', %s, UTC_TIMESTAMP() - INTERVAL %s DAY, %s)",
-                   (group.lease, what, days, alarm))
+        node.query(
+            "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES (%s, 0, 'm1', "
+            "%s, UTC_TIMESTAMP() - INTERVAL %s DAY, %s)",
+            (group.lease, what, days, alarm))
     member.start()
     group.wait_leader(10)
 
     def kept():
-        return {what for what, in node.causal("SELECT what FROM galera_lease.event WHERE lease = %s", (group.lease,))}
+        return {
+            what
+            for what, in node.causal("SELECT what FROM galera_lease.event WHERE lease = %s", (group.lease,))}
     wait_for("the end of what is old", lambda: "old" not in kept(), 5)
     assert {"young", "old alarm", "acquired"} <= kept()
 
@@ -67,12 +76,15 @@ def test_history_of_a_step_down(three):
     last = {(leader.name, "released"), (leader.name, "answered: step_down"), (other.name, "leading")}
     wait_for("the last events", lambda: last <= {(e["member"], e["what"]) for e in history(leader)}, 5)
     events = history(leader)
-    told(events, (leader.name, "acquired", "free"), (leader.name, "promoting", "free"), (leader.name, "leading", "free"),
-         ("", "asked: step_down", "new disk"), (leader.name, "demoting", "step-down, asked by sidecar@"),
+    told(events, (leader.name, "acquired", "free"), (leader.name, "promoting", "free"),
+         (leader.name, "leading", "free"), ("", "asked: step_down", "new disk"),
+         (leader.name, "demoting", "step-down, asked by sidecar@"),
          (leader.name, "stopped", "step-down, asked by"), (leader.name, "released", "step-down"))
-    told(events, (leader.name, "stopped", "step-down, asked by"), (leader.name, "answered: step_down", "done: the controller is stopped"))
+    told(events, (leader.name, "stopped", "step-down, asked by"),
+         (leader.name, "answered: step_down", "done: the controller is stopped"))
     # A fast successor takes the lease before the old leader's release is confirmed.
-    told(events, (leader.name, "leading", "free"), (other.name, "acquired", "free"), (other.name, "leading", "free"))
+    told(events, (leader.name, "leading", "free"), (other.name, "acquired", "free"),
+         (other.name, "leading", "free"))
     assert moment(events, leader.name, "stopped", epoch=1) <= moment(events, other.name, "acquired", epoch=2)
     assert [e["epoch"] for e in events if e["what"] == "leading"] == [1, 2]
     table = leader.cli("history", "--since", "1h").stdout
@@ -86,13 +98,15 @@ def test_row_that_went_back_is_an_alarm_that_lasts(three):
     assert leader.cli("step-down").returncode == 0
     second = three.wait_leader(10, other_than=leader)
     wait_for("the next controller", lambda: len(three.observer.spans()) == 2, 5)
-    wait_for("everybody to have seen epoch 2", lambda: all(m.status().get("epoch", 0) >= 2 for m in three.members), 10)
+    wait_for("everybody to have seen epoch 2",
+             lambda: all(m.status().get("epoch", 0) >= 2 for m in three.members), 10)
     edit(three, "epoch = 1, counter = counter - 1")
     wait_for("the controller's end", lambda: not three.observer.watched, 5)
     wait_for("the next leader", lambda: len(three.observer.spans()) == 3, 4 * TTL)
     assert three.observer.spans()[-1][2] == 3
     wait_for("the alarm", lambda: "regression" in alarms(three), 5)
-    listed = wait_for("the list", lambda: (lambda out: out if "ALARM" in out else None)(second.cli("list").stdout), 5)
+    listed = wait_for("the list", lambda: (lambda out: out
+                                           if "ALARM" in out else None)(second.cli("list").stdout), 5)
     assert "regression" in listed
     assert "galera-lease alarm ack" in listed
     assert "regression" in [a["what"] for a in json.loads(second.cli("list", "--json").stdout)["alarms"]]
@@ -163,12 +177,16 @@ def test_release_of_a_controller_that_a_person_stopped(three):
 
 @pytest.mark.parametrize("said_last", ["leader", "follower", "demoting"])
 def test_release_of_a_leader_whose_heartbeat_alone_is_lost(group, said_last):
-    """The member table shows the leader as gone, or in its earlier role. The lease row shows that it is alive."""
+    """The member table shows the leader as gone, or in its earlier role. The lease row shows that it is
+    alive."""
     leader = group.add(1)
     group.init().start().wait_leader(10)
     node = group.lab.nodes[0]
-    node.query("CREATE TRIGGER galera_lease.silenced BEFORE UPDATE ON galera_lease.member FOR EACH ROW "
-               f"IF NEW.lease = '{group.lease}' AND NEW.heartbeat <> OLD.heartbeat THEN SIGNAL SQLSTATE '45000'; END IF")
+    node.query(
+        "CREATE TRIGGER galera_lease.silenced BEFORE UPDATE ON galera_lease.member FOR EACH ROW "
+        f"IF NEW.lease = '{group.lease}' AND NEW.heartbeat <> OLD.heartbeat THEN SIGNAL SQLSTATE '45000'; "
+        "END IF"
+    )
     try:
         node.query("UPDATE galera_lease.member SET role = %s WHERE lease = %s", (said_last, group.lease))
         silent = "SELECT 1 FROM galera_lease.controllers WHERE lease = %s AND seen_s > 4"
@@ -176,7 +194,8 @@ def test_release_of_a_leader_whose_heartbeat_alone_is_lost(group, said_last):
         listed = leader.cli("list", "--long").stdout
         assert ("Acting as leader" if said_last == "leader" else "Not seen") in listed, listed
         refused = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone")
-        assert refused.returncode == 1 and "renewed the lease just now" in refused.stderr, refused.stdout + refused.stderr
+        assert (refused.returncode == 1
+                and "renewed the lease just now" in refused.stderr), (refused.stdout + refused.stderr)
         short = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone", "--timeout", "1s")
         assert short.returncode == 2 and "give --timeout 1700ms or more" in short.stderr, short.stderr
     finally:
@@ -185,8 +204,8 @@ def test_release_of_a_leader_whose_heartbeat_alone_is_lost(group, said_last):
 
 
 def test_a_restart_after_an_outage_loses_no_history(group):
-    """No node takes writes until the leader has stopped. Then writes work again, and the sidecar is told to exit at once. At that moment its unsent
-    events are waiting for a retry."""
+    """No node takes writes until the leader has stopped. Then writes work again, and the sidecar is told to
+    exit at once. At that moment its unsent events are waiting for a retry."""
     leader = group.add(1)
     group.init().start()
     group.wait_leader(10)
@@ -199,7 +218,9 @@ def test_a_restart_after_an_outage_loses_no_history(group):
 
     try:
         read_only(1)
-        wait_for("the stop", lambda: "event=stopped lease=%s member=%s reason=deadline" % (group.lease, leader.name) in leader.log_text(), 10)
+        wait_for(
+            "the stop", lambda: "event=stopped lease=%s member=%s reason=deadline" %
+            (group.lease, leader.name) in leader.log_text(), 10)
         time.sleep(1.1)  # a try since
     finally:
         read_only(0)

@@ -1,4 +1,5 @@
-"""TLS to endpoints on other hosts: what is refused, with which words, and that the next endpoint serves meanwhile."""
+"""TLS to endpoints on other hosts: what is refused, with which words, and that the next endpoint serves
+meanwhile."""
 import re
 
 import pytest
@@ -29,7 +30,8 @@ def follow_n2_then_n3(group, **options):
 
 def complaints(member, node):
     """(error, text) of all lines about that endpoint."""
-    return re.findall(rf'event=database [^\n]*endpoint={node.address}:3306 error=(\d+) text="([^"]*)"', member.log_text())
+    return re.findall(rf'event=database [^\n]*endpoint={node.address}:3306 error=(\d+) text="([^"]*)"',
+                      member.log_text())
 
 
 def in_use(member):
@@ -53,7 +55,8 @@ def test_good_certificates_lead(certified, group):
         member.write_config()
         refused = member.cli("list", "--timeout", "5s", inside=True)
         assert refused.returncode != 0 and "tls = false" in refused.stderr, refused.stderr
-        assert "Access denied" in refused.stderr or "insecure transport" in refused.stderr, refused.stderr  # 10.11, and newer ones
+        # 10.11, and newer ones
+        assert "Access denied" in refused.stderr or "insecure transport" in refused.stderr, refused.stderr
     finally:
         for node in certified.nodes[1:]:
             node.query("SET GLOBAL require_secure_transport = OFF")
@@ -77,9 +80,10 @@ def spoil_clear(group, node):
     node.wait_synced()
 
 
-@pytest.mark.parametrize("spoil, words", [
-    (spoil_expired, "expired"), (spoil_host, "host"), (spoil_authority, "issuer"), (spoil_clear, "the server does not support it")],
-    ids=["expired", "wrong_host", "unknown_authority", "without_tls"])
+@pytest.mark.parametrize("spoil, words", [(spoil_expired, "expired"), (spoil_host, "host"),
+                                          (spoil_authority, "issuer"),
+                                          (spoil_clear, "the server does not support it")],
+                         ids=["expired", "wrong_host", "unknown_authority", "without_tls"])
 def test_refused_and_the_next_endpoint_serves(certified, group, spoil, words):
     bad, good = certified.nodes[1:]
     member = follow_n2_then_n3(group)
@@ -96,12 +100,14 @@ def test_refused_and_the_next_endpoint_serves(certified, group, spoil, words):
     member.options.pop("controller_endpoint")
     member.write_config()
     alone = member.cli("list", "--timeout", "5s", inside=True)
-    assert alone.returncode != 0 and bad.address in alone.stderr and words.lower() in alone.stderr.lower(), alone.stderr
+    assert alone.returncode != 0 and bad.address in alone.stderr and words.lower() in alone.stderr.lower(
+    ), alone.stderr
 
 
 @pytest.mark.deep
 def test_a_connector_that_goes_on_in_clear(certified, group):
-    """The connector falls back to plain text despite its options. The cipher check is then the only protection."""
+    """The connector falls back to plain text despite its options. The cipher check is then the only
+    protection."""
     bad, good = certified.nodes[1:]
     member = follow_n2_then_n3(group)
     member.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libtls_fallback.so")}

@@ -13,12 +13,14 @@ from sidecars import BINARY, BUILD, wait_for
 
 
 def replay(binary, *args):
-    done = subprocess.run([str(binary), "replay", *map(str, args)], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([str(binary), "replay", *map(str, args)], capture_output=True, text=True,
+                          timeout=60)
     return done.returncode, done.stdout, done.stderr
 
 
 def aborted(group, leader):
-    """The leader aborted on an assertion. Its controller was fenced at once, and its trace is in run_dir, readable only by the owner."""
+    """The leader aborted on an assertion. Its controller was fenced at once, and its trace is in run_dir,
+    readable only by the owner."""
     assert leader.process.wait(15) == -signal.SIGABRT
     died = time.monotonic()
     wait_for("the fence", lambda: re.search("level=warning event=fence ", leader.log_text()), 5)
@@ -43,7 +45,8 @@ def test_an_assertion_fences_and_leaves_what_led_to_it(group):
     switch.touch()
     dump = aborted(group, leader)
     code, out, err = replay(BINARY, dump)
-    assert code == 0 and re.fullmatch(rf"{dump}: \d+ steps, \d segments?, 0 gaps: all as recorded\n", out), out + err
+    assert code == 0 and re.fullmatch(rf"{dump}: \d+ steps, \d segments?, 0 gaps: all as recorded\n",
+                                      out), out + err
     assert "expression=getrandom" in dump.read_text()
     switch.unlink()
     leader.start()
@@ -80,7 +83,8 @@ def test_a_core_that_finds_itself_wrong_can_be_replayed(group):
     assert source.read_text().count(before) == 1
     source.write_text(source.read_text().replace(before, wrong + before))
     subprocess.run(["meson", "setup", str(tree / "build"), str(tree)], check=True, stdout=subprocess.DEVNULL)
-    subprocess.run(["ninja", "-C", str(tree / "build"), "sidecar/cli/galera-lease"], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["ninja", "-C", str(tree / "build"), "sidecar/cli/galera-lease"], check=True,
+                   stdout=subprocess.DEVNULL)
     leader = group.add(1)
     leader.binary = tree / "build/sidecar/cli/galera-lease"
     group.init().start()
@@ -107,7 +111,10 @@ def test_a_recording_becomes_a_scenario(group):
     assert code == 0, err
     path = group.dir / "scenario.txt"
     path.write_text(out)
-    played = subprocess.run([str(BUILD / "tests/scenario/scenario"), "--rewrite", str(path)], capture_output=True, text=True)
+    played = subprocess.run([str(BUILD / "tests/scenario/scenario"), "--rewrite",
+                             str(path)], capture_output=True, text=True)
     assert played.returncode == 0, played.stderr
-    roles = re.findall("NOTE note=role from=([a-z]+) to=|NOTE note=role from=([a-z]+) role=([a-z]+)", path.read_text())
-    assert [r[2] for r in roles] == ["follower", "acquiring", "promoting", "leader", "demoting", "follower"], roles
+    roles = re.findall("NOTE note=role from=([a-z]+) to=|NOTE note=role from=([a-z]+) role=([a-z]+)",
+                       path.read_text())
+    assert [r[2] for r in roles] == ["follower", "acquiring", "promoting", "leader", "demoting",
+                                     "follower"], roles

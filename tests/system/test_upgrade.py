@@ -7,7 +7,8 @@ from sidecars import LIBEXEC, wait_for
 
 
 def test_helpers_are_replaced_while_it_leads(group):
-    """The old helpers stay in use until the sidecar restarts, so sidecar and helpers always come from one build."""
+    """The old helpers stay in use until the sidecar restarts, so sidecar and helpers always come from one
+    build."""
     m = group.add(1, restarts=1)
     libexec = m.dir / "libexec"
     libexec.mkdir()

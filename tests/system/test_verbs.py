@@ -1,4 +1,5 @@
-"""Every verb of the table: JSON that is JSON, exit codes, and a time limit that holds, whatever the database does."""
+"""Every verb of the table: JSON that is JSON, exit codes, and a time limit that holds, whatever the database
+does."""
 import json
 import re
 import signal
@@ -19,7 +20,8 @@ def verbs_of_the_program():
     return {line[2:13].strip() for line in text.splitlines() if line.startswith("  ") and line[2] != " "}
 
 
-# The arguments that each verb needs. The verbs that are skipped on a cluster without a leader are listed below.
+# The arguments that each verb needs. The verbs that are skipped on a cluster without a leader are listed
+# below.
 VERBS = {
     "run": ["--check-config"],
     "init": [],
@@ -51,7 +53,8 @@ def call(member, verb, *more):
     """(exit code, answer as JSON or None, stderr, seconds)"""
     begun = time.monotonic()
     if VERBS[verb] is None:
-        done = subprocess.run([BINARY, verb, "--json", *more], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=60)
+        done = subprocess.run([BINARY, verb, "--json", *more], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                              text=True, timeout=60)
     else:
         done = member.cli(verb, "--json", *VERBS[verb], *more, timeout=60)
     took = time.monotonic() - begun
@@ -63,7 +66,8 @@ def test_every_verb_answers_in_json(three):
     """The verbs run in an order that gives each of them work to do."""
     leader = three.leader()
     follower, other = (m for m in three.members if m is not leader)
-    wait_for("the leader in the list", lambda: follower.cli("list").returncode == OK, 5)  # the member row is written after the lease
+    # the member row is written after the lease
+    wait_for("the leader in the list", lambda: follower.cli("list").returncode == OK, 5)
     for verb in ("version", "run", "list", "status", "history"):
         code, answer, said, _ = call(follower, verb)
         assert code == OK and answer, (verb, code, said)
@@ -72,7 +76,8 @@ def test_every_verb_answers_in_json(three):
     code, answer, said, _ = call(leader, "init", "--socket", str(leader.node.socket))
     assert code == OK and answer["lease"] == three.lease, said
     code, answer, said, _ = call(other, "hold")
-    assert code == OK and answer["done"] and answer["member"] == leader.name and answer["outcome"].startswith("done"), said
+    assert code == OK and answer["done"] and answer["member"] == leader.name and answer["outcome"].startswith(
+        "done"), said
     code, answer, said, _ = call(other, "unhold")
     assert code == OK and answer["done"], said
     code, answer, said, _ = call(other, "unhold")
@@ -114,7 +119,9 @@ def test_without_a_quorum_every_verb_says_so_at_once(group):
         wait_for("the loss of quorum", lambda: not any(n.synced() for n in group.lab.nodes), 30)
         for verb in without_configuration():
             more = ["--socket", str(member.node.socket)] if verb == "init" else []
-            expect_quick(member, verb, 5, UNREACHABLE, "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "", *more)
+            expect_quick(member, verb, 5, UNREACHABLE,
+                         "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "",
+                         *more)
     finally:
         for node in group.lab.nodes:
             node.heal()
@@ -145,13 +152,17 @@ def test_silent_database_every_verb_keeps_its_limit(group):
 
 
 def test_nobody_knows_whether_the_request_was_written(three):
-    """The server falls silent while it waits for a lock: that is not "refused", and the request may still happen."""
+    """The server falls silent while it waits for a lock: that is not "refused", and the request may still
+    happen."""
     member = next(m for m in three.members if m is not three.leader())
     with member.node.connect() as lock, lock.cursor() as cursor:
         cursor.execute("LOCK TABLES galera_lease.request WRITE")  # ends with the connection
-        asking = subprocess.Popen([BINARY, "step-down", "--config", member.config, "--timeout", "5s"], stderr=subprocess.PIPE, text=True)
-        wait_for("its call", lambda: member.node.query("SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for%' "
-                                                       "AND info LIKE 'INSERT INTO galera_lease.request%'"), 3)
+        asking = subprocess.Popen([BINARY, "step-down", "--config", member.config, "--timeout", "5s"],
+                                  stderr=subprocess.PIPE, text=True)
+        wait_for(
+            "its call", lambda: member.node.query(
+                "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for%' "
+                "AND info LIKE 'INSERT INTO galera_lease.request%'"), 3)
         member.node.signal(signal.SIGSTOP)
         _, said = asking.communicate(timeout=10)
         member.node.signal(signal.SIGCONT)
@@ -162,18 +173,22 @@ def test_nobody_knows_whether_the_request_was_written(three):
 @pytest.mark.full
 @pytest.mark.parametrize("endpoints", [1, 2])
 def test_the_node_that_was_asked_dies_before_the_outcome(group, endpoints):
-    """Another endpoint can report the outcome. Without one, the verb must not report a failure, because the request continues."""
+    """Another endpoint can report the outcome. Without one, the verb must not report a failure, because the
+    request continues."""
     leader, other = group.add(1), group.add(2)
-    leader.hook["demote"] = hook_script(leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
+    leader.hook["demote"] = hook_script(
+        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
     other.endpoints = [f"unix:{m.node.socket}" for m in (other, leader)][:endpoints]
     group.init()
     leader.start()
     group.wait_leader(15)
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
-    asking = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "15s"], stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True)
-    wait_for("its claim", lambda: leader.node.query("SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease), 5)
+    asking = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "15s"],
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    wait_for(
+        "its claim", lambda: leader.node.query(
+            "SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease), 5)
     other.node.kill()
     out, said = asking.communicate(timeout=20)
     if endpoints == 2:
@@ -183,18 +198,22 @@ def test_the_node_that_was_asked_dies_before_the_outcome(group, endpoints):
 
 
 def test_the_node_that_was_asked_falls_silent_before_the_outcome(group, lab):
-    """The node neither resets the connection nor answers. Waiting only for this node would use up the time limit."""
+    """The node neither resets the connection nor answers. Waiting only for this node would use up the time
+    limit."""
     leader, asked = group.add(1), group.add(2)
     leader.endpoints = [f"unix:{leader.node.socket}", f"{lab.nodes[2].address}:3306"]
-    leader.hook["demote"] = hook_script(leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
+    leader.hook["demote"] = hook_script(
+        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
     asked.endpoints = [f"unix:{n.socket}" for n in (asked.node, leader.node)]
     group.init()
     asked.write_config()
     leader.start()
     group.wait_leader(15)
-    asking = subprocess.Popen([BINARY, "step-down", "--config", asked.config, "--timeout", "20s"], stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True)
-    wait_for("its claim", lambda: leader.node.query("SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease), 5)
+    asking = subprocess.Popen([BINARY, "step-down", "--config", asked.config, "--timeout", "20s"],
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    wait_for(
+        "its claim", lambda: leader.node.query(
+            "SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease), 5)
     asked.node.signal(signal.SIGSTOP)
     try:
         out, said = asking.communicate(timeout=30)
@@ -207,7 +226,8 @@ def test_the_node_that_was_asked_falls_silent_before_the_outcome(group, lab):
 
 @pytest.mark.parametrize("catches_up", [True, False])
 def test_release_through_a_node_that_lags(group, lab, catches_up):
-    """On the lagging node, the lease row and the member table show the leader as gone. But it renews through another node."""
+    """On the lagging node, the lease row and the member table show the leader as gone. But it renews through
+    another node."""
     leader, other = group.add(1), group.add(2)
     leader.endpoints = [f"unix:{leader.node.socket}", f"{lab.nodes[2].address}:3306"]
     other.endpoints = [f"unix:{other.node.socket}"]
@@ -221,9 +241,10 @@ def test_release_through_a_node_that_lags(group, lab, catches_up):
     try:
         with applier_held(lab, 2):
             wait_for("its silence there", lambda: "Was leader" in other.cli("list", "--long").stdout, 15)
-            asking = subprocess.Popen([BINARY, "release", "--i-stopped-it", "--reason", "it looks gone", "--config", other.config,
-                                       "--timeout", "20s" if catches_up else "3s"],
-                                      stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            asking = subprocess.Popen([
+                BINARY, "release", "--i-stopped-it", "--reason", "it looks gone", "--config", other.config,
+                "--timeout", "20s" if catches_up else "3s"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                      text=True)
             if catches_up:
                 time.sleep(2.5)  # longer than the lease is watched
                 assert asking.poll() is None
@@ -233,8 +254,10 @@ def test_release_through_a_node_that_lags(group, lab, catches_up):
     finally:
         other.node.provide("gcs.fc_limit=16")
     assert asking.returncode == FAILED, (out, said)
-    assert ("its sidecar is alive" if catches_up else "it is unknown whether the leader is alive") in said, (out, said)
-    assert other.node.causal("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s", group.lease) == ((0,),)
+    assert ("its sidecar is alive"
+            if catches_up else "it is unknown whether the leader is alive") in said, (out, said)
+    assert other.node.causal("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s",
+                             group.lease) == ((0,),)
     time.sleep(1)
     assert leader.role() == "leader" and [span[2] for span in group.observer.spans()] == [1]
 
@@ -264,7 +287,8 @@ def test_status_says_why_it_does_not_lead(group):
 
     def asked(member, role):
         code, answer, said, _ = call(member, "status")
-        # Until the sidecar has written its status file, status asks the database, which may already know the member.
+        # Until the sidecar has written its status file, status asks the database, which may already know the
+        # member.
         return answer if answer and answer.get("role") == role and answer["source"] == "sidecar" else None
 
     one.start()
@@ -283,7 +307,8 @@ def test_status_says_why_it_does_not_lead(group):
     one.cli("step-down", "--no-wait")
     assert wait_for("demoting", lambda: asked(one, "demoting"), 5)["why_not_leader"] == WHY["demoting"]
     slow.unlink()
-    group.wait_leader(30, other_than=one)  # also where that took longer than the hook may: then the guardian stops it
+    # also where that took longer than the hook may: then the guardian stops it
+    group.wait_leader(30, other_than=one)
     wait_for("its back-off", lambda: "backs off" in (asked(one, "follower") or {}).get("why_not_leader", "")
              or (asked(one, "follower") or {}).get("why_not_leader") == WHY["follower"], 10)
     # No sidecar here: the database knows.
@@ -296,13 +321,17 @@ def test_status_says_why_it_does_not_lead(group):
 # ---- many that are gone
 
 def test_hosts_of_long_ago_do_not_hide_those_that_live(group):
-    """Member rows are kept. Rows of departed hosts must not hide live members from the list or from each other."""
+    """Member rows are kept. Rows of departed hosts must not hide live members from the list or from each
+    other."""
     for index in (1, 2):
         group.add(index)
     group.init()
     group.members[0].node.query(
-        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) SELECT %s, CONCAT('gone', LPAD(seq, 3, '0')), "
-        "'0', 1, 0, IF(seq %% 2, 'ended', 'follower'), UTC_TIMESTAMP(3) - INTERVAL 1 DAY FROM galera_lease.seq_1_to_200", (group.lease,))
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
+        "SELECT %s, CONCAT('gone', LPAD(seq, 3, '0')), "
+        "'0', 1, 0, IF(seq %% 2, 'ended', 'follower'), UTC_TIMESTAMP(3) - INTERVAL 1 DAY FROM "
+        "galera_lease.seq_1_to_200",
+        (group.lease,))
     group.start()
     leader = group.wait_leader(20)
     other = next(m for m in group.members if m is not leader)
@@ -320,15 +349,20 @@ def test_hosts_of_long_ago_do_not_hide_those_that_live(group):
 
 @pytest.mark.deep
 def test_watch_goes_on_when_an_endpoint_is_lost(three):
-    """The output is not a terminal, so it is printed in blocks. The first endpoint fails and returns. Ctrl-C ends the watch."""
+    """The output is not a terminal, so it is printed in blocks. The first endpoint fails and returns. Ctrl-C
+    ends the watch."""
     member = three.leader()
     follower = next(m for m in three.members if m is not member)
     follower.endpoints = [f"unix:{follower.node.socket}", f"unix:{member.node.socket}"]
     follower.write_config()
     out = open(follower.dir / "watched", "a+")  # not "w+": the offset is shared, and reading would move it
-    watch = subprocess.Popen([BINARY, "list", "--watch", "--interval", "200ms", "--timeout", "3s", "--config", follower.config],
-                             stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
-                             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))  # a run in the background ignores it
+    watch = subprocess.Popen(
+        [BINARY, "list", "--watch", "--interval", "200ms", "--timeout", "3s", "--config", follower.config],
+        stdin=subprocess.DEVNULL,
+        stdout=out,
+        stderr=subprocess.STDOUT,
+        # a run in the background ignores it
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
 
     def blocks():
         out.seek(0)
@@ -340,7 +374,8 @@ def test_watch_goes_on_when_an_endpoint_is_lost(three):
         count = len(blocks())
         wait_for("three more", lambda: len(blocks()) > count + 3, 20)
         last = blocks()[-2]
-        assert re.match(rf"{re.escape(three.lease)} at \d{{4}}-\d\d-\d\d \d\d:\d\d:\d\d \(UTC\)\nS VERSION ", last), last
+        assert re.match(rf"{re.escape(three.lease)} at \d{{4}}-\d\d-\d\d \d\d:\d\d:\d\d \(UTC\)\nS VERSION ",
+                        last), last
         assert "Total: 3 controller(s)" in last and "\033" not in last
         watch.send_signal(signal.SIGINT)
         assert watch.wait(5) == -signal.SIGINT
@@ -351,8 +386,10 @@ def test_watch_goes_on_when_an_endpoint_is_lost(three):
 
 def test_watch_on_a_terminal_redraws(three):
     wait_for("three rows", lambda: "Total: 3 controller(s)" in three.members[0].cli("list").stdout, 5)
-    done = subprocess.run(["script", "-qec", f"timeout -s INT 2 {BINARY} list --watch --interval 300ms --config {three.members[0].config}",
-                           "/dev/null"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=20)
+    done = subprocess.run([
+        "script", "-qec",
+        f"timeout -s INT 2 {BINARY} list --watch --interval 300ms --config {three.members[0].config}",
+        "/dev/null"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=20)
     screens = done.stdout.split("\033[H\033[J")
     assert screens[0].strip() == "" and len(screens) > 2
     assert all("Total: 3 controller(s)" in s for s in screens[1:-1])

@@ -8,15 +8,19 @@ from program import ROOT, run
 HOOK = str(ROOT / "hooks/process")
 NAME_RULE = "is not a valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or '-'"
 DURATION_RULE = 'is not a duration: write whole numbers with ms, s, m, h or d, like "20s" or "1m30s"'
-PRIVATE_RULE = "is not private: it must be a regular file owned by root or this user, with no access for group or others (chmod 600)"
+PRIVATE_RULE = (
+    "is not private: it must be a regular file owned by root or this user, with no access for group or "
+    "others (chmod 600)"
+)
 MINE_RULE = "must belong to root or the running user and be writable only by its owner"
 NOBODY = 65534
 
 
 def good(**changes):
     """A whole configuration in one line, as GOOD, with other values; None leaves one out."""
-    settings = {"name": '"a"', "endpoints": '("unix:/s")', "user": '"u"', "promote": f'"{HOOK}"', "demote": f'"{HOOK}"',
-                "fence": f'"{HOOK}"', "check": f'"{HOOK}"', "member": '"m"'} | changes
+    settings = {
+        "name": '"a"', "endpoints": '("unix:/s")', "user": '"u"', "promote": f'"{HOOK}"', "demote":
+        f'"{HOOK}"', "fence": f'"{HOOK}"', "check": f'"{HOOK}"', "member": '"m"'} | changes
     return "; ".join(f"{k} = {v}" for k, v in settings.items() if v is not None) + ";\n"
 
 

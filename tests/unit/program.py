@@ -7,8 +7,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build"))
 BINARY = BUILD / "sidecar/cli/galera-lease"
 
-# With AddressSanitizer, the leak check takes longer than a run that only reports an error. The parser tests, the verb tests and the fuzzer check for
-# leaks instead.
+# With AddressSanitizer, the leak check takes longer than a run that only reports an error. The parser tests,
+# the verb tests and the fuzzer check for leaks instead.
 os.environ["ASAN_OPTIONS"] = f'{os.environ.get("ASAN_OPTIONS", "")}:detect_leaks=0'
 
 # Everything that must be there, on line 1; what a test adds begins on line 2.
@@ -18,5 +18,6 @@ GOOD = ('name = "a"; endpoints = ("unix:/s"); user = "u"; promote = "HOOK"; demo
 
 def run(*args, timeout=20):
     """(exit code, stdout, stderr)"""
-    done = subprocess.run([str(BINARY), *args], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout)
+    done = subprocess.run([str(BINARY), *args], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                          timeout=timeout)
     return done.returncode, done.stdout, done.stderr

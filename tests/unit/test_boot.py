@@ -13,9 +13,13 @@ STORED = 6.0  # seconds that were left when the state file was written
 def write_state(path):
     """As a sidecar of this boot wrote it just now. Returns when that was."""
     boot = open("/proc/sys/kernel/random/boot_id", encoding="ascii").read().strip()
-    at = [time.clock_gettime_ns(c) for c in (time.CLOCK_BOOTTIME, time.CLOCK_MONOTONIC_RAW, time.CLOCK_MONOTONIC)]
-    text = (f"galera-lease state 1\nboot {boot}\nepoch_seen 7\nnonce {'ab' * 16}\nepoch 7\nremaining_ns {int(STORED * 1e9)}\n"
-            f"at {at[0]} {at[1]} {at[2]}\n")
+    at = [
+        time.clock_gettime_ns(c)
+        for c in (time.CLOCK_BOOTTIME, time.CLOCK_MONOTONIC_RAW, time.CLOCK_MONOTONIC)]
+    text = ((
+        f"galera-lease state 1\nboot {boot}\nepoch_seen 7\nnonce {'ab' * 16}\nepoch 7\nremaining_ns "
+        f"{int(STORED * 1e9)}\n"
+        f"at {at[0]} {at[1]} {at[2]}\n"))
     total = 0xcbf29ce484222325
     for byte in text.encode():
         total = (total ^ byte) * 0x100000001b3 % 2 ** 64
@@ -24,12 +28,16 @@ def write_state(path):
 
 
 def test_held_up_between_the_state_file_and_the_core(tmp_path):
-    """A delay at the start must not extend the stored deadline (R1, R7). The remaining time runs out during the delay."""
+    """A delay at the start must not extend the stored deadline (R1, R7). The remaining time runs out during
+    the delay."""
     for folder in ("state", "run"):
         (tmp_path / folder).mkdir()
-    os.mkfifo(tmp_path / "run/incarnation")  # read after the state file: nobody writes, so the start waits here
-    (tmp_path / "conf").write_text(GOOD + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
-                                   f'ttl = "6s"; libexec_dir = "{BUILD}/sidecar/guardian";\n')
+    # read after the state file: nobody writes, so the start waits here
+    os.mkfifo(tmp_path / "run/incarnation")
+    (tmp_path
+     / "conf").write_text(GOOD
+                          + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
+                          f'ttl = "6s"; libexec_dir = "{BUILD}/sidecar/guardian";\n')
     written = write_state(tmp_path / "state/state")
     log, trace = tmp_path / "log", tmp_path / "trace"
     process = subprocess.Popen([BINARY, "run", "--config", str(tmp_path / "conf"), "--trace", str(trace)],
@@ -43,7 +51,8 @@ def test_held_up_between_the_state_file_and_the_core(tmp_path):
         time.sleep(HELD_UP)
         let_go = time.clock_gettime(time.CLOCK_BOOTTIME)
         os.close(os.open(tmp_path / "run/incarnation", os.O_WRONLY))
-        while not (told := re.search(r"^start .*remaining=([\d.]+)s", trace.read_text() if trace.exists() else "", re.M)):
+        while not (told := re.search(r"^start .*remaining=([\d.]+)s",
+                                     trace.read_text() if trace.exists() else "", re.M)):
             assert time.monotonic() < end + HELD_UP and process.poll() is None, log.read_text()
             time.sleep(0.01)
     finally:
@@ -56,8 +65,10 @@ def handed_over(folder, wrapper=()):
     """The previous incarnation, as a starting sidecar sees it."""
     trace = folder / "trace"
     trace.unlink(missing_ok=True)
-    process = subprocess.Popen([*wrapper, BINARY, "run", "--config", str(folder / "conf"), "--trace", str(trace)], stdin=subprocess.DEVNULL,
-                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    process = subprocess.Popen(
+        [*wrapper, BINARY, "run", "--config",
+         str(folder / "conf"), "--trace",
+         str(trace)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     end = time.monotonic() + 10
     try:
         while not (told := re.search(r"^start .*$", trace.read_text() if trace.exists() else "", re.M)):
@@ -70,14 +81,19 @@ def handed_over(folder, wrapper=()):
 
 
 def test_the_name_of_another_boot_is_not_taken_over(tmp_path):
-    """A persistent run_dir is part of the disk image. A clone must not take the name of the running original (R10)."""
-    (tmp_path / "conf").write_text(GOOD + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
-                                   f'libexec_dir = "{BUILD}/sidecar/guardian";\n')
+    """A persistent run_dir is part of the disk image. A clone must not take the name of the running original
+    (R10)."""
+    (tmp_path
+     / "conf").write_text(GOOD
+                          + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
+                          f'libexec_dir = "{BUILD}/sidecar/guardian";\n')
     (tmp_path / "boot").write_text("01234567-89ab-cdef-0123-456789abcdef\n")
     assert handed_over(tmp_path) == []
     first = (tmp_path / "run/incarnation").read_bytes()[-16:].hex()
     assert handed_over(tmp_path) == [first]
-    other = ["unshare", "--mount", "sh", "-c", f'mount --bind {tmp_path}/boot /proc/sys/kernel/random/boot_id && exec "$@"', "sh"]
+    other = [
+        "unshare", "--mount", "sh", "-c",
+        f'mount --bind {tmp_path}/boot /proc/sys/kernel/random/boot_id && exec "$@"', "sh"]
     assert handed_over(tmp_path, other) == []
     (tmp_path / "run/incarnation").write_bytes(b"x" * 16)  # of an older version: of no known boot
     assert handed_over(tmp_path) == []

@@ -1,4 +1,5 @@
-"""What people type: each verb's options, the exact words a mistake is answered with, and the exact exit code."""
+"""What people type: each verb's options, the exact words a mistake is answered with, and the exact exit
+code."""
 import re
 
 import pytest
@@ -7,9 +8,9 @@ from program import GOOD, run
 HELD = ("--reason", "x")
 VERBS = {  # verb: its required arguments, except --config
     "run": ("--check-config",), "enable": ("--dry-run",), "disable": ("--dry-run",), "init": ("--print-sql",),
-    "list": (), "status": (), "step-down": (), "switchover": (), "stop": HELD, "start": (),
-    "hold": ("--for", "10m", *HELD), "unhold": (), "history": (), "alarm ack": HELD, "release": ("--i-stopped-it", *HELD),
-    "forget": ("--member", "node3"), "replay": None, "version": None}
+    "list": (), "status": (), "step-down": (), "switchover": (), "stop": HELD, "start": (), "hold":
+    ("--for", "10m", *HELD), "unhold": (), "history": (), "alarm ack": HELD, "release":
+    ("--i-stopped-it", *HELD), "forget": ("--member", "node3"), "replay": None, "version": None}
 ARGUMENTS = {"replay": ("recording",)}
 
 
@@ -25,7 +26,8 @@ def test_every_verb(folder, verb):
     path = folder / "x.conf"
     path.write_text(GOOD)
     words = verb.split()
-    whole = [*words, "--config", str(path), *VERBS[verb]] if VERBS[verb] is not None else [*words, *ARGUMENTS.get(verb, ())]
+    whole = [*words, "--config", str(path), *VERBS[verb]] if VERBS[verb] is not None else [
+        *words, *ARGUMENTS.get(verb, ())]
     see = f"see galera-lease {verb} --help\n"
     bad = {
         ("--nonsense",): f"galera-lease {verb}: unrecognized option '--nonsense'\n",
@@ -36,10 +38,11 @@ def test_every_verb(folder, verb):
     }
     if VERBS[verb] is not None:
         bad |= {
-            ("--config",): f"galera-lease {verb}: option '--config' requires an argument\n",
-            ("--config", "y"): f'galera-lease {verb}: "y" is a second configuration: give one --config or --lease; {see}',
-            ("--lease", "a"): f'galera-lease {verb}: "a" is a second configuration: give one --config or --lease; {see}',
-        }
+            ("--config",):
+            f"galera-lease {verb}: option '--config' requires an argument\n", ("--config", "y"):
+            f'galera-lease {verb}: "y" is a second configuration: give one --config or --lease; {see}',
+            ("--lease", "a"):
+            f'galera-lease {verb}: "a" is a second configuration: give one --config or --lease; {see}',}
         if verb == "enable":
             assert "galera-lease enable --unit NAME.service" in run(*words, *VERBS[verb])[2]
         elif verb not in ("hold", "alarm ack", "release", "status"):
@@ -55,39 +58,54 @@ def test_every_verb(folder, verb):
     assert code == 0 and out.startswith(f"usage: galera-lease {verb}") and err == ""
 
 
-@pytest.mark.parametrize("verb", [v for v in VERBS if v not in ("run", "replay", "version", "enable", "disable")])
-@pytest.mark.parametrize("time", ["", "0s", "-1s", "1.5s", "61m", "2h", "10x", " 1s", "99999999999999999999s"])
+@pytest.mark.parametrize("verb",
+                         [v for v in VERBS if v not in ("run", "replay", "version", "enable", "disable")])
+@pytest.mark.parametrize("time",
+                         ["", "0s", "-1s", "1.5s", "61m", "2h", "10x", " 1s", "99999999999999999999s"])
 def test_timeouts(verb, time):
-    assert run(*verb.split(), "--lease", "a", "--timeout", time) == (
-        2, "", f'galera-lease {verb}: --timeout "{time}" is not a valid time: write a whole number and ms, s or m, up to an hour; '
-        f"see galera-lease {verb} --help\n")
+    assert (run(*verb.split(), "--lease", "a", "--timeout", time) == (
+        2, "",
+        f'galera-lease {verb}: --timeout "{time}" is not a valid time: write a whole number and ms, s or m, '
+        'up to an hour; '
+        f"see galera-lease {verb} --help\n"))
 
 
-@pytest.mark.parametrize("time", ["", "0s", "-1s", "1.5s", "500ms", "1500ms", "25h", "86401s", "1d1s", "forever"])
+@pytest.mark.parametrize("time",
+                         ["", "0s", "-1s", "1.5s", "500ms", "1500ms", "25h", "86401s", "1d1s", "forever"])
 def test_hold_for(time):
-    assert run("hold", "--lease", "a", "--reason", "x", "--for", time) == (
-        2, "", f'galera-lease hold: --for "{time}" is not a valid time for a hold: write whole seconds, minutes or hours up to 24h; '
-        "see galera-lease hold --help\n")
+    assert (run("hold", "--lease", "a", "--reason", "x", "--for", time) == (
+        2, "",
+        f'galera-lease hold: --for "{time}" is not a valid time for a hold: write whole seconds, minutes or '
+        'hours up to 24h; '
+        "see galera-lease hold --help\n"))
 
 
-@pytest.mark.parametrize("time", ["", "0s", "999ms", "-1h", "yesterday", "2026-01-01", "876001h", "9999999999999h"])
+@pytest.mark.parametrize("time",
+                         ["", "0s", "999ms", "-1h", "yesterday", "2026-01-01", "876001h", "9999999999999h"])
 def test_since(time):
-    assert run("history", "--lease", "a", "--since", time) == (
-        2, "", f'galera-lease history: --since "{time}" is not a valid time: write a whole number and s, m or h, up to 876000h; '
-        "see galera-lease history --help\n")
+    assert (run("history", "--lease", "a", "--since", time) == (
+        2, "",
+        f'galera-lease history: --since "{time}" is not a valid time: write a whole number and s, m or h, '
+        'up to 876000h; '
+        "see galera-lease history --help\n"))
 
 
-SPELT = [("hold", "--for", "90", '"90s" or "90m"'), ("hold", "--for", "10 min", '"10m"'), ("history", "--since", "7days", '"7d"'),
-         ("list", "--timeout", "10", '"10s" or "10m"'), ("list", "--interval", "2 sec", '"2s"')]
+SPELT = [("hold", "--for", "90", '"90s" or "90m"'), ("hold", "--for", "10 min", '"10m"'),
+         ("history", "--since", "7days", '"7d"'), ("list", "--timeout", "10", '"10s" or "10m"'),
+         ("list", "--interval", "2 sec", '"2s"')]
 
 
 @pytest.mark.parametrize("verb, option, time, right", SPELT)
 def test_times_without_a_unit_that_is_known(verb, option, time, right):
-    assert run(verb, "--lease", "a", option, time) == (
-        2, "", f'galera-lease {verb}: {option} "{time}" is not a valid time: write {right}; see galera-lease {verb} --help\n')
+    assert (run(verb, "--lease", "a", option, time) == (
+        2, "",
+        f'galera-lease {verb}: {option} "{time}" is not a valid time: write {right}; see galera-lease '
+        f'{verb} --help\n'
+    ))
 
 
-@pytest.mark.parametrize("verb, option, time", [("hold", "--for", "1h30m"), ("hold", "--for", "1d"), ("history", "--since", "7d12h"),
+@pytest.mark.parametrize("verb, option, time", [("hold", "--for", "1h30m"), ("hold", "--for", "1d"),
+                                                ("history", "--since", "7d12h"),
                                                 ("list", "--timeout", "1m30s")])
 def test_times_as_people_write_them(verb, option, time):
     """These times are accepted. The only error is the missing configuration."""
@@ -95,10 +113,12 @@ def test_times_as_people_write_them(verb, option, time):
     assert (code, err) == (2, "/etc/galera-lease/no-such-lease.conf: cannot be read\n")
 
 
-MEANT = {"stepdown": "step-down", "step": "step-down", "switch": "switchover", "swichover": "switchover", "failover": "switchover",
-         "lst": "list", "ls": "list", "stauts": "status", "chekc": "check", "hist": "history", "logs": "history", "relase": "release",
-         "unhodl": "unhold", "ack": "alarm ack", "alarms": "alarm ack", "enabel": "enable", "STATUS": None, "elect": None, "x": None,
-         "fence": None, "": None, "a-very-long-word-that-is-nothing": None}
+MEANT = {
+    "stepdown": "step-down", "step": "step-down", "switch": "switchover", "swichover": "switchover",
+    "failover": "switchover", "lst": "list", "ls": "list", "stauts": "status", "chekc": "check", "hist":
+    "history", "logs": "history", "relase": "release", "unhodl": "unhold", "ack": "alarm ack", "alarms":
+    "alarm ack", "enabel": "enable", "STATUS": None, "elect": None, "x": None, "fence": None, "": None,
+    "a-very-long-word-that-is-nothing": None}
 
 
 @pytest.mark.parametrize("word", MEANT)
@@ -116,14 +136,19 @@ def test_help_fits_a_screen():
 
 LINES = [
     (("elect",), 'galera-lease: "elect" is not a verb; see galera-lease --help\n'),
-    (("--lease", "a", "list"), 'galera-lease: the verb comes first, then "--lease"; see galera-lease --help\n'),
-    (("list", "cmon"), 'galera-lease list: "cmon" is one argument too many: put the name of a lease after --lease; '
+    (("--lease", "a", "list"),
+     'galera-lease: the verb comes first, then "--lease"; see galera-lease --help\n'),
+    (("list", "cmon"),
+     'galera-lease list: "cmon" is one argument too many: put the name of a lease after --lease; '
      "see galera-lease list --help\n"),
     (("alarm",), 'galera-lease: "alarm" is not a verb: do you mean alarm ack? See galera-lease --help\n'),
-    (("alarm", "off"), 'galera-lease: "alarm" is not a verb: do you mean alarm ack? See galera-lease --help\n'),
-    (("member", "forget", "--lease", "a"), "galera-lease forget: give --member NAME: galera-lease list shows them\n"),
+    (("alarm", "off"),
+     'galera-lease: "alarm" is not a verb: do you mean alarm ack? See galera-lease --help\n'),
+    (("member", "forget", "--lease", "a"),
+     "galera-lease forget: give --member NAME: galera-lease list shows them\n"),
     (("member", "forget", "node3", "--config", "/nowhere"), "/nowhere: cannot be read\n"),
-    (("forget", "../m"), 'galera-lease forget: --member "../m" is not a valid member name; see galera-lease forget --help\n'),
+    (("forget", "../m"),
+     'galera-lease forget: --member "../m" is not a valid member name; see galera-lease forget --help\n'),
     (("hold", "--lease", "a", "--reason", "x"),
      "galera-lease hold: give --for TIME: how long the database may be down, such as 10m\n"),
     (("hold", "--lease", "a", "--for", "10m"),
@@ -137,7 +162,8 @@ LINES = [
     (("switchover", "--lease", "a", "--to"), "galera-lease switchover: option '--to' requires an argument\n"),
     (("switchover", "--lease", "a", "--to", "../m"),
      'galera-lease switchover: --to "../m" is not a valid member name; see galera-lease switchover --help\n'),
-    (("run", "--lease", "a", "--json"), "galera-lease run: --json is for --print-config and --check-config\n"),
+    (("run", "--lease", "a", "--json"),
+     "galera-lease run: --json is for --print-config and --check-config\n"),
     (("run", "--lease", "a", "--trace"), "galera-lease run: option '--trace' requires an argument\n"),
     (("replay",), 'galera-lease replay: "FILE" is missing; see galera-lease replay --help\n'),
     (("replay", "a", "--json", "--scenario"), "galera-lease replay: --scenario cannot be used with --json\n"),
@@ -145,8 +171,7 @@ LINES = [
     (("replay", "/"), "/: Is a directory\n"),
     (("replay", "/dev/null"), "/dev/null: this is not a trace: it is empty\n"),
     (("replay", "/etc/passwd"), "/etc/passwd:1: this is not a trace: it does not begin with a segment\n"),
-    (("init", "--lease", "a", "--socket"), "galera-lease init: option '--socket' requires an argument\n"),
-]
+    (("init", "--lease", "a", "--socket"), "galera-lease init: option '--socket' requires an argument\n"),]
 
 
 @pytest.mark.parametrize("words, said", LINES, ids=[" ".join(line[0]) for line in LINES])
@@ -160,18 +185,27 @@ def test_no_words_at_all():
 
 
 def test_account_host_without_a_password(folder):
-    """The option used to be ignored silently. An account with socket authentication cannot have another host."""
+    """The option used to be ignored silently. An account with socket authentication cannot have another
+    host."""
     path = folder / "x.conf"
     path.write_text(GOOD)
-    assert run("init", "--config", str(path), "--account-host", "10.0.0.%", "--print-sql") == (
-        2, "", "galera-lease init: --account-host: there is no password_file: the account belongs to an OS user and works on unix sockets only\n")
+    assert (run("init", "--config", str(path), "--account-host", "10.0.0.%", "--print-sql") == (
+        2, "",
+        "galera-lease init: --account-host: there is no password_file: the account belongs to an OS user "
+        "and works on unix sockets only\n"
+    ))
 
 
 def test_a_reason_is_not_cut(folder):
-    """A reason is stored in full, or refused before the request is sent. So the history has exactly the given text."""
+    """A reason is stored in full, or refused before the request is sent. So the history has exactly the given
+    text."""
     path = folder / "x.conf"
     path.write_text(GOOD)
     long = "x" * 256
-    assert run("step-down", "--config", str(path), "--reason", long) == (
-        2, "", f'galera-lease step-down: --reason "{long}" is longer than 255 bytes; see galera-lease step-down --help\n')
-    assert run("step-down", "--config", str(path), "--reason", long[:255])[0] == 4  # there is no database here
+    assert (run("step-down", "--config", str(path), "--reason", long) == (
+        2, "",
+        f'galera-lease step-down: --reason "{long}" is longer than 255 bytes; see galera-lease step-down '
+        '--help\n'
+    ))
+    # there is no database here
+    assert run("step-down", "--config", str(path), "--reason", long[:255])[0] == 4

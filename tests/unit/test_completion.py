@@ -20,8 +20,9 @@ printf '%s\\n' "${COMPREPLY[@]}"
 
 def complete(*words, script=SCRIPT, cwd=None):
     """What is offered for the last of the words."""
-    done = subprocess.run(["bash", "--norc", "-c", ASK, "bash", "galera-lease", *words], capture_output=True, text=True,
-                          timeout=20, cwd=cwd, env={"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "SCRIPT": str(script)})
+    done = subprocess.run(["bash", "--norc", "-c", ASK, "bash", "galera-lease", *words], capture_output=True,
+                          text=True, timeout=20, cwd=cwd,
+                          env={"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "SCRIPT": str(script)})
     assert (done.returncode, done.stderr) == (0, "")
     return sorted(line for line in done.stdout.splitlines() if line)
 
@@ -58,7 +59,8 @@ def test_files(tmp_path):
     assert complete("init", "--socket", str(tmp_path / "a."), cwd=tmp_path) == [str(tmp_path / "a.conf")]
     assert complete("replay", "a.", cwd=tmp_path) == ["a.conf"]
     # Times, names and reasons are for people to write.
-    assert complete("hold", "--for", "", cwd=tmp_path) == complete("switchover", "--to", "", cwd=tmp_path) == []
+    assert complete("hold", "--for", "", cwd=tmp_path) == complete("switchover", "--to", "",
+                                                                   cwd=tmp_path) == []
 
 
 def test_leases(tmp_path):

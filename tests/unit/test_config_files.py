@@ -1,4 +1,5 @@
-"""Tests the files that a configuration names (hooks, passwords, certificates): each possible state, and its message."""
+"""Tests the files that a configuration names (hooks, passwords, certificates): each possible state, and its
+message."""
 import os
 
 import pytest
@@ -116,16 +117,17 @@ HOOKS = [
     (hook_link_in_open_folder, "DIR/open/hook", "the folder DIR/open can be written by others"),
     (hook_link_through_open_folder, "DIR/hook", "the folder DIR/open can be written by others"),
     (hook_folder_link_in_open_folder, "DIR/open/way/hook", "the folder DIR/open can be written by others"),
-    (hook_link_of_another_in_sticky_folder, "DIR/sticky/hook", "the link DIR/sticky/hook belongs to another user"),
+    (hook_link_of_another_in_sticky_folder, "DIR/sticky/hook",
+     "the link DIR/sticky/hook belongs to another user"),
     (hook_dangling, "DIR/hook", "DIR/hook: No such file or directory"),
     (hook_loop, "DIR/hook", "DIR/hook: Too many levels of symbolic links"),
     (hook_fifo, "DIR/hook", "DIR/hook is not an executable file"),
     (hook_empty_folder, "DIR/hook", "the folder DIR/hook holds no hook"),
     (hook_folder_with_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {MINE_RULE}"),
     (hook_folder_with_a_backup_and_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {MINE_RULE}"),
-    (hook_folder_with_a_copy_only, "DIR/hook", "DIR/hook/10-hook (copy) is named like a backup, and there is no 10-hook: "
-     "rename it if it is the hook, else move it out of the folder"),
-]
+    (hook_folder_with_a_copy_only, "DIR/hook",
+     "DIR/hook/10-hook (copy) is named like a backup, and there is no 10-hook: "
+     "rename it if it is the hook, else move it out of the folder"),]
 
 
 @pytest.mark.parametrize("prepare, path, reason", HOOKS, ids=[h[0].__name__ for h in HOOKS])
@@ -134,7 +136,8 @@ def test_hooks(folder, prepare, path, reason):
     said = f"CONF:1: demote: hook refused: {reason}"
     assert check(folder, good(demote=f'\n"{path}"')) == (2, [said])
     code, out, err = run("run", "--config", str(folder / "x.conf"))
-    assert (code, out, err.replace(str(folder / "x.conf"), "CONF").replace(str(folder), "DIR")) == (2, "", said + "\n")
+    assert (code, out, err.replace(str(folder / "x.conf"), "CONF").replace(str(folder),
+                                                                           "DIR")) == (2, "", said + "\n")
 
 
 def test_hooks_that_are_fine(folder):
@@ -146,24 +149,28 @@ def test_hooks_that_are_fine(folder):
     (folder / "many/20-two").symlink_to("../sticky/../link")
     write(folder / "many/.20-two.swp", 0o600)  # hidden files are no hooks
     (folder / "way").symlink_to(folder / "many")
-    for path in ("DIR/safe", "DIR/link", "DIR/sticky/link", "DIR/many", "DIR/way", "DIR/way/20-two", "DIR//many/../safe"):
+    for path in ("DIR/safe", "DIR/link", "DIR/sticky/link", "DIR/many", "DIR/way", "DIR/way/20-two",
+                 "DIR//many/../safe"):
         assert check(folder, good(check=f'"{path}"')) == (0, []), path
 
 
 LEFT_OUT = "so it does not run: delete it or move it out of the folder"
-BACKUPS = ["10-hook~", "10-hook.bak", "10-hook.orig", "10-hook.dpkg-old", "10-hook.dpkg-dist", "10-hook.rpmsave", "10-hook.rpmnew",
-           "#10-hook#", "10-hook.swp", "10-hook (copy)"]
+BACKUPS = [
+    "10-hook~", "10-hook.bak", "10-hook.orig", "10-hook.dpkg-old", "10-hook.dpkg-dist", "10-hook.rpmsave",
+    "10-hook.rpmnew", "#10-hook#", "10-hook.swp", "10-hook (copy)"]
 
 
 @pytest.mark.parametrize("name", BACKUPS)
 def test_backups_in_a_hook_folder(folder, name):
-    """--check-config refuses them, by name. A sidecar starts all the same: they do not run (unit/hook/backup.c)."""
+    """--check-config refuses them, by name. A sidecar starts all the same: they do not run
+    (unit/hook/backup.c)."""
     hook_folder(folder, "10-hook", name, "20-other")
     said = f"CONF:1: demote: DIR/hook/{name} is named like a backup of 10-hook, {LEFT_OUT}"
     assert check(folder, good(demote='"DIR/hook"')) == (2, [said])
     check(folder, good(demote='"DIR/hook"', libexec_dir='"/nowhere"'))
     code, _, err = run("run", "--config", str(folder / "x.conf"))
-    assert code == 2 and f"/{name} is named like a backup" in err and "event=libexec" in err  # it came as far as that
+    # it came as far as that
+    assert code == 2 and f"/{name} is named like a backup" in err and "event=libexec" in err
 
 
 def password_missing(d):
@@ -209,9 +216,10 @@ def password_odd(d):
 
 UNUSABLE = "contains no usable password: one line of at most 255 printable characters"
 PASSWORDS = [(password_missing, "cannot be read: does it exist, and may this user read it?"),
-             (password_read_by_group, PRIVATE_RULE), (password_read_by_others, PRIVATE_RULE), (password_of_another, PRIVATE_RULE),
-             (password_link_to_open, PRIVATE_RULE), (password_folder, PRIVATE_RULE), (password_fifo, PRIVATE_RULE),
-             (password_empty, UNUSABLE), (password_too_long, UNUSABLE), (password_odd, UNUSABLE)]
+             (password_read_by_group, PRIVATE_RULE), (password_read_by_others, PRIVATE_RULE),
+             (password_of_another, PRIVATE_RULE), (password_link_to_open, PRIVATE_RULE),
+             (password_folder, PRIVATE_RULE), (password_fifo, PRIVATE_RULE), (password_empty, UNUSABLE),
+             (password_too_long, UNUSABLE), (password_odd, UNUSABLE)]
 
 
 @pytest.mark.parametrize("prepare, reason", PASSWORDS, ids=[p[0].__name__ for p in PASSWORDS])

@@ -1,7 +1,8 @@
-"""Tests the shipped hooks with configuration files as editors save them. Each file must work like the clean file, or give a clear error.
+"""Tests the shipped hooks with configuration files as editors save them. Each file must work like the clean
+file, or give a clear error.
 
-Scripts replace ip, arping and mariadb, and keep the address or the scheduler's state in a file. The hook `process` starts a real controller, which
-logs how it was called."""
+Scripts replace ip, arping and mariadb, and keep the address or the scheduler's state in a file. The hook
+`process` starts a real controller, which logs how it was called."""
 import pathlib
 import shutil
 import subprocess
@@ -59,7 +60,9 @@ class Host:
         self.addresses = folder / "addresses"
         self.addresses.write_text("")
         self.called = folder / "called"
-        tools = {"ip": IP, "mariadb": MARIADB, "arping": "#!/bin/sh\n", "sleep": "#!/bin/sh\n", "controller": CONTROLLER}
+        tools = {
+            "ip": IP, "mariadb": MARIADB, "arping": "#!/bin/sh\n", "sleep": "#!/bin/sh\n", "controller":
+            CONTROLLER}
         for tool, text in tools.items():
             (folder / tool).write_text(text)
             (folder / tool).chmod(0o755)
@@ -69,23 +72,27 @@ class Host:
     def run(self, kind, shell=DASH):
         """(exit code, what it says)"""
         bash = f"{self.dir}/bash:" if shell == BASH else ""  # also where a hook says "sh"
-        environment = {"PATH": f"{bash}{self.dir}:/usr/bin:/bin", "LANG": "C.UTF-8", "TOOLS": str(self.dir),
-                       "GALERA_LEASE_NAME": "cmon", "GALERA_LEASE_MEMBER": "node1", "GALERA_LEASE_HOOK": kind,
-                       "GALERA_LEASE_LIBEXECDIR": str(BUILD / "sidecar/guardian"),
-                       "GALERA_LEASE_RUNDIR": str(self.dir), "GALERA_LEASE_STATEDIR": str(self.dir), "GALERA_LEASE_BUDGET_MS": "3000"}
-        command = ["timeout", "-s", "KILL", "20", *shell.split(), str(ROOT / "hooks" / self.name)]  # kills what the hook runs, too
-        done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              check=False)
+        environment = {
+            "PATH": f"{bash}{self.dir}:/usr/bin:/bin", "LANG": "C.UTF-8", "TOOLS": str(self.dir),
+            "GALERA_LEASE_NAME": "cmon", "GALERA_LEASE_MEMBER": "node1", "GALERA_LEASE_HOOK": kind,
+            "GALERA_LEASE_LIBEXECDIR": str(BUILD / "sidecar/guardian"), "GALERA_LEASE_RUNDIR": str(self.dir),
+            "GALERA_LEASE_STATEDIR": str(self.dir), "GALERA_LEASE_BUDGET_MS": "3000"}
+        # kills what the hook runs, too
+        command = ["timeout", "-s", "KILL", "20", *shell.split(), str(ROOT / "hooks" / self.name)]
+        done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, check=False)
         return done.returncode, done.stdout.replace(str(self.conf), "CONF").replace(str(self.dir), "DIR")
 
     def runs(self):
         """Whether the resource that promote starts is up."""
         if self.name == "process":
             return self.controller_runs()
-        return "10.0.0.100/24" in self.addresses.read_text() if self.name == "floating-ip" else self.server.read_text() == "ON 0\n"
+        return "10.0.0.100/24" in self.addresses.read_text(
+        ) if self.name == "floating-ip" else self.server.read_text() == "ON 0\n"
 
     def controller_runs(self):
-        """Whether the process that promote wrote down lives; then it must have been called as the clean file says."""
+        """Whether the process that promote wrote down lives; then it must have been called as the clean file
+        says."""
         record = self.dir / "process.started"
         pid = record.read_text().split()[1] if record.exists() else "-"
         try:
@@ -102,8 +109,9 @@ class Host:
         return True
 
 
-GOOD = {"floating-ip": 'ADDRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', "event-scheduler": 'SOCKET="DIR/mysqld.sock"\n',
-        "process": 'COMMAND="DIR/controller --in foreground"\nLOG="DIR/own.log"\n'}
+GOOD = {
+    "floating-ip": 'ADDRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', "event-scheduler":
+    'SOCKET="DIR/mysqld.sock"\n', "process": 'COMMAND="DIR/controller --in foreground"\nLOG="DIR/own.log"\n'}
 
 
 def a_host(folder, hook):
@@ -122,7 +130,8 @@ def each(fixture, cases):
 
 
 def cases_of(forms, for_each_hook):
-    """All hooks share the code that reads the file (tests/lint/check-hooks), so one hook is enough for most forms."""
+    """All hooks share the code that reads the file (tests/lint/check-hooks), so one hook is enough for most
+    forms."""
     return [(hook, form) for form in forms for hook in (GOOD if form in for_each_hook else ["floating-ip"])]
 
 
@@ -185,7 +194,8 @@ def test_taken_as_the_clean_file(plain):
 
 UNREADABLE = {  # how it is spoilt, and what is said of it in the last line
     "a_folder": ("a folder", "CONF cannot be read: Is a directory"),
-    "utf16": (lambda t: t.encode("utf-16"), "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8"),
+    "utf16": (lambda t: t.encode("utf-16"), "CONF cannot be read: it is not plain text, but maybe UTF-16: "
+                                            "save it as UTF-8"),
     "utf16_without_mark": (lambda t: t.encode("utf-16-be"),
                            "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8"),
     "quote_not_closed": (b'GOODX="a\n', "CONF cannot be understood: line "),
@@ -200,42 +210,51 @@ NOT_SET = ' (is its name misspelt, or is there a blank beside the "="?). '
 NO_ADDRESS = f'CONF: ADDRESS "" is not an IPv4 address with a prefix length, like 10.0.0.100/24{NOT_SET}'
 UNCLEAR = {
     "floating-ip": {
-        "missing": (None, "CONF cannot be read: No such file or directory"),
-        "empty": (b"", NO_ADDRESS),
-        "misspelt": (b'ADRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS),
-        "blanks": (b'ADDRESS = "10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS),
-        "no_interface": (b'ADDRESS="10.0.0.100/24"\nINTERFACE=""\n', f'CONF: INTERFACE "" is not a valid interface name{NOT_SET}'),
-        "an_option_for_a_name": (b'ADDRESS="10.0.0.100/24"\nINTERFACE="-all"\n', 'CONF: INTERFACE "-all" is not a valid interface name'),
-    },
-    "event-scheduler": {
-        "misspelt": (b'SOKET="DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
-        "misspelt_after_another": (b'DEFAULTS_FILE=/dev/null\nMYSQL_SOCK="DIR/mysqld.sock"\n',
-                                   "CONF: line 2 seems meant for SOCKET, but does not set it"),
-        "blanks": (b'SOCKET = "DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
-        "small_letters": (b'socket="DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
-        "empty": (b'SOCKET=""\n', "CONF: SOCKET is empty"),
-        "nothing_there": (b'SOCKET="/nowhere/mysqld.sok"\n', "CONF: no server has ever answered at SOCKET /nowhere/mysqld.sok: "
-                          "it is misspelt, or its server has not run yet"),
-    },
-    "process": {
-        "missing": (None, "CONF cannot be read: No such file or directory"),
-        "empty": (b"", "CONF does not set COMMAND. "),
-        "empty_value": (b'\nCOMMAND=""\n', "CONF does not set COMMAND, although line 2 seems to try. "),
-        "misspelt": (b'# one\nCOMAND="/bin/sleep 600"\n', "CONF does not set COMMAND, although line 2 seems to try. "),
-        "blanks": (b'COMMAND = "/bin/sleep 600"\n', "CONF does not set COMMAND, although line 1 seems to try. "),
-        "no_such_program": (b'\nCOMMAND="/usr/sbin/cmmon --nodaemon"\n',
-                            "CONF: line 2: COMMAND: there is no program /usr/sbin/cmmon, or it is not executable. "),
-        "no_such_name": (b"COMMAND=cmmon\n", "CONF: line 1: COMMAND: there is no program cmmon, or it is not executable. "),
-        "not_executable": (b"COMMAND=/etc/passwd\n", "CONF: line 1: COMMAND: there is no program /etc/passwd, or"),
-        "a_folder_for_a_program": (b"COMMAND=/usr/sbin\n", "CONF: line 1: COMMAND: there is no program /usr/sbin, or"),
-        "no_quotes_and_more": (b"# one\nCOMMAND=env A=b /bin/sleep 1 & LOG=/dev/null\n",
-                               "CONF cannot be understood: line 2: COMMAND: a value with blanks needs quotes around it. "),
-        "no_quotes_and_a_substitution": (b"COMMAND=/bin/sleep $(echo 600)\n",
-                                         "CONF cannot be understood: line 1: COMMAND: a value with blanks needs quotes around it. "),
-        "cr_from_another_file": (b"\nX=$(printf '600\\r')\nCOMMAND=\"/bin/sleep $X\"\n",
-                                 "CONF: line 3: COMMAND contains a carriage return: a file that CONF reads has Windows line endings. "),
-    }}
-SPOILT = cases_of(UNREADABLE, ["a_folder", "exits"]) + [(hook, form) for hook in GOOD for form in UNCLEAR[hook]]
+        "missing": (None, "CONF cannot be read: No such file or directory"), "empty": (b"", NO_ADDRESS),
+        "misspelt": (b'ADRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS), "blanks":
+        (b'ADDRESS = "10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS), "no_interface":
+        (b'ADDRESS="10.0.0.100/24"\nINTERFACE=""\n',
+         f'CONF: INTERFACE "" is not a valid interface name{NOT_SET}'), "an_option_for_a_name":
+        (b'ADDRESS="10.0.0.100/24"\nINTERFACE="-all"\n',
+         'CONF: INTERFACE "-all" is not a valid interface name'),}, "event-scheduler": {
+             "misspelt": (b'SOKET="DIR/mysqld.sock"\n',
+                          "CONF: line 1 seems meant for SOCKET, but does not set it"),
+             "misspelt_after_another": (b'DEFAULTS_FILE=/dev/null\nMYSQL_SOCK="DIR/mysqld.sock"\n',
+                                        "CONF: line 2 seems meant for SOCKET, but does not set it"), "blanks":
+             (b'SOCKET = "DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
+             "small_letters": (b'socket="DIR/mysqld.sock"\n',
+                               "CONF: line 1 seems meant for SOCKET, but does not set it"), "empty":
+             (b'SOCKET=""\n', "CONF: SOCKET is empty"), "nothing_there":
+             (b'SOCKET="/nowhere/mysqld.sok"\n',
+              "CONF: no server has ever answered at SOCKET /nowhere/mysqld.sok: "
+              "it is misspelt, or its server has not run yet"),}, "process":
+    {
+        "missing": (None, "CONF cannot be read: No such file or directory"), "empty":
+        (b"", "CONF does not set COMMAND. "), "empty_value":
+        (b'\nCOMMAND=""\n', "CONF does not set COMMAND, although line 2 seems to try. "), "misspelt":
+        (b'# one\nCOMAND="/bin/sleep 600"\n', "CONF does not set COMMAND, although line 2 seems to try. "),
+        "blanks": (b'COMMAND = "/bin/sleep 600"\n',
+                   "CONF does not set COMMAND, although line 1 seems to try. "), "no_such_program":
+        (b'\nCOMMAND="/usr/sbin/cmmon --nodaemon"\n',
+         "CONF: line 2: COMMAND: there is no program /usr/sbin/cmmon, or it is not executable. "),
+        "no_such_name": (b"COMMAND=cmmon\n",
+                         "CONF: line 1: COMMAND: there is no program cmmon, or it is not executable. "),
+        "not_executable": (b"COMMAND=/etc/passwd\n",
+                           "CONF: line 1: COMMAND: there is no program /etc/passwd, or"),
+        "a_folder_for_a_program": (b"COMMAND=/usr/sbin\n",
+                                   "CONF: line 1: COMMAND: there is no program /usr/sbin, or"),
+        "no_quotes_and_more":
+        (b"# one\nCOMMAND=env A=b /bin/sleep 1 & LOG=/dev/null\n",
+         "CONF cannot be understood: line 2: COMMAND: a value with blanks needs quotes around it. "),
+        "no_quotes_and_a_substitution":
+        (b"COMMAND=/bin/sleep $(echo 600)\n",
+         "CONF cannot be understood: line 1: COMMAND: a value with blanks needs quotes around it. "),
+        "cr_from_another_file":
+        (b"\nX=$(printf '600\\r')\nCOMMAND=\"/bin/sleep $X\"\n",
+         "CONF: line 3: COMMAND contains a carriage return: a file that CONF reads has Windows line endings. "
+         ),}}
+SPOILT = cases_of(UNREADABLE, ["a_folder", "exits"]) + [
+    (hook, form) for hook in GOOD for form in UNCLEAR[hook]]
 
 
 @pytest.fixture
@@ -263,9 +282,12 @@ def test_never_stopped_and_nothing_started(spoilt):
     assert not spoilt.runs() and spoilt.addresses.read_text() == ""
 
 
-@each("spoilt", [case for case in SPOILT if case[1] in ["missing", "misspelt", "a_folder", "quote_not_closed", "unset_variable", "exits"]])
+@each("spoilt", [
+    case for case in SPOILT
+    if case[1] in ["missing", "misspelt", "a_folder", "quote_not_closed", "unset_variable", "exits"]])
 def test_spoilt_on_the_leader(spoilt):
-    """The state that promote stored is enough to find and stop the controller. Then the lease can be released."""
+    """The state that promote stored is enough to find and stop the controller. Then the lease can be
+    released."""
     stop, shell = ("fence", BASH) if spoilt.name == "event-scheduler" else ("demote", DASH)
     words = spoilt.words if spoilt.name != "process" else ""  # it needs no configuration for that
     spoilt.conf.write_text(spoilt.good)
@@ -294,7 +316,8 @@ MISREAD = {  # the hook, a line behind its good file, what check-config says of 
     "blanks_and_a_login": ("event-scheduler", "DEFAULTS_FILE = DIR/my.cnf", BLANKS),
     "log_empty": ("process", "LOG=", "LOG is empty: name a file, or /dev/null"),
     "log_is_a_folder": ("process", "LOG=DIR", "LOG: DIR is a folder: name a file in it"),
-    "log_without_a_folder": ("process", "LOG=DIR/no/log", "LOG: the folder of DIR/no/log: No such file or directory"),
+    "log_without_a_folder": ("process", "LOG=DIR/no/log", "LOG: the folder of DIR/no/log: No such file or "
+                                                          "directory"),
     "in_a_comment": ("process", 'LOG="DIR/voilà" # “the”\u00a0LOG=', None),
 }
 
@@ -306,7 +329,8 @@ def test_what_the_shell_misreads(tmp_path, form):
         host.conf.write_bytes((host.good + line.replace("DIR", str(tmp_path))).encode())
         code, said = host.run("check-config")
         number = len(host.good.splitlines()) + 1
-        assert (code, said.splitlines()[-1:]) == ((1, [f"CONF: line {number}: {words}"]) if words else (0, []))
+        assert (code, said.splitlines()[-1:]) == ((1, [f"CONF: line {number}: {words}"]) if words else
+                                                  (0, []))
 
 
 COMMANDS = {
@@ -321,8 +345,8 @@ COMMANDS = {
     "a_default": b"COMMAND=${CMD:-DIR/controller --in foreground}\n",
     "a_substitution": b"COMMAND=\"DIR/controller $(echo \"--in foreground\")\"; LOG=/dev/null\n",
     "two_lines": b'COMMAND="DIR/controller \\\n  --in foreground"  # it\'s the one\n',
-    "a_limit_and_another_file": b'. /etc/os-release\nulimit -n 100 && COMMAND="DIR/controller --in foreground"\n',
-}
+    "a_limit_and_another_file":
+    b'. /etc/os-release\nulimit -n 100 && COMMAND="DIR/controller --in foreground"\n',}
 
 
 @pytest.mark.parametrize("form", COMMANDS)
@@ -353,14 +377,16 @@ def test_program_is_found_through_link(tmp_path):
 
 
 def test_why_a_controller_ended(tmp_path):
-    """The controller's last output appears once in the sidecar's log, unless a hook stopped the controller."""
+    """The controller's last output appears once in the sidecar's log, unless a hook stopped the
+    controller."""
     for host in a_host(tmp_path, "process"):
         host.conf.write_text("COMMAND=\"sh -c 'echo one; echo the password is wrong; exit 1'\"\n")
         assert host.run("promote") == (0, "")
         until = time.monotonic() + 20
         while (told := host.run("check")) == (RUNNING, ""):
             assert time.monotonic() < until
-        assert told == (STOPPED, "the controller has ended. The last line in DIR/controller.log: the password is wrong\n")
+        assert told == (
+            STOPPED, "the controller has ended. The last line in DIR/controller.log: the password is wrong\n")
         assert host.run("check") == (STOPPED, "")
         for stop in ("demote", "fence"):
             host.conf.write_text(host.good)
@@ -370,8 +396,10 @@ def test_why_a_controller_ended(tmp_path):
             host.called.unlink()
 
 
-ADDRESSES = ["10.0.0.070/24", "010.0.0.1", "10.0.0.00", "10.0.0.100/024", "10.0.0.256", "10.0.0.1000", "10.0.0.100/33", "10.0.0.100/", "/24",
-             "10.0.0", "10.0.0.1.2", "10.0.0.1.", "10..0.1", "10.0.0.1/24/", "10.0/0.1/24", "fd00::1/64", "10.0.0.100 ", "vip", "10.0.0.*"]
+ADDRESSES = [
+    "10.0.0.070/24", "010.0.0.1", "10.0.0.00", "10.0.0.100/024", "10.0.0.256", "10.0.0.1000", "10.0.0.100/33",
+    "10.0.0.100/", "/24", "10.0.0", "10.0.0.1.2", "10.0.0.1.", "10..0.1", "10.0.0.1/24/", "10.0/0.1/24",
+    "fd00::1/64", "10.0.0.100 ", "vip", "10.0.0.*"]
 
 
 @pytest.mark.parametrize("address", ADDRESSES)
@@ -415,7 +443,8 @@ def test_another_login_that_does_not_work(events):
     assert events.run("promote") == (0, "")
     events.conf.write_text(f'SOCKET="{events.server}"\nDEFAULTS_FILE=/nowhere\n')
     code, said = events.run("check")
-    assert code == RUNNING and "with DEFAULTS_FILE /nowhere the server says: Could not open required defaults file" in said
+    assert (code == RUNNING
+            and "with DEFAULTS_FILE /nowhere the server says: Could not open required defaults file" in said)
     assert events.run("demote")[0] == 0 and events.server.read_text() == "OFF 0\n"
     assert events.run("check")[0] == STOPPED
     assert events.run("promote")[0] == 1 and events.server.read_text() == "OFF 0\n"
@@ -443,5 +472,6 @@ def test_another_server_that_does_not_let_us_in(events):
     assert events.run("check") == (STOPPED, "")
     (events.dir / "second.sock").write_text("ERROR 1045 (28000): Access denied\n")
     events.conf.write_text(f'SOCKET="{events.dir}/second.sock"\n')
-    assert events.run("check") == (1, "the server at DIR/second.sock says: ERROR 1045 (28000): Access denied. "
-                                      "So the hook cannot tell whether events run here (CONF)\n")
+    assert events.run("check") == (1,
+                                   "the server at DIR/second.sock says: ERROR 1045 (28000): Access denied. "
+                                   "So the hook cannot tell whether events run here (CONF)\n")

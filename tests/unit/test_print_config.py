@@ -29,27 +29,31 @@ def test_text(config):
     assert (code, err) == (0, "")
     lines = out.splitlines()
     assert lines[0] == f"# {path}"
-    for line in ('name = "a";                                          # PATH:1',
-                 '# tls = true;                                        # default',
-                 'ttl = "6s";                                          # PATH:2',
-                 '# renew = "300ms";                                   # default: from ttl',
-                 'priority = 7;                                        # PATH:3',
-                 'endpoints = ("unix:/s");                             # PATH:1',
-                 '# state_dir = "/var/lib/galera-lease/a";             # default: /var/lib/galera-lease/NAME',
-                 '#   silence = deadline - (demote_budget + kill_budget + margin) - renew',
-                 '#     = 5940ms - (300ms + 833ms + 400ms) - 300ms = 4107ms: how long the database may be silent before the '
-                 'controller is stopped',
-                 '#   holds  renew <= ttl/3: 300ms <= 6s/3',
-                 '#   holds  silence >= renew: 4107ms >= 300ms'):
+    for line in (
+            'name = "a";                                          # PATH:1',
+            '# tls = true;                                        # default',
+            'ttl = "6s";                                          # PATH:2',
+            '# renew = "300ms";                                   # default: from ttl',
+            'priority = 7;                                        # PATH:3',
+            'endpoints = ("unix:/s");                             # PATH:1',
+            '# state_dir = "/var/lib/galera-lease/a";             # default: /var/lib/galera-lease/NAME',
+            '#   silence = deadline - (demote_budget + kill_budget + margin) - renew',
+            '#     = 5940ms - (300ms + 833ms + 400ms) - 300ms = 4107ms: how long the database may be silent '
+            'before the '
+            'controller is stopped', '#   holds  renew <= ttl/3: 300ms <= 6s/3',
+            '#   holds  silence >= renew: 4107ms >= 300ms'):
         assert line.replace("PATH", path) in lines
 
 
 def test_the_text_is_a_configuration(config):
     """Printed, read again and printed: the same values."""
-    path = config(GOOD + 'ttl = "7s"; address = "a \\"b\\" \\\\ c"; tls_cert = ""; restart_window = "90s"; tls = false;\n'
-                  'controller_endpoint = "unix:/s"; check_failures = 9;\n'
-                  'webhooks = ( { url = "https://h/\\"x\\""; events = ("rogue", "alarm"); tries = 2; }, { url = "http://i"; } );\n'
-                  'files = ("/a", "/b"); ignore_lines = ("^\\\\["); require_match = true;\n')
+    path = config(
+        GOOD
+        + 'ttl = "7s"; address = "a \\"b\\" \\\\ c"; tls_cert = ""; restart_window = "90s"; tls = false;\n'
+        'controller_endpoint = "unix:/s"; check_failures = 9;\n'
+        'webhooks = ( { url = "https://h/\\"x\\""; events = ("rogue", "alarm"); tries = 2; }, { url = '
+        '"http://i"; } );\n'
+        'files = ("/a", "/b"); ignore_lines = ("^\\\\["); require_match = true;\n')
     again = config(run("run", "--print-config", "--config", path)[1], "again.conf")
     first, second = printed(path), printed(again)
     assert first[0] == second[0] == 0
@@ -58,7 +62,9 @@ def test_the_text_is_a_configuration(config):
     assert next(o for o in first[1]["options"] if o["name"] == "address")["value"] == 'a "b" \\ c'
     assert next(o for o in first[1]["options"] if o["name"] == "ignore_lines")["value"] == ["^\\["]
     one, two = next(o for o in first[1]["options"] if o["name"] == "webhooks")["value"]
-    assert one == {"url": 'https://h/"x"', "secret_file": "", "events": ["rogue", "alarm"], "ca_file": "", "timeout": "10s", "tries": 2}
+    assert one == {
+        "url": 'https://h/"x"', "secret_file": "", "events": ["rogue", "alarm"], "ca_file": "", "timeout":
+        "10s", "tries": 2}
     assert two["events"] == ["role", "alarm"] and two["tries"] == 5
 
 
@@ -68,24 +74,28 @@ def test_included_files_are_named(config, tmp_path):
     code, found, _ = printed(path)
     assert code == 0
     ttl = next(o for o in found["options"] if o["name"] == "ttl")
-    assert (ttl["value"], ttl["ns"], ttl["file"], ttl["line"], ttl["default"]) == ("8s", 8 * 10**9, other, 2, False)
+    assert (ttl["value"], ttl["ns"], ttl["file"], ttl["line"], ttl["default"]) == ("8s", 8 * 10**9, other, 2,
+                                                                                   False)
 
 
 def exact(text):
     """A formula with its values, as exact fractions of a nanosecond."""
-    text = re.sub(r"(\d+)(?:\.(\d{6}))?(ms|h|m|s)\b", lambda m: f"F({int(m[1]) * UNITS[m[3]] + int(m[2] or 0)})", text)
-    return eval(text.replace("/", "/F(1)/"), {"F": Fraction})  # noqa: S307: what the program printed, in a test
+    text = re.sub(r"(\d+)(?:\.(\d{6}))?(ms|h|m|s)\b",
+                  lambda m: f"F({int(m[1]) * UNITS[m[3]] + int(m[2] or 0)})", text)
+    return eval(text.replace("/", "/F(1)/"),
+                {"F": Fraction})  # noqa: S307: what the program printed, in a test
 
 
 def test_the_arithmetic_is_true(config):
-    """Each formula gives the printed value. A rule holds exactly when its formula does, and a broken rule makes the configuration invalid."""
+    """Each formula gives the printed value. A rule holds exactly when its formula does, and a broken rule
+    makes the configuration invalid."""
     seed = 20
     dice = random.Random(seed)
     refused = allowed = 0
     for turn in range(150):
         times = {"ttl": dice.choice([700, 1000, 2345, 6000, 20000, 3600000, 4000000])}
-        for name, part in (("renew", 10), ("demote_budget", 4), ("kill_budget", 10), ("margin", 20), ("poll", 40),
-                           ("check_budget", 10)):
+        for name, part in (("renew", 10), ("demote_budget", 4), ("kill_budget", 10), ("margin", 20),
+                           ("poll", 40), ("check_budget", 10)):
             if dice.random() < 0.4:
                 times[name] = max(0, int(times["ttl"] / part * dice.choice([0, 0.3, 0.9, 1, 1.1, 2, 4])))
         path = config(GOOD + "".join(f'{k} = "{v}ms";\n' for k, v in times.items()))
@@ -108,9 +118,13 @@ def test_refused_times_are_shown(config):
     code, out, err = run("run", "--print-config", "--config", path)
     assert code == 2
     assert 'ttl = "4s"' not in out
-    assert "#   BROKEN renew <= ttl/3: 2s <= 4s/3 (renew must be at most ttl/3: otherwise one lost renewal is too many)" in out
+    assert (
+        "#   BROKEN renew <= ttl/3: 2s <= 4s/3 (renew must be at most ttl/3: otherwise one lost renewal is "
+        "too many)"
+        in out)
     assert "#   BROKEN 0s < every duration <= 24h (every duration must be above zero and below a day)" in out
-    assert [line.split(" ")[0:2] for line in err.splitlines()] == [[f"{path}:3:", "poll:"], [f"{path}:3:", "renew:"]]
+    assert [line.split(" ")[0:2] for line in err.splitlines()] == [[f"{path}:3:", "poll:"],
+                                                                   [f"{path}:3:", "renew:"]]
 
 
 @pytest.mark.parametrize("text", ['ttl = "4";\n', "ttl = 4;\n", "ttl = = 4;\n"])

@@ -9,10 +9,10 @@ import time
 import pytest
 from program import BINARY, BUILD, GOOD, run
 
-RELOADABLE = {"address": '"there"', "check_failures": "4", "restarts": "1", "restart_window": '"90s"', "start_timeout": '"8m"', "stop_timeout": '"90s"', "priority": "7",
-              "stall_timeout": '"20m"',
-              "notify_budget": '"3s"', "controller_version": '"2.0"', "controller_port": "9501", "history_days": "30",
-              "log_level": '"debug"'}
+RELOADABLE = {
+    "address": '"there"', "check_failures": "4", "restarts": "1", "restart_window": '"90s"', "start_timeout":
+    '"8m"', "stop_timeout": '"90s"', "priority": "7", "stall_timeout": '"20m"', "notify_budget": '"3s"',
+    "controller_version": '"2.0"', "controller_port": "9501", "history_days": "30", "log_level": '"debug"'}
 
 
 class Running:
@@ -69,12 +69,15 @@ def told(running):
 def test_what_may_change_changes(running):
     assert "reloaded:" not in "\n".join(told(running))
     lines = running.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items()))
-    assert sorted(lines[:-1]) == sorted(
-        f"level=info event=reload option={name} from={before} to={RELOADABLE[name].strip(chr(34)) if name in times else RELOADABLE[name]}"
-        for times in [("restart_window", "start_timeout", "stop_timeout", "stall_timeout", "notify_budget")] for name, before in
-        {"address": '""', "check_failures": 3, "restarts": 3, "restart_window": "10m", "start_timeout": "5m", "stop_timeout": "1m", "priority": 100, "notify_budget": "10s",
-         "stall_timeout": "1h",
-         "controller_version": '""', "controller_port": 0, "history_days": 90, "log_level": '"info"'}.items())
+    assert (sorted(lines[:-1]) == sorted(
+        f"level=info event=reload option={name} from={before} "
+        f"to={RELOADABLE[name].strip(chr(34)) if name in times else RELOADABLE[name]}"
+        for times in [("restart_window", "start_timeout", "stop_timeout", "stall_timeout", "notify_budget")]
+        for name, before in {
+            "address": '""', "check_failures": 3, "restarts": 3, "restart_window": "10m", "start_timeout":
+            "5m", "stop_timeout": "1m", "priority": 100, "notify_budget": "10s", "stall_timeout": "1h",
+            "controller_version": '""', "controller_port": 0, "history_days": 90, "log_level": '"info"'
+        }.items()))
     assert lines[-1] == "level=info event=reload file=FILE taken=13 waiting=0"
     running.wait(lambda: running.status()["reload"]["at"] > 0)
     assert any(line.startswith("reloaded:   20") for line in told(running))
@@ -94,10 +97,12 @@ def test_priority_reaches_the_core(running):
 
 def test_mistakes_change_nothing(running):
     lines = running.reload('priority = 7;\nttl = "20";\nnonsense = 1;\nhistory_days = 0;\n')
-    assert lines == ['level=error event=reload mistake="FILE:4: ttl: \\"20\\" is not a duration: write \\"20s\\" or \\"20m\\""',
-                     'level=error event=reload mistake="FILE:5: nonsense: there is no such option"',
-                     'level=error event=reload mistake="FILE:6: history_days: 0 is not between 1 and 36500"',
-                     'level=error event=reload file=FILE mistakes=3']
+    assert (lines == [
+        'level=error event=reload mistake="FILE:4: ttl: \\"20\\" is not a duration: write \\"20s\\" or '
+        '\\"20m\\""',
+        'level=error event=reload mistake="FILE:5: nonsense: there is no such option"',
+        'level=error event=reload mistake="FILE:6: history_days: 0 is not between 1 and 36500"',
+        'level=error event=reload file=FILE mistakes=3'])
     running.wait(lambda: running.status()["reload"]["mistake"].startswith(f"{running.path}:4: ttl: "))
     running.write("")
     assert any("REFUSED, nothing changed: " in line for line in told(running))
@@ -116,12 +121,13 @@ def test_a_backup_beside_a_hook(running):
     for name in ("10-hook", "10-hook~"):
         (hooks / name).write_text("#!/bin/sh\n")
         (hooks / name).chmod(0o755)
-    assert running.reload(f'priority = 7;\nnotify = "{hooks}";\n') == [
-        f'level=warning event=reload mistake="FILE:4: notify: {hooks}/10-hook~ is named like a backup of 10-hook, '
+    assert (running.reload(f'priority = 7;\nnotify = "{hooks}";\n') == [
+        f'level=warning event=reload mistake="FILE:4: notify: {hooks}/10-hook~ is named like a backup of '
+        '10-hook, '
         'so it does not run: delete it or move it out of the folder"',
         "level=info event=reload option=priority from=100 to=7",
         'level=warning event=reload option=notify file=FILE line=4',
-        "level=info event=reload file=FILE taken=1 waiting=1"]
+        "level=info event=reload file=FILE taken=1 waiting=1"])
 
 
 def test_what_cannot_change_waits(running):
@@ -138,7 +144,8 @@ def test_what_cannot_change_waits(running):
 
 
 def test_a_file_that_is_slow_to_come(running):
-    """Only one reload runs at a time. A SIGHUP during a reload causes another one, because the file may have changed meanwhile."""
+    """Only one reload runs at a time. A SIGHUP during a reload causes another one, because the file may have
+    changed meanwhile."""
     slow = running.folder / "slow"
     os.mkfifo(slow)
     running.write(f'priority = 7;\n@include "{slow}"\n')

@@ -16,14 +16,19 @@ class Sidecar:
             (folder / name).mkdir()
         (folder / "state/process.conf").write_text('COMMAND="sleep 1000"\n')
         self.config = folder / "config"
-        self.config.write_text(GOOD + f'state_dir = "{folder}/state"; run_dir = "{folder}/run"; libexec_dir = "{BUILD}/sidecar/guardian"; '
-                               'cgroup = "off"; ttl = "6s";\n')
+        self.config.write_text(
+            GOOD +
+            f'state_dir = "{folder}/state"; run_dir = "{folder}/run"; libexec_dir = '
+            f'"{BUILD}/sidecar/guardian"; '
+            'cgroup = "off"; ttl = "6s";\n')
         self.trace = folder / "trace"
         self.log = folder / "log"
 
     def start(self):
-        self.process = subprocess.Popen([str(BINARY), "run", "--config", str(self.config), "--trace", str(self.trace)],
-                                        stdin=subprocess.DEVNULL, stderr=open(self.log, "ab"))
+        self.process = subprocess.Popen(
+            [str(BINARY), "run", "--config",
+             str(self.config), "--trace",
+             str(self.trace)], stdin=subprocess.DEVNULL, stderr=open(self.log, "ab"))
         before = self.trace.read_text().count(" role=follower") if self.trace.exists() else 0
         end = time.monotonic() + 10
         while not self.trace.exists() or self.trace.read_text().count(" role=follower") <= before:
@@ -62,7 +67,8 @@ def edit(sidecar, old, new):
 def test_as_recorded(recording):
     path = recording.trace
     code, out, err = run("replay", str(path))
-    assert (code, err) == (0, "") and re.fullmatch(rf"{path}: \d+ steps, 1 segment, 0 gaps: all as recorded\n", out)
+    assert (code, err) == (0, "") and re.fullmatch(
+        rf"{path}: \d+ steps, 1 segment, 0 gaps: all as recorded\n", out)
     said = json.loads(run("replay", "--json", str(path))[1])
     assert said["result"] == "as-recorded" and said["runs"] == 1 and said["runs_cut_short"] == 0
     assert {"from": "boot", "to": "follower", "count": 1} in said["edges"] and said["reasons"] == {"start": 1}
@@ -76,16 +82,24 @@ def test_goes_on_after_a_kill(recording):
     code, out, err = run("replay", str(recording.trace))
     line = recording.trace.read_text().count("\n") + 1
     assert (code, out) == (2, "")
-    assert re.fullmatch(rf"{recording.trace}:{line}: the trace is cut off in this line; the \d+ steps before it: all as recorded\n", err)
+    assert re.fullmatch(
+        rf"{recording.trace}:{line}: the trace is cut off in this line; the \d+ steps before it: all as "
+        r"recorded\n",
+        err)
     recording.start().stop()
     code, out, err = run("replay", str(recording.trace))
-    assert code == 0 and "3 segments, 0 gaps: all as recorded\n  1 run did not finish: killed, or still running\n" in out, out + err
+    assert (code == 0
+            and "3 segments, 0 gaps: all as recorded\n  1 run did not finish: killed, or still running\n"
+            in out), (out + err)
 
 
 def test_a_difference(recording):
     line = edit(recording, "  READ op=1\n", "  READ op=7 causal\n")
-    assert run("replay", str(recording.trace)) == (
-        1, "", f"{recording.trace}:{line}: the core answers differently (step 1)\n  recorded: READ op=7 causal\n  now:      READ op=1\n")
+    assert (run("replay", str(recording.trace)) == (
+        1, "",
+        f"{recording.trace}:{line}: the core answers differently (step 1)\n  recorded: READ op=7 causal\n  "
+        "now:      READ op=1\n"
+    ))
 
 
 def test_damage(recording):
@@ -101,8 +115,10 @@ def test_another_core(recording):
     recording.trace.write_text(re.sub(r"( core=00[0-9a-f]{30})[0-9a-f]{2}", r"\1", text))
     code, out, err = run("replay", str(recording.trace))
     assert (code, out) == (2, "")
-    assert re.fullmatch(rf"{recording.trace}: recorded by galera-lease \S+ with another core; this is \S+ \(core [0-9a-f]{{32}}\): "
-                        "replay it with the program that recorded it\n", err), err
+    assert re.fullmatch(
+        rf"{recording.trace}: recorded by galera-lease \S+ with another core; this is \S+ \(core "
+        rf"[0-9a-f]{{32}}\): "
+        "replay it with the program that recorded it\n", err), err
 
 
 def test_as_a_scenario(recording):
@@ -110,7 +126,8 @@ def test_as_a_scenario(recording):
     assert (code, err) == (0, "")
     path = recording.trace.with_suffix(".txt")
     path.write_text(out)
-    played = subprocess.run([str(BUILD / "tests/scenario/scenario"), "--rewrite", str(path)], capture_output=True, text=True)
+    played = subprocess.run([str(BUILD / "tests/scenario/scenario"), "--rewrite",
+                             str(path)], capture_output=True, text=True)
     assert played.returncode == 0, played.stderr
     assert "NOTE note=role from=boot role=follower reason=start" in path.read_text()
     assert "\n  EXIT\n" in path.read_text()
@@ -118,7 +135,10 @@ def test_as_a_scenario(recording):
 
 def test_a_file_that_is_no_recording_is_left_alone(recording):
     recording.trace.write_text("important\n")
-    process = subprocess.run([str(BINARY), "run", "--config", str(recording.config), "--trace", str(recording.trace)],
-                             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=10)
-    assert process.returncode == 2 and "this is no trace, or not a file of this user: give another name" in process.stderr
+    process = subprocess.run(
+        [str(BINARY), "run", "--config",
+         str(recording.config), "--trace",
+         str(recording.trace)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=10)
+    assert (process.returncode == 2
+            and "this is no trace, or not a file of this user: give another name" in process.stderr)
     assert recording.trace.read_text() == "important\n"

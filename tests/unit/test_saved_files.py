@@ -1,4 +1,5 @@
-"""Each kind of file as editors, Windows and spreadsheets save it. It must work like the clean file, or give an error with file and line."""
+"""Each kind of file as editors, Windows and spreadsheets save it. It must work like the clean file, or give
+an error with file and line."""
 import json
 import pathlib
 import subprocess
@@ -13,23 +14,25 @@ CLEAN = GOOD + '# für alle\nttl = "12s";\nfiles = ("/etc/passwd", "/etc/group")
 
 
 TAKEN = {
-    "crlf": lambda t: t.replace("\n", "\r\n").encode(),
-    "cr_alone": lambda t: t.replace("\n", "\r").encode(),
-    "byte_order_mark": lambda t: t.encode("utf-8-sig"),
-    "byte_order_mark_and_crlf": lambda t: t.replace("\n", "\r\n").encode("utf-8-sig"),
-    "latin1": lambda t: t.encode("latin-1"),
-    "no_last_newline": lambda t: t.rstrip("\n").encode(),
-    "comment_last_without_newline": lambda t: (t + "# the end").encode(),
-    "comment_last_of_another_kind": lambda t: (t + "// the end").encode(),
-    "blanks_at_line_ends": lambda t: t.replace("\n", "  \t\n").encode(),
-    "blanks_of_web_pages": lambda t: t.replace(" = ", "\u00a0=\u2003").replace("\n", "\u00a0\n").encode(),
-    "blanks_of_web_pages_in_latin1": lambda t: t.replace(" = ", "\u00a0= ").encode("latin-1"),
-    "tabs": lambda t: t.replace(" = ", "\t=\t").encode(),
-    "empty_lines": lambda t: ("\n\n" + t.replace("\n", "\n\n\n")).encode(),
-    "a_comma_behind_the_last": lambda t: t.replace('"/etc/group")', '"/etc/group" , )').encode(),
-    "commas_too_many": lambda t: t.replace('"/etc/passwd",', '"/etc/passwd",,').replace('"/etc/group")', '"/etc/group",\n,)').encode(),
-    "a_text_in_two": lambda t: t.replace('"/etc/passwd"', '"/etc/" \n "passwd"').encode(),
-}
+    "crlf":
+    lambda t: t.replace("\n", "\r\n").encode(), "cr_alone":
+    lambda t: t.replace("\n", "\r").encode(), "byte_order_mark":
+    lambda t: t.encode("utf-8-sig"), "byte_order_mark_and_crlf":
+    lambda t: t.replace("\n", "\r\n").encode("utf-8-sig"), "latin1":
+    lambda t: t.encode("latin-1"), "no_last_newline":
+    lambda t: t.rstrip("\n").encode(), "comment_last_without_newline":
+    lambda t: (t + "# the end").encode(), "comment_last_of_another_kind":
+    lambda t: (t + "// the end").encode(), "blanks_at_line_ends":
+    lambda t: t.replace("\n", "  \t\n").encode(), "blanks_of_web_pages":
+    lambda t: t.replace(" = ", "\u00a0=\u2003").replace("\n", "\u00a0\n").encode(),
+    "blanks_of_web_pages_in_latin1":
+    lambda t: t.replace(" = ", "\u00a0= ").encode("latin-1"), "tabs":
+    lambda t: t.replace(" = ", "\t=\t").encode(), "empty_lines":
+    lambda t: ("\n\n" + t.replace("\n", "\n\n\n")).encode(), "a_comma_behind_the_last":
+    lambda t: t.replace('"/etc/group")', '"/etc/group" , )').encode(), "commas_too_many":
+    lambda t: t.replace('"/etc/passwd",', '"/etc/passwd",,').replace('"/etc/group")', '"/etc/group",\n,)'
+                                                                     ).encode(), "a_text_in_two":
+    lambda t: t.replace('"/etc/passwd"', '"/etc/" \n "passwd"').encode(),}
 
 
 def values(path):
@@ -59,17 +62,22 @@ REFUSED = {  # what is added to GOOD, or the whole file as bytes
     "german_quotes": ("ttl = „20s“;\n", f"CONF:2: ttl: „ {OTHER_QUOTE}"),
     "french_quotes": ("ttl = «20s»;\n", f"CONF:2: ttl: « {OTHER_QUOTE}"),
     "single_quotes": ("ttl = '20s';\n", f"CONF:2: ttl: ' {OTHER_QUOTE}"),
-    "quotes_within_quotes": ('address = "“db”";\n', 'CONF:2: address: "“db”" contains characters that are not printable ASCII'),
+    "quotes_within_quotes": ('address = "“db”";\n', 'CONF:2: address: "“db”" contains characters that are '
+                                                    'not printable ASCII'),
     "no": ("tls = no;\n", "CONF:2: tls: no is neither true nor false"),
     "yes": ("standalone = Yes\n", "CONF:2: standalone: Yes is neither true nor false"),
     "on": ("require_match = on;\n", "CONF:2: require_match: on is neither true nor false"),
     "no_quotes": ("ttl = 20s\npriority = 5;\n", 'CONF:2: ttl: 20s needs quotes around it: "20s"'),
-    "no_quotes_around_an_address": ("address = 10.0.0.1;\n", 'CONF:2: address: 10.0.0.1 needs quotes around it: "10.0.0.1"'),
-    "no_quotes_around_a_path": ("password_file = /etc/x;\n", 'CONF:2: password_file: /etc/x needs quotes around it: "/etc/x"'),
-    "quote_not_closed": ('address = "db;\nttl = "20s";\n', "CONF:2: a quote is opened and not closed on this line"),
+    "no_quotes_around_an_address": ("address = 10.0.0.1;\n", 'CONF:2: address: 10.0.0.1 needs quotes around '
+                                                             'it: "10.0.0.1"'),
+    "no_quotes_around_a_path": ("password_file = /etc/x;\n", 'CONF:2: password_file: /etc/x needs quotes '
+                                                             'around it: "/etc/x"'),
+    "quote_not_closed": ('address = "db;\nttl = "20s";\n', "CONF:2: a quote is opened and not closed on "
+                                                           "this line"),
     "bracket_not_closed": ('files = ("/etc/passwd"\nttl = "20s";\n',
                            'CONF:3: files: a "," or the ")" that ends its list is missing before "ttl"'),
-    "bracket_not_closed_at_the_end": ('files = ("/etc/passwd"\n', 'CONF:3: files: the ")" that ends its list is missing'),
+    "bracket_not_closed_at_the_end": ('files = ("/etc/passwd"\n', 'CONF:3: files: the ")" that ends its '
+                                                                  'list is missing'),
     "brace_not_closed": ('webhooks = ( { url = "http://h"; );\n', 'CONF:2: a "}" is missing before the ")"'),
     "a_semicolon_too_many": ('ttl = "20s";;\n', 'CONF:2: there is an extra ";"'),
     "value_forgotten": ('ttl =\npriority = 5;\n', "CONF:2: ttl: its value is missing"),
@@ -79,16 +87,21 @@ REFUSED = {  # what is added to GOOD, or the whole file as bytes
     "a_spreadsheet": ('"ttl = ""20s"";"\n',
                       'CONF:2: ""ttl = "" is found where an option name is expected, as in: ttl = "10s";'),
     "comma_forgotten_between_files": ('files = ("/etc/passwd"\n"/etc/group");\n',
-                                      'CONF:3: files: a "," is missing between "/etc/passwd" and "/etc/group"'),
+                                      'CONF:3: files: a "," is missing between "/etc/passwd" and '
+                                      '"/etc/group"'),
     "comma_forgotten_between_patterns": ('files = ("/etc/passwd");\nignore_lines = ("^#" "^a");\n',
                                          'CONF:3: ignore_lines: a "," is missing between "^#" and "^a"'),
-    "blank_behind_a_file": ('files = ("/etc/passwd ");\n', 'CONF:2: files: "/etc/passwd " ends with a space: there is no such file'),
-    "more_than_32_bits": ("priority = 4294967346;\n", "CONF:2: priority: 4294967346 is not between 0 and 1000"),
+    "blank_behind_a_file": ('files = ("/etc/passwd ");\n', 'CONF:2: files: "/etc/passwd " ends with a '
+                                                           'space: there is no such file'),
+    "more_than_32_bits": ("priority = 4294967346;\n", "CONF:2: priority: 4294967346 is not between 0 "
+                                                      "and 1000"),
     "leading_zero_is_not_octal": ("priority = 01001;\n", "CONF:2: priority: 1001 is not between 0 and 1000"),
     "a_dot_before_the_port": ('address = "10.0.0.1.9501";\n',
-                              "CONF:2: address: 10.0.0.1.9501 is no IP address: write four numbers up to 255 without leading zeros"),
+                              "CONF:2: address: 10.0.0.1.9501 is no IP address: write four numbers up to "
+                              "255 without leading zeros"),
     "a_url_for_an_address": ('address = "http://db-1:9501/";\n',
-                             'CONF:2: address: "http://db-1:9501/" is a URL: write the host alone, and its port as controller_port'),
+                             'CONF:2: address: "http://db-1:9501/" is a URL: write the host alone, and its '
+                             'port as controller_port'),
 }
 
 
@@ -102,14 +115,18 @@ def test_configurations_that_are_refused(folder, form):
 
 
 def test_a_comma_forgotten_between_endpoints(folder):
-    assert check(folder, good(endpoints='("unix:/run/mysqld/mysqld.sock" "unix:/run/other.sock")')) == (2, [
-        'CONF:1: endpoints: a "," is missing between "unix:/run/mysqld/mysqld.sock" and "unix:/run/other.sock"'])
+    assert (check(folder, good(endpoints='("unix:/run/mysqld/mysqld.sock" "unix:/run/other.sock")')) == (2, [
+        'CONF:1: endpoints: a "," is missing between "unix:/run/mysqld/mysqld.sock" and '
+        '"unix:/run/other.sock"'
+    ]))
 
 
 def test_two_endpoints_in_one(folder):
     for two in ("unix:/run/no.sock,10.0.0.2:3306", "unix:/run/no.sock 10.0.0.2:3306"):
-        assert check(folder, good(endpoints=f'("{two}")')) == (2, [
-            f'CONF:1: endpoints: "{two}" seems to be more than one: put each in its own quotes, with commas between them'])
+        assert (check(folder, good(endpoints=f'("{two}")')) == (2, [
+            f'CONF:1: endpoints: "{two}" seems to be more than one: put each in its own quotes, with commas '
+            'between them'
+        ]))
 
 
 FOUR = "write four numbers without leading zeros"
@@ -118,7 +135,10 @@ BLANK = "begins or ends with a blank: it is taken as a part of the value"
 
 def test_an_endpoint_that_is_read_as_another(folder):
     write(folder / "p", 0o600, text="secret\n")
-    code, said = check(folder, good(endpoints='("[2001:db8::1]:3306", "1.db", "10.0.0.070:3306")', password_file='"DIR/p"', tls="false"))
+    code, said = check(
+        folder,
+        good(endpoints='("[2001:db8::1]:3306", "1.db", "10.0.0.070:3306")', password_file='"DIR/p"',
+             tls="false"))
     assert (code, said[:-1]) == (0, [f"CONF:1: warning: endpoints: 10.0.0.070 is read as 10.0.0.56: {FOUR}"])
 
 
@@ -128,15 +148,19 @@ def test_addresses_that_are_fine(folder):
 
 
 WARNINGS = {
-    "three_numbers": ('address = "10.0.2";\n', f"CONF:2: warning: address: 10.0.2 is read as 10.0.0.2: {FOUR}"),
-    "leading_zero": ('health_url = "http://010.0.0.1/";\n', f"CONF:2: warning: health_url: 010.0.0.1 is read as 8.0.0.1: {FOUR}"),
-    "two_addresses": ('address = "a,b";\n', 'CONF:2: warning: address: "a,b" is neither one host nor one network'),
+    "three_numbers": ('address = "10.0.2";\n',
+                      f"CONF:2: warning: address: 10.0.2 is read as 10.0.0.2: {FOUR}"), "leading_zero":
+    ('health_url = "http://010.0.0.1/";\n',
+     f"CONF:2: warning: health_url: 010.0.0.1 is read as 8.0.0.1: {FOUR}"), "two_addresses":
+    ('address = "a,b";\n', 'CONF:2: warning: address: "a,b" is neither one host nor one network'),
     "blank_behind_a_folder": ('run_dir = "/run/x ";\n', f'CONF:2: warning: run_dir: "/run/x " {BLANK}'),
-    "blank_before_a_unit": ('controller_unit = " a.service";\n', f'CONF:2: warning: controller_unit: " a.service" {BLANK}'),
-    "comment_not_closed": ('/* ttl\npriority = 3;\n', "CONF:2: warning: a comment is not closed: nothing after its \"/*\" is read"),
-    "no_such_file": ('files = ("/nowhere/x");\n', 'CONF:2: warning: files: there is no "/nowhere/x" on this host'),
-    "no_such_files": ('files = ("/nowhere/*.cnf");\n', 'CONF:2: warning: files: nothing matches "/nowhere/*.cnf" on this host'),
-}
+    "blank_before_a_unit": ('controller_unit = " a.service";\n',
+                            f'CONF:2: warning: controller_unit: " a.service" {BLANK}'), "comment_not_closed":
+    ('/* ttl\npriority = 3;\n', "CONF:2: warning: a comment is not closed: nothing after its \"/*\" is read"),
+    "no_such_file": ('files = ("/nowhere/x");\n',
+                     'CONF:2: warning: files: there is no "/nowhere/x" on this host'), "no_such_files":
+    ('files = ("/nowhere/*.cnf");\n',
+     'CONF:2: warning: files: nothing matches "/nowhere/*.cnf" on this host'),}
 
 
 @pytest.mark.parametrize("form", WARNINGS)
@@ -155,7 +179,8 @@ def test_includes(folder):
     (folder / "b.conf").write_text("restarts = 8;\n")
 
     def print_or_check(option):
-        return subprocess.run([BINARY, "run", option, "--config", "conf/x.conf"], cwd=folder, capture_output=True, text=True, timeout=20)
+        return subprocess.run([BINARY, "run", option, "--config", "conf/x.conf"], cwd=folder,
+                              capture_output=True, text=True, timeout=20)
 
     def look():
         done = print_or_check("--check-config")
@@ -166,11 +191,14 @@ def test_includes(folder):
     assert look() == (2, ["conf/x.conf:3: priority: 2000 is not between 0 and 1000"])
     (folder / "conf/x.conf").write_text(GOOD + '@include "inner/a.conf"\n')
     assert look() == (0, [])
-    shown = next(line for line in print_or_check("--print-config").stdout.splitlines() if line.startswith("restarts = 7;"))
+    shown = next(line for line in print_or_check("--print-config").stdout.splitlines()
+                 if line.startswith("restarts = 7;"))
     assert shown.endswith("# conf/inner/b.conf:1")
     (inner / "b.conf").unlink()
-    assert look() == (0, ['conf/inner/a.conf:2: warning: @include "b.conf": there is no conf/inner/b.conf, so the one in the working '
-                          "folder is read: write its full path"])
+    assert (look() == (0, [
+        'conf/inner/a.conf:2: warning: @include "b.conf": there is no conf/inner/b.conf, so the one in the '
+        'working '
+        "folder is read: write its full path"]))
     (folder / "b.conf").unlink()
     assert look() == (2, ["conf/inner/a.conf:2: @include: conf/inner/b.conf cannot be read"])
     (inner / "b.conf").write_text('@include "a.conf"\n')
@@ -183,22 +211,16 @@ def test_includes(folder):
 QUOTED = "warning: {} has quotes around the password: they count as part of it"
 HIDDEN = "warning: {} has a character that is invisible or not UTF-8: it counts as part of the password"
 SECRETS = {
-    "clean": (b"secret\n", None),
-    "no_newline": (b"secret", None),
-    "crlf": (b"secret\r\n", None),
-    "byte_order_mark": (b"\xef\xbb\xbfsecret\n", None),
-    "empty_lines_behind": (b"secret\n\r\n \n", None),
-    "blank_behind": (b"secret \n", "warning: {} begins or ends with a space: the space counts as part of the password"),
-    "utf8": ("voilà\n".encode(), None),
-    "quotes": (b'"secret"\n', QUOTED),
-    "quotes_of_word_processors": ("“secret”\n".encode(), QUOTED),
-    "no_break_space": ("secret\u00a0\n".encode(), HIDDEN),
-    "space_of_no_width": ("\u200bsecret\n".encode(), HIDDEN),
-    "latin1": ("voilà\n".encode("latin-1"), HIDDEN),
-    "two_lines": (b"c2VjcmV0\nIQ==\n", "warning: {} has more than one line: only the first is used"),
-    "utf16": ("secret\n".encode("utf-16"), "{} " + NO_TEXT),
-    "only_a_newline": (b"\r\n", "{} contains no usable password: one line of at most 255 printable characters"),
-}
+    "clean": (b"secret\n", None), "no_newline": (b"secret", None), "crlf": (b"secret\r\n", None),
+    "byte_order_mark": (b"\xef\xbb\xbfsecret\n", None), "empty_lines_behind": (b"secret\n\r\n \n", None),
+    "blank_behind": (b"secret \n",
+                     "warning: {} begins or ends with a space: the space counts as part of the password"),
+    "utf8": ("voilà\n".encode(), None), "quotes": (b'"secret"\n', QUOTED), "quotes_of_word_processors":
+    ("“secret”\n".encode(), QUOTED), "no_break_space": ("secret\u00a0\n".encode(), HIDDEN),
+    "space_of_no_width": ("\u200bsecret\n".encode(), HIDDEN), "latin1": ("voilà\n".encode("latin-1"), HIDDEN),
+    "two_lines": (b"c2VjcmV0\nIQ==\n", "warning: {} has more than one line: only the first is used"), "utf16":
+    ("secret\n".encode("utf-16"), "{} " + NO_TEXT), "only_a_newline":
+    (b"\r\n", "{} contains no usable password: one line of at most 255 printable characters"),}
 
 
 @pytest.mark.parametrize("form", SECRETS)
@@ -208,7 +230,8 @@ def test_secrets(folder, form):
     (folder / "p").chmod(0o600)
     refused = said is not None and not said.startswith("warning")
     for text, name in (('password_file = "DIR/p";\n', "password_file"),
-                       ('webhooks = ( { url = "http://h"; secret_file = "DIR/p"; } );\n', "webhooks: secret_file")):
+                       ('webhooks = ( { url = "http://h"; secret_file = "DIR/p"; } );\n',
+                        "webhooks: secret_file")):
         expected = []
         if said:
             kind, _, rest = said.rpartition("warning: ")
@@ -219,9 +242,11 @@ def test_secrets(folder, form):
 def test_check_shows_warnings(folder):
     """They explain an "Access denied"."""
     write(folder / "p", 0o600, text="secret \n")
-    check(folder, good(password_file='"DIR/p"', endpoints='("unix:DIR/none",)', state_dir='"DIR"', run_dir='"DIR"'))
+    check(folder,
+          good(password_file='"DIR/p"', endpoints='("unix:DIR/none",)', state_dir='"DIR"', run_dir='"DIR"'))
     out = run("check", "--config", str(folder / "x.conf"), "--timeout", "1s")[1]
-    assert any(line.startswith("WARN") and "begins or ends with a space" in line for line in out.splitlines()), out
+    assert any(
+        line.startswith("WARN") and "begins or ends with a space" in line for line in out.splitlines()), out
 
 
 # ---- certificates and keys
@@ -235,12 +260,15 @@ def pem(tmp_path_factory):
         subprocess.run(["openssl", *args], cwd=d, check=True, capture_output=True)
 
     for name in ("own", "other"):
-        openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem")
+        openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={name}", "-keyout",
+                f"{name}.key", "-out", f"{name}.pem")
     openssl("x509", "-in", "own.pem", "-outform", "DER", "-out", "der.cer")
     openssl("pkey", "-in", "own.key", "-outform", "DER", "-out", "der.key")
     openssl("pkey", "-in", "own.key", "-aes256", "-passout", "pass:x", "-out", "locked.key")
-    openssl("pkey", "-in", "own.key", "-aes256", "-passout", "pass:x", "-traditional", "-out", "locked-old.key")
-    openssl("pkcs12", "-export", "-in", "own.pem", "-inkey", "own.key", "-passout", "pass:x", "-out", "both.pfx")
+    openssl("pkey", "-in", "own.key", "-aes256", "-passout", "pass:x", "-traditional", "-out",
+            "locked-old.key")
+    openssl("pkcs12", "-export", "-in", "own.pem", "-inkey", "own.key", "-passout", "pass:x", "-out",
+            "both.pfx")
     own, key = (d / "own.pem").read_bytes(), (d / "own.key").read_bytes()
     (d / "crlf.pem").write_bytes(own.replace(b"\n", b"\r\n"))
     (d / "crlf.key").write_bytes(key.replace(b"\n", b"\r\n"))
@@ -255,7 +283,10 @@ def pem(tmp_path_factory):
 OLD_OPENSSL = subprocess.call(["pkg-config", "--atleast-version=3", "libcrypto"]) != 0
 MARK = "this OpenSSL cannot read a byte-order mark: save the file without one" if OLD_OPENSSL else None
 MARK_FIRST = MARK and f"is damaged at line 1: {MARK}"
-LOCKED = "is encrypted, and the sidecar cannot ask for its pass phrase: openssl pkey -in {} -out NEW writes it without one"
+LOCKED = (
+    "is encrypted, and the sidecar cannot ask for its pass phrase: openssl pkey -in {} -out NEW writes it "
+    "without one"
+)
 PEM = [  # tls_cert, tls_key, what is said of each
     ("own.pem", "own.key", None, None),
     ("crlf.pem", "crlf.key", None, None),
@@ -303,7 +334,8 @@ def test_bundles(folder, pem, form):
     spoil, said = BUNDLES[form]
     own = (pem / "own.pem").read_text()
     (folder / "ca").write_bytes((own + spoil(own)).encode())
-    expected = (2, [f"CONF:2: tls_ca: DIR/ca is damaged at line {len(own.splitlines()) + 1}: {said}"]) if said else (0, [])
+    expected = (2, [f"CONF:2: tls_ca: DIR/ca is damaged at line {len(own.splitlines()) + 1}: {said}"
+                    ]) if said else (0, [])
     assert check(folder, GOOD + 'tls_ca = "DIR/ca";\n') == expected
 
 
@@ -311,23 +343,27 @@ def test_bundles(folder, pem, form):
 
 WINDOWS = "DIR/hook has Windows line endings, so it cannot be started: sed -i 's/\\r$//' DIR/hook fixes it"
 HOOKS = {
-    "clean": (b"#!/bin/sh\nexit 0\n", None),
-    "no_last_newline": (b"#!/bin/sh", None),
-    "blanks_and_an_option": (b"#! /bin/sh -e \nexit 0\n", None),
-    "crlf": (b"#!/bin/sh\r\nexit 0\r\n", WINDOWS),
-    "crlf_and_env": (b"#!/usr/bin/env python3\r\n", WINDOWS),
-    "cr_alone": (b"#!/bin/sh\rexit 0\r",
-                 "DIR/hook has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' DIR/hook fixes it"),
-    "crlf_where_it_does_no_harm": (b"#!/usr/bin/env python3\npass\r\n", None),
-    "no_first_line": (b"exit 0\n", "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
-    "comment_first": (b"# a hook\n#!/bin/sh\n",
-                      "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
-    "no_such_program": (b"#!/usr/bin/bsh\n", 'DIR/hook cannot be started: its first line names "/usr/bin/bsh": No such file or directory'),
-    "byte_order_mark": (b"\xef\xbb\xbf#!/bin/sh\n", "DIR/hook cannot be started: it begins with a byte-order mark: save it without one"),
-    "utf16": ("#!/bin/sh\n".encode("utf-16"), "DIR/hook cannot be started: it is UTF-16: save it as UTF-8"),
-    "empty": (b"", "DIR/hook cannot be started: it is empty"),
-    "a_program": (pathlib.Path("/bin/true").read_bytes(), None),
-}
+    "clean": (b"#!/bin/sh\nexit 0\n", None), "no_last_newline": (b"#!/bin/sh", None), "blanks_and_an_option":
+    (b"#! /bin/sh -e \nexit 0\n", None), "crlf": (b"#!/bin/sh\r\nexit 0\r\n",
+                                                  WINDOWS), "crlf_and_env": (b"#!/usr/bin/env python3\r\n",
+                                                                             WINDOWS), "cr_alone":
+    (b"#!/bin/sh\rexit 0\r",
+     "DIR/hook has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' DIR/hook fixes it"),
+    "crlf_where_it_does_no_harm": (b"#!/usr/bin/env python3\npass\r\n", None), "no_first_line":
+    (b"exit 0\n",
+     "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
+    "comment_first":
+    (b"# a hook\n#!/bin/sh\n",
+     "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
+    "no_such_program":
+    (b"#!/usr/bin/bsh\n",
+     'DIR/hook cannot be started: its first line names "/usr/bin/bsh": No such file or directory'),
+    "byte_order_mark": (b"\xef\xbb\xbf#!/bin/sh\n",
+                        "DIR/hook cannot be started: it begins with a byte-order mark: save it without one"),
+    "utf16": ("#!/bin/sh\n".encode("utf-16"),
+              "DIR/hook cannot be started: it is UTF-16: save it as UTF-8"), "empty":
+    (b"", "DIR/hook cannot be started: it is empty"), "a_program": (pathlib.Path("/bin/true").read_bytes(),
+                                                                    None),}
 
 
 @pytest.mark.parametrize("form", HOOKS)
@@ -335,35 +371,40 @@ def test_hooks(folder, form):
     data, said = HOOKS[form]
     write(folder / "hook", 0o755)
     (folder / "hook").write_bytes(data)
-    assert check(folder, good(promote='"DIR/hook"')) == ((2, [f"CONF:1: promote: hook refused: {said}"]) if said else (0, []))
+    assert check(folder,
+                 good(promote='"DIR/hook"')) == ((2, [f"CONF:1: promote: hook refused: {said}"]) if said else
+                                                 (0, []))
 
 
 def test_lines_pasted_from_windows_into_a_hook(folder):
     hooks = mkdir(folder / "h", 0o755)
     write(hooks / "1", 0o755, text="#!/bin/sh\n# stop\r\nexit 0\r\n")
     for hook in '"DIR/h/1"', '"DIR/h"':
-        assert check(folder, good(demote=hook)) == (0, [
-            "CONF:1: warning: demote: line 3 of DIR/h/1 has the line end of Windows, which the shell takes as a part of the last word: "
-            "sed -i 's/\\r$//' DIR/h/1 fixes it"])
+        assert (check(folder, good(demote=hook)) == (0, [
+            "CONF:1: warning: demote: line 3 of DIR/h/1 has the line end of Windows, which the shell takes "
+            "as a part of the last word: "
+            "sed -i 's/\\r$//' DIR/h/1 fixes it"]))
     write(hooks / "2", 0o755, text="")  # the warning hides nothing worse
-    assert check(folder, good(demote='"DIR/h"')) == (2, ["CONF:1: demote: hook refused: DIR/h/2 cannot be started: it is empty"])
+    assert check(folder, good(demote='"DIR/h"')) == (2, [
+        "CONF:1: demote: hook refused: DIR/h/2 cannot be started: it is empty"])
 
 
 # ---- the hooks' own files: every form stands in unit/test_hook_conf.py
 
 CONFS = {
-    "crlf": (b'COMMAND="/bin/sleep 600"\r\n', 0, None),
-    "another_file_and_a_limit": (b'. /etc/os-release\nulimit -n 100\nCOMMAND="/bin/sleep $(echo 600)"\n', 0, None),
-    "misspelt": (b'\nCOMAND="/bin/sleep 600"\n', 2, "DIR/process.conf does not set COMMAND, although line 2 seems to try"),
-    "no_such_program": (b'COMMAND="/usr/sbin/cmmon --nodaemon"\n', 2,
-                        "DIR/process.conf: line 1: COMMAND: there is no program /usr/sbin/cmmon, or it is not executable"),
-    "missing": (None, 0, "warning: DIR/process.conf cannot be read: No such file or directory"),
-}
+    "crlf": (b'COMMAND="/bin/sleep 600"\r\n', 0, None), "another_file_and_a_limit":
+    (b'. /etc/os-release\nulimit -n 100\nCOMMAND="/bin/sleep $(echo 600)"\n', 0, None), "misspelt":
+    (b'\nCOMAND="/bin/sleep 600"\n', 2,
+     "DIR/process.conf does not set COMMAND, although line 2 seems to try"), "no_such_program":
+    (b'COMMAND="/usr/sbin/cmmon --nodaemon"\n', 2,
+     "DIR/process.conf: line 1: COMMAND: there is no program /usr/sbin/cmmon, or it is not executable"),
+    "missing": (None, 0, "warning: DIR/process.conf cannot be read: No such file or directory"),}
 
 
 @pytest.mark.parametrize("form", CONFS)
 def test_configurations_of_hooks(folder, form):
-    """The hook is asked once, although it serves as all four hooks. Its folder also has a script without a configuration, and a backup."""
+    """The hook is asked once, although it serves as all four hooks. Its folder also has a script without a
+    configuration, and a backup."""
     data, code, said = CONFS[form]
     if data is not None:
         (folder / "process.conf").write_bytes(data)

@@ -1,4 +1,5 @@
-"""Problems that stop a sidecar from starting, or its guardian from running. Each is reported once, with the path and a hint."""
+"""Problems that stop a sidecar from starting, or its guardian from running. Each is reported once, with the
+path and a hint."""
 import os
 import re
 import shutil
@@ -20,7 +21,11 @@ def sidecar(tmp_path):
         shutil.copy(BUILD / "sidecar/guardian" / name, libexec)
     shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", libexec)
     config = tmp_path / "x.conf"
-    config.write_text(GOOD + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; libexec_dir = "{libexec}";\n')
+    config.write_text(
+        GOOD +
+        f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; libexec_dir = '
+        f'"{libexec}";\n'
+    )
     return config, libexec
 
 
@@ -31,12 +36,14 @@ def small_run_dir(sidecar):
     folder.mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256k,mode=755", "tmpfs", str(folder)], check=True)
     yield folder
-    subprocess.run(["umount", "--lazy", str(folder)], check=True)  # lazy: a failed test may leave a process in it
+    # lazy: a failed test may leave a process in it
+    subprocess.run(["umount", "--lazy", str(folder)], check=True)
 
 
 def refused(config):
     """The log, without times, of a sidecar that refuses to start because of a configuration error."""
-    done = subprocess.run([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20)
+    done = subprocess.run([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, timeout=20)
     assert done.returncode == 2, done.stderr
     return [re.sub(r"^ts=\S+ ", "", line) for line in done.stderr.splitlines() if "level=error" in line]
 
@@ -57,7 +64,8 @@ def test_helper_that_is_not_there(sidecar, name):
 def test_libexec_dir_of_another_place(sidecar):
     config, libexec = sidecar
     libexec.rename(libexec.parent / "elsewhere")
-    assert refused(config) == [missing(libexec / name, "No such file or directory") for name in (GUARDIAN, LAUNCHER)]
+    assert refused(config) == [
+        missing(libexec / name, "No such file or directory") for name in (GUARDIAN, LAUNCHER)]
 
 
 def test_helper_that_may_not_be_run(sidecar):
@@ -74,7 +82,8 @@ def test_guardian_that_does_not_stay(sidecar, text, says):
     """It is started ten times a second, and the log stays readable."""
     config, libexec = sidecar
     (libexec / GUARDIAN).write_text(text)
-    process = subprocess.Popen([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+    process = subprocess.Popen([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL,
+                               stderr=subprocess.PIPE, text=True)
     time.sleep(2)
     process.kill()
     lines = [line for line in process.communicate()[1].splitlines() if "event=guardian" in line]
@@ -82,10 +91,12 @@ def test_guardian_that_does_not_stay(sidecar, text, says):
 
 
 def test_a_full_run_dir_is_no_hanging_sidecar(sidecar, small_run_dir):
-    """Controller output can fill run_dir. Log, status and check report that, and do not advise restarting a sidecar that may be the leader."""
+    """Controller output can fill run_dir. Log, status and check report that, and do not advise restarting a
+    sidecar that may be the leader."""
     config, folder = sidecar[0], small_run_dir
     config.write_text(config.read_text() + 'ttl = "6s";\n')
-    process = subprocess.Popen([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+    process = subprocess.Popen([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL,
+                               stderr=subprocess.PIPE, text=True)
     try:
         while not (folder / "status.json").exists():
             time.sleep(0.01)
@@ -96,7 +107,8 @@ def test_a_full_run_dir_is_no_hanging_sidecar(sidecar, small_run_dir):
         code, _, said = run("status", "--config", str(config))
         assert code == 1 and f"run_dir {folder} is full" in said and "hangs" not in said, said
         checked = run("check", "--json", "--config", str(config))[1]
-        assert "run_dir is full" in checked and "free some space there" in checked and "restart it" not in checked, checked
+        assert ("run_dir is full" in checked and "free some space there" in checked
+                and "restart it" not in checked), checked
         (folder / "controller.log").write_bytes(b"")
         time.sleep(2)
         assert run("status", "--config", str(config))[0] == 0
@@ -104,7 +116,8 @@ def test_a_full_run_dir_is_no_hanging_sidecar(sidecar, small_run_dir):
         process.terminate()
         lines = [line for line in process.communicate(timeout=20)[1].splitlines() if "event=status " in line]
     assert len(lines) == 1 and "level=warning" in lines[0] and f"path={folder}/status.json" in lines[0], lines
-    assert "No space left" in lines[0] and "The lease is not affected" in lines[0] and "Free some space in run_dir" in lines[0], lines
+    assert "No space left" in lines[0] and "The lease is not affected" in lines[
+        0] and "Free some space in run_dir" in lines[0], lines
 
 
 def test_a_run_dir_that_is_full_at_the_start(sidecar, small_run_dir):
@@ -112,7 +125,8 @@ def test_a_run_dir_that_is_full_at_the_start(sidecar, small_run_dir):
     with open(small_run_dir / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
         while True:
             log.write(b"x" * 4096)
-    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
+                               stderr=subprocess.PIPE, text=True)
     time.sleep(2)
     assert process.poll() is None, process.communicate()[1]
     process.terminate()
@@ -122,7 +136,8 @@ def test_a_run_dir_that_is_full_at_the_start(sidecar, small_run_dir):
 
 def test_history_that_no_database_took_is_counted_at_the_end(sidecar):
     """The sidecar exits without waiting for the unreachable database."""
-    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
+                               stderr=subprocess.PIPE, text=True)
     for line in process.stderr:
         if "event=stopped " in line:
             break
@@ -131,7 +146,9 @@ def test_history_that_no_database_took_is_counted_at_the_end(sidecar):
     process.terminate()
     lines = [line for line in process.communicate(timeout=20)[1].splitlines() if "event=history " in line]
     assert time.monotonic() - begun < 1.5
-    assert len(lines) == 1 and re.search('level=warning event=history lease=a dropped=[1-9][0-9]* msg="The sidecar ends before ', lines[0]), lines
+    assert len(lines) == 1 and re.search(
+        'level=warning event=history lease=a dropped=[1-9][0-9]* msg="The sidecar ends before ',
+        lines[0]), lines
 
 
 def test_a_recording_replaces_nothing_that_is_none(sidecar):
@@ -150,8 +167,10 @@ def test_a_disk_that_takes_no_recording_keeps_nobody_from_leading(sidecar):
     folder.mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "nr_inodes=1", "tmpfs", str(folder)], check=True)
     try:
-        process = subprocess.Popen([BINARY, "run", "--config", str(config), "--trace", str(folder / "trace")], stdin=subprocess.DEVNULL,
-                                   stderr=subprocess.PIPE, text=True)
+        process = subprocess.Popen(
+            [BINARY, "run", "--config",
+             str(config), "--trace", str(folder / "trace")], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE,
+            text=True)
         said = []
         for line in process.stderr:
             said.append(line)
@@ -161,17 +180,19 @@ def test_a_disk_that_takes_no_recording_keeps_nobody_from_leading(sidecar):
     finally:
         subprocess.run(["umount", str(folder)], check=True)
     (trace,) = [line for line in said if "event=trace " in line]
-    assert 'error="No space left on device" msg="Cannot write the trace. The lease is not affected"' in trace, trace
+    assert ('error="No space left on device" msg="Cannot write the trace. The lease is not affected"'
+            in trace), trace
 
 
 def test_the_end_runs_no_exit_handlers(sidecar):
     """A hanging thread is left running, so exit handlers must not free what it uses."""
-    environment = os.environ | {"LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so"),
-                                "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+    environment = os.environ | {
+        "LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so"), "ASAN_OPTIONS":
+        os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
     done = subprocess.run([BINARY, "version"], capture_output=True, text=True, env=environment, timeout=20)
     assert "exit handlers run" in done.stderr  # the control: a verb does run exit handlers
-    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
-                               env=environment)
+    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
+                               stderr=subprocess.PIPE, text=True, env=environment)
     said = ""
     for line in process.stderr:
         said += line

@@ -1,7 +1,8 @@
 """A host whose kernel watchdog really resets it: a small guest under QEMU with an emulated device.
 
-Its system is this host's: Debian's kernel, busybox, and the programs under test with their libraries, all in memory. It runs in the
-network of a node of the lab, and reaches the database by its address. What is typed at its serial console runs there as root.
+Its system is this host's: Debian's kernel, busybox, and the programs under test with their libraries, all in
+memory. It runs in the network of a node of the lab, and reaches the database by its address. What is typed at
+its serial console runs there as root.
 """
 import fcntl
 import hashlib
@@ -47,7 +48,8 @@ while :; do ash </dev/ttyS0 >/dev/ttyS0 2>&1; done
 
 
 def fetch_kernel():
-    """Downloads Debian's kernel once. The host's kernel may lack the driver, and a container cannot read it."""
+    """Downloads Debian's kernel once. The host's kernel may lack the driver, and a container cannot read
+    it."""
     KERNEL.parent.mkdir(exist_ok=True)
     with open(KERNEL.with_suffix(".lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # two workers want it
@@ -59,7 +61,8 @@ def _fetch():
     new = KERNEL.with_name(f"{KERNEL.name}.{os.getpid()}")
     shutil.rmtree(new, ignore_errors=True)
     new.mkdir(parents=True)
-    said = subprocess.run(["apt-cache", "depends", "linux-image-amd64"], check=True, capture_output=True, text=True).stdout
+    said = subprocess.run(["apt-cache", "depends", "linux-image-amd64"], check=True, capture_output=True,
+                          text=True).stdout
     package = re.search(r"Depends: (linux-image-\S+)", said).group(1)
     subprocess.run(["apt-get", "download", "-q", package], check=True, cwd=new, capture_output=True)
     deb = next(new.glob("*.deb"))
@@ -80,8 +83,8 @@ def libraries(program):
 def pack(folder):
     """What is in @folder as the guest's root. Not compressed: the guest would need seconds to unpack it."""
     names = subprocess.run(["find", ".", "-print0"], cwd=folder, check=True, capture_output=True).stdout
-    return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=folder, input=names, check=True,
-                          capture_output=True).stdout
+    return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=folder, input=names,
+                          check=True, capture_output=True).stdout
 
 
 def wdat_table() -> bytes:
@@ -115,7 +118,8 @@ class Guest:
         helpers = [LIBEXEC / f"galera-lease-{name}" for name in ("guardian", "launch", "process")]
         for program in (BINARY, *helpers, TICKER):
             self.put_program(program, f"/opt/{program.name}")
-        for program in ("/bin/sh", "/bin/grep", "/bin/sed"):  # hooks/process needs GNU's, and busybox's shell prefers its own
+        # hooks/process needs GNU's, and busybox's shell prefers its own
+        for program in ("/bin/sh", "/bin/grep", "/bin/sed"):
             self.put_program(program, program)
         self.put(ROOT / "hooks/process", "/opt/hooks/process")
         for module in MODULES:
@@ -150,17 +154,20 @@ class Guest:
         for end in ("in", "out"):
             (self.dir / f"qmp.{end}").unlink(missing_ok=True)
             os.mkfifo(self.dir / f"qmp.{end}")
-        self.process = subprocess.Popen(
-            [*self.node.inside(), "qemu-system-x86_64", "-accel", "tcg", "-m", "512", "-display", "none", "-serial", "stdio",
-             "-nic", "user,model=e1000", *options, "-action", "watchdog=reset", "-no-reboot",
-             "-kernel", str(KERNEL / "vmlinuz"),
-             "-initrd", str(self.dir / "initrd"), "-append", "console=ttyS0 quiet panic=-1 cryptomgr.notests no_timer_check",
-             "-chardev", f"pipe,id=qmp,path={self.dir}/qmp",
-             "-mon", "chardev=qmp,mode=control"],
-            cwd=self.dir, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.process = subprocess.Popen([
+            *self.node.inside(), "qemu-system-x86_64", "-accel", "tcg", "-m", "512", "-display", "none",
+            "-serial", "stdio", "-nic", "user,model=e1000", *options, "-action", "watchdog=reset",
+            "-no-reboot", "-kernel",
+            str(KERNEL / "vmlinuz"), "-initrd",
+            str(self.dir / "initrd"), "-append",
+            "console=ttyS0 quiet panic=-1 cryptomgr.notests no_timer_check", "-chardev",
+            f"pipe,id=qmp,path={self.dir}/qmp", "-mon", "chardev=qmp,mode=control"], cwd=self.dir,
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                        stderr=subprocess.STDOUT)
         threading.Thread(target=self._listen, daemon=True).start()
         threading.Thread(target=self._note_events, daemon=True).start()
-        wait_for("the guest", lambda: "the-guest-is-up" in self.console or self.process.poll() is not None, 60)
+        wait_for("the guest", lambda: "the-guest-is-up" in self.console or self.process.poll() is not None,
+                 60)
         self.run("true")
 
     def _listen(self):
@@ -185,7 +192,8 @@ class Guest:
         """What it prints."""
         number = time.monotonic_ns()
         begin, end = f"begin{number}", f"end{number}"
-        self.type(f"echo begin''{number}; {command}; echo end''{number}")  # in one line: no prompt comes between
+        # in one line: no prompt comes between
+        self.type(f"echo begin''{number}; {command}; echo end''{number}")
         wait_for(command, lambda: end in self.console or self.process.poll() is not None, timeout)
         assert end in self.console, f"the guest has ended: {self.console[-2000:]}"
         return self.console.partition(begin)[2].partition(end)[0].replace("\r", "").strip()

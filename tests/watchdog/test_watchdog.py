@@ -1,5 +1,6 @@
-"""What a watchdog is for, and what must never end in a reset. Judged from outside: QEMU says when the guest was reset, and the
-database when its lease was renewed. A boot takes seconds, so a guest goes through several cases. Odd drivers: unit/test_watchdog.c."""
+"""What a watchdog is for, and what must never end in a reset. Judged from outside: QEMU says when the guest
+was reset, and the database when its lease was renewed. A boot takes seconds, so a guest goes through several
+cases. Odd drivers: unit/test_watchdog.c."""
 import time
 
 import pytest
@@ -17,11 +18,16 @@ def test_no_orderly_end_is_a_reset(member, guest):
     # A new guardian, a reload that cannot switch it off, and a hold that outlasts the ttl.
     guest.run(f"kill -9 {first['guardian_pid']}")
     guest.run(f"cp {member.dir}/conf /conf; sed -i '/^watchdog/d' {member.dir}/conf; kill -HUP {member.pid}")
-    member.wait("the reload", lambda s: s["reload"] != first["reload"] and s["guardian_pid"] not in (0, first["guardian_pid"]))
+    member.wait(
+        "the reload", lambda s: s["reload"] != first["reload"] and s["guardian_pid"] not in
+        (0, first["guardian_pid"]))
     guest.run(f"cp /conf {member.dir}/conf")
     member.cli("hold --for 10m --reason test")
     member.wait("a long time-out", lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S)
-    guest.run(f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; ip route del {guest.node.address}", 30)
+    guest.run(
+        f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; ip route del "
+        f"{guest.node.address}",
+        30)
     member.cli("unhold")
     member.wait("a short time-out", lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S)
     assert member.leads()["epoch"] == first["epoch"] and device(guest) == "active"
