@@ -131,7 +131,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
                            member_filter filter, struct membership_snapshot *silent)
 {
     _cleanup_(membership_snapshot_deinit) struct membership_snapshot first = {0};
-    uint64_t until = clocks_boot_ns() + lease_timing_peer_patience_ns(&c->timing);
+    uint64_t until = clocks_boot_ns() + lease_timing_peer_timeout_ns(&c->timing);
     struct blocking_error error = {0};
 
     if (read_members(db, c, &first.list, &first.count) != CLI_OK)

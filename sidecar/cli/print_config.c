@@ -159,7 +159,7 @@ static void put_rules(FILE *out, const struct lease_timing *t)
                  "# Rules for the times:\n");
     for (size_t i = 0; i < times_rule_count; i++) {
         const struct times_rule *rule = &times_rules[i];
-        bool broken = lease_timing_breaks(t, rule->problem);
+        bool broken = lease_timing_violates(t, rule->problem);
 
         times_substitute(rule->formula, t, with, sizeof with);
         fprintf(out, "#   %-6s %s", broken ? "BROKEN" : "holds", rule->formula);
@@ -308,7 +308,7 @@ static json_t *json_time(const struct lease_timing *t, const struct times_row *r
 
 static json_t *json_rule(const struct lease_timing *t, const struct times_rule *rule)
 {
-    bool broken = lease_timing_breaks(t, rule->problem);
+    bool broken = lease_timing_violates(t, rule->problem);
     char with[FORMULA_MAX];
 
     times_substitute(rule->formula, t, with, sizeof with);

@@ -203,7 +203,7 @@ const char *service_role(const struct config *c, char ret[ROWS_WORD_MAX + 1])
 int service_await_start(const struct config *c)
 {
     uint64_t boot_until = clocks_boot_ns() + START_NS;
-    uint64_t name_until = boot_until + lease_timing_peer_patience_ns(&c->timing);
+    uint64_t name_until = boot_until + lease_timing_peer_timeout_ns(&c->timing);
 
     for (;; poll(NULL, 0, POLL_MS)) {
         long long age;

@@ -15,7 +15,7 @@ static int refused(const struct cli_options *o, int r, const struct blocking_err
                         "account is not an operator: run galera-lease init once, then repeat this\n");
         return CLI_FAILED;
     }
-    if (error->answer == LEASE_ANSWER_UNKNOWN) {
+    if (error->answer == LEASE_RESULT_UNKNOWN) {
         fprintf(stderr, "galera-lease forget: %s: %s: galera-lease list shows whether %s is still there\n",
                 error->endpoint, error->text, o->member);
         return CLI_TIMEOUT;

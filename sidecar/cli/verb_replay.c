@@ -49,15 +49,16 @@ static void add_scenario_line(struct trace_reader *r, const char *line)
     char text[TRACE_LINE_MAX];
 
     if (trace_is_header(line)) {
-        if (p->header.why == TRACE_START)
+        if (p->header.reason == TRACE_SEGMENT_START)
             begin_scenario(r);
-        if (r->scenario && p->header.why == TRACE_GAP)
+        if (r->scenario && p->header.reason == TRACE_SEGMENT_GAP)
             fprintf(r->scenario, "# %" PRIu64 " steps are missing here.\n", p->header.dropped);
-        if (r->scenario && p->header.why == TRACE_START)
+        if (r->scenario && p->header.reason == TRACE_SEGMENT_START)
             fprintf(r->scenario, "# Lease %s, member %s, started %s.\n", p->header.lease, p->header.member,
                     p->header.utc);
     } else if (r->scenario && strncmp(line, "state ", 6) == 0) {
-        if (p->header.why == TRACE_START && trace_config_print(&p->lease.config, text, sizeof text) > 0)
+        if (p->header.reason == TRACE_SEGMENT_START &&
+            trace_config_print(&p->lease.config, text, sizeof text) > 0)
             fprintf(r->scenario, "%s\n", text);
     } else if (r->scenario && p->expects == REPLAY_STEPS && line[0] != ' ') {
         fprintf(r->scenario, "event %s\n", line);

@@ -130,7 +130,7 @@ static int send_request(struct blocking *db, struct blocking_ask *request, const
     r = blocking_request(db, request, ret_request, &error);
     if (r == 0)
         return CLI_OK;
-    if (error.answer == LEASE_ANSWER_UNKNOWN) {
+    if (error.answer == LEASE_RESULT_UNKNOWN) {
         fprintf(stderr,
                 "galera-lease: %s: %s: it is unknown whether the request was written: check galera-lease "
                 "history before you ask again\n",

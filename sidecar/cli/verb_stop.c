@@ -43,7 +43,7 @@ static int report_refusal(const struct job *job, int r, const struct blocking_er
                 job->verb);
         return CLI_FAILED;
     }
-    if (error->answer == LEASE_ANSWER_UNKNOWN) {
+    if (error->answer == LEASE_RESULT_UNKNOWN) {
         fprintf(stderr, "galera-lease %s: %s: %s: it is unknown whether that took effect: repeat it\n",
                 job->verb, error->endpoint, error->text);
         return CLI_TIMEOUT;

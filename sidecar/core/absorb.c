@@ -9,13 +9,13 @@ static void remember_epoch(struct lease *l, uint64_t epoch)
 }
 
 /* R8: an open claim must end above every epoch that others remember. An equal epoch is not enough. */
-static void outrun_claim(struct lease *l, uint64_t epoch)
+static void raise_claim_epoch(struct lease *l, uint64_t epoch)
 {
     if (l->claim_open && !l->claim_resume && epoch >= l->claim_epoch && epoch <= LEASE_EPOCH_MAX)
         l->claim_epoch = epoch + 1;
 }
 
-static void absorb_start(struct lease *l, const struct lease_memory *m, struct lease_commands *out)
+static void apply_start(struct lease *l, const struct lease_saved_state *m, struct lease_commands *out)
 {
     lease_assert(!l->started);
     l->started = true;
@@ -43,46 +43,46 @@ static void absorb_start(struct lease *l, const struct lease_memory *m, struct l
     l->boot_next = m->next;
     l->deadline_ns = add_ns(l->now.fast_ns, min_u64(m->remaining_ns, LEASE_HOLD_MAX_NS));
     l->saved_deadline_ns = l->deadline_ns;
-    arm(l, out, m->epoch, &m->nonce);
+    deadline_arm(l, out, m->epoch, &m->nonce);
 }
 
 /* R8: remember the epochs of every answer, even if we no longer wait for that answer. */
-static void see_epochs(struct lease *l, const struct lease_row *row)
+static void remember_row_epochs(struct lease *l, const struct lease_row *row)
 {
     if (!nonce_equal(&row->version.nonce, &l->claim_nonce))
-        outrun_claim(l, max_u64(row->version.epoch, row->epoch_table));
+        raise_claim_epoch(l, max_u64(row->version.epoch, row->epoch_table));
     remember_epoch(l, row->version.epoch);
     remember_epoch(l, row->epoch_table);
 }
 
-static void absorb_read(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+static void apply_read(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
-    if (e->read.answer == LEASE_ANSWER_ROW)
-        see_epochs(l, &e->read.row);
+    if (e->read.answer == LEASE_RESULT_OK)
+        remember_row_epochs(l, &e->read.row);
     if (l->op.id == 0 || l->op.is_write || e->read.op != l->op.id)
         return; /* we no longer wait for this answer */
     struct lease_op op = l->op;
 
     l->op.id = 0;
     if (e->read.non_primary)
-        l->quorum_ok_slow_ns = add_ns(l->now.slow_ns, distrust_ns(l));
-    if (e->read.answer == LEASE_ANSWER_NO_ROW) {
+        l->quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
+    if (e->read.answer == LEASE_RESULT_NO_ROW) {
         if (!l->row_missing)
-            emit_note(l, out, LEASE_NOTE_NO_ROW, LEASE_REASON_ROW_MISSING);
+            lease_emit_note(l, out, LEASE_NOTE_NO_ROW, LEASE_REASON_ROW_MISSING);
         l->row_missing = true;
         l->row_known = false;
         /* A row that comes back was re-created: it is watched like a held one (R4). */
-        l->quorum_ok_slow_ns = add_ns(l->now.slow_ns, distrust_ns(l));
+        l->quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
     }
-    if (e->read.answer == LEASE_ANSWER_ROW) {
-        pulse_read(l, e, &op);
+    if (e->read.answer == LEASE_RESULT_OK) {
+        watch_pulse(l, e, &op);
         watch_row(l, e, &e->read.row);
         l->row_may_lag = !op.causal && l->row.version.epoch < l->epoch_seen;
     }
-    settle_answer(l, out, &op, e->read.answer, &e->read.row);
+    settle_result(l, out, &op, e->read.answer, &e->read.row);
 }
 
-static void absorb_write(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+static void apply_write(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     if (l->op.id == 0 || !l->op.is_write || e->write.op != l->op.id)
         return;
@@ -93,10 +93,10 @@ static void absorb_write(struct lease *l, const struct lease_event *e, struct le
         roster_denied(l);
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
         l->settle = true; /* R16: only a read shows a bar */
-    settle_answer(l, out, &op, e->write.answer, NULL);
+    settle_result(l, out, &op, e->write.answer, NULL);
 }
 
-static void absorb_guardian(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+static void apply_guardian(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     switch (e->guardian.news) {
     case LEASE_GUARDIAN_UP: l->guardian_up = true; break;
@@ -114,16 +114,16 @@ static void absorb_guardian(struct lease *l, const struct lease_event *e, struct
         l->fencing = false;
         l->armed = false;
         if (!l->controller_stopped)
-            emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
-        stop_seen(l);
+            lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
+        stop_record(l);
         if (l->stop != LEASE_STOP_NONE)
             l->stop = LEASE_STOP_CONFIRMED;
-        emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->armed_epoch;
+        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->armed_epoch;
         break;
     }
 }
 
-static void absorb_saved(struct lease *l, const struct lease_event *e)
+static void apply_saved(struct lease *l, const struct lease_event *e)
 {
     if (l->save_id == 0 || e->saved.id != l->save_id)
         return;
@@ -140,7 +140,7 @@ static void absorb_saved(struct lease *l, const struct lease_event *e)
         l->saved_erased = true;
 }
 
-static bool told_of(const struct lease_event *e, const char *name)
+static bool event_lists(const struct lease_event *e, const char *name)
 {
     for (size_t i = 0; i < e->members.count; i++)
         if (strncmp(e->members.list[i].name, name, sizeof e->members.list[i].name) == 0)
@@ -154,7 +154,7 @@ static struct lease_peer *new_peer(struct lease *l, const struct lease_event *e)
     if (l->peer_count < LEASE_MEMBERS_MAX)
         return &l->peers[l->peer_count++];
     for (uint32_t i = 0; i < l->peer_count; i++)
-        if (!told_of(e, l->peers[i].member.name))
+        if (!event_lists(e, l->peers[i].member.name))
             return &l->peers[i];
     return NULL;
 }
@@ -175,13 +175,13 @@ static struct lease_peer *find_peer(struct lease *l, const struct lease_event *e
 }
 
 /* R11: a member is alive if its heartbeat changed recently, on our clock. The first sight is no change. */
-static void absorb_members(struct lease *l, const struct lease_event *e)
+static void apply_members(struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++) {
         const struct lease_member *m = &e->members.list[i];
         struct lease_peer *p = find_peer(l, e, m);
 
-        outrun_claim(l, m->epoch_seen);
+        raise_claim_epoch(l, m->epoch_seen);
         remember_epoch(l, m->epoch_seen);
         if (strncmp(m->name, l->config.member, sizeof m->name) == 0 &&
             nonce_equal(&m->incarnation, &l->config.incarnation))
@@ -189,7 +189,7 @@ static void absorb_members(struct lease *l, const struct lease_event *e)
         if (!p)
             continue;
         if (p->member.heartbeat != m->heartbeat || !nonce_equal(&p->member.incarnation, &m->incarnation))
-            p->moved_slow_ns = l->now.slow_ns;
+            p->heartbeat_slow_ns = l->now.slow_ns;
         p->member = *m;
         p->member.name[LEASE_NAME_MAX] = '\0';
     }
@@ -208,7 +208,7 @@ static bool peers_read_pulse(const struct lease *l, const struct lease_event *e)
 }
 
 /* R12: the request is sent at once. The hold counts only when the database confirms it. */
-static void absorb_hold(struct lease *l, const struct lease_event *e)
+static void apply_hold(struct lease *l, const struct lease_event *e)
 {
     bool hold = e->request.kind == LEASE_REQUEST_HOLD;
 
@@ -219,14 +219,14 @@ static void absorb_hold(struct lease *l, const struct lease_event *e)
     l->retry = true;
 }
 
-static void absorb_request(struct lease *l, const struct lease_event *e)
+static void apply_request(struct lease *l, const struct lease_event *e)
 {
     bool can = l->role == LEASE_LEADER || l->role == LEASE_PROMOTING;
 
     if (!can || l->handover)
         return;
     if (e->request.kind != LEASE_REQUEST_LEAVE) {
-        absorb_hold(l, e);
+        apply_hold(l, e);
         return;
     }
     l->handover = true;
@@ -238,7 +238,7 @@ static void absorb_request(struct lease *l, const struct lease_event *e)
 }
 
 /* New settings apply from the next decision. Failure and restart counts are kept. */
-static void absorb_settings(struct lease *l, const struct lease_event *e)
+static void apply_settings(struct lease *l, const struct lease_event *e)
 {
     l->config.priority = e->settings.priority;
     l->config.restarts = e->settings.restarts;
@@ -253,16 +253,16 @@ static void absorb_settings(struct lease *l, const struct lease_event *e)
  * R9: ignores an answer about an earlier start. Only a leader's controller is judged: during promote or
  * demote it does not have to answer.
  */
-static void absorb_health(struct lease *l, const struct lease_event *e)
+static void apply_health(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER || e->health.epoch != l->own.epoch)
         return;
-    l->health_failures = e->health.healthy ? 0 : l->health_failures + !stall_excuses(l);
+    l->health_failures = e->health.healthy ? 0 : l->health_failures + !stall_in_grace(l);
     l->health_good = l->starting && e->health.healthy;
 }
 
 /* A running check may have looked before the process ended, so schedule another check. */
-static void absorb_ended(struct lease *l, const struct lease_event *e)
+static void apply_ended(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER)
         return;
@@ -275,13 +275,13 @@ static void absorb_ended(struct lease *l, const struct lease_event *e)
         l->controller_dead = true;
 }
 
-void absorb(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+void apply_event(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     switch (e->type) {
-    case LEASE_EVENT_START: absorb_start(l, &e->start, out); break;
+    case LEASE_EVENT_START: apply_start(l, &e->start, out); break;
     case LEASE_EVENT_TICK: break;
-    case LEASE_EVENT_READ: absorb_read(l, e, out); break;
-    case LEASE_EVENT_WRITE: absorb_write(l, e, out); break;
+    case LEASE_EVENT_READ: apply_read(l, e, out); break;
+    case LEASE_EVENT_WRITE: apply_write(l, e, out); break;
     case LEASE_EVENT_HOOK:
         if (l->hook_id != 0 && e->hook.id == l->hook_id) {
             l->hook_id = 0;
@@ -289,19 +289,19 @@ void absorb(struct lease *l, const struct lease_event *e, struct lease_commands 
             l->hook_result = e->hook.result;
         }
         break;
-    case LEASE_EVENT_GUARDIAN: absorb_guardian(l, e, out); break;
-    case LEASE_EVENT_SAVED: absorb_saved(l, e); break;
+    case LEASE_EVENT_GUARDIAN: apply_guardian(l, e, out); break;
+    case LEASE_EVENT_SAVED: apply_saved(l, e); break;
     case LEASE_EVENT_MEMBERS:
         l->peers_read_pulse = peers_read_pulse(l, e);
-        absorb_members(l, e);
-        absorb_identity(l, e, out);
+        apply_members(l, e);
+        check_own_name(l, e, out);
         break;
-    case LEASE_EVENT_REQUEST: absorb_request(l, e); break;
+    case LEASE_EVENT_REQUEST: apply_request(l, e); break;
     case LEASE_EVENT_FITNESS: l->fit = e->fitness.fit; break;
-    case LEASE_EVENT_SETTINGS: absorb_settings(l, e); break;
-    case LEASE_EVENT_HEALTH: absorb_health(l, e); break;
-    case LEASE_EVENT_ENDED: absorb_ended(l, e); break;
-    case LEASE_EVENT_PROBE: absorb_probe(l, e, out); break;
+    case LEASE_EVENT_SETTINGS: apply_settings(l, e); break;
+    case LEASE_EVENT_HEALTH: apply_health(l, e); break;
+    case LEASE_EVENT_ENDED: apply_ended(l, e); break;
+    case LEASE_EVENT_PROBE: roster_apply_probe(l, e, out); break;
     case LEASE_EVENT_STOP: l->stop_wanted = true; break;
     }
 }

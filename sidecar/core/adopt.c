@@ -10,10 +10,10 @@
 /* Long enough to watch a free row (R4), and to wait for the name of a dead sidecar (R10). */
 uint64_t lease_adoption_wait_ns(const struct lease_timing *t)
 {
-    return lease_timing_watch_ns(t->ttl_ns) + lease_timing_peer_patience_ns(t);
+    return lease_timing_watch_ns(t->ttl_ns) + lease_timing_peer_timeout_ns(t);
 }
 
-void adoption_begin(struct lease *l, const struct lease_memory *m)
+void adoption_begin(struct lease *l, const struct lease_saved_state *m)
 {
     /* A controller of the previous sidecar has an old epoch, or is incomplete. R7 decides about it. */
     if (!m->adopt || l->owes_stop || m->unfinished)
@@ -22,35 +22,35 @@ void adoption_begin(struct lease *l, const struct lease_memory *m)
     l->adopt_until_fast_ns = add_ns(l->now.fast_ns, lease_adoption_wait_ns(&l->config.timing));
 }
 
-static void refuse(struct lease *l, struct lease_commands *out, enum lease_adoption why)
+static void refuse(struct lease *l, struct lease_commands *out, enum lease_adoption refusal)
 {
-    l->adoption = why;
+    l->adoption = refusal;
     l->adopt_until_fast_ns = 0;
-    emit_note(l, out, LEASE_NOTE_NOT_ADOPTED, l->reason);
+    lease_emit_note(l, out, LEASE_NOTE_NOT_ADOPTED, l->reason);
 }
 
-static bool has_rival(const struct lease *l)
+static bool other_member_alive(const struct lease *l)
 {
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
         bool ended = nonce_is_zero(&p->member.incarnation);
 
-        if (strcmp(p->member.name, l->config.member) != 0 && !ended && lease_alive(l, p))
+        if (strcmp(p->member.name, l->config.member) != 0 && !ended && lease_peer_alive(l, p))
             return true;
     }
     return false;
 }
 
 /* LEASE_ADOPTION_NONE: the controller may run on for now. */
-static enum lease_adoption obstacle(const struct lease *l)
+static enum lease_adoption find_refusal(const struct lease *l)
 {
     if (l->stop_wanted || l->fencing)
         return LEASE_ADOPTION_INTERRUPTED;
-    if (barred(l))
+    if (watch_barred(l))
         return LEASE_ADOPTION_BARRED;
     if (l->row_known && l->row.state != LEASE_ROW_FREE)
         return LEASE_ADOPTION_CONTESTED;
-    if (has_rival(l) && !only_we_may_claim(l))
+    if (other_member_alive(l) && !watch_only_we_may_claim(l))
         return LEASE_ADOPTION_CONTESTED;
     if (l->config.priority == 0)
         return LEASE_ADOPTION_UNELECTABLE;
@@ -58,7 +58,7 @@ static enum lease_adoption obstacle(const struct lease *l)
         return LEASE_ADOPTION_NONE;
     if (!l->row_known)
         return LEASE_ADOPTION_UNREAD;
-    return electable(l) ? LEASE_ADOPTION_UNCLAIMED : LEASE_ADOPTION_UNELECTABLE;
+    return follow_electable(l) ? LEASE_ADOPTION_UNCLAIMED : LEASE_ADOPTION_UNELECTABLE;
 }
 
 /* False: the controller does not run, or its check keeps failing. */
@@ -69,7 +69,7 @@ static bool drive_check(struct lease *l, struct lease_commands *out)
     if (l->hook_id != 0 || l->hook_ready) {
         enum lease_hook_result result = l->hook_ready ? l->hook_result : LEASE_HOOK_FAILED;
 
-        kill_hook(l, out);
+        lease_kill_hook(l, out);
         if (result == LEASE_HOOK_DONE) {
             l->adoption = LEASE_ADOPTION_WAITING;
             return true;
@@ -77,44 +77,44 @@ static bool drive_check(struct lease *l, struct lease_commands *out)
         if (result == LEASE_HOOK_STOPPED || ++l->check_failures >= l->config.check_failures)
             return false;
     }
-    start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+    lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
     return true;
 }
 
 /* We do not wait for our turn (R11): another winner would start a second controller. */
 static bool may_claim(const struct lease *l)
 {
-    return l->adoption == LEASE_ADOPTION_WAITING && l->row_known && electable(l) && l->guardian_up &&
-           l->name == LEASE_NAME_OURS && l->now.slow_ns >= takeable_slow_ns(l);
+    return l->adoption == LEASE_ADOPTION_WAITING && l->row_known && follow_electable(l) && l->guardian_up &&
+           l->name == LEASE_NAME_OURS && l->now.slow_ns >= watch_takeable_slow_ns(l);
 }
 
 /* The claim may land although we never hear of it. So the guardian gets its deadline first (R1, R5). */
 static void claim_running(struct lease *l, struct lease_commands *out)
 {
-    open_claim(l, out);
+    acquire_open_claim(l, out);
     l->adoption = LEASE_ADOPTION_CLAIMING;
     l->adopt_until_fast_ns = 0;
     l->owes_stop = true;
     l->deadline_ns = add_ns(l->now.fast_ns, lease_timing_valid_ns(l->config.timing.ttl_ns));
-    arm(l, out, l->claim_epoch, &l->claim_nonce);
-    become(l, out, LEASE_ACQUIRING, LEASE_REASON_ADOPT);
+    deadline_arm(l, out, l->claim_epoch, &l->claim_nonce);
+    lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_ADOPT);
     send_write(l, out, LEASE_WRITE_ACQUIRE);
 }
 
 /* In BOOT. False: no adoption is under way, and the ordinary boot decides. */
-bool decide_adoption(struct lease *l, struct lease_commands *out)
+bool adoption_decide(struct lease *l, struct lease_commands *out)
 {
     if (l->adopt_until_fast_ns == 0)
         return false;
-    enum lease_adoption why = obstacle(l);
+    enum lease_adoption refusal = find_refusal(l);
 
-    if (why == LEASE_ADOPTION_NONE && l->adoption == LEASE_ADOPTION_CHECKING && !drive_check(l, out))
-        why = LEASE_ADOPTION_NOT_RUNNING;
-    if (why != LEASE_ADOPTION_NONE) {
-        refuse(l, out, why);
+    if (refusal == LEASE_ADOPTION_NONE && l->adoption == LEASE_ADOPTION_CHECKING && !drive_check(l, out))
+        refusal = LEASE_ADOPTION_NOT_RUNNING;
+    if (refusal != LEASE_ADOPTION_NONE) {
+        refuse(l, out, refusal);
         return false;
     }
-    if (!may_send(l))
+    if (!send_allowed(l))
         return true;
     if (may_claim(l) && l->row_read_fast_ns == l->now.fast_ns) { /* R4: only on a fresh read */
         claim_running(l, out);
@@ -129,14 +129,14 @@ bool decide_adoption(struct lease *l, struct lease_commands *out)
 void adoption_lead(struct lease *l, struct lease_commands *out)
 {
     if (l->armed_epoch != l->own.epoch) /* raised since the claim (R8) */
-        arm(l, out, l->own.epoch, &l->own.nonce);
+        deadline_arm(l, out, l->own.epoch, &l->own.nonce);
     l->adoption = LEASE_ADOPTION_DONE;
-    begin_leading(l, out, LEASE_REASON_ADOPT);
+    lead_begin(l, out, LEASE_REASON_ADOPT);
     l->check_fast_ns = l->now.fast_ns; /* the last check was before the wait */
 }
 
 /* Every other way out of ACQUIRING stops the controller. A later claim must start it again. */
-void adoption_settle(struct lease *l, struct lease_commands *out)
+void adoption_check_failed(struct lease *l, struct lease_commands *out)
 {
     if (l->adoption == LEASE_ADOPTION_CLAIMING && l->role != LEASE_ACQUIRING)
         refuse(l, out, l->stop_wanted ? LEASE_ADOPTION_INTERRUPTED : LEASE_ADOPTION_UNCLAIMED);
@@ -163,5 +163,6 @@ const char *lease_adoption_refusal(const struct lease *l)
 
 uint64_t lease_adoption_watch_ns(const struct lease *l)
 {
-    return l->adopt_until_fast_ns != 0 && l->row_known ? sub_ns(takeable_slow_ns(l), l->now.slow_ns) : 0;
+    return l->adopt_until_fast_ns != 0 && l->row_known ? sub_ns(watch_takeable_slow_ns(l), l->now.slow_ns)
+                                                       : 0;
 }

@@ -16,14 +16,14 @@ static bool bars(const struct lease *l, const struct lease_row *row)
     return row->stopped || (row->retired && !revives(l, row));
 }
 
-bool barred(const struct lease *l)
+bool watch_barred(const struct lease *l)
 {
     return l->row_known && bars(l, &l->row);
 }
 
-bool only_we_may_claim(const struct lease *l)
+bool watch_only_we_may_claim(const struct lease *l)
 {
-    return l->row_known && l->row.retired && !barred(l);
+    return l->row_known && l->row.retired && !watch_barred(l);
 }
 
 /* Call before @row replaces the last one. */
@@ -31,14 +31,14 @@ void watch_bar(struct lease *l, const struct lease_row *row)
 {
     if (row->state != LEASE_ROW_FREE)
         l->unbarred_slow_ns = 0;
-    else if (barred(l) && !bars(l, row))
+    else if (watch_barred(l) && !bars(l, row))
         l->unbarred_slow_ns = l->now.slow_ns;
 }
 
 /* R11: the end of a bar is not announced. So the first candidate may see it a whole poll after us. */
 uint64_t turn_after_bar_slow_ns(const struct lease *l, unsigned rank)
 {
-    if (l->unbarred_slow_ns == 0 || rank == 0 || only_we_may_claim(l))
+    if (l->unbarred_slow_ns == 0 || rank == 0 || watch_only_we_may_claim(l))
         return 0;
     return add_ns(l->unbarred_slow_ns, l->config.timing.poll_ns + rank * RANK_STEP_NS);
 }

@@ -3,9 +3,9 @@
 #include "core/internal.h"
 
 /* Keeps the lease alive: settles unclear writes, and renews when due. True if a statement was sent. */
-bool drive_renewal(struct lease *l, struct lease_commands *out)
+bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
 {
-    if (!l->holding || !may_send(l))
+    if (!l->holding || !send_allowed(l))
         return false;
     if (l->settle) {
         send_read(l, out, true, false);
@@ -13,7 +13,7 @@ bool drive_renewal(struct lease *l, struct lease_commands *out)
     }
     bool due = l->now.fast_ns >= add_ns(l->renewed_fast_ns, l->config.timing.renew_ns);
 
-    if (shorten_saved(l, out) && !due)
+    if (deadline_shorten_saved(l, out) && !due)
         return false;
     if (!due && !l->retry && l->deadline_ns != 0 && (!l->handover || l->handover_sent))
         return false;
@@ -31,9 +31,9 @@ static void begin_handover(struct lease *l, enum lease_reason reason)
     l->leave_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
-bool out_of_time(const struct lease *l)
+bool deadline_demote_due(const struct lease *l)
 {
-    return l->deadline_ns == 0 || l->now.fast_ns >= demote_point(l);
+    return l->deadline_ns == 0 || l->now.fast_ns >= deadline_demote_point(l);
 }
 
 /* Once the row announces the handover, followers need one poll to notice; then the controller is stopped. */
@@ -53,33 +53,33 @@ static bool handover_due(struct lease *l)
  * R5: without a guardian, nothing fences if the sidecar fails. A dead guardian is restarted. We count as
  * unguarded if the restart takes K+M, or if the guardian dies again.
  */
-uint64_t unguarded_from(const struct lease *l)
+uint64_t deadline_unguarded_fast_ns(const struct lease *l)
 {
     return add_ns(l->guardian_failed_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
 }
 
-bool unguarded(const struct lease *l)
+bool deadline_unguarded(const struct lease *l)
 {
     return l->guardian_failures >= GUARDIAN_DEATHS_MAX ||
-           (!l->guardian_up && l->now.fast_ns >= unguarded_from(l));
+           (!l->guardian_up && l->now.fast_ns >= deadline_unguarded_fast_ns(l));
 }
 
 /* Reasons to stop leading or promoting that do not depend on the controller. True if the role changed. */
 static bool must_leave(struct lease *l, struct lease_commands *out)
 {
     if (l->fencing) {
-        fence(l, out, LEASE_REASON_GUARDIAN);
-    } else if (out_of_time(l)) {
-        leave(l, out, LEASE_REASON_DEADLINE);
-    } else if (unguarded(l)) {
+        leave_fence(l, out, LEASE_REASON_GUARDIAN);
+    } else if (deadline_demote_due(l)) {
+        leave_demote(l, out, LEASE_REASON_DEADLINE);
+    } else if (deadline_unguarded(l)) {
         l->guardian_failures = 0;
         l->handover = true;
-        leave(l, out, LEASE_REASON_GUARDIAN);
+        leave_demote(l, out, LEASE_REASON_GUARDIAN);
     } else if (l->epoch_seen > l->own.epoch) {
         l->regression = true;
-        emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_HIGHER_EPOCH);
+        lease_emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_HIGHER_EPOCH);
         l->restart = true;
-        leave(l, out, LEASE_REASON_HIGHER_EPOCH);
+        leave_demote(l, out, LEASE_REASON_HIGHER_EPOCH);
     } else {
         return false;
     }
@@ -92,21 +92,21 @@ static uint64_t restart_pause_ns(uint32_t used)
     return used == 0 ? 0 : used == 1 ? LEASE_NS_PER_S : 5 * LEASE_NS_PER_S;
 }
 
-static void controller_failed(struct lease *l, struct lease_commands *out)
+static void handle_controller_failure(struct lease *l, struct lease_commands *out)
 {
     l->restart = l->restarts_used < l->config.restarts;
     if (l->restart)
         l->restart_fast_ns = add_ns(l->now.fast_ns, restart_pause_ns(l->restarts_used++));
     else
         l->handover = true; /* no announcement to wait for: nothing runs any more */
-    leave(l, out, LEASE_REASON_UNHEALTHY);
+    leave_demote(l, out, LEASE_REASON_UNHEALTHY);
 }
 
 /*
  * R9: after its promote hook, a controller may need minutes until its API answers. Until the first good
  * answer, bad answers are counted but tolerated. The answer "stopped" is never tolerated.
  */
-static bool excused(const struct lease *l)
+static bool in_start_grace(const struct lease *l)
 {
     return l->starting && !l->starting_ended &&
            sub_ns(l->now.fast_ns, l->role_since_fast_ns) <
@@ -120,15 +120,15 @@ static void watch_start(struct lease *l, struct lease_commands *out)
     if (l->check_good && (l->health_good || !l->config.has_health_url)) {
         l->starting = false;
         if (l->starting_noted)
-            emit_note(l, out, LEASE_NOTE_STARTED, l->reason);
-    } else if (!l->starting_noted && l->check_failures + l->health_failures > 0 && excused(l)) {
+            lease_emit_note(l, out, LEASE_NOTE_STARTED, l->reason);
+    } else if (!l->starting_noted && l->check_failures + l->health_failures > 0 && in_start_grace(l)) {
         l->starting_noted = true;
-        emit_note(l, out, LEASE_NOTE_STARTING, l->reason);
+        lease_emit_note(l, out, LEASE_NOTE_STARTING, l->reason);
     }
 }
 
 /* Check hook and health URL have separate counts. A success resets only its own count. */
-static bool answers_badly(const struct lease *l)
+static bool failure_limit_reached(const struct lease *l)
 {
     uint32_t most = l->check_failures > l->health_failures ? l->check_failures : l->health_failures;
 
@@ -136,10 +136,10 @@ static bool answers_badly(const struct lease *l)
 }
 
 /* True: the controller is stopped. */
-static bool take_check(struct lease *l, struct lease_commands *out)
+static bool apply_check_result(struct lease *l, struct lease_commands *out)
 {
     if (l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns) {
-        kill_hook(l, out);
+        lease_kill_hook(l, out);
         l->hook_ready = true;
         l->hook_result = LEASE_HOOK_FAILED;
     }
@@ -150,7 +150,7 @@ static bool take_check(struct lease *l, struct lease_commands *out)
         return true;
     bool good = l->hook_result == LEASE_HOOK_DONE;
 
-    l->check_failures = good ? 0 : l->check_failures + !stall_excuses(l);
+    l->check_failures = good ? 0 : l->check_failures + !stall_in_grace(l);
     l->check_good = l->starting && good;
     if (good && l->health_failures == 0 && !l->starting &&
         sub_ns(l->now.fast_ns, l->role_since_fast_ns) >= l->config.restart_window_ns) {
@@ -160,48 +160,49 @@ static bool take_check(struct lease *l, struct lease_commands *out)
     return false;
 }
 
-static bool has_failed(struct lease *l, struct lease_commands *out)
+static bool controller_has_failed(struct lease *l, struct lease_commands *out)
 {
-    if (l->controller_dead || take_check(l, out))
+    if (l->controller_dead || apply_check_result(l, out))
         return true;
     watch_start(l, out);
-    if (stall_excuses(l) && answers_badly(l)) { /* the stall may have caused the last failure (R15) */
+    if (stall_in_grace(l) &&
+        failure_limit_reached(l)) { /* the stall may have caused the last failure (R15) */
         l->check_failures = (uint32_t)min_u64(l->check_failures, l->config.check_failures - 1);
         l->health_failures = (uint32_t)min_u64(l->health_failures, l->config.check_failures - 1);
     }
-    if (!answers_badly(l) || excused(l) || stall_suspected(l))
+    if (!failure_limit_reached(l) || in_start_grace(l) || stall_suspected(l))
         return false;
     if (l->starting && !l->starting_ended) {
-        emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
+        lease_emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
         /* A restart on this host would take just as long, so let another member try. */
         l->restarts_used = l->config.restarts;
     }
     return true;
 }
 
-static void decide_leader(struct lease *l, struct lease_commands *out)
+static void lead_decide_leader(struct lease *l, struct lease_commands *out)
 {
     if (must_leave(l, out))
         return;
     if (l->stop_wanted)
         begin_handover(l, LEASE_REASON_SHUTDOWN);
     if (handover_due(l)) {
-        leave(l, out, l->leave_reason);
+        leave_demote(l, out, l->leave_reason);
         return;
     }
-    if (has_failed(l, out)) {
-        controller_failed(l, out);
+    if (controller_has_failed(l, out)) {
+        handle_controller_failure(l, out);
         return;
     }
     if (l->hook_id == 0 && l->now.fast_ns >= l->check_fast_ns) {
         l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
-        start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+        lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
     }
-    drive_renewal(l, out);
+    send_renewal_if_due(l, out);
 }
 
 /* Earlier failed checks do not count against this start. */
-void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reason reason)
+void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason reason)
 {
     l->check_failures = 0;
     l->health_failures = 0;
@@ -210,10 +211,10 @@ void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reaso
     l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
     l->controller_dead = false;
     l->stall.start_pause_ns = sub_ns(l->stall.grace_fast_ns, l->now.fast_ns);
-    become(l, out, LEASE_LEADER, reason);
+    lease_set_role(l, out, LEASE_LEADER, reason);
 }
 
-static void decide_promoting(struct lease *l, struct lease_commands *out)
+static void lead_decide_promoting(struct lease *l, struct lease_commands *out)
 {
     if (must_leave(l, out))
         return;
@@ -221,7 +222,7 @@ static void decide_promoting(struct lease *l, struct lease_commands *out)
         enum lease_reason reason = l->stop_wanted ? LEASE_REASON_SHUTDOWN : l->leave_reason;
 
         l->handover = true;
-        leave(l, out, reason);
+        leave_demote(l, out, reason);
         return;
     }
     bool hung = l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns && !stall_suspected(l);
@@ -229,19 +230,20 @@ static void decide_promoting(struct lease *l, struct lease_commands *out)
     if (hung || (l->hook_ready && l->hook_result != LEASE_HOOK_DONE)) {
         l->promote_failures++;
         l->handover = true;
-        leave(l, out, LEASE_REASON_PROMOTE_FAILED);
+        leave_demote(l, out, LEASE_REASON_PROMOTE_FAILED);
         return;
     }
     if (l->hook_ready) {
         l->hook_ready = false;
-        begin_leading(l, out, l->reason);
+        lead_begin(l, out, l->reason);
     }
-    drive_renewal(l, out);
+    send_renewal_if_due(l, out);
 }
 
-void arm(struct lease *l, struct lease_commands *out, uint64_t epoch, const struct lease_nonce *nonce)
+void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
+                  const struct lease_nonce *nonce)
 {
-    struct lease_command *c = emit(out, LEASE_COMMAND_ARM);
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_ARM);
 
     c->guard.epoch = epoch;
     c->guard.deadline_ns = l->deadline_ns;
@@ -257,12 +259,12 @@ static void promote(struct lease *l, struct lease_commands *out)
         adoption_lead(l, out);
         return;
     }
-    arm(l, out, l->own.epoch, &l->own.nonce);
+    deadline_arm(l, out, l->own.epoch, &l->own.nonce);
     l->controller_stopped = false;
     l->owes_stop = true;
     l->stop = LEASE_STOP_NONE;
-    become(l, out, LEASE_PROMOTING, l->reason);
-    start_hook(l, out, LEASE_HOOK_PROMOTE, l->config.timing.promote_budget_ns);
+    lease_set_role(l, out, LEASE_PROMOTING, l->reason);
+    lease_start_hook(l, out, LEASE_HOOK_PROMOTE, l->config.timing.promote_budget_ns);
 }
 
 /* We hold the lease and no controller of ours runs yet: what is missing before the promote hook? */
@@ -291,15 +293,15 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
     }
     if (l->start > LEASE_START_BUMP && l->epoch_seen > l->own.epoch)
         l->start = LEASE_START_BUMP; /* R8: a member remembers a higher epoch */
-    if (l->start == LEASE_START_BUMP && may_send(l) && !l->settle)
+    if (l->start == LEASE_START_BUMP && send_allowed(l) && !l->settle)
         send_write(l, out, LEASE_WRITE_BUMP);
     if (l->start == LEASE_START_SAVE) {
         if (l->save_id == 0 && l->epoch_saved >= l->own.epoch && !l->saved_erased)
             l->start = LEASE_START_VERIFY;
         else if (l->save_id == 0 && l->now.fast_ns >= l->attempt_fast_ns)
-            save(l, out, true, false);
+            send_save(l, out, true, false);
     }
-    if (l->start == LEASE_START_VERIFY && may_send(l) && !l->settle)
+    if (l->start == LEASE_START_VERIFY && send_allowed(l) && !l->settle)
         send_read(l, out, true, true);
     if (l->start == LEASE_START_READY && l->guardian_up && !l->fencing && !l->settle &&
         !roster_delays_start(l, out))
@@ -309,75 +311,75 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
 /* Handles an unconfirmed claim: settle it, write it again, or give up. */
 static void drive_claim(struct lease *l, struct lease_commands *out)
 {
-    uint64_t patience = add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
+    uint64_t give_up_fast_ns = add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
 
-    if (!l->claim_open || (l->controller_stopped && (l->stop_wanted || l->now.fast_ns >= patience))) {
+    if (!l->claim_open || (l->controller_stopped && (l->stop_wanted || l->now.fast_ns >= give_up_fast_ns))) {
         if (l->op.id != 0 && l->op.is_write && l->claim_open)
             return; /* wait for the claim's answer or time-out */
-        fence(l, out, LEASE_REASON_LOST);
+        leave_fence(l, out, LEASE_REASON_LOST);
         return;
     }
-    if (!l->controller_stopped && (l->stop_wanted || out_of_time(l))) {
-        leave(l, out, l->stop_wanted ? LEASE_REASON_SHUTDOWN : LEASE_REASON_DEADLINE);
+    if (!l->controller_stopped && (l->stop_wanted || deadline_demote_due(l))) {
+        leave_demote(l, out, l->stop_wanted ? LEASE_REASON_SHUTDOWN : LEASE_REASON_DEADLINE);
         return;
     }
-    if (!may_send(l))
+    if (!send_allowed(l))
         return;
     if (l->settle)
         send_read(l, out, true, false);
     else if (l->claim_resume)
         send_write(l, out, LEASE_WRITE_RESUME);
-    else if (barred(l) && !l->controller_stopped) /* R16: the adoption has failed */
-        leave(l, out, LEASE_REASON_STEP_DOWN);
-    else if (!barred(l) && l->now.slow_ns >= takeable_slow_ns(l))
+    else if (watch_barred(l) && !l->controller_stopped) /* R16: the adoption has failed */
+        leave_demote(l, out, LEASE_REASON_STEP_DOWN);
+    else if (!watch_barred(l) && l->now.slow_ns >= watch_takeable_slow_ns(l))
         send_write(l, out, LEASE_WRITE_ACQUIRE);
     else /* meanwhile the lease was barred (R16), or the database was restarted or lost its quorum (R4) */
-        fence(l, out, LEASE_REASON_LOST);
+        leave_fence(l, out, LEASE_REASON_LOST);
 }
 
-static void decide_acquiring(struct lease *l, struct lease_commands *out)
+static void acquire_decide(struct lease *l, struct lease_commands *out)
 {
     if (l->fencing && !l->controller_stopped) {
-        fence(l, out, LEASE_REASON_GUARDIAN);
+        leave_fence(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
     bool adopts = l->adoption == LEASE_ADOPTION_CLAIMING;
 
-    if (adopts && unguarded(l)) {
+    if (adopts && deadline_unguarded(l)) {
         l->guardian_failures = 0;
-        leave(l, out, LEASE_REASON_GUARDIAN);
+        leave_demote(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
     if (!l->holding) {
         drive_claim(l, out);
         return;
     }
-    if (l->deadline_ns == 0 && l->now.slow_ns < trusted_slow_ns(l)) {
-        fence(l, out, LEASE_REASON_LOST); /* R4: our claim in the row may hide a lost takeover */
+    if (l->deadline_ns == 0 && l->now.slow_ns < watch_trusted_slow_ns(l)) {
+        leave_fence(l, out, LEASE_REASON_LOST); /* R4: our claim in the row may hide a lost takeover */
         return;
     }
-    if (barred(l)) { /* R16: the bar came after our claim, so start nothing */
-        leave(l, out, LEASE_REASON_STEP_DOWN);
+    if (watch_barred(l)) { /* R16: the bar came after our claim, so start nothing */
+        leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;
     }
     bool unconfirmed = l->deadline_ns == 0 || (l->start == LEASE_START_RENEW && l->retry);
     bool late = (l->controller_stopped || adopts) &&
                 l->now.fast_ns >= add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
 
-    bool dies = l->guardian_failures >= GUARDIAN_DEATHS_MAX;
+    bool guardian_unstable = l->guardian_failures >= GUARDIAN_DEATHS_MAX;
 
-    if (l->stop_wanted || late || dies || (l->deadline_ns != 0 && out_of_time(l))) {
-        enum lease_reason reason = l->stop_wanted ? LEASE_REASON_SHUTDOWN
-                                   : dies         ? LEASE_REASON_GUARDIAN
-                                   : late         ? LEASE_REASON_UNVERIFIED
-                                                  : LEASE_REASON_DEADLINE;
+    if (l->stop_wanted || late || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {
+        enum lease_reason reason = l->stop_wanted      ? LEASE_REASON_SHUTDOWN
+                                   : guardian_unstable ? LEASE_REASON_GUARDIAN
+                                   : late              ? LEASE_REASON_UNVERIFIED
+                                                       : LEASE_REASON_DEADLINE;
 
-        if (dies)
+        if (guardian_unstable)
             l->guardian_failures = 0;
-        leave(l, out, reason);
+        leave_demote(l, out, reason);
         return;
     }
-    if (drive_renewal(l, out) || unconfirmed)
+    if (send_renewal_if_due(l, out) || unconfirmed)
         return;
     prepare_start(l, out);
 }
@@ -392,26 +394,26 @@ void decide(struct lease *l, struct lease_commands *out)
     enum lease_role before;
     unsigned rounds = 0;
 
-    if (ends_unstopped(l)) {
-        exit_now(l, out);
+    if (leave_may_exit_unconfirmed(l)) {
+        leave_exit(l, out);
         return;
     }
     /* A new role acts at once; no path is longer than the number of roles. */
     do {
         before = l->role;
         switch (l->role) {
-        case LEASE_BOOT: decide_boot(l, out); break;
-        case LEASE_FOLLOWER: decide_follower(l, out); break;
-        case LEASE_ACQUIRING: decide_acquiring(l, out); break;
-        case LEASE_PROMOTING: decide_promoting(l, out); break;
-        case LEASE_LEADER: decide_leader(l, out); break;
-        case LEASE_DEMOTING: decide_demoting(l, out); break;
-        case LEASE_FENCED: decide_fenced(l, out); break;
+        case LEASE_BOOT: resume_decide_boot(l, out); break;
+        case LEASE_FOLLOWER: follow_decide(l, out); break;
+        case LEASE_ACQUIRING: acquire_decide(l, out); break;
+        case LEASE_PROMOTING: lead_decide_promoting(l, out); break;
+        case LEASE_LEADER: lead_decide_leader(l, out); break;
+        case LEASE_DEMOTING: leave_decide_demoting(l, out); break;
+        case LEASE_FENCED: leave_decide_fenced(l, out); break;
         case LEASE_ROLES: lease_assert(false);
         }
         lease_assert(++rounds <= LEASE_ROLES);
     } while (l->role != before && !l->exited);
-    adoption_settle(l, out);
+    adoption_check_failed(l, out);
     if (!l->exited)
-        drive_probes(l, out);
+        stall_drive_probes(l, out);
 }

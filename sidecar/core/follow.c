@@ -15,7 +15,7 @@ static uint64_t row_ttl(const struct lease_row *row)
  * How long to watch a row that may have lost commits (R4). A forgotten holder may rely on the configured ttl,
  * or on the longer ttl of a hold (R12) that we saw.
  */
-uint64_t distrust_ns(const struct lease *l)
+uint64_t watch_distrust_ns(const struct lease *l)
 {
     return lease_timing_watch_ns(max_u64(l->config.timing.ttl_ns, l->held_ttl_ns));
 }
@@ -29,7 +29,7 @@ static bool never_held(const struct lease *l)
  * Was the row deleted and created again between two reads? Such a row keeps its epoch, but its counter starts
  * again. The old holder may still rely on its lease, so we watch the row (R4).
  */
-static bool made_again(const struct lease *l, const struct lease_row *row)
+static bool row_recreated(const struct lease *l, const struct lease_row *row)
 {
     if (row->version.epoch != 0 && row->version.counter == 0)
         return true;
@@ -49,7 +49,7 @@ static bool row_changed(const struct lease *l, const struct lease_row *row)
 }
 
 /* True if this member backs off because an operator asked for another leader. */
-static bool stands_back(const struct lease *l)
+static bool stepped_down(const struct lease *l)
 {
     return l->role == LEASE_FOLLOWER &&
            (l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER);
@@ -59,7 +59,7 @@ static bool stands_back(const struct lease *l)
  * Has another member held the lease since we released it? A free row names its last holder, which may have
  * led between two of our reads. A lagging node may still show the leader before us, with an older epoch.
  */
-static bool another_led(const struct lease *l, const struct lease_row *row)
+static bool other_member_led(const struct lease *l, const struct lease_row *row)
 {
     return row->holder[0] != '\0' && strcmp(row->holder, l->config.member) != 0 &&
            row->version.epoch >= l->epoch_seen;
@@ -69,17 +69,17 @@ static bool another_led(const struct lease *l, const struct lease_row *row)
  * The lease was released, so its controller is stopped. The last holder no longer relies on a hold (R12). If
  * commits may be lost, watching for an ordinary ttl is now enough.
  */
-void forget_held_ttl(struct lease *l)
+void watch_forget_held_ttl(struct lease *l)
 {
     l->held_ttl_ns = 0;
-    uint64_t watched = add_ns(l->now.slow_ns, distrust_ns(l));
+    uint64_t watched = add_ns(l->now.slow_ns, watch_distrust_ns(l));
 
     l->instance_ok_slow_ns = min_u64(l->instance_ok_slow_ns, watched);
     l->quorum_ok_slow_ns = min_u64(l->quorum_ok_slow_ns, watched);
 }
 
 /* The lease of our "earlier boot" is still being renewed. So our state file is a copy: erase its lease. */
-static void distrust_file(struct lease *l)
+static void discard_copied_state(struct lease *l)
 {
     l->dead_nonce = l->left_nonce = (struct lease_nonce){{0}};
     l->saved_erased = false;
@@ -92,7 +92,7 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
     if (e->read.instance != l->instance) {
         /* A server that was just started may have lost commits that were acknowledged. */
         l->instance = e->read.instance;
-        l->instance_ok_slow_ns = add_ns(now, sub_ns(distrust_ns(l), e->read.instance_up_ns));
+        l->instance_ok_slow_ns = add_ns(now, sub_ns(watch_distrust_ns(l), e->read.instance_up_ns));
     }
     /* A handover is renewed while its stop is unconfirmed (R6). That does not restart quick polling. */
     if (!l->row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
@@ -105,19 +105,19 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
             l->poll_fast_ns = min_u64(l->poll_fast_ns, add_ns(l->now.fast_ns, QUICK_POLL_NS));
         }
     }
-    if (stands_back(l) && another_led(l, row))
+    if (stepped_down(l) && other_member_led(l, row))
         l->backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
-    if (stands_back(l) && row->version.epoch >= l->epoch_seen && strcmp(row->target, l->config.member) == 0)
+    if (stepped_down(l) && row->version.epoch >= l->epoch_seen && strcmp(row->target, l->config.member) == 0)
         l->backoff_fast_ns = 0; /* R11: we have named ourselves, because no other member could lead */
     if (l->row_known && !nonce_is_zero(&l->dead_nonce) && nonce_equal(&row->version.nonce, &l->dead_nonce) &&
         !version_equal(&row->version, &l->row.version))
-        distrust_file(l);
+        discard_copied_state(l);
     if (row_changed(l, row)) {
-        if (made_again(l, row))
-            l->quorum_ok_slow_ns = max_u64(l->quorum_ok_slow_ns, add_ns(now, distrust_ns(l)));
+        if (row_recreated(l, row))
+            l->quorum_ok_slow_ns = max_u64(l->quorum_ok_slow_ns, add_ns(now, watch_distrust_ns(l)));
         else if (l->row_known && row->state == LEASE_ROW_FREE && row->version.epoch >= l->epoch_seen &&
                  row->version.counter > l->row.version.counter)
-            forget_held_ttl(l);
+            watch_forget_held_ttl(l);
         l->row_since_slow_ns = now;
         l->row_ttl_ns = l->config.timing.ttl_ns; /* at least: a ttl edited by hand may be too short */
     }
@@ -152,18 +152,18 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
  * have changed in between, so the watch starts again. This includes a held row: its holder may rely on a
  * renewal that the database lost (R4).
  */
-uint64_t trusted_slow_ns(const struct lease *l)
+uint64_t watch_trusted_slow_ns(const struct lease *l)
 {
     uint64_t trusted = max_u64(l->row_since_slow_ns, max_u64(l->instance_ok_slow_ns, l->quorum_ok_slow_ns));
-    uint64_t distrusted = add_ns(l->row_since_slow_ns, distrust_ns(l));
+    uint64_t distrusted = add_ns(l->row_since_slow_ns, watch_distrust_ns(l));
 
     return l->row.version.epoch < l->epoch_seen ? max_u64(trusted, distrusted) : trusted;
 }
 
 /* When the current row may be taken, on the slow clock. */
-uint64_t takeable_slow_ns(const struct lease *l)
+uint64_t watch_takeable_slow_ns(const struct lease *l)
 {
-    uint64_t trusted = trusted_slow_ns(l);
+    uint64_t trusted = watch_trusted_slow_ns(l);
     uint64_t watched = add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->row_ttl_ns));
 
     if (l->row.version.epoch < l->epoch_seen)
@@ -178,18 +178,18 @@ bool lease_waiting(const struct lease *l, uint64_t *ret_stood_ns, uint64_t *ret_
     uint64_t now = l->now.slow_ns;
 
     *ret_stood_ns = sub_ns(now, l->row_since_slow_ns);
-    *ret_left_ns = sub_ns(max_u64(takeable_slow_ns(l), pulse_expiry_slow_ns(l)), now);
+    *ret_left_ns = sub_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), now);
     return l->role == LEASE_FOLLOWER && l->row_known && l->row.state != LEASE_ROW_FREE &&
-           *ret_stood_ns > 2 * l->config.timing.renew_ns && !pulse_seen(l) && !barred(l);
+           *ret_stood_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen(l) && !watch_barred(l);
 }
 
-bool lease_alive(const struct lease *l, const struct lease_peer *p)
+bool lease_peer_alive(const struct lease *l, const struct lease_peer *p)
 {
-    return p->moved_slow_ns != 0 &&
-           sub_ns(l->now.slow_ns, p->moved_slow_ns) <= lease_timing_peer_patience_ns(&l->config.timing);
+    return p->heartbeat_slow_ns != 0 &&
+           sub_ns(l->now.slow_ns, p->heartbeat_slow_ns) <= lease_timing_peer_timeout_ns(&l->config.timing);
 }
 
-static bool before_us(const struct lease *l, const struct lease_member *m)
+static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
 {
     if (m->drifted != l->drifted)
         return l->drifted;
@@ -210,30 +210,31 @@ unsigned lease_rank(const struct lease *l)
         bool left = strcmp(p->member.name, l->row.holder) == 0 && l->unbarred_slow_ns == 0;
         bool other = strcmp(p->member.name, l->config.member) != 0 && !left;
 
-        if (other && p->member.priority != 0 && lease_alive(l, p) && before_us(l, &p->member))
+        if (other && p->member.priority != 0 && lease_peer_alive(l, p) && ranks_before_us(l, &p->member))
             rank++;
     }
     return rank;
 }
 
-static bool target_waits(const struct lease *l)
+static bool peers_target_pending(const struct lease *l)
 {
     if (l->row.target[0] == '\0' || strcmp(l->row.target, l->config.member) == 0)
         return false;
     for (uint32_t i = 0; i < l->peer_count; i++)
         if (strcmp(l->peers[i].member.name, l->row.target) == 0)
             /* We may have just started, and not have seen the target's heartbeat change yet. */
-            return l->peers[i].moved_slow_ns == 0 || lease_alive(l, &l->peers[i]);
+            return l->peers[i].heartbeat_slow_ns == 0 || lease_peer_alive(l, &l->peers[i]);
     return false;
 }
 
 /* When the row may be taken, plus the wait for our turn. */
-uint64_t attempt_slow_ns(const struct lease *l)
+uint64_t follow_attempt_slow_ns(const struct lease *l)
 {
     unsigned rank = lease_rank(l);
-    uint64_t at = add_ns(max_u64(takeable_slow_ns(l), pulse_expiry_slow_ns(l)), rank * RANK_STEP_NS);
+    uint64_t at =
+        add_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), rank * RANK_STEP_NS);
 
-    if (l->row.state == LEASE_ROW_FREE && target_waits(l))
+    if (l->row.state == LEASE_ROW_FREE && peers_target_pending(l))
         at = add_ns(at, l->config.timing.ttl_ns / 4);
     return max_u64(at, turn_after_bar_slow_ns(l, rank));
 }
@@ -242,52 +243,53 @@ uint64_t attempt_slow_ns(const struct lease *l)
  * The row differs from the version that our unsettled claim expects, and was unchanged for a whole watch. So
  * the row went back to before the claim. Such a claim must not keep us from competing for ever.
  */
-static bool claim_dead(const struct lease *l)
+static bool claim_obsolete(const struct lease *l)
 {
     return !version_equal(&l->row.version, &l->claim_expected) &&
-           l->now.slow_ns >= add_ns(l->row_since_slow_ns, distrust_ns(l));
+           l->now.slow_ns >= add_ns(l->row_since_slow_ns, watch_distrust_ns(l));
 }
 
 /* For elections only. An unfit leader keeps leading, and a restart on this host is not an election. */
-bool electable(const struct lease *l)
+bool follow_electable(const struct lease *l)
 {
     return l->config.priority != 0 && l->fit && !(l->drifted && l->config.require_match);
 }
 
-bool may_compete(const struct lease *l)
+bool follow_may_compete(const struct lease *l)
 {
-    return l->role == LEASE_FOLLOWER && l->row_known && !l->row_missing && electable(l) && l->guardian_up &&
-           !l->fencing && l->controller_stopped && !l->stop_wanted && l->now.fast_ns >= l->backoff_fast_ns &&
-           l->saved_erased && l->name == LEASE_NAME_OURS && !barred(l) &&
-           (!l->claim_open || version_equal(&l->row.version, &l->claim_expected) || claim_dead(l));
+    return l->role == LEASE_FOLLOWER && l->row_known && !l->row_missing && follow_electable(l) &&
+           l->guardian_up && !l->fencing && l->controller_stopped && !l->stop_wanted &&
+           l->now.fast_ns >= l->backoff_fast_ns && l->saved_erased && l->name == LEASE_NAME_OURS &&
+           !watch_barred(l) &&
+           (!l->claim_open || version_equal(&l->row.version, &l->claim_expected) || claim_obsolete(l));
 }
 
-uint32_t lease_priority_now(const struct lease *l)
+uint32_t lease_effective_priority(const struct lease *l)
 {
-    bool able = electable(l) && l->guardian_up && !l->stop_wanted && l->now.fast_ns >= l->backoff_fast_ns &&
-                l->name == LEASE_NAME_OURS;
+    bool able = follow_electable(l) && l->guardian_up && !l->stop_wanted &&
+                l->now.fast_ns >= l->backoff_fast_ns && l->name == LEASE_NAME_OURS;
 
     return able ? l->config.priority : 0;
 }
 
 /* Kills a running check. Its result is unknown, so the next check is due at once. */
-static void cut_check(struct lease *l, struct lease_commands *out)
+static void cancel_check(struct lease *l, struct lease_commands *out)
 {
     if (l->hook_id != 0)
         l->check_fast_ns = l->now.fast_ns;
-    kill_hook(l, out);
+    lease_kill_hook(l, out);
 }
 
 /* Chooses the nonce and the epoch of a claim on the row as last read. */
-void open_claim(struct lease *l, struct lease_commands *out)
+void acquire_open_claim(struct lease *l, struct lease_commands *out)
 {
     uint64_t new_epoch = max_u64(l->epoch_seen, max_u64(l->row.version.epoch, l->row.epoch_table)) + 1;
 
     if (l->row.version.epoch < l->epoch_seen && !l->regression) {
         l->regression = true;
-        emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_REGRESSION);
+        lease_emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_REGRESSION);
     }
-    if (!l->claim_open || claim_dead(l)) { /* R3: an unsettled nonce is tried again, not replaced */
+    if (!l->claim_open || claim_obsolete(l)) { /* R3: an unsettled nonce is tried again, not replaced */
         l->claim_open = true;
         l->claim_resume = false;
         l->retry_limit_ns = 0;
@@ -307,9 +309,9 @@ static void claim(struct lease *l, struct lease_commands *out)
 {
     bool free = l->row.state == LEASE_ROW_FREE;
 
-    open_claim(l, out);
-    cut_check(l, out);
-    become(l, out, LEASE_ACQUIRING, free ? LEASE_REASON_FREE : LEASE_REASON_EXPIRED);
+    acquire_open_claim(l, out);
+    cancel_check(l, out);
+    lease_set_role(l, out, LEASE_ACQUIRING, free ? LEASE_REASON_FREE : LEASE_REASON_EXPIRED);
     send_write(l, out, LEASE_WRITE_ACQUIRE);
 }
 
@@ -317,7 +319,7 @@ static void claim(struct lease *l, struct lease_commands *out)
  * A check may take longer than its interval, so the next check may already be due. The answer still stays
  * valid for half an interval. Otherwise a release, which needs a valid answer (R6), would wait for ever.
  */
-static void stopped_still(struct lease *l)
+static void extend_confirmation(struct lease *l)
 {
     l->check_failures = 0;
     l->check_fast_ns =
@@ -328,18 +330,18 @@ static void stopped_still(struct lease *l)
  * R13: only the leader's sidecar starts the controller. True if the controller must be stopped: it runs, or
  * the check keeps failing.
  */
-bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs)
+bool stop_recheck_fails(struct lease *l, struct lease_commands *out, bool *ret_runs)
 {
     *ret_runs = false;
     if (l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns) {
-        kill_hook(l, out);
+        lease_kill_hook(l, out);
         l->hook_ready = true;
         l->hook_result = LEASE_HOOK_FAILED;
     }
     if (l->hook_ready) {
         l->hook_ready = false;
         if (l->hook_result == LEASE_HOOK_STOPPED)
-            stopped_still(l);
+            extend_confirmation(l);
         else
             *ret_runs = l->hook_result == LEASE_HOOK_DONE;
         if (*ret_runs ||
@@ -348,7 +350,7 @@ bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs)
     }
     if (l->hook_id == 0 && l->now.fast_ns >= l->check_fast_ns) {
         l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
-        start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+        lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
     }
     return false;
 }
@@ -356,7 +358,7 @@ bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs)
 /* R11: a stop may take a minute. Only the next leader needs to poll quickly during that time. */
 static bool is_next(const struct lease *l)
 {
-    return lease_rank(l) == 0 && !target_waits(l);
+    return lease_rank(l) == 0 && !peers_target_pending(l);
 }
 
 /*
@@ -374,10 +376,10 @@ static uint64_t quick_poll_ns(const struct lease *l)
 
 static void poll_row(struct lease *l, struct lease_commands *out)
 {
-    if (!may_send(l) || l->now.fast_ns < l->poll_fast_ns)
+    if (!send_allowed(l) || l->now.fast_ns < l->poll_fast_ns)
         return;
     /* Poll quickly only if we could take over: the row needs no watch, and we may compete. */
-    bool quick = l->row_known && l->row.state != LEASE_ROW_HELD && !l->row_suspect && may_compete(l) &&
+    bool quick = l->row_known && l->row.state != LEASE_ROW_HELD && !l->row_suspect && follow_may_compete(l) &&
                  l->now.fast_ns < l->quick_until_fast_ns && is_next(l);
 
     l->poll_fast_ns = add_ns(l->now.fast_ns, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
@@ -385,7 +387,7 @@ static void poll_row(struct lease *l, struct lease_commands *out)
     bool release_due = quick && quick_poll_ns(l) == RELEASE_POLL_NS;
     /* R8: only a causal read tells a row that went back from a node that lags. */
     bool behind =
-        l->row_known && l->row.version.epoch < l->epoch_seen && l->now.slow_ns >= attempt_slow_ns(l);
+        l->row_known && l->row.version.epoch < l->epoch_seen && l->now.slow_ns >= follow_attempt_slow_ns(l);
 
     send_read(l, out, release_due || behind, false);
 }
@@ -396,8 +398,9 @@ static void poll_row(struct lease *l, struct lease_commands *out)
  */
 static bool late_claim_landed(const struct lease *l)
 {
-    return may_send(l) && l->row_known && l->row.state != LEASE_ROW_FREE && !l->fencing && l->claim_open &&
-           nonce_equal(&l->row.version.nonce, &l->claim_nonce) && l->now.slow_ns >= trusted_slow_ns(l);
+    return send_allowed(l) && l->row_known && l->row.state != LEASE_ROW_FREE && !l->fencing &&
+           l->claim_open && nonce_equal(&l->row.version.nonce, &l->claim_nonce) &&
+           l->now.slow_ns >= watch_trusted_slow_ns(l);
 }
 
 /*
@@ -405,26 +408,26 @@ static bool late_claim_landed(const struct lease *l)
  * But our state file may be a copy. So we watch for an ordinary ttl: a live holder that reaches the database
  * renews within that time.
  */
-static bool surely_dead(const struct lease *l)
+static bool rebooted_holder_expired(const struct lease *l)
 {
     uint64_t watched = add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->config.timing.ttl_ns));
 
     return !nonce_equal(&l->left_nonce, &l->dead_nonce) ||
-           (l->now.slow_ns >= watched && pulse_expired(l, watched));
+           (l->now.slow_ns >= watched && watch_pulse_expired(l, watched));
 }
 
 /*
  * The row still shows the lease that we left, and the stop is confirmed. A release saves the other members
  * the wait.
  */
-static bool left_behind(const struct lease *l)
+static bool abandoned_lease_in_row(const struct lease *l)
 {
     return l->row_known && l->row.state != LEASE_ROW_FREE && l->saved_erased && !l->left_tried &&
            !nonce_is_zero(&l->left_nonce) && nonce_equal(&l->row.version.nonce, &l->left_nonce) &&
-           surely_dead(l);
+           rebooted_holder_expired(l);
 }
 
-void decide_follower(struct lease *l, struct lease_commands *out)
+void follow_decide(struct lease *l, struct lease_commands *out)
 {
     bool writing = l->op.id != 0 && l->op.is_write;
     bool runs;
@@ -433,45 +436,46 @@ void decide_follower(struct lease *l, struct lease_commands *out)
         l->guardian_failures = 0;
         l->backoff_fast_ns = max_u64(l->backoff_fast_ns, add_ns(l->now.fast_ns, l->config.timing.ttl_ns));
     }
-    if (l->stop_wanted && !writing && l->save_id == 0 && !l->fencing && !left_behind(l)) {
-        exit_now(l, out);
+    if (l->stop_wanted && !writing && l->save_id == 0 && !l->fencing && !abandoned_lease_in_row(l)) {
+        leave_exit(l, out);
         return;
     }
-    if (!l->saved_erased && l->save_id == 0 && l->now.fast_ns >= l->attempt_fast_ns && !keeps_saved(l))
-        save(l, out, true, true);
-    if (!l->fencing && stop_unproven(l, out, &runs)) {
+    if (!l->saved_erased && l->save_id == 0 && l->now.fast_ns >= l->attempt_fast_ns &&
+        !leave_keeps_saved_state(l))
+        send_save(l, out, true, true);
+    if (!l->fencing && stop_recheck_fails(l, out, &runs)) {
         if (runs)
-            emit_note(l, out, LEASE_NOTE_ROGUE, LEASE_REASON_ROGUE);
+            lease_emit_note(l, out, LEASE_NOTE_ROGUE, LEASE_REASON_ROGUE);
         l->controller_stopped = false;
-        leave(l, out, runs ? LEASE_REASON_ROGUE : LEASE_REASON_UNHEALTHY);
+        leave_demote(l, out, runs ? LEASE_REASON_ROGUE : LEASE_REASON_UNHEALTHY);
         return;
     }
-    if (late_claim_landed(l) && !electable(l)) { /* R11: we may not lead, so release the lease */
+    if (late_claim_landed(l) && !follow_electable(l)) { /* R11: we may not lead, so release the lease */
         l->claim_open = false;
         l->left_nonce = l->claim_nonce;
     }
     if (late_claim_landed(l)) { /* the lease is ours: renew or release it */
         l->start = LEASE_START_CLAIM;
         l->settle = true;
-        cut_check(l, out);
-        become(l, out, LEASE_ACQUIRING, LEASE_REASON_FREE);
+        cancel_check(l, out);
+        lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_FREE);
         send_read(l, out, true, false);
         return;
     }
-    if (may_send(l) && left_behind(l) && stop_is_fresh(l)) {
+    if (send_allowed(l) && abandoned_lease_in_row(l) && stop_is_fresh(l)) {
         l->own = l->row.version;
         send_write(l, out, LEASE_WRITE_RELEASE);
         l->left_tried = true; /* its answer may be lost, and a hold lasts for hours */
-        forget_lease(l);
+        lease_forget(l);
         return;
     }
-    if (may_send(l) && may_compete(l) && l->now.slow_ns >= attempt_slow_ns(l)) {
+    if (send_allowed(l) && follow_may_compete(l) && l->now.slow_ns >= follow_attempt_slow_ns(l)) {
         /*
          * R4: only a fresh read proves that the row is still unchanged. In a network partition, a claim based
          * on an old read could land whenever that version returns (lost commits, manual edit).
          */
         if (l->row_read_fast_ns == l->now.fast_ns && !l->row_may_lag &&
-            pulse_expired(l, takeable_slow_ns(l))) {
+            watch_pulse_expired(l, watch_takeable_slow_ns(l))) {
             claim(l, out);
             return;
         }

@@ -16,53 +16,53 @@ static const struct lease_member *own_row(const struct lease *l, const struct le
     return NULL;
 }
 
-static void name_is_ours(struct lease *l, bool take)
+static void accept_name(struct lease *l, bool take)
 {
     l->name = LEASE_NAME_OURS;
     l->name_take = take;
     l->name_seen_slow_ns = 0;
 }
 
-static void double_found(struct lease *l, struct lease_commands *out)
+static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
 {
-    emit_note(l, out, LEASE_NOTE_DOUBLE, LEASE_REASON_DOUBLE);
+    lease_emit_note(l, out, LEASE_NOTE_DUPLICATE, LEASE_REASON_DUPLICATE);
     if (l->holding) { /* the holder keeps the name; the other sidecar sees this and exits */
-        name_is_ours(l, true);
+        accept_name(l, true);
         return;
     }
-    l->name = LEASE_NAME_DOUBLE;
+    l->name = LEASE_NAME_DUPLICATE;
     l->name_take = false;
     l->stop_wanted = true;
 }
 
-void absorb_identity(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+void check_own_name(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     const struct lease_member *m = own_row(l, e);
 
-    if (nonce_is_zero(&l->config.incarnation) || l->name == LEASE_NAME_DOUBLE)
+    if (nonce_is_zero(&l->config.incarnation) || l->name == LEASE_NAME_DUPLICATE)
         return;
     if (!m || nonce_is_zero(&m->incarnation) || nonce_equal(&m->incarnation, &l->name_previous)) {
-        name_is_ours(l, true);
+        accept_name(l, true);
     } else if (nonce_equal(&m->incarnation, &l->config.incarnation)) {
-        name_is_ours(l, false);
+        accept_name(l, false);
     } else if (l->name_seen_slow_ns == 0) {
         l->name_take = false;
         l->name_seen = m->incarnation;
         l->name_seen_heartbeat = m->heartbeat;
         l->name_seen_slow_ns = l->now.slow_ns;
     } else if (l->name_seen_heartbeat != m->heartbeat || !nonce_equal(&l->name_seen, &m->incarnation)) {
-        double_found(l, out);
+        handle_duplicate_name(l, out);
     } else if (sub_ns(l->now.slow_ns, l->name_seen_slow_ns) >
-               lease_timing_peer_patience_ns(&l->config.timing)) {
-        name_is_ours(l, true);
+               lease_timing_peer_timeout_ns(&l->config.timing)) {
+        accept_name(l, true);
     }
 }
 
-enum lease_name_right lease_name_right(const struct lease *l)
+enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *l)
 {
     if (nonce_is_zero(&l->config.incarnation))
-        return LEASE_NAME_TAKE;
-    if (l->name == LEASE_NAME_OPEN)
-        return LEASE_NAME_WAIT;
-    return l->name_take ? LEASE_NAME_TAKE : LEASE_NAME_KEEP;
+        return LEASE_HEARTBEAT_OVERWRITE;
+    if (l->name == LEASE_NAME_UNKNOWN)
+        return LEASE_HEARTBEAT_WAIT;
+    return l->name_take ? LEASE_HEARTBEAT_OVERWRITE : LEASE_HEARTBEAT_IF_OURS;
 }

@@ -7,7 +7,7 @@
 #define lease_assert(cond) ((cond) ? (void)0 : lease_assert_failed(#cond, __FILE__, __LINE__))
 
 #define FAILED_STOP_NS      (3 * LEASE_NS_PER_S)    /* to stop a failed controller, which may hang */
-#define LEAST_STOP_NS       (1 * LEASE_NS_PER_S)    /* a shell script needs this long on a busy host */
+#define MIN_STOP_NS         (1 * LEASE_NS_PER_S)    /* a shell script needs this long on a busy host */
 #define RANK_STEP_NS        (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
 #define QUICK_POLL_NS       (10 * LEASE_NS_PER_MS)  /* while a handover is under way */
 #define RELEASE_POLL_NS     (2 * LEASE_NS_PER_MS)   /* ... and its release is expected at any moment */
@@ -60,98 +60,101 @@ static inline bool claim_under_way(const struct lease *l)
 }
 
 /* lease.c */
-struct lease_command *emit(struct lease_commands *out, enum lease_command_type type);
-void emit_note(struct lease *l, struct lease_commands *out, enum lease_note note, enum lease_reason reason);
-uint32_t next_id(struct lease *l);
-void become(struct lease *l, struct lease_commands *out, enum lease_role role, enum lease_reason reason);
+struct lease_command *lease_emit(struct lease_commands *out, enum lease_command_type type);
+void lease_emit_note(struct lease *l, struct lease_commands *out, enum lease_note note,
+                     enum lease_reason reason);
+uint32_t lease_next_id(struct lease *l);
+void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role role,
+                    enum lease_reason reason);
 
 /* absorb.c: what an event says goes into the state; nothing is decided. */
-void absorb(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+void apply_event(struct lease *l, const struct lease_event *event, struct lease_commands *out);
 
 /* identity.c: does another sidecar use our name (R10)? */
-void absorb_identity(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+void check_own_name(struct lease *l, const struct lease_event *event, struct lease_commands *out);
 
 /* send.c: statements, and saves of the state file. */
-bool may_send(const struct lease *l);
+bool send_allowed(const struct lease *l);
 void send_read(struct lease *l, struct lease_commands *out, bool causal, bool controller_endpoint);
 void send_write(struct lease *l, struct lease_commands *out, enum lease_write kind);
-void save(struct lease *l, struct lease_commands *out, bool durable, bool erase);
-bool shorten_saved(struct lease *l, struct lease_commands *out);
-uint64_t demote_point(const struct lease *l);
-bool outlasts_ttl(const struct lease *l);
+void send_save(struct lease *l, struct lease_commands *out, bool durable, bool erase);
+bool deadline_shorten_saved(struct lease *l, struct lease_commands *out);
+uint64_t deadline_demote_point(const struct lease *l);
+bool deadline_outlasts_ttl(const struct lease *l);
 
 /* settle.c: what the answers mean for our lease. */
-void settle_answer(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                   enum lease_answer answer, const struct lease_row *row);
-void expire_op(struct lease *l, struct lease_commands *out);
-void forget_lease(struct lease *l);
-void publish_deadline(struct lease *l, struct lease_commands *out, bool must_save);
+void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                   enum lease_result answer, const struct lease_row *row);
+void settle_timeout(struct lease *l, struct lease_commands *out);
+void lease_forget(struct lease *l);
+void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save);
 
 /* decide.c */
 void decide(struct lease *l, struct lease_commands *out);
-bool drive_renewal(struct lease *l, struct lease_commands *out);
-bool out_of_time(const struct lease *l);
-uint64_t unguarded_from(const struct lease *l);
-bool unguarded(const struct lease *l);
-void arm(struct lease *l, struct lease_commands *out, uint64_t epoch, const struct lease_nonce *nonce);
-void begin_leading(struct lease *l, struct lease_commands *out, enum lease_reason reason);
+bool send_renewal_if_due(struct lease *l, struct lease_commands *out);
+bool deadline_demote_due(const struct lease *l);
+uint64_t deadline_unguarded_fast_ns(const struct lease *l);
+bool deadline_unguarded(const struct lease *l);
+void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
+                  const struct lease_nonce *nonce);
+void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason reason);
 
 /* resume.c: booting, and resuming the lease of the previous sidecar (R7). */
-void decide_boot(struct lease *l, struct lease_commands *out);
+void resume_decide_boot(struct lease *l, struct lease_commands *out);
 void resume_check(struct lease *l, struct lease_commands *out);
 void resume_handover(struct lease *l);
-bool left_to_us(struct lease *l, const struct lease_nonce *seen);
+bool resume_accepts_nonce(struct lease *l, const struct lease_nonce *seen);
 
 /* adopt.c: taking the lease for a controller that already runs (R14). */
-void adoption_begin(struct lease *l, const struct lease_memory *memory);
-bool decide_adoption(struct lease *l, struct lease_commands *out);
+void adoption_begin(struct lease *l, const struct lease_saved_state *memory);
+bool adoption_decide(struct lease *l, struct lease_commands *out);
 void adoption_lead(struct lease *l, struct lease_commands *out);
-void adoption_settle(struct lease *l, struct lease_commands *out);
+void adoption_check_failed(struct lease *l, struct lease_commands *out);
 
 /* leave.c: stopping the controller, and giving the lease back. */
-void start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns);
-void kill_hook(struct lease *l, struct lease_commands *out);
-void begin_stop(struct lease *l, struct lease_commands *out);
-void begin_fence(struct lease *l, struct lease_commands *out);
-void drive_stop(struct lease *l, struct lease_commands *out);
-void stop_seen(struct lease *l);
+void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns);
+void lease_kill_hook(struct lease *l, struct lease_commands *out);
+void stop_begin(struct lease *l, struct lease_commands *out);
+void stop_begin_fence(struct lease *l, struct lease_commands *out);
+void stop_drive(struct lease *l, struct lease_commands *out);
+void stop_record(struct lease *l);
 bool stop_is_fresh(const struct lease *l);
-void leave(struct lease *l, struct lease_commands *out, enum lease_reason reason);
-void fence(struct lease *l, struct lease_commands *out, enum lease_reason reason);
-void decide_demoting(struct lease *l, struct lease_commands *out);
-void decide_fenced(struct lease *l, struct lease_commands *out);
-void to_follower(struct lease *l, struct lease_commands *out);
-bool keeps_saved(const struct lease *l);
-uint64_t fence_over(const struct lease *l);
-bool ends_unstopped(const struct lease *l);
-void exit_now(struct lease *l, struct lease_commands *out);
+void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason reason);
+void leave_fence(struct lease *l, struct lease_commands *out, enum lease_reason reason);
+void leave_decide_demoting(struct lease *l, struct lease_commands *out);
+void leave_decide_fenced(struct lease *l, struct lease_commands *out);
+void leave_to_follower(struct lease *l, struct lease_commands *out);
+bool leave_keeps_saved_state(const struct lease *l);
+uint64_t stop_fence_end_fast_ns(const struct lease *l);
+bool leave_may_exit_unconfirmed(const struct lease *l);
+void leave_exit(struct lease *l, struct lease_commands *out);
 
 /* follow.c: watching, ranking, competing. */
 void watch_row(struct lease *l, const struct lease_event *event, const struct lease_row *row);
-void forget_held_ttl(struct lease *l);
-void decide_follower(struct lease *l, struct lease_commands *out);
-uint64_t distrust_ns(const struct lease *l);
-uint64_t trusted_slow_ns(const struct lease *l);
-uint64_t takeable_slow_ns(const struct lease *l);
-uint64_t attempt_slow_ns(const struct lease *l);
-bool stop_unproven(struct lease *l, struct lease_commands *out, bool *ret_runs);
-bool electable(const struct lease *l);
-void open_claim(struct lease *l, struct lease_commands *out);
-bool may_compete(const struct lease *l);
+void watch_forget_held_ttl(struct lease *l);
+void follow_decide(struct lease *l, struct lease_commands *out);
+uint64_t watch_distrust_ns(const struct lease *l);
+uint64_t watch_trusted_slow_ns(const struct lease *l);
+uint64_t watch_takeable_slow_ns(const struct lease *l);
+uint64_t follow_attempt_slow_ns(const struct lease *l);
+bool stop_recheck_fails(struct lease *l, struct lease_commands *out, bool *ret_runs);
+bool follow_electable(const struct lease *l);
+void acquire_open_claim(struct lease *l, struct lease_commands *out);
+bool follow_may_compete(const struct lease *l);
 
 /* bar.c: a stopped or retired lease (R16). */
-bool barred(const struct lease *l);
-bool only_we_may_claim(const struct lease *l);
+bool watch_barred(const struct lease *l);
+bool watch_only_we_may_claim(const struct lease *l);
 void watch_bar(struct lease *l, const struct lease_row *row);
 uint64_t turn_after_bar_slow_ns(const struct lease *l, unsigned rank);
 
 /* roster.c: probes, and the roster that surveys find (R15). */
-void send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
-void absorb_probe(struct lease *l, const struct lease_event *event, struct lease_commands *out);
-uint64_t probe_timeout_fast_ns(const struct lease *l);
-void expire_probe(struct lease *l);
-void drive_survey(struct lease *l, struct lease_commands *out);
-uint64_t survey_wait_fast_ns(const struct lease *l);
+void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
+void roster_apply_probe(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+uint64_t roster_probe_timeout_fast_ns(const struct lease *l);
+void roster_expire_probe(struct lease *l);
+void roster_drive_survey(struct lease *l, struct lease_commands *out);
+uint64_t roster_survey_wait_fast_ns(const struct lease *l);
 bool roster_marks(const struct lease *l);
 void roster_confirmed(struct lease *l, const struct lease_op *op);
 void roster_drop(struct lease *l);
@@ -159,18 +162,18 @@ void roster_denied(struct lease *l);
 bool roster_delays_start(struct lease *l, struct lease_commands *out);
 
 /* stall.c: the holder's rounds of pulses (R15). */
-void drive_probes(struct lease *l, struct lease_commands *out);
-uint64_t round_fast_ns(const struct lease *l);
-void round_answer(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+void stall_drive_probes(struct lease *l, struct lease_commands *out);
+uint64_t stall_round_fast_ns(const struct lease *l);
+void stall_apply_round_result(struct lease *l, const struct lease_event *event, struct lease_commands *out);
 void stall_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op);
-bool stall_excuses(const struct lease *l);
+bool stall_in_grace(const struct lease *l);
 bool stall_suspected(const struct lease *l);
 
 /* pulse.c: a challenger's watch of the pulse (R15). */
-void pulse_read(struct lease *l, const struct lease_event *event, const struct lease_op *op);
-uint64_t pulse_expiry_slow_ns(const struct lease *l);
-bool pulse_expired(const struct lease *l, uint64_t ended_slow_ns);
-bool pulse_seen(const struct lease *l);
+void watch_pulse(struct lease *l, const struct lease_event *event, const struct lease_op *op);
+uint64_t watch_pulse_expiry_slow_ns(const struct lease *l);
+bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns);
+bool watch_pulse_seen(const struct lease *l);
 
 /* invariant.c */
-void check_invariants(const struct lease *l, const struct lease_commands *out);
+void invariant_check(const struct lease *l, const struct lease_commands *out);

@@ -9,11 +9,11 @@ static void check_acting(const struct lease *l)
         return;
     lease_assert(l->holding && l->armed && !l->controller_stopped);
     lease_assert(l->own.epoch != 0 && l->armed_epoch == l->own.epoch);
-    lease_assert(l->now.fast_ns < demote_point(l)); /* R5 */
-    lease_assert(l->epoch_saved >= l->own.epoch);   /* R8: remembered before promote */
+    lease_assert(l->now.fast_ns < deadline_demote_point(l)); /* R5 */
+    lease_assert(l->epoch_saved >= l->own.epoch);            /* R8: remembered before promote */
 }
 
-static void check_resting(const struct lease *l)
+static void check_idle(const struct lease *l)
 {
     if (l->role == LEASE_FOLLOWER)
         lease_assert(l->controller_stopped && !l->holding && l->stop == LEASE_STOP_NONE);
@@ -30,7 +30,7 @@ static void check_write(const struct lease *l, const struct lease_command *c)
     if (c->write.kind == LEASE_WRITE_RELEASE)
         lease_assert(l->controller_stopped && l->saved_erased); /* R6, R7 */
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
-        lease_assert(!barred(l)); /* R16 */
+        lease_assert(!watch_barred(l)); /* R16 */
     lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
                  c->write.wanted.version.epoch >= c->write.expected.epoch);
 }
@@ -49,12 +49,12 @@ static void check_commands(const struct lease *l, const struct lease_commands *o
     }
 }
 
-void check_invariants(const struct lease *l, const struct lease_commands *out)
+void invariant_check(const struct lease *l, const struct lease_commands *out)
 {
-    struct lease_now wake = lease_wake(l);
+    struct lease_now wake = lease_next_wakeup(l);
 
     check_acting(l);
-    check_resting(l);
+    check_idle(l);
     check_commands(l, out);
     lease_assert(wake.fast_ns > l->now.fast_ns && wake.slow_ns > l->now.slow_ns); /* no spinning */
     if (l->holding && l->deadline_ns != 0) /* R1: never later than the last send allows */

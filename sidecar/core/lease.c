@@ -28,10 +28,10 @@ void lease_init(struct lease *l, const struct lease_config *config)
     l->reason = LEASE_REASON_START;
     l->fit = !config->prechecked;
     l->drifted = config->require_match; /* until our member row says that the files match */
-    l->name = nonce_is_zero(&config->incarnation) ? LEASE_NAME_OURS : LEASE_NAME_OPEN;
+    l->name = nonce_is_zero(&config->incarnation) ? LEASE_NAME_OURS : LEASE_NAME_UNKNOWN;
 }
 
-struct lease_command *emit(struct lease_commands *out, enum lease_command_type type)
+struct lease_command *lease_emit(struct lease_commands *out, enum lease_command_type type)
 {
     lease_assert(out->count < LEASE_COMMANDS_MAX);
     struct lease_command *c = &out->list[out->count++];
@@ -41,9 +41,10 @@ struct lease_command *emit(struct lease_commands *out, enum lease_command_type t
     return c;
 }
 
-void emit_note(struct lease *l, struct lease_commands *out, enum lease_note note, enum lease_reason reason)
+void lease_emit_note(struct lease *l, struct lease_commands *out, enum lease_note note,
+                     enum lease_reason reason)
 {
-    struct lease_command *c = emit(out, LEASE_COMMAND_NOTE);
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_NOTE);
 
     c->note.note = note;
     c->note.from = l->role;
@@ -52,7 +53,7 @@ void emit_note(struct lease *l, struct lease_commands *out, enum lease_note note
     c->note.epoch = l->own.epoch;
 }
 
-uint32_t next_id(struct lease *l)
+uint32_t lease_next_id(struct lease *l)
 {
     if (++l->next_id == 0)
         l->next_id = 1;
@@ -60,7 +61,8 @@ uint32_t next_id(struct lease *l)
 }
 
 /* The one place where the role changes. */
-void become(struct lease *l, struct lease_commands *out, enum lease_role role, enum lease_reason reason)
+void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role role,
+                    enum lease_reason reason)
 {
     lease_assert(lease_edge_legal(l->role, role));
     enum lease_role from = l->role;
@@ -68,7 +70,7 @@ void become(struct lease *l, struct lease_commands *out, enum lease_role role, e
     l->role = role;
     l->reason = reason;
     l->role_since_fast_ns = l->now.fast_ns;
-    emit_note(l, out, LEASE_NOTE_ROLE, reason);
+    lease_emit_note(l, out, LEASE_NOTE_ROLE, reason);
     out->list[out->count - 1].note.from = from;
 }
 
@@ -82,12 +84,12 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
     l->now.slow_ns = max_u64(l->now.slow_ns, event->now.slow_ns);
     memcpy(l->entropy, event->entropy, sizeof l->entropy);
 
-    expire_op(l, out);
-    expire_probe(l);
-    absorb(l, event, out);
+    settle_timeout(l, out);
+    roster_expire_probe(l);
+    apply_event(l, event, out);
     if (l->started)
         decide(l, out);
-    check_invariants(l, out);
+    invariant_check(l, out);
 }
 
 /*
@@ -102,18 +104,18 @@ static uint64_t earlier(const struct lease *l, uint64_t wake, uint64_t at)
 /* Surveys need no timer: polls and renewals wake us often enough. */
 static uint64_t wake_probes(const struct lease *l)
 {
-    uint64_t wake = earlier(l, LEASE_NEVER, round_fast_ns(l));
+    uint64_t wake = earlier(l, LEASE_NEVER, stall_round_fast_ns(l));
 
     if (l->probe.id != 0)
-        wake = earlier(l, wake, probe_timeout_fast_ns(l));
-    return l->role == LEASE_ACQUIRING ? earlier(l, wake, survey_wait_fast_ns(l)) : wake;
+        wake = earlier(l, wake, roster_probe_timeout_fast_ns(l));
+    return l->role == LEASE_ACQUIRING ? earlier(l, wake, roster_survey_wait_fast_ns(l)) : wake;
 }
 
 /* The earliest timer on the fast clock. */
 static uint64_t wake_fast(const struct lease *l)
 {
     uint64_t wake = wake_probes(l);
-    bool rests = l->role == LEASE_FOLLOWER, leads = l->role == LEASE_LEADER;
+    bool is_follower = l->role == LEASE_FOLLOWER, is_leader = l->role == LEASE_LEADER;
 
     if (l->op.id != 0)
         wake =
@@ -122,41 +124,42 @@ static uint64_t wake_fast(const struct lease *l)
         wake = earlier(l, wake, l->attempt_fast_ns);
     if (l->hook_id != 0)
         wake = earlier(l, wake, l->hook_until_fast_ns);
-    else if (rests || leads || l->stop == LEASE_STOP_CONFIRMED)
+    else if (is_follower || is_leader || l->stop == LEASE_STOP_CONFIRMED)
         wake = earlier(l, wake, l->check_fast_ns);
     if (l->holding && l->op.id == 0)
         wake = earlier(l, wake, add_ns(l->renewed_fast_ns, l->config.timing.renew_ns));
     if (l->deadline_ns != 0) { /* also of a lease that is being resumed */
-        wake = earlier(l, wake, demote_point(l));
+        wake = earlier(l, wake, deadline_demote_point(l));
         wake = earlier(l, wake, l->deadline_ns);
     }
     if (l->stop_wanted && l->stop == LEASE_STOP_FENCE)
-        wake = earlier(l, wake, fence_over(l));
-    if (!l->guardian_up && (leads || l->role == LEASE_PROMOTING || l->stop == LEASE_STOP_PATIENT ||
+        wake = earlier(l, wake, stop_fence_end_fast_ns(l));
+    if (!l->guardian_up && (is_leader || l->role == LEASE_PROMOTING || l->stop == LEASE_STOP_LONG_DEMOTE ||
                             l->adoption == LEASE_ADOPTION_CLAIMING))
-        wake = earlier(l, wake, unguarded_from(l));
-    if (l->handover && leads)
+        wake = earlier(l, wake, deadline_unguarded_fast_ns(l));
+    if (l->handover && is_leader)
         wake = earlier(l, wake, l->leave_fast_ns);
     if (l->restart)
         wake = earlier(l, wake, l->restart_fast_ns);
-    if (l->op.id == 0 && (rests || l->role == LEASE_BOOT))
+    if (l->op.id == 0 && (is_follower || l->role == LEASE_BOOT))
         wake = earlier(l, wake, l->poll_fast_ns);
-    if (rests)
+    if (is_follower)
         wake = earlier(l, wake, l->backoff_fast_ns);
-    if (l->role == LEASE_ACQUIRING || (l->stop_wanted && outlasts_ttl(l))) /* gives up after one ttl */
+    if (l->role == LEASE_ACQUIRING ||
+        (l->stop_wanted && deadline_outlasts_ttl(l))) /* gives up after one ttl */
         wake = earlier(l, wake, add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns));
     return earlier(l, wake, l->adopt_until_fast_ns);
 }
 
-struct lease_now lease_wake(const struct lease *l)
+struct lease_now lease_next_wakeup(const struct lease *l)
 {
     struct lease_now wake = {.fast_ns = LEASE_NEVER, .slow_ns = LEASE_NEVER};
 
     if (!l->started || l->exited)
         return wake;
     wake.fast_ns = wake_fast(l);
-    if (l->role == LEASE_FOLLOWER && l->op.id == 0 && may_compete(l)) {
-        uint64_t at = attempt_slow_ns(l);
+    if (l->role == LEASE_FOLLOWER && l->op.id == 0 && follow_may_compete(l)) {
+        uint64_t at = follow_attempt_slow_ns(l);
 
         /* If the attempt is already due, the next poll makes it. Do not spin until then. */
         if (at > l->now.slow_ns)

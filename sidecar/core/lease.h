@@ -19,7 +19,7 @@
  *  - Put 16 bytes with enough randomness into every event.
  *  - Perform commands in order. If the outcome of a command matters, answer later with exactly one event.
  *  - Answer LEASE_COMMAND_SAVE with durable=true only after fsync.
- *  - Send an event no later than lease_wake() says (LEASE_EVENT_TICK if there is no other).
+ *  - Send an event no later than lease_next_wakeup() says (LEASE_EVENT_TICK if there is no other).
  *  - Pass a WRITE on at once. Its send time is the time of the event that produced it, so the clock was
  *    read before the send (R1).
  *  - Send the claim that follows a READ on that read's connection. A new connection could lead to a server
@@ -53,7 +53,7 @@ struct lease_config {
 
 struct lease_peer {
     struct lease_member member;
-    uint64_t moved_slow_ns; /* when its heartbeat last moved, on our slow clock; 0: never seen moving */
+    uint64_t heartbeat_slow_ns; /* when its heartbeat last moved, on our slow clock; 0: never seen moving */
 };
 
 /* A statement under way; one at a time. */
@@ -110,24 +110,24 @@ struct lease_pulse_watch {
 
 enum lease_stop_phase {
     LEASE_STOP_NONE,
-    LEASE_STOP_PATIENT, /* the demote hook runs, and has longer than D (R5) */
-    LEASE_STOP_DEMOTE,  /* ... and has D */
+    LEASE_STOP_LONG_DEMOTE, /* the demote hook runs, and has longer than D (R5) */
+    LEASE_STOP_DEMOTE,      /* ... and has D */
     LEASE_STOP_CHECK,
     LEASE_STOP_FENCE,
     LEASE_STOP_CONFIRMED
 };
 /* Is the member name ours alone (R10)? */
 enum lease_name_state {
-    LEASE_NAME_OPEN,   /* not known yet: send no heartbeats or claims */
-    LEASE_NAME_OURS,   /* no other live sidecar uses the name */
-    LEASE_NAME_DOUBLE, /* an older sidecar uses the name: this member exits */
+    LEASE_NAME_UNKNOWN,   /* not known yet: send no heartbeats or claims */
+    LEASE_NAME_OURS,      /* no other live sidecar uses the name */
+    LEASE_NAME_DUPLICATE, /* an older sidecar uses the name: this member exits */
 };
 
 /* What a heartbeat may do to the row of our name in the member table. */
-enum lease_name_right {
-    LEASE_NAME_WAIT, /* no heartbeat yet */
-    LEASE_NAME_KEEP, /* write only if the row has our incarnation */
-    LEASE_NAME_TAKE, /* write in any case */
+enum lease_heartbeat_mode {
+    LEASE_HEARTBEAT_WAIT,      /* no heartbeat yet */
+    LEASE_HEARTBEAT_IF_OURS,   /* write only if the row has our incarnation */
+    LEASE_HEARTBEAT_OVERWRITE, /* write in any case */
 };
 
 enum lease_start_phase {
@@ -293,7 +293,7 @@ void lease_init(struct lease *lease, const struct lease_config *config);
 void lease_step(struct lease *lease, const struct lease_event *event, struct lease_commands *ret_commands);
 
 /* When the next event is due at the latest, one time per clock (LEASE_NEVER: none). Always after now. */
-struct lease_now lease_wake(const struct lease *lease);
+struct lease_now lease_next_wakeup(const struct lease *lease);
 
 /* Is this change of role in the table of legal ones? */
 bool lease_edge_legal(enum lease_role from, enum lease_role to);
@@ -314,7 +314,7 @@ const char *lease_why_not(const struct lease *lease);
 bool lease_waiting(const struct lease *lease, uint64_t *ret_stood_ns, uint64_t *ret_left_ns);
 
 /* Has the heartbeat of that member moved lately, on our own clock? */
-bool lease_alive(const struct lease *lease, const struct lease_peer *peer);
+bool lease_peer_alive(const struct lease *lease, const struct lease_peer *peer);
 
 /*
  * Our rank among the live members if the lease were free now; 0 is first (R11). Members with drift come last.
@@ -325,10 +325,10 @@ unsigned lease_rank(const struct lease *lease);
  * The priority to publish. It is 0 while this member cannot take a free lease (backing off, no guardian, not
  * fit, shutting down). Otherwise the other members would wait for its turn in vain.
  */
-uint32_t lease_priority_now(const struct lease *lease);
+uint32_t lease_effective_priority(const struct lease *lease);
 
 /* What the next heartbeat may do (R10). */
-enum lease_name_right lease_name_right(const struct lease *lease);
+enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *lease);
 
 /* Does this member lead, with a controller that has not answered well since its start? */
 bool lease_starting(const struct lease *lease);
@@ -365,7 +365,7 @@ const char *lease_role_name(enum lease_role role);
 const char *lease_reason_name(enum lease_reason reason);
 const char *lease_note_name(enum lease_note note);
 const char *lease_write_name(enum lease_write kind);
-const char *lease_answer_name(enum lease_answer answer);
+const char *lease_result_name(enum lease_result answer);
 
 /* Supplied by the program: an invariant of the core does not hold. Must not return. */
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line);

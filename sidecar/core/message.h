@@ -67,12 +67,12 @@ struct lease_row {
 };
 
 /* How a statement ended (R3). UNKNOWN is a value: it never extends a deadline and never counts as lost. */
-enum lease_answer {
-    LEASE_ANSWER_ROW,      /* read: the row; write: applied */
-    LEASE_ANSWER_MISMATCH, /* write: no row had the version in this node's view */
-    LEASE_ANSWER_NO_ROW,   /* read: the lease row does not exist */
-    LEASE_ANSWER_REFUSED,  /* certainly not applied */
-    LEASE_ANSWER_UNKNOWN,  /* maybe applied, maybe later */
+enum lease_result {
+    LEASE_RESULT_OK,       /* read: the row; write: applied */
+    LEASE_RESULT_MISMATCH, /* write: no row had the version in this node's view */
+    LEASE_RESULT_NO_ROW,   /* read: the lease row does not exist */
+    LEASE_RESULT_REFUSED,  /* certainly not applied */
+    LEASE_RESULT_UNKNOWN,  /* maybe applied, maybe later */
 };
 
 enum lease_write {
@@ -91,7 +91,7 @@ enum lease_hook_result {
     LEASE_HOOK_FAILED,  /* other exit, killed, could not be started, out of time */
 };
 
-enum lease_guardian_news {
+enum lease_guardian_event {
     LEASE_GUARDIAN_UP,
     LEASE_GUARDIAN_DOWN,
     LEASE_GUARDIAN_FENCING, /* it has set the fencing bit, by itself or on our order */
@@ -130,7 +130,7 @@ enum lease_reason {
     LEASE_REASON_GUARDIAN,       /* the guardian died again and again, or fenced */
     LEASE_REASON_ROGUE,          /* a controller ran although this member does not lead */
     LEASE_REASON_HOLD,           /* an operator asked for a longer lease, or for its end */
-    LEASE_REASON_DOUBLE,         /* another live sidecar uses this member's name */
+    LEASE_REASON_DUPLICATE,      /* another live sidecar uses this member's name */
     LEASE_REASON_ADOPT,          /* the lease is taken for a controller that already runs */
     LEASE_REASONS
 };
@@ -148,7 +148,7 @@ enum lease_note {
     LEASE_NOTE_UNSTOPPED,     /* the stop could not be confirmed in its budget: fencing */
     LEASE_NOTE_HOLD,          /* the database has confirmed the longer lease that an operator asked for */
     LEASE_NOTE_UNHOLD,        /* the hold is over; leases are as long as configured again */
-    LEASE_NOTE_DOUBLE,        /* alarm: another live sidecar uses our name (R10) */
+    LEASE_NOTE_DUPLICATE,     /* alarm: another live sidecar uses our name (R10) */
     LEASE_NOTE_STARTING,      /* the controller does not answer well yet; it is given time */
     LEASE_NOTE_STARTED,       /* ... and now it does */
     LEASE_NOTE_START_TIMEOUT, /* ... or its time ran out: it is stopped */
@@ -180,7 +180,7 @@ enum lease_event_type {
 };
 
 /* What was loaded from the state file. */
-struct lease_memory {
+struct lease_saved_state {
     uint64_t epoch_seen;            /* highest epoch ever remembered here (R8) */
     struct lease_nonce nonce;       /* all zero: nothing to resume */
     struct lease_nonce next;        /* the nonce that an unanswered resume may have written; zero: none */
@@ -215,10 +215,10 @@ struct lease_event {
     struct lease_now now;
     uint8_t entropy[LEASE_NONCE_SIZE]; /* source of nonces: must differ for each event and host */
     union {
-        struct lease_memory start;
+        struct lease_saved_state start;
         struct {
             uint32_t op;
-            enum lease_answer answer;
+            enum lease_result answer;
             bool non_primary;        /* refused because the node has no quorum (1047) */
             uint64_t instance;       /* identity of the answering server's start; 0: none answered */
             uint64_t instance_up_ns; /* a lower bound of how long it had been up by then */
@@ -226,7 +226,7 @@ struct lease_event {
         } read;
         struct {
             uint32_t op;
-            enum lease_answer answer;
+            enum lease_result answer;
             bool denied; /* refused for a reason that waiting does not cure */
         } write;
         struct {
@@ -242,7 +242,7 @@ struct lease_event {
             enum lease_hook_result result;
         } hook;
         struct {
-            enum lease_guardian_news news;
+            enum lease_guardian_event news;
             uint64_t epoch;
         } guardian;
         struct {

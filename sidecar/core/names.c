@@ -34,7 +34,7 @@ const char *lease_note_name(enum lease_note note)
     case LEASE_NOTE_UNSTOPPED: return "unstopped";
     case LEASE_NOTE_HOLD: return "hold";
     case LEASE_NOTE_UNHOLD: return "unhold";
-    case LEASE_NOTE_DOUBLE: return "double";
+    case LEASE_NOTE_DUPLICATE: return "double";
     case LEASE_NOTE_STARTING: return "starting";
     case LEASE_NOTE_STARTED: return "started";
     case LEASE_NOTE_START_TIMEOUT: return "start-timeout";
@@ -58,20 +58,20 @@ const char *lease_write_name(enum lease_write kind)
     return "?";
 }
 
-const char *lease_answer_name(enum lease_answer answer)
+const char *lease_result_name(enum lease_result answer)
 {
     switch (answer) {
-    case LEASE_ANSWER_ROW: return "row";
-    case LEASE_ANSWER_MISMATCH: return "mismatch";
-    case LEASE_ANSWER_NO_ROW: return "no-row";
-    case LEASE_ANSWER_REFUSED: return "refused";
-    case LEASE_ANSWER_UNKNOWN: return "unknown";
+    case LEASE_RESULT_OK: return "row";
+    case LEASE_RESULT_MISMATCH: return "mismatch";
+    case LEASE_RESULT_NO_ROW: return "no-row";
+    case LEASE_RESULT_REFUSED: return "refused";
+    case LEASE_RESULT_UNKNOWN: return "unknown";
     }
     return "?";
 }
 
 /* A leader writes and does not read. If it has left no lease behind, its release was the last answer. */
-static uint64_t heard_fast_ns(const struct lease *l)
+static uint64_t last_response_fast_ns(const struct lease *l)
 {
     bool released = nonce_is_zero(&l->left_nonce) && l->reason != LEASE_REASON_ROGUE;
 
@@ -92,7 +92,7 @@ const char *lease_why_not(const struct lease *l)
     case LEASE_FOLLOWER:
     case LEASE_ROLES: break;
     }
-    if (l->name == LEASE_NAME_DOUBLE)
+    if (l->name == LEASE_NAME_DUPLICATE)
         return "Another live sidecar bears this member's name.";
     if (l->stop_wanted)
         return "It is shutting down.";
@@ -106,13 +106,13 @@ const char *lease_why_not(const struct lease *l)
         return "The lease row does not exist: run 'galera-lease init'.";
     if (!l->row_known)
         return LEASE_WHY_UNREAD;
-    if (sub_ns(l->now.fast_ns, heard_fast_ns(l)) > l->config.timing.ttl_ns)
+    if (sub_ns(l->now.fast_ns, last_response_fast_ns(l)) > l->config.timing.ttl_ns)
         return LEASE_WHY_SILENT;
-    if (barred(l))
+    if (watch_barred(l))
         return l->row.stopped ? LEASE_WHY_STOPPED : LEASE_WHY_RETIRED;
     if (!l->fit)
         return LEASE_WHY_UNFIT;
-    if (l->name == LEASE_NAME_OPEN)
+    if (l->name == LEASE_NAME_UNKNOWN)
         return "It is making sure that no other live sidecar bears its name.";
     if (l->now.fast_ns < l->backoff_fast_ns)
         return "It backs off after a failed start or a step-down.";

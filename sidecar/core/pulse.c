@@ -2,7 +2,7 @@
 #include "core/internal.h"
 
 /* Call before watch_row() replaces the last row and its server. */
-void pulse_read(struct lease *l, const struct lease_event *e, const struct lease_op *op)
+void watch_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op)
 {
     const struct lease_row *row = &e->read.row;
     struct lease_pulse_watch *watch = &l->pulse;
@@ -23,7 +23,7 @@ void pulse_read(struct lease *l, const struct lease_event *e, const struct lease
 }
 
 /* When the last possible pulse has run out, on the slow clock. 0: the row is not marked. */
-uint64_t pulse_expiry_slow_ns(const struct lease *l)
+uint64_t watch_pulse_expiry_slow_ns(const struct lease *l)
 {
     uint64_t ttl_ns = l->row.pulse_ttl_ms != 0 ? l->row.pulse_ttl_ms * LEASE_NS_PER_MS : l->row_ttl_ns;
 
@@ -37,14 +37,14 @@ uint64_t pulse_expiry_slow_ns(const struct lease *l)
  * Does the last read prove that no pulse has extended a lease which ended by @ended_slow_ns? A write does not
  * compare the pulse, so that read must have been sent after the whole watch.
  */
-bool pulse_expired(const struct lease *l, uint64_t ended_slow_ns)
+bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns)
 {
     return l->pulse.since_slow_ns == 0 ||
-           l->pulse.sent_slow_ns >= max_u64(pulse_expiry_slow_ns(l), ended_slow_ns);
+           l->pulse.sent_slow_ns >= max_u64(watch_pulse_expiry_slow_ns(l), ended_slow_ns);
 }
 
 /* For display: the holder has pulsed lately. */
-bool pulse_seen(const struct lease *l)
+bool watch_pulse_seen(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
 

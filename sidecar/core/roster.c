@@ -56,12 +56,12 @@ void roster_denied(struct lease *l)
     set_result(l, &(struct lease_roster){0});
 }
 
-void send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
+void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
 {
-    struct lease_command *c = emit(out, LEASE_COMMAND_PROBE);
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_PROBE);
 
     l->probe = (struct lease_probe){
-        .id = next_id(l), .pulse = pulse, .waiting = endpoints, .sent_fast_ns = l->now.fast_ns};
+        .id = lease_next_id(l), .pulse = pulse, .waiting = endpoints, .sent_fast_ns = l->now.fast_ns};
     l->survey.partial = (struct lease_roster){0};
     c->probe.id = l->probe.id;
     c->probe.endpoints = endpoints;
@@ -96,7 +96,7 @@ static uint32_t add_node(struct lease_roster *roster, uint32_t endpoint, uint64_
     return nodes + 1;
 }
 
-static void survey_answer(struct lease *l, const struct lease_event *e)
+static void apply_survey_result(struct lease *l, const struct lease_event *e)
 {
     struct lease_roster *partial = &l->survey.partial;
     bool ok = e->probe.ok && e->probe.instance != 0;
@@ -111,7 +111,7 @@ static void survey_answer(struct lease *l, const struct lease_event *e)
         end_survey(l, complete);
 }
 
-void absorb_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+void roster_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     uint32_t bit = e->probe.endpoint < LEASE_ENDPOINTS_MAX ? 1u << e->probe.endpoint : 0;
 
@@ -119,19 +119,19 @@ void absorb_probe(struct lease *l, const struct lease_event *e, struct lease_com
         return;
     l->probe.waiting &= ~bit;
     if (l->probe.pulse)
-        round_answer(l, e, out);
+        stall_apply_round_result(l, e, out);
     else
-        survey_answer(l, e);
+        apply_survey_result(l, e);
 }
 
-uint64_t probe_timeout_fast_ns(const struct lease *l)
+uint64_t roster_probe_timeout_fast_ns(const struct lease *l)
 {
     return add_ns(l->probe.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing));
 }
 
-void expire_probe(struct lease *l)
+void roster_expire_probe(struct lease *l)
 {
-    if (l->probe.id == 0 || l->now.fast_ns < probe_timeout_fast_ns(l))
+    if (l->probe.id == 0 || l->now.fast_ns < roster_probe_timeout_fast_ns(l))
         return;
     if (!l->probe.pulse)
         end_survey(l, false);
@@ -144,12 +144,13 @@ static bool claim_is_near(const struct lease *l)
         return true;
     if (l->role == LEASE_BOOT)
         return l->row_known && l->row.state == LEASE_ROW_FREE && l->config.priority != 0;
-    return may_compete(l) && (l->row.state == LEASE_ROW_HANDOVER ||
-                              add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= attempt_slow_ns(l));
+    return follow_may_compete(l) &&
+           (l->row.state == LEASE_ROW_HANDOVER ||
+            add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= follow_attempt_slow_ns(l));
 }
 
 /* A controller may stall the cluster as soon as it starts, so the roster is taken before the claim. */
-void drive_survey(struct lease *l, struct lease_commands *out)
+void roster_drive_survey(struct lease *l, struct lease_commands *out)
 {
     uint64_t interval_ns = l->config.timing.ttl_ns / (l->holding ? 1 : 5);
     uint32_t known = l->survey.result.endpoints;
@@ -159,11 +160,11 @@ void drive_survey(struct lease *l, struct lease_commands *out)
     if (l->survey.sent_fast_ns != 0 && l->now.fast_ns < add_ns(l->survey.sent_fast_ns, interval_ns))
         return;
     l->survey.sent_fast_ns = l->now.fast_ns;
-    send_probe(l, out, known != 0 ? known : (1u << l->config.endpoint_count) - 1, false);
+    roster_send_probe(l, out, known != 0 ? known : (1u << l->config.endpoint_count) - 1, false);
 }
 
 /* Until when a start waits for a running survey. */
-uint64_t survey_wait_fast_ns(const struct lease *l)
+uint64_t roster_survey_wait_fast_ns(const struct lease *l)
 {
     return l->probe.id != 0 ? add_ns(l->probe.sent_fast_ns, l->config.timing.ttl_ns / 20) : 0;
 }
@@ -171,12 +172,12 @@ uint64_t survey_wait_fast_ns(const struct lease *l)
 /* A lease that is released without notice is claimed at once. The start then waits for the roster. */
 bool roster_delays_start(struct lease *l, struct lease_commands *out)
 {
-    drive_survey(l, out);
-    if (l->now.fast_ns < survey_wait_fast_ns(l))
+    roster_drive_survey(l, out);
+    if (l->now.fast_ns < roster_survey_wait_fast_ns(l))
         return true;
     if (!roster_marks(l) || roster_equal(&l->roster, &l->survey.result))
         return false;
-    if (may_send(l))
+    if (send_allowed(l))
         send_write(l, out, LEASE_WRITE_RENEW);
     return true;
 }

@@ -5,27 +5,27 @@
  */
 #include "core/internal.h"
 
-uint64_t demote_point(const struct lease *l)
+uint64_t deadline_demote_point(const struct lease *l)
 {
     return sub_ns(l->deadline_ns, lease_timing_demote_lead_ns(&l->config.timing));
 }
 
 /* R12: only a hold lasts longer than a whole ttl from now. */
-bool outlasts_ttl(const struct lease *l)
+bool deadline_outlasts_ttl(const struct lease *l)
 {
     return l->deadline_ns > add_ns(l->now.fast_ns, l->config.timing.ttl_ns);
 }
 
-bool may_send(const struct lease *l)
+bool send_allowed(const struct lease *l)
 {
     return l->op.id == 0 && l->now.fast_ns >= l->attempt_fast_ns;
 }
 
 void send_read(struct lease *l, struct lease_commands *out, bool causal, bool controller_endpoint)
 {
-    struct lease_command *c = emit(out, LEASE_COMMAND_READ);
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_READ);
 
-    l->op = (struct lease_op){.id = next_id(l),
+    l->op = (struct lease_op){.id = lease_next_id(l),
                               .causal = causal,
                               .controller_endpoint = controller_endpoint,
                               .sent_fast_ns = l->now.fast_ns,
@@ -103,7 +103,7 @@ static void lower_deadline(struct lease *l, struct lease_commands *out, uint64_t
         return;
     l->deadline_ns = until;
     if (l->armed) {
-        struct lease_command *c = emit(out, LEASE_COMMAND_EXTEND);
+        struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
 
         c->guard.epoch = l->armed_epoch;
         c->guard.deadline_ns = until;
@@ -111,7 +111,7 @@ static void lower_deadline(struct lease *l, struct lease_commands *out, uint64_t
 }
 
 /* R1: the answer may be lost, so a shorter ttl shortens our own deadline before it is sent. */
-static void shorten_first(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
+static void deadline_shorten(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
 {
     if (new_ttl_ns < l->ttl_sent_ns)
         lower_deadline(l, out, add_ns(l->now.fast_ns, lease_timing_valid_ns(new_ttl_ns)));
@@ -122,7 +122,7 @@ static void shorten_first(struct lease *l, struct lease_commands *out, uint64_t 
  * Until that save is done, renewals continue as before, and this returns true. The ttl is in ms, so smaller
  * differences are ignored.
  */
-bool shorten_saved(struct lease *l, struct lease_commands *out)
+bool deadline_shorten_saved(struct lease *l, struct lease_commands *out)
 {
     uint64_t until = add_ns(l->now.fast_ns, lease_timing_valid_ns(wanted_ttl_ns(l)));
 
@@ -130,7 +130,7 @@ bool shorten_saved(struct lease *l, struct lease_commands *out)
         return false;
     if (l->save_id == 0) {
         lower_deadline(l, out, until);
-        save(l, out, true, false);
+        send_save(l, out, true, false);
     }
     return true;
 }
@@ -145,14 +145,17 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
     uint64_t ttl_ns = (uint64_t)wanted.ttl_ms * LEASE_NS_PER_MS;
 
     if (kind != LEASE_WRITE_ACQUIRE && kind != LEASE_WRITE_RELEASE)
-        shorten_first(l, out, ttl_ns);
+        deadline_shorten(l, out, ttl_ns);
     if (kind != LEASE_WRITE_RELEASE)
         l->ttl_sent_ns = ttl_ns;
 
-    struct lease_command *c = emit(out, LEASE_COMMAND_WRITE);
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_WRITE);
 
-    l->op = (struct lease_op){
-        .id = next_id(l), .is_write = true, .kind = kind, .sent_fast_ns = l->now.fast_ns, .wanted = wanted};
+    l->op = (struct lease_op){.id = lease_next_id(l),
+                              .is_write = true,
+                              .kind = kind,
+                              .sent_fast_ns = l->now.fast_ns,
+                              .wanted = wanted};
     l->op.confirms_roster = wanted.marked && l->retry_limit_ns == 0; /* a new version */
     c->write.op = l->op.id;
     c->write.kind = kind;
@@ -163,11 +166,11 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
 }
 
 /* State file: what a restart needs to resume, or that there is nothing to resume (R7, R8). */
-void save(struct lease *l, struct lease_commands *out, bool durable, bool erase)
+void send_save(struct lease *l, struct lease_commands *out, bool durable, bool erase)
 {
-    struct lease_command *c = emit(out, LEASE_COMMAND_SAVE);
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_SAVE);
 
-    c->save.id = next_id(l);
+    c->save.id = lease_next_id(l);
     c->save.durable = durable;
     c->save.epoch_seen = l->epoch_seen;
     if (!erase) {

@@ -6,13 +6,13 @@
  */
 #include "core/internal.h"
 
-static void pace(struct lease *l)
+static void delay_next_send(struct lease *l)
 {
     /* Try the next endpoint soon. The short pause avoids a busy loop if the database refuses at once. */
     l->attempt_fast_ns = add_ns(l->now.fast_ns, max_u64(l->config.timing.ttl_ns / 100, QUICK_POLL_NS));
 }
 
-void forget_lease(struct lease *l)
+void lease_forget(struct lease *l)
 {
     l->holding = false;
     l->settle = false;
@@ -61,13 +61,13 @@ static void apply_retry_limit(struct lease *l, const struct lease_op *op, uint64
     l->deadline_ns = limit_ns;
     l->retry = true;
     if (op->kind == LEASE_WRITE_ACQUIRE && l->role == LEASE_ACQUIRING && l->controller_stopped &&
-        out_of_time(l)) {
+        deadline_demote_due(l)) {
         l->deadline_ns = 0; /* as for a late claim, a renewal must confirm the lease */
         l->start = LEASE_START_RENEW;
     }
 }
 
-static void adopt(struct lease *l, const struct lease_version *v)
+static void accept_version(struct lease *l, const struct lease_version *v)
 {
     if (!version_equal(v, &l->own))
         l->retry_limit_ns = 0; /* the next write has a new version */
@@ -88,20 +88,20 @@ static bool disk_lags(const struct lease *l)
 }
 
 /* Gives a new deadline to the guardian and the disk. */
-void publish_deadline(struct lease *l, struct lease_commands *out, bool must_save)
+void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save)
 {
     if (l->armed && !l->fencing) {
-        struct lease_command *c = emit(out, LEASE_COMMAND_EXTEND);
+        struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
 
         c->guard.epoch = l->armed_epoch;
         c->guard.deadline_ns = l->deadline_ns;
     }
     /* Erased stays erased: a release may be on its way. */
     if (!l->saved_erased && l->save_id == 0 && (must_save || disk_lags(l)))
-        save(l, out, false, false);
+        send_save(l, out, false, false);
 }
 
-static void confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op)
+static void handle_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)
 {
     bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
     uint64_t limit_ns = l->retry_limit_ns;
@@ -114,7 +114,7 @@ static void confirmed(struct lease *l, struct lease_commands *out, const struct 
         l->own_epoch_max = 0;
         memset(&l->left_nonce, 0, sizeof l->left_nonce);
     }
-    adopt(l, &op->wanted.version);
+    accept_version(l, &op->wanted.version);
     l->retry = false;
     if (op->kind == LEASE_WRITE_BUMP && l->start == LEASE_START_BUMP)
         l->start = LEASE_START_SAVE;
@@ -133,25 +133,25 @@ static void confirmed(struct lease *l, struct lease_commands *out, const struct 
         l->handover_sent = true;
     if (!l->hold_confirmed && op->wanted.hold_ms != 0 && op->wanted.hold_request == l->hold_request) {
         l->hold_confirmed = true;
-        emit_note(l, out, LEASE_NOTE_HOLD, LEASE_REASON_HOLD);
+        lease_emit_note(l, out, LEASE_NOTE_HOLD, LEASE_REASON_HOLD);
     } else if (l->hold_confirmed && op->wanted.hold_ms == 0 &&
                op->wanted.ttl_ms <= l->config.timing.ttl_ns / LEASE_NS_PER_MS) {
         l->hold_confirmed = false;
-        emit_note(l, out, LEASE_NOTE_UNHOLD, LEASE_REASON_HOLD);
+        lease_emit_note(l, out, LEASE_NOTE_UNHOLD, LEASE_REASON_HOLD);
     }
-    publish_deadline(l, out, op->kind != LEASE_WRITE_RENEW);
+    deadline_publish(l, out, op->kind != LEASE_WRITE_RENEW);
     stall_confirmed(l, out, op);
     if (claim)
-        emit_note(l, out, LEASE_NOTE_ACQUIRED, l->reason);
+        lease_emit_note(l, out, LEASE_NOTE_ACQUIRED, l->reason);
 }
 
-static void given_back(struct lease *l, struct lease_commands *out)
+static void handle_release(struct lease *l, struct lease_commands *out)
 {
-    emit_note(l, out, LEASE_NOTE_RELEASED, l->reason);
+    lease_emit_note(l, out, LEASE_NOTE_RELEASED, l->reason);
     l->released_fast_ns = l->now.fast_ns;
     memset(&l->left_nonce, 0, sizeof l->left_nonce);
-    forget_lease(l);
-    forget_held_ttl(l);
+    lease_forget(l);
+    watch_forget_held_ttl(l);
 }
 
 /*
@@ -166,18 +166,18 @@ static bool release_landed(const struct lease *l, const struct lease_row *row)
            row->version.counter <= l->own_counter_max;
 }
 
-static void write_answer(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                         enum lease_answer answer)
+static void settle_write(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                         enum lease_result result)
 {
     bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
 
-    if (answer == LEASE_ANSWER_UNKNOWN)
+    if (result == LEASE_RESULT_UNKNOWN)
         limit_retry(l, op);
     /* We have given up this lease or claim. A later read settles what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
     /* The lease that we had left is gone. A follower must not settle its open claim on that account. */
-    if (op->kind == LEASE_WRITE_RELEASE && !l->holding && answer == LEASE_ANSWER_MISMATCH)
+    if (op->kind == LEASE_WRITE_RELEASE && !l->holding && result == LEASE_RESULT_MISMATCH)
         return;
     /*
      * After a claim, only a read shows whether we have the lease. Without a deadline, we must see whether the
@@ -186,29 +186,29 @@ static void write_answer(struct lease *l, struct lease_commands *out, const stru
     bool reads_next = claim || (l->holding && l->deadline_ns == 0);
 
     l->retry = true;
-    switch (answer) {
-    case LEASE_ANSWER_ROW:
+    switch (result) {
+    case LEASE_RESULT_OK:
         if (op->kind == LEASE_WRITE_RELEASE) {
             l->row = op->wanted;
             l->row_since_slow_ns = l->now.slow_ns;
             l->row_suspect = false;
             l->pulse = (struct lease_pulse_watch){0};
-            given_back(l, out);
+            handle_release(l, out);
         } else {
-            confirmed(l, out, op);
+            handle_confirmed_write(l, out, op);
         }
         break;
-    case LEASE_ANSWER_MISMATCH: l->settle = true; break;
-    case LEASE_ANSWER_UNKNOWN:
+    case LEASE_RESULT_MISMATCH: l->settle = true; break;
+    case LEASE_RESULT_UNKNOWN:
         if (!claim && l->holding)
             may_have_landed(l, &op->wanted.version);
         l->settle = l->settle || reads_next;
-        pace(l);
+        delay_next_send(l);
         break;
-    case LEASE_ANSWER_REFUSED:
-    case LEASE_ANSWER_NO_ROW:
+    case LEASE_RESULT_REFUSED:
+    case LEASE_RESULT_NO_ROW:
         l->settle = l->settle || reads_next;
-        pace(l);
+        delay_next_send(l);
         break;
     }
 }
@@ -222,7 +222,7 @@ static void settle_lease(struct lease *l, struct lease_commands *out, const stru
         bool back = row->version.counter < l->own.counter || row->version.epoch < l->own.epoch;
 
         if (!back && row->version.counter <= l->own_counter_max && row->version.epoch <= l->own_epoch_max) {
-            adopt(l, &row->version);
+            accept_version(l, &row->version);
             return;
         }
         lost = back ? LEASE_REASON_REGRESSION : LEASE_REASON_TWIN;
@@ -231,20 +231,20 @@ static void settle_lease(struct lease *l, struct lease_commands *out, const stru
     } else if (!row) {
         lost = LEASE_REASON_ROW_MISSING;
     }
-    emit_note(l, out, LEASE_NOTE_LOST, lost);
+    lease_emit_note(l, out, LEASE_NOTE_LOST, lost);
     if (lost == LEASE_REASON_REGRESSION)
-        emit_note(l, out, LEASE_NOTE_REGRESSION, lost);
+        lease_emit_note(l, out, LEASE_NOTE_REGRESSION, lost);
     if (lost == LEASE_REASON_REGRESSION || lost == LEASE_REASON_TWIN)
         l->left_nonce = (struct lease_nonce){{0}};
-    forget_lease(l);
-    fence(l, out, lost);
+    lease_forget(l);
+    leave_fence(l, out, lost);
 }
 
 /* Handles a causal read during an open claim. The claim has won, may still land, or has failed (R3). */
 static void settle_claim(struct lease *l, const struct lease_row *row)
 {
     l->settle = false;
-    if (row && l->claim_resume && left_to_us(l, &row->version.nonce)) {
+    if (row && l->claim_resume && resume_accepts_nonce(l, &row->version.nonce)) {
         /*
          * A renewal or resume of the previous sidecar landed late. We may still resume. Writes that expect
          * the older version can no longer land.
@@ -257,7 +257,7 @@ static void settle_claim(struct lease *l, const struct lease_row *row)
         l->claim_open = false;
         l->own_counter_max = 0;
         l->own_epoch_max = 0;
-        adopt(l, &row->version);   /* a read is no proof of holding: a renewal must be confirmed */
+        accept_version(l, &row->version); /* a read is no proof of holding: a renewal must be confirmed */
         if (l->controller_stopped) /* after a resume, a running controller keeps the stored deadline (R5) */
             l->deadline_ns = 0;
         l->start = LEASE_START_RENEW;
@@ -268,28 +268,28 @@ static void settle_claim(struct lease *l, const struct lease_row *row)
     l->claim_open = false;
 }
 
-static void read_answer(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                        enum lease_answer answer, const struct lease_row *row)
+static void settle_read(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                        enum lease_result result, const struct lease_row *row)
 {
-    if (answer == LEASE_ANSWER_REFUSED || answer == LEASE_ANSWER_UNKNOWN || answer == LEASE_ANSWER_MISMATCH) {
-        pace(l);
+    if (result == LEASE_RESULT_REFUSED || result == LEASE_RESULT_UNKNOWN || result == LEASE_RESULT_MISMATCH) {
+        delay_next_send(l);
         return;
     }
-    if (answer == LEASE_ANSWER_NO_ROW)
+    if (result == LEASE_RESULT_NO_ROW)
         row = NULL;
     if (op->controller_endpoint) {
         if (row && l->start == LEASE_START_VERIFY && row->version.epoch == l->own.epoch &&
             nonce_equal(&row->version.nonce, &l->own.nonce) && row->epoch_table == l->own.epoch)
             l->start = LEASE_START_READY; /* the controller's node shows the epoch */
         else
-            pace(l);
+            delay_next_send(l);
         return;
     }
     if (op->causal && l->settle) {
         if (l->claim_open)
             settle_claim(l, row);
         else if (release_landed(l, row))
-            given_back(l, out);
+            handle_release(l, out);
         else if (l->holding)
             settle_lease(l, out, row);
         else
@@ -301,26 +301,26 @@ static void read_answer(struct lease *l, struct lease_commands *out, const struc
         l->claim_open = false; /* the row is past the expected version: the claim can never land */
 }
 
-void settle_answer(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                   enum lease_answer answer, const struct lease_row *row)
+void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                   enum lease_result result, const struct lease_row *row)
 {
     if (op->is_write)
-        write_answer(l, out, op, answer);
+        settle_write(l, out, op, result);
     else
-        read_answer(l, out, op, answer, row);
+        settle_read(l, out, op, result, row);
 }
 
 /* R3: the loop enforces the time-out. We give up on an unanswered statement; it may still commit later. */
-void expire_op(struct lease *l, struct lease_commands *out)
+void settle_timeout(struct lease *l, struct lease_commands *out)
 {
     if (l->op.id == 0 ||
         l->now.fast_ns < add_ns(l->op.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing)))
         return;
     struct lease_op op = l->op;
-    struct lease_command *c = emit(out, LEASE_COMMAND_CANCEL);
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_CANCEL);
 
     c->cancel.op = op.id;
     l->op.id = 0;
-    settle_answer(l, out, &op, LEASE_ANSWER_UNKNOWN, NULL);
+    settle_result(l, out, &op, LEASE_RESULT_UNKNOWN, NULL);
     l->attempt_fast_ns = l->now.fast_ns;
 }

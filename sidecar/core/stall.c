@@ -18,11 +18,11 @@ static bool timed_out(const struct lease *l)
 /* After the demote point a claim may be on its way, which no pulse can stop. */
 static bool may_pulse(const struct lease *l)
 {
-    return l->roster.endpoints != 0 && !l->controller_stopped && !timed_out(l) && !out_of_time(l);
+    return l->roster.endpoints != 0 && !l->controller_stopped && !timed_out(l) && !deadline_demote_due(l);
 }
 
 /* LEASE_NEVER: no round is planned. */
-uint64_t round_fast_ns(const struct lease *l)
+uint64_t stall_round_fast_ns(const struct lease *l)
 {
     return may_pulse(l) ? max_u64(overdue_fast_ns(l), l->stall.next_fast_ns) : LEASE_NEVER;
 }
@@ -42,7 +42,7 @@ static void pause_budgets(struct lease *l)
 }
 
 /* The configured ttl counts, not the row's: the ttl of a hold may have been shortened meanwhile. */
-static void round_good(struct lease *l, struct lease_commands *out)
+static void apply_good_round(struct lease *l, struct lease_commands *out)
 {
     uint64_t ttl_ns = l->config.timing.ttl_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS;
     uint64_t until_ns = add_ns(l->probe.sent_fast_ns, lease_timing_valid_ns(ttl_ns));
@@ -51,16 +51,16 @@ static void round_good(struct lease *l, struct lease_commands *out)
     pause_budgets(l);
     if (until_ns > l->deadline_ns) {
         l->deadline_ns = until_ns;
-        publish_deadline(l, out, false);
+        deadline_publish(l, out, false);
     }
     if (l->stall.since_fast_ns == 0 && l->now.fast_ns >= overdue_fast_ns(l)) {
         l->stall.since_fast_ns = l->stall.confirmed_fast_ns;
-        emit_note(l, out, LEASE_NOTE_STALLED, LEASE_REASON_NONE);
+        lease_emit_note(l, out, LEASE_NOTE_STALLED, LEASE_REASON_NONE);
     }
 }
 
 /* A joiner changes the view. View ids begin again when the cluster restarts, but instances do not. */
-void round_answer(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     bool good = e->probe.ok && e->probe.view == l->roster.view &&
                 e->probe.instance == l->roster.instance[e->probe.endpoint];
@@ -68,7 +68,7 @@ void round_answer(struct lease *l, const struct lease_event *e, struct lease_com
     if (good && l->probe.waiting != 0)
         return; /* a challenger may watch the node that has not answered */
     if (good && may_pulse(l))
-        round_good(l, out);
+        apply_good_round(l, out);
     l->probe = (struct lease_probe){0};
 }
 
@@ -79,27 +79,27 @@ void stall_confirmed(struct lease *l, struct lease_commands *out, const struct l
     l->stall.timeout_noted = false;
     if (l->stall.since_fast_ns != 0 && l->now.fast_ns < overdue_fast_ns(l)) {
         l->stall.since_fast_ns = 0;
-        emit_note(l, out, LEASE_NOTE_STALL_ENDED, LEASE_REASON_NONE);
+        lease_emit_note(l, out, LEASE_NOTE_STALL_ENDED, LEASE_REASON_NONE);
     }
 }
 
 /* Sends the round or the survey that is due. A round replaces a running survey. */
-void drive_probes(struct lease *l, struct lease_commands *out)
+void stall_drive_probes(struct lease *l, struct lease_commands *out)
 {
     if (l->stall.since_fast_ns != 0 && timed_out(l) && !l->stall.timeout_noted && !l->controller_stopped) {
         l->stall.timeout_noted = true;
-        emit_note(l, out, LEASE_NOTE_STALL_TIMEOUT, LEASE_REASON_NONE);
+        lease_emit_note(l, out, LEASE_NOTE_STALL_TIMEOUT, LEASE_REASON_NONE);
     }
     if (!may_pulse(l) || l->now.fast_ns < overdue_fast_ns(l)) {
-        drive_survey(l, out);
-    } else if (!l->probe.pulse && l->now.fast_ns >= round_fast_ns(l)) {
+        roster_drive_survey(l, out);
+    } else if (!l->probe.pulse && l->now.fast_ns >= stall_round_fast_ns(l)) {
         l->stall.next_fast_ns = add_ns(l->now.fast_ns, l->config.timing.renew_ns);
-        send_probe(l, out, l->roster.endpoints, true);
+        roster_send_probe(l, out, l->roster.endpoints, true);
     }
 }
 
 /* Failed health answers do not count. Earlier ones are kept, or short stalls could hide a hang. */
-bool stall_excuses(const struct lease *l)
+bool stall_in_grace(const struct lease *l)
 {
     return l->now.fast_ns < l->stall.grace_fast_ns;
 }
@@ -119,7 +119,7 @@ bool lease_stalled(const struct lease *l)
     uint64_t last_good_ns = sub_ns(l->stall.deadline_ns, lease_timing_valid_ns(t->ttl_ns));
 
     if (!l->holding)
-        return pulse_seen(l);
+        return watch_pulse_seen(l);
     return l->stall.since_fast_ns != 0 && may_pulse(l) &&
            l->now.fast_ns <= add_ns(last_good_ns, t->renew_ns + t->ttl_ns / 5);
 }

@@ -102,22 +102,22 @@ uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t)
     return t->demote_budget_ns + lease_timing_fence_lead_ns(t);
 }
 
-static uint64_t least(uint64_t a, uint64_t b)
+static uint64_t min_ns(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
 
 uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t)
 {
-    uint64_t ns = least(t->ttl_ns / 5, 2 * LEASE_NS_PER_S);
+    uint64_t ns = min_ns(t->ttl_ns / 5, 2 * LEASE_NS_PER_S);
 
     return ns > t->renew_ns ? ns : t->renew_ns;
 }
 
-uint64_t lease_timing_peer_patience_ns(const struct lease_timing *t)
+uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t)
 {
     uint64_t beat = lease_timing_heartbeat_ns(t), lost = 3 * beat + t->ttl_ns / 10;
-    uint64_t stalled = 2 * beat + least(STALL_NS, t->ttl_ns * 13 / 20);
+    uint64_t stalled = 2 * beat + min_ns(STALL_NS, t->ttl_ns * 13 / 20);
 
     return lost > stalled ? lost : stalled;
 }
@@ -138,7 +138,7 @@ uint64_t lease_timing_endpoint_limit_ns(const struct lease_timing *t)
     uint64_t rest = above(silent, t->ttl_ns * 9 / 100);
     uint64_t limit = silent / 2 > rest ? silent / 2 : rest;
 
-    return least(limit, t->ttl_ns * 2 / 5);
+    return min_ns(limit, t->ttl_ns * 2 / 5);
 }
 
 static bool duration_absurd(uint64_t ns)
@@ -154,7 +154,7 @@ static bool any_absurd(const struct lease_timing *t)
            duration_absurd(t->check_interval_ns) || duration_absurd(t->check_budget_ns);
 }
 
-bool lease_timing_breaks(const struct lease_timing *t, enum lease_timing_problem problem)
+bool lease_timing_violates(const struct lease_timing *t, enum lease_timing_problem problem)
 {
     switch (problem) {
     case LEASE_TIMING_TTL_RANGE: return t->ttl_ns < TTL_MIN_NS || t->ttl_ns > TTL_MAX_NS;
@@ -174,7 +174,7 @@ bool lease_timing_breaks(const struct lease_timing *t, enum lease_timing_problem
 enum lease_timing_problem lease_timing_check(const struct lease_timing *t)
 {
     for (enum lease_timing_problem problem = LEASE_TIMING_OK + 1; problem < LEASE_TIMING_PROBLEMS; problem++)
-        if (lease_timing_breaks(t, problem))
+        if (lease_timing_violates(t, problem))
             return problem;
     return LEASE_TIMING_OK;
 }

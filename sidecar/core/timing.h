@@ -44,7 +44,7 @@ enum lease_timing_problem {
 void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t);
 
 /* Does @t break the rule behind @problem? */
-bool lease_timing_breaks(const struct lease_timing *t, enum lease_timing_problem problem);
+bool lease_timing_violates(const struct lease_timing *t, enum lease_timing_problem problem);
 
 /* The first rule that @t breaks, or LEASE_TIMING_OK. */
 enum lease_timing_problem lease_timing_check(const struct lease_timing *t);
@@ -72,7 +72,7 @@ uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t);
  * A member without a heartbeat for this long counts as gone. Allows for the write stall when a node dies,
  * which also stops the heartbeats of live members.
  */
-uint64_t lease_timing_peer_patience_ns(const struct lease_timing *t);
+uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t);
 
 /* The longest database silence that a leader survives: ttl*(1-epsilon)-(D+K+M)-R, at least 0. */
 uint64_t lease_timing_silent_ns(const struct lease_timing *t);

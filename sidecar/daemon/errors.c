@@ -69,7 +69,7 @@ void errors_answer(struct node *n, const struct client_answer *a)
         log_warning("database", "A database statement failed", NULL,
                     "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
                     a->endpoint ? a->endpoint : "-", a->error,
-                    log_quote(a->text ? a->text : "", quoted, sizeof quoted), lease_answer_name(a->answer));
+                    log_quote(a->text ? a->text : "", quoted, sizeof quoted), lease_result_name(a->answer));
 }
 
 void errors_silent(struct node *n, const char *endpoint)

@@ -8,12 +8,12 @@ static void answer_refused(struct node *n, uint32_t op, bool is_write)
 
     /* Not accepted by the router: certainly not sent. */
     if (is_write) {
-        counters_written(&n->counters, LEASE_ANSWER_REFUSED, hook_now_ns());
+        counters_written(&n->counters, LEASE_RESULT_REFUSED, hook_now_ns());
         e.write.op = op;
-        e.write.answer = LEASE_ANSWER_REFUSED;
+        e.write.answer = LEASE_RESULT_REFUSED;
     } else {
         e.read.op = op;
-        e.read.answer = LEASE_ANSWER_REFUSED;
+        e.read.answer = LEASE_RESULT_REFUSED;
     }
     node_queue(n, &e);
 }

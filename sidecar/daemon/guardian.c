@@ -193,7 +193,7 @@ void guardian_watch(struct node *n)
 
 /* ---------------------------------------------------------------- the core's commands */
 
-static void guardian_news(struct node *n, enum lease_guardian_news news)
+static void guardian_news(struct node *n, enum lease_guardian_event news)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = news}};
 

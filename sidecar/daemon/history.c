@@ -19,7 +19,7 @@ void history_answered(struct node *n, const struct client_answer *a)
 {
     char quoted[2 * CLIENT_TEXT_MAX + 3];
 
-    if (a->answer == LEASE_ANSWER_REFUSED)
+    if (a->answer == LEASE_RESULT_REFUSED)
         log_warning(
             "history", "The database refused a history entry or the outcome of a request. It is not stored",
             NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name, a->endpoint ? a->endpoint : "-",
@@ -34,6 +34,6 @@ void history_tick(struct node *n)
 
 void history_pruned(struct node *n, const struct client_answer *a)
 {
-    if (a->answer == LEASE_ANSWER_ROW) /* there may be more: the next part follows at the next tick */
+    if (a->answer == LEASE_RESULT_OK) /* there may be more: the next part follows at the next tick */
         n->history.forget_ticks = 0;
 }

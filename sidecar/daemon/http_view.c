@@ -95,8 +95,8 @@ void http_view_step(struct node *n)
 
 void http_view_answer(struct node *n, const struct client_answer *a)
 {
-    bool heard = a->answer == LEASE_ANSWER_ROW || a->answer == LEASE_ANSWER_MISMATCH ||
-                 a->answer == LEASE_ANSWER_NO_ROW;
+    bool heard = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH ||
+                 a->answer == LEASE_RESULT_NO_ROW;
 
     if (!wanted(n) || !heard)
         return;

@@ -8,14 +8,14 @@
 void members_heartbeat(struct node *n)
 {
     char why[ROWS_TEXT_MAX + 1];
-    enum lease_name_right right = lease_name_right(&n->lease);
+    enum lease_heartbeat_mode right = lease_heartbeat_mode(&n->lease);
     bool ended = n->lease.exited;
     struct client_heartbeat beat = {.heartbeat = ++n->members.heartbeat,
                                     .epoch_seen = n->lease.epoch_seen,
-                                    .priority = lease_priority_now(&n->lease),
+                                    .priority = lease_effective_priority(&n->lease),
                                     .port = (uint16_t)n->config->controller_port,
                                     .http_port = http_view_port(n),
-                                    .take_over = right == LEASE_NAME_TAKE && !ended,
+                                    .take_over = right == LEASE_HEARTBEAT_OVERWRITE && !ended,
                                     .ended = ended,
                                     .address = n->config->address,
                                     .role = ended ? "ended" : lease_role_name(n->lease.role),
@@ -26,7 +26,7 @@ void members_heartbeat(struct node *n)
                                     .sidecar = build_version};
 
     n->members.priority = beat.priority;
-    if (n->client && right != LEASE_NAME_WAIT)
+    if (n->client && right != LEASE_HEARTBEAT_WAIT)
         client_heartbeat(n->client, &beat);
 }
 
@@ -37,7 +37,8 @@ void members_heartbeat(struct node *n)
  */
 void members_read(struct node *n)
 {
-    client_members(n->client, n->members.read_causally || lease_name_right(&n->lease) == LEASE_NAME_WAIT);
+    client_members(n->client,
+                   n->members.read_causally || lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_WAIT);
 }
 
 void members_answered(struct node *n, const struct client_answer *a)
@@ -45,7 +46,7 @@ void members_answered(struct node *n, const struct client_answer *a)
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
                             .members = {.list = a->members, .count = a->member_count}};
 
-    if (a->answer != LEASE_ANSWER_ROW)
+    if (a->answer != LEASE_RESULT_OK)
         return;
     n->members.read_causally = a->stranger;
     if (a->stranger && !a->causal) {
@@ -55,10 +56,10 @@ void members_answered(struct node *n, const struct client_answer *a)
     if (a->namesake)
         snprintf(n->members.namesake, sizeof n->members.namesake, "%s", a->namesake);
     monitors_drifted(n, a->drift);
-    enum lease_name_right before = lease_name_right(&n->lease);
+    enum lease_heartbeat_mode before = lease_heartbeat_mode(&n->lease);
 
     node_feed(n, &e);
-    if (lease_name_right(&n->lease) == LEASE_NAME_TAKE && before != LEASE_NAME_TAKE)
+    if (lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE && before != LEASE_HEARTBEAT_OVERWRITE)
         members_heartbeat(n); /* so that the others see us at once */
     requests_look_back(n);
 }
@@ -66,6 +67,6 @@ void members_answered(struct node *n, const struct client_answer *a)
 /* A switchover to a member with priority 0 is refused, so a change must not wait for the next heartbeat. */
 void members_stepped(struct node *n)
 {
-    if (!n->lease.exited && lease_priority_now(&n->lease) != n->members.priority)
+    if (!n->lease.exited && lease_effective_priority(&n->lease) != n->members.priority)
         members_heartbeat(n);
 }

@@ -26,7 +26,7 @@ void node_queue(struct node *n, const struct lease_event *event)
 }
 
 /* R1, R7: subtracts the time since the state file was read. The process may have stalled for any time. */
-static void run_out(const struct node *n, struct lease_memory *memory)
+static void run_out(const struct node *n, struct lease_saved_state *memory)
 {
     struct clocks_instant now;
 
@@ -59,7 +59,7 @@ static void step(struct node *n, struct lease_event *event)
  */
 static void set_wake(struct node *n)
 {
-    struct lease_now wake = lease_wake(&n->lease);
+    struct lease_now wake = lease_next_wakeup(&n->lease);
     uint64_t fast = wake.fast_ns == LEASE_NEVER ? LEASE_NEVER : wake.fast_ns - n->lease.now.fast_ns;
     uint64_t slow = wake.slow_ns == LEASE_NEVER ? LEASE_NEVER : wake.slow_ns - n->lease.now.slow_ns;
     uint64_t delay = fast < slow ? fast : slow;
@@ -159,8 +159,8 @@ static void judge_schema(struct node *n, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_STOP};
 
-    if (a->answer == LEASE_ANSWER_ROW || a->answer == LEASE_ANSWER_NO_ROW ||
-        a->answer == LEASE_ANSWER_MISMATCH)
+    if (a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_NO_ROW ||
+        a->answer == LEASE_RESULT_MISMATCH)
         n->schema_known = true;
     if (a->error != WORKER_ERROR_SCHEMA || n->schema_known || n->schema_foreign)
         return;
@@ -225,11 +225,11 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_HISTORY: break;
     case CLIENT_CRASH_LOOP: crashes_answered(n, a); break;
     case CLIENT_REQUESTS:
-        if (a->answer == LEASE_ANSWER_ROW)
+        if (a->answer == LEASE_RESULT_OK)
             requests_read(n, a);
         break;
     case CLIENT_LEFT:
-        if (a->answer == LEASE_ANSWER_ROW)
+        if (a->answer == LEASE_RESULT_OK)
             requests_left(n, a);
         break;
     case CLIENT_CLAIM: requests_claimed(n, a); break;
@@ -315,7 +315,7 @@ static void on_controller_ended(void *userdata)
     node_feed(n, &e);
 }
 
-int node_start(struct node *n, const struct lease_memory *memory)
+int node_start(struct node *n, const struct lease_saved_state *memory)
 {
     struct lease_event e = {.type = LEASE_EVENT_START, .start = *memory};
     int r = loop_signal(n->loop, SIGTERM, on_signal, n);

@@ -95,7 +95,7 @@ struct node {
 };
 
 /* Connects the parts to the loop and sends the first event. Returns 0 or -errno. */
-int node_start(struct node *node, const struct lease_memory *memory);
+int node_start(struct node *node, const struct lease_saved_state *memory);
 
 /* Queues @event, fills in its clocks and entropy, and steps until the queue is empty. */
 void node_feed(struct node *node, struct lease_event *event);

@@ -16,7 +16,7 @@ static enum log_level level_of(enum lease_note note)
     case LEASE_NOTE_ROGUE:
     case LEASE_NOTE_REGRESSION:
     case LEASE_NOTE_NO_ROW:
-    case LEASE_NOTE_DOUBLE:
+    case LEASE_NOTE_DUPLICATE:
     case LEASE_NOTE_UNSTOPPED: return LOG_LEVEL_ERROR;
     case LEASE_NOTE_START_TIMEOUT:
     case LEASE_NOTE_NOT_ADOPTED:
@@ -86,7 +86,7 @@ static struct meaning meaning_of(enum lease_note note)
     case LEASE_NOTE_HOLD: return (struct meaning){"The hold is in effect", NULL};
     case LEASE_NOTE_UNHOLD: return (struct meaning){"The hold has ended", NULL};
     case LEASE_NOTE_STOPPED: return (struct meaning){"The controller has stopped", NULL};
-    case LEASE_NOTE_DOUBLE:
+    case LEASE_NOTE_DUPLICATE:
     case LEASE_NOTE_NOT_ADOPTED:
     case LEASE_NOTE_ROLE: break; /* they have their own lines */
     }
@@ -100,7 +100,7 @@ static bool is_alarm(const struct lease_command *c)
     case LEASE_NOTE_ROGUE:
     case LEASE_NOTE_REGRESSION:
     case LEASE_NOTE_NO_ROW:
-    case LEASE_NOTE_DOUBLE: return true;
+    case LEASE_NOTE_DUPLICATE: return true;
     case LEASE_NOTE_LOST:
         return c->note.reason == LEASE_REASON_TWIN || c->note.reason == LEASE_REASON_ROW_MISSING;
     case LEASE_NOTE_UNSTOPPED:
@@ -157,7 +157,7 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
     if (asked)
         snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.asked.who,
                  n->requests.asked.why[0] ? ": " : "", n->requests.asked.why);
-    else if (c->note.note == LEASE_NOTE_DOUBLE) {
+    else if (c->note.note == LEASE_NOTE_DUPLICATE) {
         char here[sizeof n->config->address];
         const char *there;
 
@@ -183,7 +183,7 @@ static void log_double(const struct node *n)
 
     name_hosts(n, here, sizeof here, &there);
     log_error("double",
-              n->lease.name == LEASE_NAME_DOUBLE
+              n->lease.name == LEASE_NAME_DUPLICATE
                   ? "Another sidecar has this member's name. This one ends"
                   : "Another sidecar has this member's name. This one leads and keeps the name",
               "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
@@ -218,7 +218,7 @@ static void log_note(const struct node *n, const struct lease_command *c)
 
     if (c->note.note == LEASE_NOTE_ROLE)
         log_role(n, c);
-    else if (c->note.note == LEASE_NOTE_DOUBLE)
+    else if (c->note.note == LEASE_NOTE_DUPLICATE)
         log_double(n);
     else if (c->note.note == LEASE_NOTE_NOT_ADOPTED)
         log_warning("not-adopted",

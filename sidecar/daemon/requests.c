@@ -152,8 +152,8 @@ static const struct lease_peer *find_peer(const struct lease *l, const char *nam
 /* A new leader may not have seen two heartbeats of the peer yet. */
 static bool surely_silent(const struct lease *l, const struct lease_peer *p)
 {
-    return !lease_alive(l, p) &&
-           (p->moved_slow_ns != 0 || l->now.fast_ns - l->role_since_fast_ns > l->config.timing.ttl_ns);
+    return !lease_peer_alive(l, p) &&
+           (p->heartbeat_slow_ns != 0 || l->now.fast_ns - l->role_since_fast_ns > l->config.timing.ttl_ns);
 }
 
 /* The members that could take the lease now: "m2, m3". */
@@ -165,7 +165,8 @@ static void name_others(const struct lease *l, char *buf, size_t size)
     for (uint32_t i = 0; i < l->peer_count && used < size; i++) {
         const struct lease_peer *p = &l->peers[i];
 
-        if (p->member.priority != 0 && lease_alive(l, p) && strcmp(p->member.name, l->config.member) != 0)
+        if (p->member.priority != 0 && lease_peer_alive(l, p) &&
+            strcmp(p->member.name, l->config.member) != 0)
             used += (size_t)snprintf(buf + used, size - used, "%s%s", used > 0 ? ", " : "", p->member.name);
     }
 }
@@ -204,10 +205,10 @@ static bool has_successor(const struct node *n)
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
         const struct client_place *place = client_place(n->client, p->member.name);
         bool recent =
-            place && place->seen_ms <= lease_timing_peer_patience_ns(&l->config.timing) / LEASE_NS_PER_MS;
+            place && place->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
         bool ended = memcmp(&p->member.incarnation, &nobody, sizeof nobody) == 0;
 
-        if (strcmp(p->member.name, l->config.member) != 0 && !ended && (lease_alive(l, p) || recent) &&
+        if (strcmp(p->member.name, l->config.member) != 0 && !ended && (lease_peer_alive(l, p) || recent) &&
             (p->member.priority != 0 || p->member.epoch_seen < l->own.epoch))
             return true;
     }
@@ -254,16 +255,16 @@ static void act(struct node *n)
 void requests_claimed(struct node *n, const struct client_answer *a)
 {
     bool unsettled = n->requests.state == REQUEST_UNSETTLED;
-    bool tells = a->answer == LEASE_ANSWER_ROW || a->answer == LEASE_ANSWER_MISMATCH;
+    bool tells = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH;
 
     if (a->request != n->requests.id)
         return;
     n->requests.claiming = false;
-    if (a->answer == LEASE_ANSWER_UNKNOWN || (unsettled && !tells))
+    if (a->answer == LEASE_RESULT_UNKNOWN || (unsettled && !tells))
         n->requests.state = REQUEST_UNSETTLED; /* claimed once more by requests_poll() */
-    else if (a->answer == LEASE_ANSWER_MISMATCH && unsettled)
+    else if (a->answer == LEASE_RESULT_MISMATCH && unsettled)
         finish(n, "refused: the database did not say in time that it was claimed: ask again");
-    else if (a->answer != LEASE_ANSWER_ROW)
+    else if (a->answer != LEASE_RESULT_OK)
         n->requests.id = 0; /* already claimed, or the claim was not sent: read again */
     else if (!hears(n))
         finish(n, "refused: this member does not lead any more");
@@ -306,7 +307,7 @@ void requests_noted(struct node *n, const struct lease_command *c)
  */
 void requests_look_back(struct node *n)
 {
-    if (!n->requests.none_left && lease_name_right(&n->lease) == LEASE_NAME_KEEP)
+    if (!n->requests.none_left && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_IF_OURS)
         client_left(n->client);
 }
 

@@ -33,7 +33,7 @@
 #define LAST_PAUSE_NS (100 * LEASE_NS_PER_MS) /* from one try to the next */
 #define LAST_POLL_MS  10
 
-static void load_memory(const struct config *c, struct lease_memory *ret, struct clocks_instant *ret_at)
+static void load_memory(const struct config *c, struct lease_saved_state *ret, struct clocks_instant *ret_at)
 {
     clocks_instant_now(ret_at);
     int r = state_load(c->state_dir, ret);
@@ -130,7 +130,7 @@ static int write_incarnation(const struct node *n, const char *path)
  * at once (R10). This is true only within one boot: a disk image may include run_dir, and the writer may then
  * be the live original of this cloned host.
  */
-static void hand_over_incarnation(const struct node *n, struct lease_memory *memory)
+static void hand_over_incarnation(const struct node *n, struct lease_saved_state *memory)
 {
     char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE];
     char old[INCARNATION_SIZE + 1];
@@ -150,7 +150,7 @@ static void hand_over_incarnation(const struct node *n, struct lease_memory *mem
 }
 
 /* 0 or an exit code. */
-static int prepare(struct node *n, struct lease_memory *memory)
+static int prepare(struct node *n, struct lease_saved_state *memory)
 {
     const struct config *c = n->config;
 
@@ -236,7 +236,7 @@ int daemon_run(struct config *c, const char *trace)
     static struct node node; /* static: its trace alone is 128 KiB */
     struct node *n = &node;
     struct lease_config lease_config;
-    struct lease_memory memory = {0};
+    struct lease_saved_state memory = {0};
 
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
     begin_log(c);
@@ -274,7 +274,7 @@ int daemon_run(struct config *c, const char *trace)
     }
     r = loop_run(n->loop);
     end_run(n);
-    if (n->lease.name == LEASE_NAME_DOUBLE)
+    if (n->lease.name == LEASE_NAME_DUPLICATE)
         return EXIT_RUN_DOUBLE;
     if (n->schema_foreign)
         return EXIT_RUN_CONFIG;

@@ -26,7 +26,7 @@ static uint64_t holder_beat_ns(const struct node *n)
 
     for (uint32_t i = 0; i < l->peer_count; i++)
         if (strcmp(l->peers[i].member.name, l->row.holder) == 0)
-            return l->peers[i].moved_slow_ns < written_ns ? l->peers[i].moved_slow_ns : written_ns;
+            return l->peers[i].heartbeat_slow_ns < written_ns ? l->peers[i].heartbeat_slow_ns : written_ns;
     return 0;
 }
 
@@ -39,7 +39,7 @@ void stall_status_answer(struct node *n, const struct client_answer *a)
         clocks_sample(&n->clocks);
         s->written_fast_ns = n->clocks.fast_ns;
     }
-    if (a->kind == CLIENT_MEMBERS && a->answer == LEASE_ANSWER_ROW) {
+    if (a->kind == CLIENT_MEMBERS && a->answer == LEASE_RESULT_OK) {
         s->holder_beat_slow_ns = holder_beat_ns(n);
         http_view_step(n);
     }

@@ -56,7 +56,7 @@ int tracing_begin(struct node *n, const char *path)
     running = n;
     if (!path)
         return 0;
-    int r = trace_writer_new(path, TRACE_WRITER_BOUND, lease, &n->lease, &n->tracing.trace_writer);
+    int r = trace_writer_new(path, TRACE_WRITER_MAX_SIZE, lease, &n->lease, &n->tracing.trace_writer);
 
     if (r == 0)
         log_info("trace", "The trace is written to a file", NULL, "lease=%s path=%s", lease, path);

@@ -64,14 +64,14 @@ static const struct {
     {2055, false, true},
 };
 
-enum lease_answer answer_class(enum answer_stage stage, unsigned error)
+enum lease_result answer_class(enum answer_stage stage, unsigned error)
 {
     if (stage != ANSWER_STAGE_WRITE)
-        return LEASE_ANSWER_REFUSED;
+        return LEASE_RESULT_REFUSED;
     for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++)
         if (answers[i].error == error)
-            return answers[i].refused ? LEASE_ANSWER_REFUSED : LEASE_ANSWER_UNKNOWN;
-    return LEASE_ANSWER_UNKNOWN;
+            return answers[i].refused ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
+    return LEASE_RESULT_UNKNOWN;
 }
 
 bool answer_non_primary(unsigned error)

@@ -24,15 +24,15 @@ enum answer_stage {
  * An UPDATE of the lease was answered OK: did it change a row, and did it leave its node? Galera answers OK
  * also to a write that it does not replicate. Such a write may still be found on that node, so it is UNKNOWN.
  */
-static inline enum lease_answer answer_written(bool changed, bool left_node)
+static inline enum lease_result answer_written(bool changed, bool left_node)
 {
     if (!changed)
-        return LEASE_ANSWER_MISMATCH;
-    return left_node ? LEASE_ANSWER_ROW : LEASE_ANSWER_UNKNOWN;
+        return LEASE_RESULT_MISMATCH;
+    return left_node ? LEASE_RESULT_OK : LEASE_RESULT_UNKNOWN;
 }
 
 /* Never ROW or MISMATCH: there was an error. @error is the server's or the connector's number. */
-enum lease_answer answer_class(enum answer_stage stage, unsigned error);
+enum lease_result answer_class(enum answer_stage stage, unsigned error);
 
 /* The node says that it has no quorum. */
 bool answer_non_primary(unsigned error);

@@ -185,9 +185,9 @@ static bool worth_again(struct background_queue_entry *entry, const struct worke
 {
     if (!worth_keeping(entry->kind))
         return false;
-    if (result->answer == LEASE_ANSWER_UNKNOWN)
+    if (result->answer == LEASE_RESULT_UNKNOWN)
         return true;
-    if (result->answer != LEASE_ANSWER_REFUSED || answer_permanent(result->error))
+    if (result->answer != LEASE_RESULT_REFUSED || answer_permanent(result->error))
         return false;
     if (result->error == WORKER_ERROR_STALLED || result->error == ERROR_LOCK_WAIT)
         return true; /* a stall or a backup may last for hours */
@@ -232,7 +232,7 @@ void background_queue_result(struct background_queue *background, struct worker_
     route_note(background->route, endpoint, result);
     if (answer_no_column(result->error))
         background->pulse_column = false;
-    if (result->answer == LEASE_ANSWER_UNKNOWN || moves) {
+    if (result->answer == LEASE_RESULT_UNKNOWN || moves) {
         route_drop(background->route, CLIENT_BACKGROUND);
         background->route->connections[CLIENT_BACKGROUND].endpoint = route_next(background->route, endpoint);
         background->wait = true; /* all endpoints may be down: avoid a reconnect loop */
@@ -280,7 +280,7 @@ void background_queue_tick(struct background_queue *background)
 
     background->wait = background->late_wait = false;
     if (background->sent && silent_ns > background->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
-        result.answer = kind_reads(background->queue[0].kind) ? LEASE_ANSWER_REFUSED : LEASE_ANSWER_UNKNOWN;
+        result.answer = kind_reads(background->queue[0].kind) ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
         snprintf(result.text, sizeof(result.text), "no answer in time");
         background->dropped++;
         route_stall_suspect(background->route, own->endpoint);

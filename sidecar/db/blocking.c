@@ -53,7 +53,7 @@ static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, 
         if (now_ns >= end_ns) {
             struct worker_result late = {.error = 2013};
             bool writes = kind == WORKER_WRITE || kind == WORKER_CALL;
-            late.answer = writes ? LEASE_ANSWER_UNKNOWN : LEASE_ANSWER_REFUSED;
+            late.answer = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED;
             table_sanitise(late.text, sizeof(late.text), "no answer in time");
             error_fill(ret_error, db->worker, &late);
             db->worker = worker_abandon(db->worker);
@@ -150,7 +150,7 @@ static int connect_first(struct blocking *db, const struct blocking_config *conf
 int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
                   struct blocking_error *ret_error)
 {
-    *ret_error = (struct blocking_error){.answer = LEASE_ANSWER_REFUSED};
+    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
     struct blocking *db = calloc(1, sizeof(*db));
     if (!db)
         return -ENOMEM;
@@ -188,7 +188,7 @@ static int query(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bo
 {
     struct worker_result result = {};
 
-    *ret_error = (struct blocking_error){.answer = LEASE_ANSWER_REFUSED};
+    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
     int r = perform(db, end_ns, kind, causal, sql, &result, ret_error);
     if (r == BLOCKING_OK)
         *ret_table = result.table;
@@ -211,7 +211,7 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
 {
     struct worker_result result = {};
 
-    *ret_error = (struct blocking_error){.answer = LEASE_ANSWER_REFUSED};
+    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
     int r = perform(db, db->end_ns, WORKER_WRITE, false, sql, &result, ret_error);
     if (r == BLOCKING_OK && ret_changed)
         *ret_changed = result.changed;
@@ -223,7 +223,7 @@ int blocking_replicates(struct blocking *db, uint64_t limit_ns, struct blocking_
     uint64_t end_ns = monotonic_ns() + limit_ns;
     struct worker_result result = {};
 
-    *ret_error = (struct blocking_error){.answer = LEASE_ANSWER_REFUSED};
+    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
     return perform(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_LEASE, false, "DO 0", &result,
                    ret_error);
 }
@@ -244,7 +244,7 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
     if (!*ret_found || rows_lease_decode(table, 0, ret_row))
         return BLOCKING_OK;
     *ret_error = (struct blocking_error){
-        .error = WORKER_ERROR_SHAPE, .answer = LEASE_ANSWER_REFUSED, .text = ROWS_MALFORMED_TEXT};
+        .error = WORKER_ERROR_SHAPE, .answer = LEASE_RESULT_REFUSED, .text = ROWS_MALFORMED_TEXT};
     return BLOCKING_MALFORMED;
 }
 

@@ -70,7 +70,7 @@ static void op_end(struct client *client)
 
 static void answer_malformed(struct client_answer *answer)
 {
-    answer->answer = LEASE_ANSWER_REFUSED;
+    answer->answer = LEASE_RESULT_REFUSED;
     answer->error = WORKER_ERROR_SHAPE;
     answer->text = ROWS_MALFORMED_TEXT;
 }
@@ -83,15 +83,15 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
                                    .requests_open = result->aside};
 
     route_answer_fill(&client->route, endpoint, result, &answer);
-    if (!client->op.is_write && result->answer == LEASE_ANSWER_ROW) {
+    if (!client->op.is_write && result->answer == LEASE_RESULT_OK) {
         if (!result->table || result->table->rows == 0)
-            answer.answer = LEASE_ANSWER_NO_ROW;
+            answer.answer = LEASE_RESULT_NO_ROW;
         else if (!rows_lease_decode(result->table, 0, &answer.row))
             answer_malformed(&answer);
     }
     answer.denied = barred || worker_error_blame(result->error) == WORKER_BLAME_DATABASE;
     mark_answer(&client->mark, &answer, client->route.now_ns);
-    if (answer.kind == CLIENT_READ && answer.answer == LEASE_ANSWER_ROW) {
+    if (answer.kind == CLIENT_READ && answer.answer == LEASE_RESULT_OK) {
         client->background.pulse_column = answer.row.pulse != 0;
         client->bar_columns = rows_lease_has_bar(result->table);
     }
@@ -122,7 +122,7 @@ static void lease_send(struct client *client)
 
 static bool moves(const struct client *client, const struct worker_result *result)
 {
-    if (result->answer == LEASE_ANSWER_UNKNOWN)
+    if (result->answer == LEASE_RESULT_UNKNOWN)
         return true;
     switch (worker_error_blame(result->error)) {
     case WORKER_BLAME_NOBODY: return false;
@@ -149,7 +149,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     if (role == CLIENT_LEASE && result->connected) /* error 1213 on a ping is harmless */
         client->route.racing = false;
     if (ours && client->op.sent)
-        client->doubt = result->answer == LEASE_ANSWER_UNKNOWN;
+        client->doubt = result->answer == LEASE_RESULT_UNKNOWN;
     if (ours && !client->op.sent && !result->error) {
         lease_send(client); /* the statement waited for this connect, or a former spare's ping */
         return;
@@ -187,7 +187,7 @@ static bool quiet(const struct client *client)
 
 static void op_failed(struct client *client)
 {
-    struct worker_result result = {.answer = LEASE_ANSWER_REFUSED, .error = 2008};
+    struct worker_result result = {.answer = LEASE_RESULT_REFUSED, .error = 2008};
     size_t endpoint = client->route.connections[client->op.role].endpoint;
 
     snprintf(result.text, sizeof(result.text), "no database thread could be started");

@@ -83,7 +83,7 @@ struct client_answer {
      * heartbeat: ROW, or MISMATCH if another incarnation has our name.
      * claim: ROW if we got the request, or MISMATCH if it was already claimed.
      */
-    enum lease_answer answer;
+    enum lease_result answer;
     bool non_primary;
     unsigned error;   /* server, connector or WORKER_ERROR_*; 0: none */
     const char *text; /* of the error; "" */

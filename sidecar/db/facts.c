@@ -109,7 +109,7 @@ static bool learn_schema(struct link *link, struct worker_result *result)
         link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_SCHEMA, text);
         return false;
     }
-    *result = (struct worker_result){.id = result->id, .kind = result->kind, .answer = LEASE_ANSWER_ROW};
+    *result = (struct worker_result){.id = result->id, .kind = result->kind, .answer = LEASE_RESULT_OK};
     return true;
 }
 

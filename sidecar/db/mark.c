@@ -19,7 +19,7 @@ void mark_answer(struct mark_state *mark, const struct client_answer *answer, ui
         mark->admitted_ns = now_ns;
     if (answer_no_column(answer->error))
         mark->used = false;
-    if (answer->answer != LEASE_ANSWER_ROW)
+    if (answer->answer != LEASE_RESULT_OK)
         return;
     if (answer->row.version.counter != mark->counter)
         mark->counter_ns = now_ns;

@@ -147,7 +147,7 @@ bool replication_confirm(struct link *link, struct worker_result *result)
 
     bool left_node = answered && strcmp(table_text(t, 0, 0), link->last_written) != 0;
 
-    if (answered && answer_written(result->changed > 0, left_node) == LEASE_ANSWER_ROW) {
+    if (answered && answer_written(result->changed > 0, left_node) == LEASE_RESULT_OK) {
         remember(link, t, 0);
         return true;
     }
@@ -162,7 +162,7 @@ bool replication_confirm(struct link *link, struct worker_result *result)
         link_fail(&asked, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED,
                   "this node does not confirm that the write reached the cluster: it does not count");
     asked.changed = result->changed;
-    asked.answer = answered && result->changed == 0 ? LEASE_ANSWER_REFUSED : LEASE_ANSWER_UNKNOWN;
+    asked.answer = answered && result->changed == 0 ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
     *result = asked;
     return false;
 }

@@ -91,7 +91,7 @@ static int log_less(struct schema_work *w)
     if (r == 0)
         r = schema_work_note(w);
     return r == SCHEMA_FAILED &&
-                   answer_class(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_ANSWER_REFUSED
+                   answer_class(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_RESULT_REFUSED
                ? 0
                : r;
 }

@@ -108,7 +108,7 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
     char text[WORKER_TAG_SIZE + sizeof(worker->op_sql)];
     bool writes = kind == WORKER_WRITE || kind == WORKER_LEASE, waits = writes || causal, ok;
 
-    result->answer = LEASE_ANSWER_ROW;
+    result->answer = LEASE_RESULT_OK;
     if (kind == WORKER_CLOSE) {
         link_close(&worker->link);
         return;
@@ -127,8 +127,8 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
     if (writes)
         admission_written(&worker->link, ok);
     if (ok && writes && result->changed == 0)
-        result->answer = LEASE_ANSWER_MISMATCH;
-    if (!ok && (result->answer == LEASE_ANSWER_UNKNOWN || answer_closes(result->error))) {
+        result->answer = LEASE_RESULT_MISMATCH;
+    if (!ok && (result->answer == LEASE_RESULT_UNKNOWN || answer_closes(result->error))) {
         link_close(&worker->link);
         backoff_connection_lost(&worker->config);
     }

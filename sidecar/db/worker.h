@@ -120,7 +120,7 @@ enum worker_kind {
 struct worker_result {
     uint32_t id;
     enum worker_kind kind;
-    enum lease_answer answer; /* ROW: done (a read: see @table; a write: changed rows > 0) */
+    enum lease_result answer; /* ROW: done (a read: see @table; a write: changed rows > 0) */
     bool non_primary;
     bool connected;                 /* afterwards */
     unsigned error;                 /* 0: none */

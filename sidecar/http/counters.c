@@ -6,25 +6,25 @@ void counters_write(struct counters *c, enum lease_write kind, uint64_t now_ns)
     c->renewal_sent_ns = now_ns;
 }
 
-static enum counters_outcome outcome_of(enum lease_answer answer)
+static enum counters_outcome outcome_of(enum lease_result answer)
 {
     switch (answer) {
-    case LEASE_ANSWER_ROW: return COUNTERS_CONFIRMED;
-    case LEASE_ANSWER_NO_ROW:
-    case LEASE_ANSWER_MISMATCH: return COUNTERS_MISMATCH;
-    case LEASE_ANSWER_REFUSED: return COUNTERS_REFUSED;
-    case LEASE_ANSWER_UNKNOWN: return COUNTERS_UNKNOWN;
+    case LEASE_RESULT_OK: return COUNTERS_CONFIRMED;
+    case LEASE_RESULT_NO_ROW:
+    case LEASE_RESULT_MISMATCH: return COUNTERS_MISMATCH;
+    case LEASE_RESULT_REFUSED: return COUNTERS_REFUSED;
+    case LEASE_RESULT_UNKNOWN: return COUNTERS_UNKNOWN;
     }
     return COUNTERS_UNKNOWN;
 }
 
-void counters_written(struct counters *c, enum lease_answer answer, uint64_t now_ns)
+void counters_written(struct counters *c, enum lease_result answer, uint64_t now_ns)
 {
     if (!c->renewing)
         return;
     c->renewing = false;
     c->renewals[outcome_of(answer)]++;
-    if (answer == LEASE_ANSWER_ROW)
+    if (answer == LEASE_RESULT_OK)
         histogram_add(&c->renewal, now_ns - c->renewal_sent_ns);
 }
 

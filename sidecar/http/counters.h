@@ -49,7 +49,7 @@ struct counters {
 
 /* A write of the lease row was handed over; one at a time. Only renewals are counted. */
 void counters_write(struct counters *counters, enum lease_write kind, uint64_t now_ns);
-void counters_written(struct counters *counters, enum lease_answer answer, uint64_t now_ns);
+void counters_written(struct counters *counters, enum lease_result answer, uint64_t now_ns);
 void counters_silent(struct counters *counters); /* a timeout; ignored if no renewal is running */
 
 void counters_note(struct counters *counters, enum lease_note note, enum lease_role role, bool alarm);

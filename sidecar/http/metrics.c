@@ -195,7 +195,7 @@ static void write_stalls(struct metrics *m, const struct view *v, const struct h
 static void alarms(struct metrics *m, const struct view *v)
 {
     static const enum lease_note those[] = {LEASE_NOTE_LOST, LEASE_NOTE_ROGUE, LEASE_NOTE_REGRESSION,
-                                            LEASE_NOTE_NO_ROW, LEASE_NOTE_DOUBLE};
+                                            LEASE_NOTE_NO_ROW, LEASE_NOTE_DUPLICATE};
 
     family(m, "alarms_total", "counter", "Alarms that this member raised.");
     for (size_t i = 0; i < sizeof those / sizeof those[0]; i++)

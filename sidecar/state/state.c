@@ -118,7 +118,7 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
     return STATE_OK;
 }
 
-int state_load(const char *folder, struct lease_memory *ret)
+int state_load(const char *folder, struct lease_saved_state *ret)
 {
     char path[PATH_MAX], text[2 * STATE_TEXT_MAX], boot[CLOCKS_BOOT_ID_SIZE], ours[CLOCKS_BOOT_ID_SIZE];
     struct state_record record;

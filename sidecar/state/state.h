@@ -49,7 +49,7 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
  * Fills @ret_memory; unknown fields are zero. remaining_ns is valid now, and the lease keeps running out
  * until the core gets it. Returns enum state_result or a negative errno.
  */
-int state_load(const char *folder, struct lease_memory *ret_memory);
+int state_load(const char *folder, struct lease_saved_state *ret_memory);
 
 /* For people: what a result of state_load() means. */
 const char *state_result_text(int result);

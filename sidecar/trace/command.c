@@ -6,7 +6,7 @@
 
 #define AT(member) offsetof(struct lease_command, member)
 
-static const char *const words_note[] = {
+static const char *const note_words[] = {
     "role",          "acquired",    "released", "lost",        "stopped",       "rogue",    "regression",
     "no-row",        "unstopped",   "hold",     "unhold",      "double",        "starting", "started",
     "start-timeout", "not-adopted", "stalled",  "stall-ended", "stall-timeout", NULL};
@@ -17,14 +17,14 @@ static const struct field read_fields[] = {{"op", FIELD_U32, AT(read.op)},
                                            {"controller_endpoint", FIELD_BOOL, AT(read.controller_endpoint)},
                                            {NULL}};
 static const struct field write_head[] = {
-    {"op", FIELD_U32, AT(write.op)}, {"kind", FIELD_ENUM, AT(write.kind), words_write}, {NULL}};
+    {"op", FIELD_U32, AT(write.op)}, {"kind", FIELD_ENUM, AT(write.kind), fields_write_words}, {NULL}};
 static const struct field op[] = {{"op", FIELD_U32, AT(cancel.op)}, {NULL}};
 static const struct field hook[] = {{"id", FIELD_U32, AT(hook.id)},
-                                    {"hook", FIELD_ENUM, AT(hook.hook), words_hook},
+                                    {"hook", FIELD_ENUM, AT(hook.hook), fields_hook_words},
                                     {"budget", FIELD_NS, AT(hook.budget_ns)},
                                     {"epoch", FIELD_U64, AT(hook.epoch)},
                                     {"nonce", FIELD_NONCE, AT(hook.nonce)},
-                                    {"reason", FIELD_ENUM, AT(hook.reason), words_reason},
+                                    {"reason", FIELD_ENUM, AT(hook.reason), fields_reason_words},
                                     {"previous", FIELD_NAME, AT(hook.previous)},
                                     {NULL}};
 static const struct field hook_kill[] = {{"id", FIELD_U32, AT(hook_kill.id)}, {NULL}};
@@ -40,10 +40,10 @@ static const struct field save[] = {{"id", FIELD_U32, AT(save.id)},
                                     {"epoch", FIELD_U64, AT(save.epoch)},
                                     {"deadline", FIELD_NS, AT(save.deadline_ns)},
                                     {NULL}};
-static const struct field note[] = {{"note", FIELD_ENUM, AT(note.note), words_note},
-                                    {"from", FIELD_ENUM, AT(note.from), words_role},
-                                    {"role", FIELD_ENUM, AT(note.role), words_role},
-                                    {"reason", FIELD_ENUM, AT(note.reason), words_reason},
+static const struct field note[] = {{"note", FIELD_ENUM, AT(note.note), note_words},
+                                    {"from", FIELD_ENUM, AT(note.from), fields_role_words},
+                                    {"role", FIELD_ENUM, AT(note.role), fields_role_words},
+                                    {"reason", FIELD_ENUM, AT(note.reason), fields_reason_words},
                                     {"epoch", FIELD_U64, AT(note.epoch)},
                                     {NULL}};
 static const struct field probe[] = {{"id", FIELD_U32, AT(probe.id)},
@@ -53,7 +53,7 @@ static const struct field probe[] = {{"id", FIELD_U32, AT(probe.id)},
                                      {NULL}};
 
 /* In the order of enum lease_command_type. */
-static const struct shape shapes[] = {
+static const struct line_format formats[] = {
     {"READ", read_fields},    {"WRITE", write_head}, {"CANCEL", op},    {"HOOK", hook},
     {"HOOK_KILL", hook_kill}, {"ARM", guard},        {"EXTEND", guard}, {"FENCE", guard},
     {"DISARM", guard},        {"SAVE", save},        {"NOTE", note},    {"PROBE", probe},
@@ -65,10 +65,10 @@ int trace_command_print(const struct lease_command *c, char *buf, size_t size)
     struct line line;
 
     line_init(&line, buf, size);
-    if ((unsigned)c->type >= sizeof shapes / sizeof shapes[0])
+    if ((unsigned)c->type >= sizeof formats / sizeof formats[0])
         return -EINVAL;
-    line_add(&line, "%s", shapes[c->type].name);
-    fields_print(&line, shapes[c->type].fields, c);
+    line_add(&line, "%s", formats[c->type].name);
+    fields_print(&line, formats[c->type].fields, c);
     if (c->type == LEASE_COMMAND_WRITE) {
         line_add(&line, " if");
         fields_print(&line, fields_version, &c->write.expected);
@@ -103,13 +103,13 @@ int trace_command_parse(const char *line, struct lease_command *ret, struct trac
     size_t length = fields_word(&text, &word);
 
     memset(ret, 0, sizeof *ret);
-    for (unsigned i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
-        if (strlen(shapes[i].name) != length || memcmp(shapes[i].name, word, length) != 0)
+    for (unsigned i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+        if (strlen(formats[i].name) != length || memcmp(formats[i].name, word, length) != 0)
             continue;
         ret->type = (enum lease_command_type)i;
         if (ret->type == LEASE_COMMAND_WRITE)
             return parse_write(line, &text, ret, ret_error);
-        return fields_parse(line, &text, shapes[i].fields, NULL, ret, ret_error);
+        return fields_parse(line, &text, formats[i].fields, NULL, ret, ret_error);
     }
     return fields_fail(line, word, "there is no such command", ret_error);
 }

@@ -8,25 +8,25 @@
 
 static void add_times(struct line *line, const struct lease_timing *t)
 {
-    struct lease_timing usual;
+    struct lease_timing defaults;
 
-    lease_timing_defaults(t->ttl_ns, &usual);
+    lease_timing_defaults(t->ttl_ns, &defaults);
     const struct {
         const char *name;
-        uint64_t is, usual;
+        uint64_t is, defaults;
     } times[] = {
-        {"renew", t->renew_ns, usual.renew_ns},
-        {"demote_budget", t->demote_budget_ns, usual.demote_budget_ns},
-        {"kill_budget", t->kill_budget_ns, usual.kill_budget_ns},
-        {"margin", t->margin_ns, usual.margin_ns},
-        {"promote_budget", t->promote_budget_ns, usual.promote_budget_ns},
-        {"poll", t->poll_ns, usual.poll_ns},
-        {"check_interval", t->check_interval_ns, usual.check_interval_ns},
-        {"check_budget", t->check_budget_ns, usual.check_budget_ns},
+        {"renew", t->renew_ns, defaults.renew_ns},
+        {"demote_budget", t->demote_budget_ns, defaults.demote_budget_ns},
+        {"kill_budget", t->kill_budget_ns, defaults.kill_budget_ns},
+        {"margin", t->margin_ns, defaults.margin_ns},
+        {"promote_budget", t->promote_budget_ns, defaults.promote_budget_ns},
+        {"poll", t->poll_ns, defaults.poll_ns},
+        {"check_interval", t->check_interval_ns, defaults.check_interval_ns},
+        {"check_budget", t->check_budget_ns, defaults.check_budget_ns},
     };
 
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++)
-        if (times[i].is != times[i].usual)
+        if (times[i].is != times[i].defaults)
             line_add(line, " %s=%" PRIu64 "ms", times[i].name, times[i].is / MS);
 }
 

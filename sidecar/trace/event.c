@@ -7,9 +7,9 @@
 #define EVENT(member)  offsetof(struct lease_event, member)
 #define MEMBER(member) offsetof(struct lease_member, member)
 
-static const char *const words_result[] = {"done", "stopped", "failed", NULL};
-static const char *const words_news[] = {"up", "down", "fencing", "stopped", NULL};
-static const char *const words_request[] = {"leave", "hold", "unhold", NULL};
+static const char *const hook_result_words[] = {"done", "stopped", "failed", NULL};
+static const char *const guardian_words[] = {"up", "down", "fencing", "stopped", NULL};
+static const char *const request_words[] = {"leave", "hold", "unhold", NULL};
 
 static const struct field none[] = {{NULL}};
 static const struct field start[] = {{"epoch_seen", FIELD_U64, EVENT(start.epoch_seen)},
@@ -24,7 +24,7 @@ static const struct field start[] = {{"epoch_seen", FIELD_U64, EVENT(start.epoch
                                      {NULL}};
 #define ROW(member) EVENT(read.row.member)
 static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
-                                           {"answer", FIELD_ENUM, EVENT(read.answer), words_answer},
+                                           {"answer", FIELD_ENUM, EVENT(read.answer), fields_result_words},
                                            {"non_primary", FIELD_BOOL, EVENT(read.non_primary)},
                                            {"instance", FIELD_U64, EVENT(read.instance)},
                                            {"instance_up", FIELD_NS, EVENT(read.instance_up_ns)},
@@ -32,7 +32,7 @@ static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
                                            {"counter", FIELD_U64, ROW(version.counter)},
                                            {"nonce", FIELD_NONCE, ROW(version.nonce)},
                                            {"ttl_ms", FIELD_U32, ROW(ttl_ms)},
-                                           {"state", FIELD_ENUM, ROW(state), words_state},
+                                           {"state", FIELD_ENUM, ROW(state), fields_state_words},
                                            {"holder", FIELD_NAME, ROW(holder)},
                                            {"target", FIELD_NAME, ROW(target)},
                                            {"epoch_table", FIELD_U64, ROW(epoch_table)},
@@ -47,7 +47,7 @@ static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
                                            {"retired_by", FIELD_NAME, ROW(retired_by)},
                                            {NULL}};
 static const struct field write_fields[] = {{"op", FIELD_U32, EVENT(write.op)},
-                                            {"answer", FIELD_ENUM, EVENT(write.answer), words_answer},
+                                            {"answer", FIELD_ENUM, EVENT(write.answer), fields_result_words},
                                             {"denied", FIELD_BOOL, EVENT(write.denied)},
                                             {NULL}};
 static const struct field probe[] = {{"id", FIELD_U32, EVENT(probe.id)},
@@ -58,15 +58,15 @@ static const struct field probe[] = {{"id", FIELD_U32, EVENT(probe.id)},
                                      {"size", FIELD_U32, EVENT(probe.size)},
                                      {NULL}};
 static const struct field hook[] = {
-    {"id", FIELD_U32, EVENT(hook.id)}, {"result", FIELD_ENUM, EVENT(hook.result), words_result}, {NULL}};
-static const struct field guardian[] = {{"news", FIELD_ENUM, EVENT(guardian.news), words_news},
+    {"id", FIELD_U32, EVENT(hook.id)}, {"result", FIELD_ENUM, EVENT(hook.result), hook_result_words}, {NULL}};
+static const struct field guardian[] = {{"news", FIELD_ENUM, EVENT(guardian.news), guardian_words},
                                         {"epoch", FIELD_U64, EVENT(guardian.epoch)},
                                         {NULL}};
 static const struct field saved[] = {
     {"id", FIELD_U32, EVENT(saved.id)}, {"ok", FIELD_BOOL, EVENT(saved.ok)}, {NULL}};
-static const struct field request[] = {{"kind", FIELD_ENUM, EVENT(request.kind), words_request},
+static const struct field request[] = {{"kind", FIELD_ENUM, EVENT(request.kind), request_words},
                                        {"id", FIELD_U64, EVENT(request.id)},
-                                       {"reason", FIELD_ENUM, EVENT(request.reason), words_reason},
+                                       {"reason", FIELD_ENUM, EVENT(request.reason), fields_reason_words},
                                        {"hold", FIELD_NS, EVENT(request.hold_ns)},
                                        {"target", FIELD_NAME, EVENT(request.target)},
                                        {NULL}};
@@ -93,7 +93,7 @@ static const struct field member_fields[] = {{"name", FIELD_NAME, MEMBER(name)},
                                              {NULL}};
 
 /* In the order of enum lease_event_type. */
-static const struct shape shapes[] = {
+static const struct line_format formats[] = {
     {"start", start},     {"tick", none},         {"read", read_fields},  {"write", write_fields},
     {"hook", hook},       {"guardian", guardian}, {"saved", saved},       {"members", none},
     {"request", request}, {"fitness", fitness},   {"settings", settings}, {"health", health},
@@ -117,13 +117,13 @@ int trace_event_print(const struct lease_event *e, char *buf, size_t size)
     struct line line;
 
     line_init(&line, buf, size);
-    if ((unsigned)e->type >= sizeof shapes / sizeof shapes[0])
+    if ((unsigned)e->type >= sizeof formats / sizeof formats[0])
         return -EINVAL;
     memcpy(head.entropy.bytes, e->entropy, sizeof head.entropy.bytes);
-    line_add(&line, "%s", shapes[e->type].name);
+    line_add(&line, "%s", formats[e->type].name);
     fields_print(&line, head_at, &head);
     fields_print(&line, head_entropy, &head);
-    fields_print(&line, shapes[e->type].fields, e);
+    fields_print(&line, formats[e->type].fields, e);
     if (e->type == LEASE_EVENT_MEMBERS)
         for (size_t i = 0; i < e->members.count; i++)
             fields_print(&line, member_fields, &e->members.list[i]);
@@ -198,8 +198,8 @@ int trace_event_parse(const char *line, struct trace_event *ret, struct trace_er
     struct head head = {0};
 
     memset(ret, 0, sizeof *ret);
-    for (unsigned i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
-        if (strlen(shapes[i].name) != length || memcmp(shapes[i].name, word, length) != 0)
+    for (unsigned i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+        if (strlen(formats[i].name) != length || memcmp(formats[i].name, word, length) != 0)
             continue;
         ret->event.type = (enum lease_event_type)i;
         int r = parse_head(line, &text, &head, ret_error);
@@ -207,7 +207,7 @@ int trace_event_parse(const char *line, struct trace_event *ret, struct trace_er
         if (r == 0)
             r = i == LEASE_EVENT_MEMBERS
                     ? parse_members(line, &text, ret, ret_error)
-                    : fields_parse(line, &text, shapes[i].fields, NULL, &ret->event, ret_error);
+                    : fields_parse(line, &text, formats[i].fields, NULL, &ret->event, ret_error);
         ret->event.now.fast_ns = head.at_ns;
         ret->event.now.slow_ns = head.slow_ns ? head.slow_ns : head.at_ns;
         memcpy(ret->event.entropy, head.entropy.bytes, sizeof ret->event.entropy);

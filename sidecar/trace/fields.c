@@ -183,7 +183,7 @@ size_t fields_word(const char **text, const char **ret_word)
     return length;
 }
 
-static bool take_u64(const char *text, size_t length, uint64_t max, uint64_t *ret)
+static bool parse_u64(const char *text, size_t length, uint64_t max, uint64_t *ret)
 {
     uint64_t value = 0;
 
@@ -198,7 +198,7 @@ static bool take_u64(const char *text, size_t length, uint64_t max, uint64_t *re
     return value <= max;
 }
 
-static bool take_ns(const char *text, size_t length, uint64_t *ret)
+static bool parse_seconds(const char *text, size_t length, uint64_t *ret)
 {
     const char *dot = memchr(text, '.', length);
     uint64_t whole, part = 0;
@@ -208,8 +208,8 @@ static bool take_ns(const char *text, size_t length, uint64_t *ret)
     length--;
     size_t decimals = dot ? length - (size_t)(dot - text) - 1 : 0;
 
-    if (!take_u64(text, dot ? (size_t)(dot - text) : length, UINT64_MAX, &whole) || decimals > 9 ||
-        (dot && !take_u64(dot + 1, decimals, UINT64_MAX, &part)))
+    if (!parse_u64(text, dot ? (size_t)(dot - text) : length, UINT64_MAX, &whole) || decimals > 9 ||
+        (dot && !parse_u64(dot + 1, decimals, UINT64_MAX, &part)))
         return false;
     for (size_t i = decimals; i < 9; i++)
         part *= 10;
@@ -223,7 +223,7 @@ static int nibble(char c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-static bool take_nonce(const char *text, size_t length, uint8_t *ret)
+static bool parse_nonce(const char *text, size_t length, uint8_t *ret)
 {
     if (length == 0 || length > 2 * (size_t)LEASE_NONCE_SIZE || length % 2 != 0)
         return false;
@@ -238,7 +238,7 @@ static bool take_nonce(const char *text, size_t length, uint8_t *ret)
     return true;
 }
 
-static bool take_name(const char *text, size_t length, char *ret)
+static bool parse_name(const char *text, size_t length, char *ret)
 {
     size_t n = 0;
 
@@ -262,7 +262,7 @@ static bool take_name(const char *text, size_t length, char *ret)
     return n > 0;
 }
 
-static bool take_enum(const char *text, size_t length, const char *const *words, uint32_t *ret)
+static bool parse_enum(const char *text, size_t length, const char *const *words, uint32_t *ret)
 {
     for (uint32_t i = 0; words[i]; i++)
         if (strlen(words[i]) == length && memcmp(words[i], text, length) == 0) {
@@ -272,7 +272,7 @@ static bool take_enum(const char *text, size_t length, const char *const *words,
     return false;
 }
 
-static bool take_value(const struct field *f, const char *text, size_t length, char *to)
+static bool parse_value(const struct field *f, const char *text, size_t length, char *to)
 {
     uint64_t value = 0;
     uint32_t word = 0;
@@ -280,29 +280,29 @@ static bool take_value(const struct field *f, const char *text, size_t length, c
     switch (f->kind) {
     case FIELD_BOOL: return false;
     case FIELD_U16:
-        if (!take_u64(text, length, UINT16_MAX, &value))
+        if (!parse_u64(text, length, UINT16_MAX, &value))
             return false;
         memcpy(to, &(uint16_t){(uint16_t)value}, sizeof(uint16_t));
         return true;
     case FIELD_U32:
-        if (!take_u64(text, length, UINT32_MAX, &value))
+        if (!parse_u64(text, length, UINT32_MAX, &value))
             return false;
         memcpy(to, &(uint32_t){(uint32_t)value}, sizeof(uint32_t));
         return true;
     case FIELD_U64:
-        if (!take_u64(text, length, UINT64_MAX, &value))
+        if (!parse_u64(text, length, UINT64_MAX, &value))
             return false;
         memcpy(to, &value, sizeof value);
         return true;
     case FIELD_NS:
-        if (!take_ns(text, length, &value))
+        if (!parse_seconds(text, length, &value))
             return false;
         memcpy(to, &value, sizeof value);
         return true;
-    case FIELD_NONCE: return take_nonce(text, length, (uint8_t *)to);
-    case FIELD_NAME: return take_name(text, length, to);
+    case FIELD_NONCE: return parse_nonce(text, length, (uint8_t *)to);
+    case FIELD_NAME: return parse_name(text, length, to);
     case FIELD_ENUM:
-        if (!take_enum(text, length, f->words, &word))
+        if (!parse_enum(text, length, f->words, &word))
             return false;
         memcpy(to, &word, sizeof word);
         return true;
@@ -344,7 +344,7 @@ int fields_parse(const char *begin, const char **text, const struct field *field
             return fields_fail(begin, equals, "this field stands alone, without a value", ret_error);
         else if (!equals)
             return fields_fail(begin, word, "this field needs a value", ret_error);
-        else if (!take_value(f, equals + 1, length - name_length - 1, at))
+        else if (!parse_value(f, equals + 1, length - name_length - 1, at))
             return fields_fail(begin, equals + 1, "this is no value for the field", ret_error);
     }
     return 0;
@@ -353,13 +353,13 @@ int fields_parse(const char *begin, const char **text, const struct field *field
 /* ---------------------------------------------------------------- what events and commands share */
 
 /* In the order of the enums; test_trace compares them with the names that the core prints. */
-const char *const words_answer[] = {"row", "mismatch", "no-row", "refused", "unknown", NULL};
-const char *const words_write[] = {"acquire", "resume", "renew", "bump", "release", NULL};
-const char *const words_hook[] = {"promote", "demote", "check", NULL};
-const char *const words_state[] = {"free", "held", "handover", NULL};
-const char *const words_role[] = {"boot",   "follower", "acquiring", "promoting",
-                                  "leader", "demoting", "fenced",    NULL};
-const char *const words_reason[] = {
+const char *const fields_result_words[] = {"row", "mismatch", "no-row", "refused", "unknown", NULL};
+const char *const fields_write_words[] = {"acquire", "resume", "renew", "bump", "release", NULL};
+const char *const fields_hook_words[] = {"promote", "demote", "check", NULL};
+const char *const fields_state_words[] = {"free", "held", "handover", NULL};
+const char *const fields_role_words[] = {"boot",   "follower", "acquiring", "promoting",
+                                         "leader", "demoting", "fenced",    NULL};
+const char *const fields_reason_words[] = {
     "none",       "start",        "resume",         "free",       "expired",   "step-down",
     "switchover", "shutdown",     "deadline",       "lost",       "twin",      "row-missing",
     "regression", "higher-epoch", "promote-failed", "unverified", "unhealthy", "guardian",
@@ -377,7 +377,7 @@ const struct field fields_row[] = {{"epoch", FIELD_U64, ROW(version.epoch)},
                                    {"counter", FIELD_U64, ROW(version.counter)},
                                    {"nonce", FIELD_NONCE, ROW(version.nonce)},
                                    {"ttl_ms", FIELD_U32, ROW(ttl_ms)},
-                                   {"state", FIELD_ENUM, ROW(state), words_state},
+                                   {"state", FIELD_ENUM, ROW(state), fields_state_words},
                                    {"holder", FIELD_NAME, ROW(holder)},
                                    {"target", FIELD_NAME, ROW(target)},
                                    {"epoch_table", FIELD_U64, ROW(epoch_table)},

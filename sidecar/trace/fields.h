@@ -21,7 +21,7 @@ struct field {
 };
 
 /* A line of one type. */
-struct shape {
+struct line_format {
     const char *name;
     const struct field *fields; /* ends with a NULL name */
 };
@@ -53,6 +53,7 @@ size_t fields_word(const char **text, const char **ret_word);
 int fields_fail(const char *begin, const char *at, const char *what, struct trace_error *ret_error);
 
 extern const struct field fields_row[], fields_version[];
-extern const char *const words_answer[],
-    *const words_write[], *const words_hook[], *const words_reason[], *const words_role[],
-                                                                          *const words_state[];
+extern const char *const fields_result_words[],
+    *const fields_write_words[], *const fields_hook_words[], *const fields_reason_words[],
+                                                                 *const fields_role_words[],
+                                                                     *const fields_state_words[];

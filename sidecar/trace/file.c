@@ -13,7 +13,7 @@
 #define TAIL_MAX 65536 /* maximum length of the last line in an existing file */
 
 /* A sidecar that was killed may have left half a line. */
-static int trim(int fd, uint64_t *size)
+static int trim_partial_line(int fd, uint64_t *size)
 {
     _cleanup_(freep) char *tail = malloc(TAIL_MAX);
     size_t length = *size < TAIL_MAX ? (size_t)*size : TAIL_MAX;
@@ -71,7 +71,7 @@ int trace_file_open(const char *path, uint64_t *ret_size)
         return s;
     if (flock(fd, LOCK_EX | LOCK_NB) < 0)
         return -errno;
-    s = *ret_size > 0 ? trim(fd, ret_size) : 0;
+    s = *ret_size > 0 ? trim_partial_line(fd, ret_size) : 0;
     return s < 0 ? s : steal_fd(&fd);
 }
 

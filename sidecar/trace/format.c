@@ -13,13 +13,13 @@
 
 #define AT(member) offsetof(struct trace_header, member)
 
-static const char *const words_why[] = {"start", "size", "gap", NULL};
+static const char *const segment_reason_words[] = {"start", "size", "gap", NULL};
 static const struct field header[] = {{"format", FIELD_U32, AT(format)},
                                       {"core", FIELD_NONCE, AT(core)},
                                       {"version", FIELD_NAME, AT(version)},
                                       {"lease", FIELD_NAME, AT(lease)},
                                       {"member", FIELD_NAME, AT(member)},
-                                      {"why", FIELD_ENUM, AT(why), words_why},
+                                      {"why", FIELD_ENUM, AT(reason), segment_reason_words},
                                       {"dropped", FIELD_U64, AT(dropped)},
                                       {"utc", FIELD_NAME, AT(utc)},
                                       {NULL}};
@@ -31,7 +31,7 @@ const char *trace_core_digest(void)
     return CORE_DIGEST;
 }
 
-static void own_core(struct lease_nonce *ret)
+static void own_digest(struct lease_nonce *ret)
 {
     for (unsigned i = 0; i < LEASE_NONCE_SIZE; i++)
         sscanf(&CORE_DIGEST[2 * (size_t)i], "%2hhx", &ret->bytes[i]);
@@ -41,7 +41,7 @@ bool trace_same_core(const struct trace_header *h)
 {
     struct lease_nonce own;
 
-    own_core(&own);
+    own_digest(&own);
     return memcmp(&own, &h->core, sizeof own) == 0;
 }
 
@@ -62,15 +62,15 @@ int trace_header_parse(const char *line, struct trace_header *ret, struct trace_
     return r;
 }
 
-int trace_opening_print(const char *lease, enum trace_why why, uint64_t dropped, const struct lease *state,
-                        char *buf, size_t size)
+int trace_segment_print(const char *lease, enum trace_segment_reason reason, uint64_t dropped,
+                        const struct lease *state, char *buf, size_t size)
 {
-    struct trace_header h = {.format = FORMAT, .why = why, .dropped = dropped};
+    struct trace_header h = {.format = FORMAT, .reason = reason, .dropped = dropped};
     time_t now = time(NULL);
     struct line line;
     struct tm tm;
 
-    own_core(&h.core);
+    own_digest(&h.core);
     snprintf(h.version, sizeof h.version, "%s", build_version);
     snprintf(h.lease, sizeof h.lease, "%s", lease);
     snprintf(h.member, sizeof h.member, "%s", state->config.member);
@@ -114,7 +114,7 @@ int trace_step_print(const struct lease_event *event, const struct lease_command
     return length;
 }
 
-static uint64_t said_missing(const char *line, size_t length)
+static uint64_t reported_dropped(const char *line, size_t length)
 {
     char copy[TRACE_HEADER_MAX];
     struct trace_header h;
@@ -124,7 +124,7 @@ static uint64_t said_missing(const char *line, size_t length)
     return trace_header_parse(copy, &h, &error) == 0 ? h.dropped : 0;
 }
 
-void trace_lose(const char *text, size_t length, struct trace_loss *loss)
+void trace_count_loss(const char *text, size_t length, struct trace_loss *loss)
 {
     const char *end = text + length, *next;
 
@@ -133,7 +133,7 @@ void trace_lose(const char *text, size_t length, struct trace_loss *loss)
 
         next = nl ? nl + 1 : end;
         if (trace_is_header(text))
-            loss->said += said_missing(text, (size_t)(next - text) - 1);
+            loss->reported += reported_dropped(text, (size_t)(next - text) - 1);
         else
             loss->steps += *text != ' ' && strncmp(text, "state ", 6) != 0 && strncmp(text, "end\n", 4) != 0;
     }

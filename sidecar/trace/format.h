@@ -21,14 +21,15 @@
 #include "trace/trace.h"
 
 /* The longest text of one step. TRACE_LIST_MAX limits lists. A step's commands are never all long. */
-#define TRACE_STEP_MAX    (TRACE_LIST_MAX + LEASE_COMMANDS_MAX * 1024)
-#define TRACE_HEADER_MAX  512
-#define TRACE_OPENING_MAX (TRACE_HEADER_MAX + 2 * sizeof(struct lease) + 256) /* header and state */
+#define TRACE_STEP_MAX         (TRACE_LIST_MAX + LEASE_COMMANDS_MAX * 1024)
+#define TRACE_HEADER_MAX       512
+#define TRACE_SEGMENT_HEAD_MAX (TRACE_HEADER_MAX + 2 * sizeof(struct lease) + 256) /* header and state */
 
-enum trace_why {
-    TRACE_START, /* a sidecar started */
-    TRACE_SIZE,  /* the segment before was full; nothing is missing */
-    TRACE_GAP,   /* steps are missing: they came faster than they could be written, or the disk was full */
+enum trace_segment_reason {
+    TRACE_SEGMENT_START, /* a sidecar started */
+    TRACE_SEGMENT_SIZE,  /* the segment before was full; nothing is missing */
+    TRACE_SEGMENT_GAP, /* steps are missing: they came faster than they could be written, or the disk was full
+                        */
 };
 
 /* The first line of a segment. */
@@ -36,14 +37,14 @@ struct trace_header {
     uint32_t format;
     struct lease_nonce core; /* the digest of the core that produced the trace */
     char version[LEASE_NAME_MAX + 1], lease[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
-    enum trace_why why;
+    enum trace_segment_reason reason;
     uint64_t dropped; /* steps that are missing before this segment */
     char utc[LEASE_NAME_MAX + 1];
 };
 
 /* Header and state, each with its newline. The length, or -ENOSPC. */
-int trace_opening_print(const char *lease, enum trace_why why, uint64_t dropped, const struct lease *state,
-                        char *buf, size_t size);
+int trace_segment_print(const char *lease, enum trace_segment_reason reason, uint64_t dropped,
+                        const struct lease *state, char *buf, size_t size);
 
 /*
  * Prints one step: the event, then the commands, one per line. Returns the length or -ENOSPC. @commands is
@@ -62,7 +63,7 @@ bool trace_same_core(const struct trace_header *header);
 
 /* The steps that are missing when a part of the trace is lost. */
 struct trace_loss {
-    uint64_t steps; /* steps that begin in the lost text */
-    uint64_t said;  /* steps that its headers reported as dropped */
+    uint64_t steps;    /* steps that begin in the lost text */
+    uint64_t reported; /* steps that its headers reported as dropped */
 };
-void trace_lose(const char *text, size_t length, struct trace_loss *loss); /* adds to @loss */
+void trace_count_loss(const char *text, size_t length, struct trace_loss *loss); /* adds to @loss */

@@ -24,14 +24,14 @@ void replay_assertion(const char *expression, const char *file, int line)
     longjmp(escape, 1);
 }
 
-static enum replay_result damaged(const char *what, size_t column, struct replay_error *e)
+static enum replay_result report_damage(const char *what, size_t column, struct replay_error *e)
 {
     *e = (struct replay_error){.what = what, .column = column};
     return REPLAY_DAMAGED;
 }
 
-static enum replay_result differs(const char *what, const char *recorded, const char *now,
-                                  struct replay_error *e)
+static enum replay_result report_difference(const char *what, const char *recorded, const char *now,
+                                            struct replay_error *e)
 {
     *e = (struct replay_error){.what = what};
     snprintf(e->recorded, sizeof e->recorded, "%s", recorded);
@@ -56,24 +56,24 @@ static enum replay_result finish_step(struct replay *r, bool killed, struct repl
     if (killed && r->compared < r->commands.count)
         return REPLAY_OK;
     if (r->assertion[0])
-        return differs("the core stops on an assertion", "", r->assertion, e);
+        return report_difference("the core stops on an assertion", "", r->assertion, e);
     if (r->compared < r->commands.count) {
         print_command(r, now, sizeof now);
-        return differs("the core now issues more commands", "", now, e);
+        return report_difference("the core now issues more commands", "", now, e);
     }
     return REPLAY_OK;
 }
 
 /* ------------------------------------------------------------------ lines */
 
-static enum replay_result take_header(struct replay *r, const char *line, struct replay_error *e)
+static enum replay_result handle_header(struct replay *r, const char *line, struct replay_error *e)
 {
     struct trace_header header;
     struct trace_error error;
 
     if (trace_header_parse(line, &header, &error) < 0)
-        return damaged(error.what, error.column, e);
-    bool killed = r->expects == REPLAY_STEPS && header.why == TRACE_START;
+        return report_damage(error.what, error.column, e);
+    bool killed = r->expects == REPLAY_STEPS && header.reason == TRACE_SEGMENT_START;
     enum replay_result result = finish_step(r, killed, e);
 
     if (result != REPLAY_OK)
@@ -81,23 +81,23 @@ static enum replay_result take_header(struct replay *r, const char *line, struct
     r->cut_short += killed;
     r->header = header;
     r->segments++;
-    r->starts += header.why == TRACE_START;
-    r->gaps += header.why == TRACE_GAP;
+    r->starts += header.reason == TRACE_SEGMENT_START;
+    r->gaps += header.reason == TRACE_SEGMENT_GAP;
     r->dropped += header.dropped;
     r->expects = REPLAY_STATE;
     if (!trace_same_core(&header)) {
         r->other_core++;
-        r->expects = REPLAY_OTHER;
+        r->expects = REPLAY_OTHER_CORE;
     }
     return REPLAY_OK;
 }
 
-static enum replay_result take_state(struct replay *r, const char *line, struct replay_error *e)
+static enum replay_result handle_state(struct replay *r, const char *line, struct replay_error *e)
 {
     struct trace_error error;
 
     if (trace_state_parse(line, &r->lease, &error) < 0)
-        return damaged(error.what, error.column, e);
+        return report_damage(error.what, error.column, e);
     r->expects = REPLAY_STEPS;
     return REPLAY_OK;
 }
@@ -120,7 +120,7 @@ static void step(struct replay *r)
     r->commands.count = 0;
     stepping = r;
     if (setjmp(escape) == 0)
-        lease_step(&r->lease, &r->told.event, &r->commands);
+        lease_step(&r->lease, &r->event.event, &r->commands);
     else
         r->commands.count = 0;
     stepping = NULL;
@@ -130,88 +130,88 @@ static void step(struct replay *r)
     count(r);
 }
 
-static enum replay_result take_event(struct replay *r, const char *line, struct replay_error *e)
+static enum replay_result handle_event(struct replay *r, const char *line, struct replay_error *e)
 {
     struct trace_error error;
     enum replay_result result = finish_step(r, false, e);
 
     if (result != REPLAY_OK)
         return result;
-    if (trace_event_parse(line, &r->told, &error) < 0)
-        return damaged(error.what, error.column, e);
+    if (trace_event_parse(line, &r->event, &error) < 0)
+        return report_damage(error.what, error.column, e);
     if (r->lease.exited)
-        return damaged("a step after the member has ended", 0, e);
+        return report_damage("a step after the member has ended", 0, e);
     step(r);
     return REPLAY_OK;
 }
 
-static enum replay_result take_command(struct replay *r, const char *line, struct replay_error *e)
+static enum replay_result handle_command(struct replay *r, const char *line, struct replay_error *e)
 {
     char now[TRACE_LINE_MAX];
 
     if (!r->in_step)
-        return damaged("a command without an event", 0, e);
+        return report_damage("a command without an event", 0, e);
     if (r->assertion[0])
-        return differs("the core stops on an assertion", line, r->assertion, e);
+        return report_difference("the core stops on an assertion", line, r->assertion, e);
     if (r->compared == r->commands.count)
-        return differs("the core no longer issues this command", line, "", e);
+        return report_difference("the core no longer issues this command", line, "", e);
     print_command(r, now, sizeof now);
     if (strcmp(line, now) != 0)
-        return differs("the core answers differently", line, now, e);
+        return report_difference("the core answers differently", line, now, e);
     r->compared++;
     return REPLAY_OK;
 }
 
 /* "assert [in_step] file=… line=… expression=…" */
-static enum replay_result take_assertion(struct replay *r, const char *line, struct replay_error *e)
+static enum replay_result handle_assertion(struct replay *r, const char *line, struct replay_error *e)
 {
     const char *rest = line + strlen("assert ");
     bool in_step = strncmp(rest, "in_step ", 8) == 0;
 
     if (in_step && !r->in_step)
-        return damaged("an assertion without an event", 0, e);
+        return report_damage("an assertion without an event", 0, e);
     if (in_step && strcmp(rest + 8, r->assertion) != 0)
-        return differs(r->assertion[0] ? "the core stops on another assertion"
-                                       : "the core no longer stops on this assertion",
-                       rest + 8, r->assertion, e);
+        return report_difference(r->assertion[0] ? "the core stops on another assertion"
+                                                 : "the core no longer stops on this assertion",
+                                 rest + 8, r->assertion, e);
     enum replay_result result = in_step ? REPLAY_OK : finish_step(r, false, e);
 
     r->in_step = false;
-    r->expects = REPLAY_OVER;
+    r->expects = REPLAY_ENDED;
     return result;
 }
 
 enum replay_result replay_line(struct replay *r, const char *line, struct replay_error *e)
 {
     if (trace_is_header(line))
-        return take_header(r, line, e);
+        return handle_header(r, line, e);
     switch (r->expects) {
-    case REPLAY_HEADER: return damaged("this is not a trace: it does not begin with a segment", 0, e);
-    case REPLAY_STATE: return take_state(r, line, e);
-    case REPLAY_OTHER: return REPLAY_OK;
-    case REPLAY_OVER: return damaged("a line after the end", 0, e);
+    case REPLAY_HEADER: return report_damage("this is not a trace: it does not begin with a segment", 0, e);
+    case REPLAY_STATE: return handle_state(r, line, e);
+    case REPLAY_OTHER_CORE: return REPLAY_OK;
+    case REPLAY_ENDED: return report_damage("a line after the end", 0, e);
     case REPLAY_STEPS: break;
     }
     if (strncmp(line, "  ", 2) == 0)
-        return take_command(r, line + 2, e);
+        return handle_command(r, line + 2, e);
     if (strncmp(line, "assert ", 7) == 0)
-        return take_assertion(r, line, e);
+        return handle_assertion(r, line, e);
     if (strcmp(line, "end") != 0)
-        return take_event(r, line, e);
+        return handle_event(r, line, e);
     enum replay_result result = finish_step(r, false, e);
 
-    r->expects = REPLAY_OVER;
+    r->expects = REPLAY_ENDED;
     return result;
 }
 
 enum replay_result replay_end(struct replay *r, struct replay_error *e)
 {
     switch (r->expects) {
-    case REPLAY_HEADER: return damaged("this is not a trace: it is empty", 0, e);
-    case REPLAY_STATE: return damaged("the trace is cut off: a segment has no state", 0, e);
+    case REPLAY_HEADER: return report_damage("this is not a trace: it is empty", 0, e);
+    case REPLAY_STATE: return report_damage("the trace is cut off: a segment has no state", 0, e);
     case REPLAY_STEPS: r->cut_short++; return finish_step(r, true, e);
-    case REPLAY_OTHER:
-    case REPLAY_OVER: break;
+    case REPLAY_OTHER_CORE:
+    case REPLAY_ENDED: break;
     }
     return REPLAY_OK;
 }

@@ -21,10 +21,10 @@ struct replay_error {
 
 struct replay {
     struct lease lease;
-    struct trace_event told;
+    struct trace_event event;
     struct lease_commands commands;
     struct trace_header header; /* of the segment that is played */
-    enum { REPLAY_HEADER, REPLAY_STATE, REPLAY_STEPS, REPLAY_OTHER, REPLAY_OVER } expects;
+    enum { REPLAY_HEADER, REPLAY_STATE, REPLAY_STEPS, REPLAY_OTHER_CORE, REPLAY_ENDED } expects;
     bool in_step;        /* the step has commands left to compare */
     size_t compared;     /* commands compared so far */
     char assertion[256]; /* of the core, in this step; empty: none */

@@ -8,10 +8,10 @@
 
 #include "util/cleanup.h"
 
-static void begin_half(struct ring *r, unsigned half, enum trace_why why, uint64_t dropped,
+static void begin_half(struct ring *r, unsigned half, enum trace_segment_reason reason, uint64_t dropped,
                        const struct lease *state)
 {
-    int length = trace_opening_print(r->lease, why, dropped, state, r->halves[half].text, RING_HALF);
+    int length = trace_segment_print(r->lease, reason, dropped, state, r->halves[half].text, RING_HALF);
 
     r->halves[half].length = length < 0 ? 0 : (size_t)length;
     r->newest = half;
@@ -21,12 +21,12 @@ void ring_init(struct ring *r, const char *lease, const struct lease *state)
 {
     snprintf(r->lease, sizeof r->lease, "%s", lease);
     r->halves[1].length = 0;
-    begin_half(r, 0, TRACE_START, 0, state);
+    begin_half(r, 0, TRACE_SEGMENT_START, 0, state);
 }
 
 void ring_gap(struct ring *r, const struct lease *after)
 {
-    begin_half(r, !r->newest, TRACE_GAP, 1, after);
+    begin_half(r, !r->newest, TRACE_SEGMENT_GAP, 1, after);
 }
 
 void ring_put(struct ring *r, const char *text, size_t length, const struct lease *after)
@@ -39,8 +39,8 @@ void ring_put(struct ring *r, const char *text, size_t length, const struct leas
     }
     memcpy(r->halves[r->newest].text + *at, text, length);
     *at += length;
-    if (RING_HALF - *at < RING_ROOM)
-        begin_half(r, !r->newest, TRACE_SIZE, 0, after);
+    if (RING_HALF - *at < RING_MIN_FREE)
+        begin_half(r, !r->newest, TRACE_SEGMENT_SIZE, 0, after);
 }
 
 /* The line that ends before @end of that half. */

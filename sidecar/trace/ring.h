@@ -8,8 +8,8 @@
  */
 #include "trace/format.h"
 
-#define RING_HALF 65536
-#define RING_ROOM 16384 /* a half with less free space counts as full, so the next step should fit */
+#define RING_HALF     65536
+#define RING_MIN_FREE 16384 /* a half with less free space counts as full, so the next step should fit */
 
 struct ring {
     char lease[LEASE_NAME_MAX + 1];

@@ -13,19 +13,19 @@ static const char end_line[] = "end\n";
 
 struct buffer {
     size_t length;
-    size_t turn; /* text from this offset goes to a new file; SIZE_MAX: none */
+    size_t rotate_at; /* text from this offset goes to a new file; SIZE_MAX: none */
     char text[TRACE_WRITER_QUEUE];
 };
 
 struct trace_writer {
     struct thread thread;
     char *path, *old_path, *lease;
-    uint64_t bound;
+    uint64_t max_size;
 
     /* under the lock */
     struct buffer *filling;
     bool broken;      /* steps were lost: a new segment must start */
-    bool wants_turn;  /* the file is full: the next segment starts a new file */
+    bool must_rotate; /* the file is full: the next segment starts a new file */
     uint64_t missing; /* lost steps, to report in the next segment header */
     struct trace_writer_counts counts;
 
@@ -47,7 +47,7 @@ static int open_file(struct trace_writer *r)
     return 0;
 }
 
-static int turn_file(struct trace_writer *r)
+static int rotate_file(struct trace_writer *r)
 {
     int s = trace_file_check_old(r->old_path);
 
@@ -95,36 +95,36 @@ static int append(struct trace_writer *r, const char *text, size_t length)
 /* Returns 0, or negative errno with the lost steps in @ret_lost. */
 static int write_buffer(struct trace_writer *r, const struct buffer *b, struct trace_loss *ret_lost)
 {
-    size_t before = b->turn < b->length ? b->turn : b->length, done = 0;
+    size_t before = b->rotate_at < b->length ? b->rotate_at : b->length, done = 0;
     int s = append(r, b->text, before);
 
-    if (s == 0 && b->turn != SIZE_MAX) {
+    if (s == 0 && b->rotate_at != SIZE_MAX) {
         done = before;
-        s = turn_file(r);
+        s = rotate_file(r);
     }
     if (s == 0)
         s = append(r, b->text + before, b->length - before);
     *ret_lost = (struct trace_loss){0};
     if (s < 0)
-        trace_lose(b->text + done, b->length - done, ret_lost);
+        trace_count_loss(b->text + done, b->length - done, ret_lost);
     return s;
 }
 
 /* ------------------------------------------------------------------ the thread */
 
 /* The queued steps depend on the lost steps, so drop them too and start a new segment. The lock is held. */
-static void lose(struct trace_writer *r, const struct buffer *failed, struct trace_loss *lost)
+static void drop_queue(struct trace_writer *r, const struct buffer *failed, struct trace_loss *lost)
 {
-    trace_lose(r->filling->text, r->filling->length, lost);
+    trace_count_loss(r->filling->text, r->filling->length, lost);
     r->broken = true;
-    r->missing += lost->steps + lost->said;
+    r->missing += lost->steps + lost->reported;
     r->counts.dropped += lost->steps;
-    r->wants_turn |= failed->turn != SIZE_MAX || r->filling->turn != SIZE_MAX;
+    r->must_rotate |= failed->rotate_at != SIZE_MAX || r->filling->rotate_at != SIZE_MAX;
     r->filling->length = 0;
-    r->filling->turn = SIZE_MAX;
+    r->filling->rotate_at = SIZE_MAX;
 }
 
-static void work(void *userdata)
+static void writer_thread(void *userdata)
 {
     struct trace_writer *r = userdata;
 
@@ -145,11 +145,11 @@ static void work(void *userdata)
         thread_lock(&r->thread);
         r->counts.error = s;
         if (s < 0)
-            lose(r, b, &lost);
-        else if (r->size > r->bound / 2 && r->filling->turn == SIZE_MAX)
-            r->wants_turn = true;
+            drop_queue(r, b, &lost);
+        else if (r->size > r->max_size / 2 && r->filling->rotate_at == SIZE_MAX)
+            r->must_rotate = true;
         b->length = 0;
-        b->turn = SIZE_MAX;
+        b->rotate_at = SIZE_MAX;
     }
     thread_unlock(&r->thread);
 }
@@ -157,19 +157,19 @@ static void work(void *userdata)
 /* ------------------------------------------------------------------ the loop's side */
 
 /* The lock is held. If there is no room, the next step tries again. */
-static void open_segment(struct trace_writer *r, enum trace_why why, const struct lease *state)
+static void open_segment(struct trace_writer *r, enum trace_segment_reason reason, const struct lease *state)
 {
     struct buffer *b = r->filling;
     size_t room = sizeof b->text - b->length;
-    int n = room < TRACE_OPENING_MAX
+    int n = room < TRACE_SEGMENT_HEAD_MAX
                 ? -ENOSPC
-                : trace_opening_print(r->lease, why, r->missing, state, b->text + b->length, room);
+                : trace_segment_print(r->lease, reason, r->missing, state, b->text + b->length, room);
 
     if (n < 0)
         return;
-    if (r->wants_turn && b->turn == SIZE_MAX) {
-        b->turn = b->length;
-        r->wants_turn = false;
+    if (r->must_rotate && b->rotate_at == SIZE_MAX) {
+        b->rotate_at = b->length;
+        r->must_rotate = false;
     }
     b->length += (size_t)n;
     r->broken = false;
@@ -190,8 +190,8 @@ void trace_writer_put(struct trace_writer *r, const char *text, size_t length, c
         memcpy(b->text + b->length, text, length);
         b->length += length;
     }
-    if (r->broken || r->wants_turn)
-        open_segment(r, r->broken ? TRACE_GAP : TRACE_SIZE, after);
+    if (r->broken || r->must_rotate)
+        open_segment(r, r->broken ? TRACE_SEGMENT_GAP : TRACE_SEGMENT_SIZE, after);
     thread_wake(&r->thread);
     thread_unlock(&r->thread);
 }
@@ -205,7 +205,7 @@ void trace_writer_counts(struct trace_writer *r, struct trace_writer_counts *ret
 
 /* ------------------------------------------------------------------ begin and end */
 
-static struct trace_writer *let_go(struct trace_writer *r)
+static struct trace_writer *writer_free(struct trace_writer *r)
 {
     if (r->fd >= 0)
         close(r->fd);
@@ -224,15 +224,15 @@ static struct buffer *new_buffer(void)
 
     if (b) {
         b->length = 0;
-        b->turn = SIZE_MAX;
+        b->rotate_at = SIZE_MAX;
     }
     return b;
 }
 
-static int prepare(struct trace_writer *r, const char *path, uint64_t bound, const char *lease)
+static int writer_init(struct trace_writer *r, const char *path, uint64_t max_size, const char *lease)
 {
     r->fd = -1;
-    r->bound = bound;
+    r->max_size = max_size;
     r->path = strdup(path);
     r->lease = strdup(lease);
     r->filling = new_buffer();
@@ -245,31 +245,31 @@ static int prepare(struct trace_writer *r, const char *path, uint64_t bound, con
 
     if (s == 0)
         s = open_file(r);
-    return s == 0 && r->size > bound / 2 ? turn_file(r) : s;
+    return s == 0 && r->size > max_size / 2 ? rotate_file(r) : s;
 }
 
-int trace_writer_new(const char *path, uint64_t bound, const char *lease, const struct lease *state,
+int trace_writer_new(const char *path, uint64_t max_size, const char *lease, const struct lease *state,
                      struct trace_writer **ret)
 {
     struct trace_writer *r = calloc(1, sizeof *r);
 
     if (!r)
         return -ENOMEM;
-    int s = prepare(r, path, bound, lease);
+    int s = writer_init(r, path, max_size, lease);
 
     if (s == 0) {
-        open_segment(r, TRACE_START, state);
-        s = thread_start(&r->thread, work, r, THREAD_DEFAULT_STACK);
+        open_segment(r, TRACE_SEGMENT_START, state);
+        s = thread_start(&r->thread, writer_thread, r, THREAD_DEFAULT_STACK);
     }
     if (s < 0) {
-        let_go(r);
+        writer_free(r);
         return s;
     }
     *ret = r;
     return 0;
 }
 
-void trace_writer_end(struct trace_writer *r, uint64_t patience_ns)
+void trace_writer_end(struct trace_writer *r, uint64_t timeout_ns)
 {
     if (!r)
         return;
@@ -279,6 +279,6 @@ void trace_writer_end(struct trace_writer *r, uint64_t patience_ns)
         r->filling->length += sizeof end_line - 1;
     }
     thread_unlock(&r->thread);
-    if (thread_end(&r->thread, patience_ns))
-        let_go(r);
+    if (thread_end(&r->thread, timeout_ns))
+        writer_free(r);
 }

@@ -8,8 +8,8 @@
  */
 #include "trace/format.h"
 
-#define TRACE_WRITER_QUEUE 131072      /* queue size in bytes */
-#define TRACE_WRITER_BOUND (32u << 20) /* bytes on disk, of both files together */
+#define TRACE_WRITER_QUEUE    131072      /* queue size in bytes */
+#define TRACE_WRITER_MAX_SIZE (32u << 20) /* bytes on disk, of both files together */
 
 struct trace_writer;
 
@@ -22,7 +22,7 @@ struct trace_writer_counts {
  * Opens the file and writes @state, the state before the first step. Copies @path. Returns 0 or negative
  * errno. -EINVAL: not a regular file of this user, or not a trace. -EEXIST: the same for @path.1.
  */
-int trace_writer_new(const char *path, uint64_t bound, const char *lease, const struct lease *state,
+int trace_writer_new(const char *path, uint64_t max_size, const char *lease, const struct lease *state,
                      struct trace_writer **ret);
 
 /* A step's text, and the state after it. Never waits for the disk. @text NULL: a step that was too long. */
@@ -32,7 +32,7 @@ void trace_writer_put(struct trace_writer *trace_writer, const char *text, size_
 void trace_writer_counts(struct trace_writer *trace_writer, struct trace_writer_counts *ret);
 
 /*
- * Writes the queued text and the end line. Waits at most @patience_ns. If the disk hangs, the thread stays
+ * Writes the queued text and the end line. Waits at most @timeout_ns. If the disk hangs, the thread stays
  * until the process exits.
  */
-void trace_writer_end(struct trace_writer *trace_writer, uint64_t patience_ns);
+void trace_writer_end(struct trace_writer *trace_writer, uint64_t timeout_ns);

@@ -58,7 +58,7 @@ static void keep(void)
 
 static void open_segment(void)
 {
-    length = (size_t)trace_opening_print("cmon", TRACE_SIZE, 0, &member.lease, text, sizeof text);
+    length = (size_t)trace_segment_print("cmon", TRACE_SEGMENT_SIZE, 0, &member.lease, text, sizeof text);
 }
 
 static void row(const char *what, bool follows, unsigned batch, void (*run)(void))

@@ -94,7 +94,7 @@ static uint64_t take_duration(struct input *in, uint64_t ttl_ns)
 /* A host's clocks only go forward. The input decides how far each clock moves. */
 static void pass_time(struct world *w, struct input *in)
 {
-    struct lease_now wake = lease_wake(&w->lease);
+    struct lease_now wake = lease_next_wakeup(&w->lease);
     uint8_t how = take(in);
     uint64_t fast = 0, ttl = w->config.timing.ttl_ns;
 
@@ -188,9 +188,9 @@ static void answer_write(struct world *w, struct input *in, struct lease_event *
 
     e->type = LEASE_EVENT_WRITE;
     e->write.op = how & 0x40 ? (uint32_t)(w->write.write.op - 1 + (how & 3)) : w->write.write.op;
-    e->write.answer = (enum lease_answer)(how % (LEASE_ANSWER_UNKNOWN + 1));
-    e->write.denied = e->write.answer == LEASE_ANSWER_REFUSED && how & 0x20;
-    if (e->write.answer == LEASE_ANSWER_ROW || how & 0x80)
+    e->write.answer = (enum lease_result)(how % (LEASE_RESULT_UNKNOWN + 1));
+    e->write.denied = e->write.answer == LEASE_RESULT_REFUSED && how & 0x20;
+    if (e->write.answer == LEASE_RESULT_OK || how & 0x80)
         w->row = w->write.write.wanted;
 }
 
@@ -200,8 +200,8 @@ static void answer_read(struct world *w, struct input *in, struct lease_event *e
 
     e->type = LEASE_EVENT_READ;
     e->read.op = how & 0x40 ? (uint32_t)(w->read.read.op - 1 + (how & 3)) : w->read.read.op;
-    e->read.answer = how & 0x20 ? (enum lease_answer)(how % (LEASE_ANSWER_UNKNOWN + 1)) : LEASE_ANSWER_ROW;
-    e->read.non_primary = e->read.answer == LEASE_ANSWER_REFUSED && how & 0x80;
+    e->read.answer = how & 0x20 ? (enum lease_result)(how % (LEASE_RESULT_UNKNOWN + 1)) : LEASE_RESULT_OK;
+    e->read.non_primary = e->read.answer == LEASE_RESULT_REFUSED && how & 0x80;
     e->read.instance = 1 + (how >> 3 & 1);
     e->read.instance_up_ns = how & 0x10 ? take_duration(in, w->config.timing.ttl_ns) : UINT64_MAX / 4;
     take_row(w, in, &e->read.row);
@@ -287,7 +287,7 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
     case 10:
         how = take(in);
         e->type = LEASE_EVENT_GUARDIAN;
-        e->guardian.news = (enum lease_guardian_news)(how % 4);
+        e->guardian.news = (enum lease_guardian_event)(how % 4);
         e->guardian.epoch = how & 0x80 ? take_number(in, w->lease.armed_epoch) : w->lease.armed_epoch;
         break;
     case 11: members(w, in, e); break;
@@ -344,7 +344,7 @@ static void step(struct world *w, struct lease_event *e)
     FUZZ_MUST(memcmp(&again, &w->lease, sizeof again) == 0);
     FUZZ_MUST(commands.count == same.count && commands.count <= LEASE_COMMANDS_MAX);
     FUZZ_MUST(memcmp(commands.list, same.list, commands.count * sizeof commands.list[0]) == 0);
-    struct lease_now wake = lease_wake(&w->lease);
+    struct lease_now wake = lease_next_wakeup(&w->lease);
 
     FUZZ_MUST(wake.fast_ns > w->now.fast_ns && wake.slow_ns > w->now.slow_ns);
     FUZZ_MUST(lease_rank(&w->lease) <= LEASE_MEMBERS_MAX && lease_why_not(&w->lease) != NULL);

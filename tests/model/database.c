@@ -89,13 +89,13 @@ static void execute(struct world *w, unsigned i)
 
     if ((s->is_write || s->causal) && w->cluster.nodes[h->node].state == NODE_LEFT)
         h->node = 0;
-    s->answer = LEASE_ANSWER_ROW;
+    s->answer = LEASE_RESULT_OK;
     if (!s->is_write) {
         s->row = cluster_row(w, h->node);
     } else if (!same(&s->expected, &w->head.version)) {
-        s->answer = LEASE_ANSWER_MISMATCH;
+        s->answer = LEASE_RESULT_MISMATCH;
     } else if (violates_check(w, i)) {
-        s->answer = LEASE_ANSWER_REFUSED;
+        s->answer = LEASE_RESULT_REFUSED;
     } else {
         commit(w, &s->row);
     }
@@ -115,7 +115,7 @@ static void deliver(struct world *w, unsigned i)
         e.read.answer = s->answer;
         e.read.instance = cluster_instance(w, h->node);
         e.read.instance_up_ns = w->instance == 1 ? UINT64_C(24) * 3600 * LEASE_NS_PER_S : 0;
-        if (s->answer == LEASE_ANSWER_ROW)
+        if (s->answer == LEASE_RESULT_OK)
             e.read.row = s->row;
         if (is_released(i)) {
             e.read.row.marked = false;
@@ -149,11 +149,11 @@ static bool lag(struct world *w, struct statement *s)
         return false;
     if (!s->is_write) {
         s->row = w->before;
-        s->answer = LEASE_ANSWER_ROW;
+        s->answer = LEASE_RESULT_OK;
     } else if (same(&s->expected, &w->head.version)) {
-        s->answer = LEASE_ANSWER_MISMATCH;
+        s->answer = LEASE_RESULT_MISMATCH;
     } else if (same(&s->expected, &w->before.version)) {
-        s->answer = LEASE_ANSWER_REFUSED;
+        s->answer = LEASE_RESULT_REFUSED;
     } else {
         return false;
     }
@@ -170,7 +170,7 @@ static bool unknown(struct world *w, unsigned i, unsigned variant)
         execute(w, i);
     else if (variant == 2)
         goes_on(w, i);
-    s->answer = LEASE_ANSWER_UNKNOWN;
+    s->answer = LEASE_RESULT_UNKNOWN;
     return true;
 }
 
@@ -235,7 +235,7 @@ static bool fault_in_statement(struct world *w, struct action a, enum fault faul
     } else if (a.variant == 0 && fault == FAULT_LAG) {
         done = lag(w, s);
     } else if (a.variant == 0) {
-        s->answer = LEASE_ANSWER_REFUSED;
+        s->answer = LEASE_RESULT_REFUSED;
         done = true;
     }
     if (!done)
@@ -261,7 +261,7 @@ static bool loss(struct world *w)
         if (s->state != STATEMENT_SENT)
             continue;
         s->state = STATEMENT_ANSWERED;
-        s->answer = s->is_write ? LEASE_ANSWER_UNKNOWN : LEASE_ANSWER_REFUSED;
+        s->answer = s->is_write ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED;
     }
     return true;
 }

@@ -124,7 +124,7 @@ bool member_due(const struct world *w, unsigned i)
 
     if (!h->alive)
         return false;
-    struct lease_now wake = lease_wake(&w->leases[i]);
+    struct lease_now wake = lease_next_wakeup(&w->leases[i]);
 
     return wake.fast_ns <= h->fast_ns || wake.slow_ns <= h->slow_ns;
 }

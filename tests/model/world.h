@@ -121,7 +121,7 @@ struct statement {
     uint32_t op;
     bool is_write, causal, own_node, slow;
     enum lease_write kind;
-    enum lease_answer answer;
+    enum lease_result answer;
     struct lease_version expected;
     struct lease_row row; /* wanted, or read */
 };

@@ -123,7 +123,7 @@ static bool write_matches(const struct play *p)
            memcmp(&expected->nonce, &p->row.version.nonce, LEASE_NONCE_SIZE) == 0;
 }
 
-void play_answer(struct play *p, enum lease_answer answer, bool non_primary)
+void play_answer(struct play *p, enum lease_result answer, bool non_primary)
 {
     struct lease_event e = {0};
 
@@ -131,8 +131,8 @@ void play_answer(struct play *p, enum lease_answer answer, bool non_primary)
         e.type = LEASE_EVENT_WRITE;
         e.write.op = p->lease.op.id;
         e.write.answer = answer;
-        e.write.denied = answer == LEASE_ANSWER_REFUSED && write_barred(p);
-        if (answer == LEASE_ANSWER_ROW)
+        e.write.denied = answer == LEASE_RESULT_REFUSED && write_barred(p);
+        if (answer == LEASE_RESULT_OK)
             play_apply(p);
     } else {
         e.type = LEASE_EVENT_READ;
@@ -142,7 +142,7 @@ void play_answer(struct play *p, enum lease_answer answer, bool non_primary)
         e.read.instance = p->instance;
         e.read.instance_up_ns = p->instance_up_ns;
         p->row.pulse += p->pulses;
-        if (answer == LEASE_ANSWER_ROW)
+        if (answer == LEASE_RESULT_OK)
             e.read.row = p->row;
     }
     play_feed(p, &e);
@@ -185,13 +185,13 @@ static bool world_answers(struct play *p)
         return true;
     if (l->op.id != 0 && !p->silent && !(p->stalled && (l->op.is_write || l->op.causal))) {
         if (p->non_primary)
-            play_answer(p, LEASE_ANSWER_REFUSED, true);
+            play_answer(p, LEASE_RESULT_REFUSED, true);
         else if (!l->op.is_write)
-            play_answer(p, p->row_exists ? LEASE_ANSWER_ROW : LEASE_ANSWER_NO_ROW, false);
+            play_answer(p, p->row_exists ? LEASE_RESULT_OK : LEASE_RESULT_NO_ROW, false);
         else if (write_matches(p) && write_barred(p))
-            play_answer(p, LEASE_ANSWER_REFUSED, false);
+            play_answer(p, LEASE_RESULT_REFUSED, false);
         else
-            play_answer(p, write_matches(p) ? LEASE_ANSWER_ROW : LEASE_ANSWER_MISMATCH, false);
+            play_answer(p, write_matches(p) ? LEASE_RESULT_OK : LEASE_RESULT_MISMATCH, false);
         return true;
     }
     if (l->hook_id != 0 && !p->frozen_hooks) {
@@ -218,7 +218,7 @@ int play_run(struct play *p, uint64_t length_ns, uint64_t slow_ns)
             continue;
         if (p->now.fast_ns >= end.fast_ns && p->now.slow_ns >= end.slow_ns)
             break;
-        struct lease_now wake = lease_wake(&p->lease);
+        struct lease_now wake = lease_next_wakeup(&p->lease);
         uint64_t fast_left = end.fast_ns - p->now.fast_ns, slow_left = end.slow_ns - p->now.slow_ns;
         uint64_t to_fast = wake.fast_ns > p->now.fast_ns ? wake.fast_ns - p->now.fast_ns : 0;
         uint64_t to_slow = wake.slow_ns > p->now.slow_ns ? wake.slow_ns - p->now.slow_ns : 0;

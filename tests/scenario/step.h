@@ -11,7 +11,7 @@ void play_say_summary(struct play *play);
 /* Applies the pending write, without answering it. */
 void play_apply(struct play *play);
 /* Answers the read or write that is under way, out of the play's row. */
-void play_answer(struct play *play, enum lease_answer answer, bool non_primary);
+void play_answer(struct play *play, enum lease_result answer, bool non_primary);
 /* The hook that is under way ends. */
 void play_hook_ends(struct play *play, enum lease_hook_result result);
 /*

@@ -23,9 +23,9 @@ static int verb_answer(struct play *p, char *words[], unsigned count, const char
         play_apply(p); /* applied, but the answer was lost */
     if (a == 6)
         play_feed(p, &(struct lease_event){.type = LEASE_EVENT_WRITE,
-                                           .write = {p->lease.op.id, LEASE_ANSWER_REFUSED, .denied = true}});
+                                           .write = {p->lease.op.id, LEASE_RESULT_REFUSED, .denied = true}});
     else
-        play_answer(p, a == 5 ? LEASE_ANSWER_REFUSED : (enum lease_answer)a, a == 5);
+        play_answer(p, a == 5 ? LEASE_RESULT_REFUSED : (enum lease_result)a, a == 5);
     return 0;
 }
 
@@ -62,7 +62,7 @@ static int verb_guardian(struct play *p, char *words[], unsigned count, const ch
 
     if (n < 0)
         return verb_wrong("up, down, fencing or stopped", what);
-    e.guardian.news = (enum lease_guardian_news)n;
+    e.guardian.news = (enum lease_guardian_event)n;
     if (e.guardian.news == LEASE_GUARDIAN_STOPPED)
         p->runs = false;
     play_feed(p, &e);

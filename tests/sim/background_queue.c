@@ -5,7 +5,7 @@ static const struct lease_nonce nobody;
 
 void background_queue_beat(struct world *w, struct host *h)
 {
-    if (lease_name_right(&h->sidecar.lease) != LEASE_NAME_WAIT)
+    if (lease_heartbeat_mode(&h->sidecar.lease) != LEASE_HEARTBEAT_WAIT)
         h->sidecar.heartbeat++;
     schedule(w, w->options.network_ns / 2 + random_below(w, w->options.network_ns), EV_BACKGROUND, h->index,
              h->sidecar.background_queue_endpoint, h->sidecar.gen, 0);
@@ -14,11 +14,12 @@ void background_queue_beat(struct world *w, struct host *h)
 static void heartbeat(struct world *w, const struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
-    enum lease_name_right right = lease_name_right(l);
+    enum lease_heartbeat_mode right = lease_heartbeat_mode(l);
     struct member_version *m = w->db.members[h->name];
     bool ours = m[0].there && memcmp(&m[0].incarnation, &h->sidecar.incarnation, sizeof nobody) == 0;
 
-    if (right == LEASE_NAME_WAIT || (m[0].there && !ours && (right != LEASE_NAME_TAKE || l->exited)))
+    if (right == LEASE_HEARTBEAT_WAIT ||
+        (m[0].there && !ours && (right != LEASE_HEARTBEAT_OVERWRITE || l->exited)))
         return;
     memmove(&m[1], &m[0], (VERSIONS - 1) * sizeof *m);
     m[0] = (struct member_version){.at = w->now,
@@ -27,7 +28,7 @@ static void heartbeat(struct world *w, const struct host *h)
                                    .incarnation = l->exited ? nobody : h->sidecar.incarnation,
                                    .heartbeat = h->sidecar.heartbeat,
                                    .epoch_seen = l->epoch_seen,
-                                   .priority = lease_priority_now(l)};
+                                   .priority = lease_effective_priority(l)};
 }
 
 void background_queue_arrives(struct world *w, const struct event *e)
@@ -94,10 +95,10 @@ void background_queue_answered(struct world *w, const struct event *e)
     event.type = LEASE_EVENT_MEMBERS;
     event.members.list = list;
     event.members.count = count;
-    enum lease_name_right before = lease_name_right(&h->sidecar.lease);
+    enum lease_heartbeat_mode before = lease_heartbeat_mode(&h->sidecar.lease);
 
     sidecar_feed(w, h, &event);
-    if (h->sidecar.alive && before != LEASE_NAME_TAKE &&
-        lease_name_right(&h->sidecar.lease) == LEASE_NAME_TAKE)
+    if (h->sidecar.alive && before != LEASE_HEARTBEAT_OVERWRITE &&
+        lease_heartbeat_mode(&h->sidecar.lease) == LEASE_HEARTBEAT_OVERWRITE)
         background_queue_beat(w, h);
 }

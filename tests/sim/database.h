@@ -63,7 +63,7 @@ struct statement {
     struct lease_row row; /* wanted, or read */
     uint64_t view;        /* what the node had applied when it executed this */
     uint64_t epoch, start;
-    enum lease_answer answer;
+    enum lease_result answer;
     bool non_primary, denied;
     bool released; /* sent by a sidecar that knows no mark */
     bool pulses;   /* a probe of a round */

@@ -113,8 +113,8 @@ static unsigned print_tally(double cpu)
         if (tally.coverage.reasons[i])
             printf(" %s=%" PRIu64, lease_reason_name((enum lease_reason)i), tally.coverage.reasons[i]);
     printf("\nanswers:");
-    for (unsigned i = 0; i <= LEASE_ANSWER_UNKNOWN; i++)
-        printf(" %s=%" PRIu64, lease_answer_name((enum lease_answer)i), tally.answers[i]);
+    for (unsigned i = 0; i <= LEASE_RESULT_UNKNOWN; i++)
+        printf(" %s=%" PRIu64, lease_result_name((enum lease_result)i), tally.answers[i]);
     printf(" non-primary=%" PRIu64 " committed-after-giving-up=%" PRIu64 " commits-lost=%" PRIu64 "\n",
            tally.non_primary, tally.late_commits, tally.lost_commits);
     printf("pulses=%" PRIu64 " stalls=%" PRIu64 " survived=%" PRIu64 " timed-out=%" PRIu64

@@ -63,7 +63,7 @@ void probe_arrives(struct world *w, const struct event *e)
         n->pulse++;
         tally.pulses++;
     }
-    s->answer = ok ? LEASE_ANSWER_ROW : LEASE_ANSWER_REFUSED;
+    s->answer = ok ? LEASE_RESULT_OK : LEASE_RESULT_REFUSED;
     s->instance = n->state == NODE_UP ? n->instance : 0;
     s->cluster = applied->cluster;
     schedule(w, travel_ns(w, &w->hosts[e->a]), EV_PROBE_ANSWER, e->a, e->b, e->gen, e->arg);
@@ -76,7 +76,7 @@ void probe_answered(struct world *w, const struct event *e)
     struct lease_event event = {.type = LEASE_EVENT_PROBE,
                                 .probe = {.id = s->op,
                                           .endpoint = e->b,
-                                          .ok = s->answer == LEASE_ANSWER_ROW,
+                                          .ok = s->answer == LEASE_RESULT_OK,
                                           .instance = s->instance,
                                           .view = s->cluster.id,
                                           .size = s->cluster.size}};

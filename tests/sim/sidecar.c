@@ -63,7 +63,7 @@ static struct lease_event *push(struct queue *q, enum lease_event_type type)
     return e;
 }
 
-static void news_at_once(struct queue *q, enum lease_guardian_news news)
+static void news_at_once(struct queue *q, enum lease_guardian_event news)
 {
     push(q, LEASE_EVENT_GUARDIAN)->guardian.news = news;
 }
@@ -179,7 +179,7 @@ static void tell_event(struct world *w, const struct host *h, const struct lease
     char text[TRACE_LINE_MAX];
     bool dull = e->type == LEASE_EVENT_TICK || e->type == LEASE_EVENT_READ || e->type == LEASE_EVENT_PROBE ||
                 e->type == LEASE_EVENT_MEMBERS || (e->type == LEASE_EVENT_HEALTH && e->health.healthy) ||
-                (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_ANSWER_ROW) ||
+                (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_RESULT_OK) ||
                 (e->type == LEASE_EVENT_HOOK && h->sidecar.lease.hook == LEASE_HOOK_CHECK);
 
     if ((!dull || w->telling) && trace_event_print(e, text, sizeof text) > 0)
@@ -189,7 +189,7 @@ static void tell_event(struct world *w, const struct host *h, const struct lease
 static void set_wake(struct world *w, struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
-    struct lease_now wake = lease_wake(l);
+    struct lease_now wake = lease_next_wakeup(l);
     uint64_t fast = wake.fast_ns == LEASE_NEVER ? LEASE_NEVER : wake.fast_ns - l->now.fast_ns;
     uint64_t slow = wake.slow_ns == LEASE_NEVER ? LEASE_NEVER : wake.slow_ns - l->now.slow_ns;
     uint64_t delay = fast < slow ? fast : slow;

@@ -67,7 +67,7 @@ static bool nonce_is_nobody(const struct lease_nonce *nonce)
     return memcmp(nonce, &nobody, sizeof nobody) == 0;
 }
 
-void state_load(struct world *w, struct host *h, struct lease_memory *ret)
+void state_load(struct world *w, struct host *h, struct lease_saved_state *ret)
 {
     const struct state_file *f = &h->cache;
     struct clocks_instant now = clock_read(h, w->now);

@@ -39,7 +39,7 @@ void stmt_free(struct world *w, unsigned id)
     w->db.free_stmts[w->db.free_count++] = (int)id;
 }
 
-static void answer(struct world *w, unsigned id, enum lease_answer answer)
+static void answer(struct world *w, unsigned id, enum lease_result answer)
 {
     struct statement *s = &w->db.stmts[id];
 
@@ -166,11 +166,11 @@ void stmt_answered(struct world *w, unsigned id)
         return; /* given up on */
     if (!w->from_node[s.host][s.node] || w->swallow[s.host])
         return; /* silence */
-    if (s.is_write && s.answer == LEASE_ANSWER_ROW)
+    if (s.is_write && s.answer == LEASE_RESULT_OK)
         s.answer = answer_written(true, s.left_node);
     h->sidecar.stmt = -1;
     tally.answers[s.answer]++;
-    if (s.answer == LEASE_ANSWER_UNKNOWN || (s.answer == LEASE_ANSWER_REFUSED && chance(w, 80)))
+    if (s.answer == LEASE_RESULT_UNKNOWN || (s.answer == LEASE_RESULT_REFUSED && chance(w, 80)))
         next_endpoint(w, h);
     memset(&e, 0, sizeof e);
     if (s.is_write) {
@@ -184,7 +184,7 @@ void stmt_answered(struct world *w, unsigned id)
         e.read.answer = s.answer;
         e.read.non_primary = s.non_primary;
         tally.non_primary += s.non_primary;
-        if (s.answer == LEASE_ANSWER_ROW) {
+        if (s.answer == LEASE_RESULT_OK) {
             e.read.instance = s.instance;
             e.read.instance_up_ns = s.up_ns;
             e.read.row = s.row;
@@ -242,7 +242,7 @@ static bool reached(struct world *w, unsigned id)
         if (s->from_client)
             h->sidecar.connected[s->node] = 0;
         if (n->state == NODE_DOWN || broke) { /* refused: not sent; broken: outcome unknown */
-            answer(w, id, broke && s->is_write ? LEASE_ANSWER_UNKNOWN : LEASE_ANSWER_REFUSED);
+            answer(w, id, broke && s->is_write ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED);
             return false;
         }
         connect(w, h, s->node);
@@ -250,7 +250,7 @@ static bool reached(struct world *w, unsigned id)
     }
     if (!n->primary || (w->now < w->refuse_until && chance(w, 60))) {
         s->non_primary = !n->primary;
-        answer(w, id, LEASE_ANSWER_REFUSED);
+        answer(w, id, LEASE_RESULT_REFUSED);
         return false;
     }
     return true;
@@ -282,7 +282,7 @@ static void read_row(struct world *w, unsigned id, const struct write_set *view)
     }
     if (s->row.state == LEASE_ROW_FREE && memcmp(&s->row.version.nonce, &(struct lease_nonce){{0}}, 16) != 0)
         s->row.state = LEASE_ROW_HELD; /* as the decoder does */
-    answer(w, id, view->exists ? LEASE_ANSWER_ROW : LEASE_ANSWER_NO_ROW);
+    answer(w, id, view->exists ? LEASE_RESULT_OK : LEASE_RESULT_NO_ROW);
 }
 
 /* CHECK (mark IS NULL OR mark = nonce). A released sidecar leaves the mark as it is. */
@@ -314,23 +314,23 @@ void stmt_arrives(struct world *w, unsigned id)
         return;
     }
     if (s->guarded && view->row.epoch_table != s->epoch) {
-        answer(w, id, LEASE_ANSWER_REFUSED);
+        answer(w, id, LEASE_RESULT_REFUSED);
         return;
     }
     struct lease_row seen = db_row(w, s->node, view);
 
     if (!s->guarded && (!view->exists || !version_equal(&seen.version, &s->expected))) {
-        answer(w, id, LEASE_ANSWER_MISMATCH);
+        answer(w, id, LEASE_RESULT_MISMATCH);
         return;
     }
     if (!s->guarded && refused(w, s, &seen)) {
-        answer(w, id, LEASE_ANSWER_REFUSED);
+        answer(w, id, LEASE_RESULT_REFUSED);
         return;
     }
     s->row.stopped = seen.stopped; /* no write of a sidecar changes it */
     if (!s->guarded && w->db.nodes[s->node].keeps_writes) {
         db_keep(w, s->node, &s->row);
-        answer(w, id, LEASE_ANSWER_ROW);
+        answer(w, id, LEASE_RESULT_OK);
         return;
     }
     s->executed = true;
@@ -359,12 +359,12 @@ static void finish_commit(struct world *w, unsigned id)
     struct node *n = &w->db.nodes[s->node];
 
     if (!n->member || n->joins_at != 0) {
-        answer(w, id, LEASE_ANSWER_UNKNOWN);
+        answer(w, id, LEASE_RESULT_UNKNOWN);
     } else if (w->now < n->blocked_until) {
         later(w, id, EV_STMT_ORDER, db_wait_ns(w, s->node));
     } else {
         n->applied = w->db.head;
-        answer(w, id, LEASE_ANSWER_ROW);
+        answer(w, id, LEASE_RESULT_OK);
     }
 }
 
@@ -376,7 +376,7 @@ static void commit(struct world *w, unsigned id)
     if (s->guarded) {
         tally.guarded++;
         check_guarded_commit(w, s);
-        answer(w, id, LEASE_ANSWER_ROW);
+        answer(w, id, LEASE_RESULT_OK);
         return;
     }
     bool takes = s->kind == LEASE_WRITE_ACQUIRE || s->kind == LEASE_WRITE_RESUME;
@@ -402,7 +402,7 @@ void stmt_ordered(struct world *w, unsigned id)
     struct node *n = &w->db.nodes[s->node];
 
     if (s->node_gen != n->gen) { /* the node went down before it was replicated */
-        answer(w, id, LEASE_ANSWER_UNKNOWN);
+        answer(w, id, LEASE_RESULT_UNKNOWN);
         return;
     }
     if (n->state == NODE_FROZEN) {
@@ -427,7 +427,7 @@ void stmt_ordered(struct world *w, unsigned id)
         if (lot < 20 && certified(w, s) && (w->db.primary_set & 1u << s->node) == 0) {
             commit(w, id); /* its write set had left before the cut; the client hears 1180 */
         } else if (lot < 60) {
-            answer(w, id, LEASE_ANSWER_UNKNOWN);
+            answer(w, id, LEASE_RESULT_UNKNOWN);
         } else {
             later(w, id, EV_STMT_ORDER, w->options.timing.ttl_ns / 10);
         }
@@ -442,7 +442,7 @@ void stmt_ordered(struct world *w, unsigned id)
         commit(w, id);
     } else {
         tally.refused_guarded += s->guarded;
-        answer(w, id, LEASE_ANSWER_REFUSED);
+        answer(w, id, LEASE_RESULT_REFUSED);
     }
 }
 

@@ -254,7 +254,7 @@ struct tally {
     uint64_t seeds, simulated_ns, events, steps, starts, guarded, refused_guarded, takeovers, heal_ns_max;
     uint64_t faults[FAULTS];
     struct role_coverage coverage; /* changes of role */
-    uint64_t answers[LEASE_ANSWER_UNKNOWN + 1], late_commits, non_primary, lost_commits;
+    uint64_t answers[LEASE_RESULT_UNKNOWN + 1], late_commits, non_primary, lost_commits;
     uint64_t pulses, stalls, stalls_survived, stall_timeouts, marked_refusals;
 };
 extern struct tally tally;
@@ -350,7 +350,7 @@ uint64_t sidecar_held_up(const struct host *h, uint64_t now);
 /* state.c */
 void state_save(struct world *w, struct host *h, const struct lease_command *c);
 void state_saved(struct world *w, const struct event *e);
-void state_load(struct world *w, struct host *h, struct lease_memory *ret);
+void state_load(struct world *w, struct host *h, struct lease_saved_state *ret);
 
 /* guardian.c */
 void guardian_start(struct world *w, struct host *h);

@@ -71,7 +71,7 @@ static bool tries(const struct worker_config *config, unsigned error)
     enum backoff_kind kind = error == 2026 ? BACKOFF_HANDSHAKE : BACKOFF_NONE;
 
     if (!backoff_begin(config, now_ns, &attempt, &result)) {
-        assert_int_equal(result.answer, LEASE_ANSWER_REFUSED);
+        assert_int_equal(result.answer, LEASE_RESULT_REFUSED);
         assert_non_null(strstr(result.text, "the cause"));
         return false;
     }

@@ -92,38 +92,38 @@ static void test_answers(void **state)
 {
     static const struct {
         unsigned error;
-        enum lease_answer write;
+        enum lease_result write;
         bool closes;
     } expected[] = {
-        {1213, LEASE_ANSWER_REFUSED, false}, {1205, LEASE_ANSWER_REFUSED, false},
-        {1969, LEASE_ANSWER_REFUSED, false}, {1020, LEASE_ANSWER_REFUSED, false},
-        {1047, LEASE_ANSWER_REFUSED, true},  {1044, LEASE_ANSWER_REFUSED, false},
-        {1226, LEASE_ANSWER_REFUSED, false}, {1267, LEASE_ANSWER_REFUSED, false},
-        {1792, LEASE_ANSWER_REFUSED, true},  {1862, LEASE_ANSWER_UNKNOWN, true},
-        {1045, LEASE_ANSWER_REFUSED, true},  {1046, LEASE_ANSWER_REFUSED, false},
-        {1049, LEASE_ANSWER_REFUSED, false}, {1054, LEASE_ANSWER_REFUSED, false},
-        {1064, LEASE_ANSWER_REFUSED, false}, {1142, LEASE_ANSWER_REFUSED, false},
-        {1143, LEASE_ANSWER_REFUSED, false}, {1146, LEASE_ANSWER_REFUSED, false},
-        {1227, LEASE_ANSWER_REFUSED, false}, {1290, LEASE_ANSWER_REFUSED, true},
-        {1370, LEASE_ANSWER_REFUSED, false}, {1698, LEASE_ANSWER_REFUSED, true},
-        {1820, LEASE_ANSWER_REFUSED, true},  {1836, LEASE_ANSWER_REFUSED, true},
-        {4025, LEASE_ANSWER_REFUSED, false}, {1062, LEASE_ANSWER_REFUSED, false},
-        {1264, LEASE_ANSWER_REFUSED, false}, {1265, LEASE_ANSWER_REFUSED, false},
-        {1406, LEASE_ANSWER_REFUSED, false}, {1452, LEASE_ANSWER_REFUSED, false},
-        {1644, LEASE_ANSWER_REFUSED, false}, {1180, LEASE_ANSWER_UNKNOWN, true},
-        {1317, LEASE_ANSWER_UNKNOWN, true},  {1053, LEASE_ANSWER_UNKNOWN, true},
-        {1927, LEASE_ANSWER_UNKNOWN, true},  {1158, LEASE_ANSWER_UNKNOWN, true},
-        {1159, LEASE_ANSWER_UNKNOWN, true},  {1160, LEASE_ANSWER_UNKNOWN, true},
-        {1161, LEASE_ANSWER_UNKNOWN, true},  {2006, LEASE_ANSWER_UNKNOWN, true},
-        {2013, LEASE_ANSWER_UNKNOWN, true},  {2026, LEASE_ANSWER_UNKNOWN, true},
-        {2027, LEASE_ANSWER_UNKNOWN, true},  {2055, LEASE_ANSWER_UNKNOWN, true},
-        {9999, LEASE_ANSWER_UNKNOWN, true},  {0, LEASE_ANSWER_UNKNOWN, false},
+        {1213, LEASE_RESULT_REFUSED, false}, {1205, LEASE_RESULT_REFUSED, false},
+        {1969, LEASE_RESULT_REFUSED, false}, {1020, LEASE_RESULT_REFUSED, false},
+        {1047, LEASE_RESULT_REFUSED, true},  {1044, LEASE_RESULT_REFUSED, false},
+        {1226, LEASE_RESULT_REFUSED, false}, {1267, LEASE_RESULT_REFUSED, false},
+        {1792, LEASE_RESULT_REFUSED, true},  {1862, LEASE_RESULT_UNKNOWN, true},
+        {1045, LEASE_RESULT_REFUSED, true},  {1046, LEASE_RESULT_REFUSED, false},
+        {1049, LEASE_RESULT_REFUSED, false}, {1054, LEASE_RESULT_REFUSED, false},
+        {1064, LEASE_RESULT_REFUSED, false}, {1142, LEASE_RESULT_REFUSED, false},
+        {1143, LEASE_RESULT_REFUSED, false}, {1146, LEASE_RESULT_REFUSED, false},
+        {1227, LEASE_RESULT_REFUSED, false}, {1290, LEASE_RESULT_REFUSED, true},
+        {1370, LEASE_RESULT_REFUSED, false}, {1698, LEASE_RESULT_REFUSED, true},
+        {1820, LEASE_RESULT_REFUSED, true},  {1836, LEASE_RESULT_REFUSED, true},
+        {4025, LEASE_RESULT_REFUSED, false}, {1062, LEASE_RESULT_REFUSED, false},
+        {1264, LEASE_RESULT_REFUSED, false}, {1265, LEASE_RESULT_REFUSED, false},
+        {1406, LEASE_RESULT_REFUSED, false}, {1452, LEASE_RESULT_REFUSED, false},
+        {1644, LEASE_RESULT_REFUSED, false}, {1180, LEASE_RESULT_UNKNOWN, true},
+        {1317, LEASE_RESULT_UNKNOWN, true},  {1053, LEASE_RESULT_UNKNOWN, true},
+        {1927, LEASE_RESULT_UNKNOWN, true},  {1158, LEASE_RESULT_UNKNOWN, true},
+        {1159, LEASE_RESULT_UNKNOWN, true},  {1160, LEASE_RESULT_UNKNOWN, true},
+        {1161, LEASE_RESULT_UNKNOWN, true},  {2006, LEASE_RESULT_UNKNOWN, true},
+        {2013, LEASE_RESULT_UNKNOWN, true},  {2026, LEASE_RESULT_UNKNOWN, true},
+        {2027, LEASE_RESULT_UNKNOWN, true},  {2055, LEASE_RESULT_UNKNOWN, true},
+        {9999, LEASE_RESULT_UNKNOWN, true},  {0, LEASE_RESULT_UNKNOWN, false},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(expected) / sizeof(expected[0]); i++) {
         assert_int_equal(answer_class(ANSWER_STAGE_WRITE, expected[i].error), expected[i].write);
-        assert_int_equal(answer_class(ANSWER_STAGE_READ, expected[i].error), LEASE_ANSWER_REFUSED);
-        assert_int_equal(answer_class(ANSWER_STAGE_CONNECT, expected[i].error), LEASE_ANSWER_REFUSED);
+        assert_int_equal(answer_class(ANSWER_STAGE_READ, expected[i].error), LEASE_RESULT_REFUSED);
+        assert_int_equal(answer_class(ANSWER_STAGE_CONNECT, expected[i].error), LEASE_RESULT_REFUSED);
         assert_int_equal(answer_closes(expected[i].error), expected[i].closes);
         assert_int_equal(answer_non_primary(expected[i].error), expected[i].error == 1047);
     }
@@ -415,7 +415,7 @@ static void test_password(void **state)
 
 static void count_answer(const struct client_answer *answer, void *userdata)
 {
-    assert_int_equal(answer->answer, LEASE_ANSWER_REFUSED);
+    assert_int_equal(answer->answer, LEASE_RESULT_REFUSED);
     ++*(unsigned *)userdata;
 }
 

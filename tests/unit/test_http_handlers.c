@@ -288,12 +288,12 @@ static void test_metrics(void **state)
 
     (void)state;
     counters_write(c, LEASE_WRITE_ACQUIRE, S);
-    counters_written(c, LEASE_ANSWER_ROW, 2 * S); /* no renewal */
+    counters_written(c, LEASE_RESULT_OK, 2 * S); /* no renewal */
     counters_write(c, LEASE_WRITE_RENEW, 2 * S);
-    counters_written(c, LEASE_ANSWER_ROW, 2 * S + 2 * LEASE_NS_PER_MS);
+    counters_written(c, LEASE_RESULT_OK, 2 * S + 2 * LEASE_NS_PER_MS);
     counters_write(c, LEASE_WRITE_RENEW, 4 * S);
     counters_silent(c);
-    counters_written(c, LEASE_ANSWER_ROW, 9 * S); /* nobody waits for it */
+    counters_written(c, LEASE_RESULT_OK, 9 * S); /* nobody waits for it */
     counters_note(c, LEASE_NOTE_ACQUIRED, LEASE_ACQUIRING, false);
     counters_note(c, LEASE_NOTE_ROLE, LEASE_LEADER, false);
     counters_note(c, LEASE_NOTE_REGRESSION, LEASE_FOLLOWER, true);

@@ -99,11 +99,11 @@ static void random_event(struct trace_event *t)
     nonce(e->entropy);
     switch (e->type) {
     case LEASE_EVENT_START:
-        e->start = (struct lease_memory){.epoch_seen = number(),
-                                         .epoch = number(),
-                                         .remaining_ns = number(),
-                                         .unfinished = below(2),
-                                         .rebooted = below(2)};
+        e->start = (struct lease_saved_state){.epoch_seen = number(),
+                                              .epoch = number(),
+                                              .remaining_ns = number(),
+                                              .unfinished = below(2),
+                                              .rebooted = below(2)};
         nonce(e->start.nonce.bytes);
         nonce(e->start.next.bytes);
         nonce(e->start.incarnation.bytes);
@@ -380,15 +380,15 @@ static void test_words(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < LEASE_REASONS; i++)
-        assert_string_equal(words_reason[i], lease_reason_name(i));
-    assert_null(words_reason[LEASE_REASONS]);
+        assert_string_equal(fields_reason_words[i], lease_reason_name(i));
+    assert_null(fields_reason_words[LEASE_REASONS]);
     for (unsigned i = 0; i < LEASE_ROLES; i++)
-        assert_string_equal(words_role[i], lease_role_name(i));
-    assert_null(words_role[LEASE_ROLES]);
-    for (unsigned i = 0; words_answer[i]; i++)
-        assert_string_equal(words_answer[i], lease_answer_name(i));
-    for (unsigned i = 0; words_write[i]; i++)
-        assert_string_equal(words_write[i], lease_write_name(i));
+        assert_string_equal(fields_role_words[i], lease_role_name(i));
+    assert_null(fields_role_words[LEASE_ROLES]);
+    for (unsigned i = 0; fields_result_words[i]; i++)
+        assert_string_equal(fields_result_words[i], lease_result_name(i));
+    for (unsigned i = 0; fields_write_words[i]; i++)
+        assert_string_equal(fields_write_words[i], lease_write_name(i));
     for (unsigned i = 0; i <= LEASE_NOTE_LAST; i++) {
         struct lease_command c = {.type = LEASE_COMMAND_NOTE, .note = {.note = i}};
         char expected[64];

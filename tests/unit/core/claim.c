@@ -17,14 +17,14 @@ static void test_unsettled_nonce_is_not_replaced(void **state)
     (void)state;
     follow(&w, &(struct lease_row){.ttl_ms = 20000});
     first = w.write.write.wanted.version.nonce;
-    answer_write(&w, LEASE_ANSWER_UNKNOWN);
+    answer_write(&w, LEASE_RESULT_UNKNOWN);
     tick(&w, S);
-    answer_read(&w, LEASE_ANSWER_ROW);                                              /* not there, not yet */
+    answer_read(&w, LEASE_RESULT_OK);                                               /* not there, not yet */
     assert_memory_equal(&w.write.write.wanted.version.nonce, &first, sizeof first); /* R3 */
     /* The claim is applied late. Only a renewal proves that we hold the lease; a read does not. */
     w.row = w.write.write.wanted;
-    answer_write(&w, LEASE_ANSWER_MISMATCH);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_MISMATCH);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RENEW);
     assert_int_equal(w.lease.deadline_ns, 0);
     assert_int_equal(w.promotes, 0);
@@ -38,7 +38,7 @@ static void test_claim_is_not_repeated_on_a_restarted_server(void **state)
     (void)state;
     follow(&w, &row);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
-    answer_write(&w, LEASE_ANSWER_UNKNOWN);
+    answer_write(&w, LEASE_RESULT_UNKNOWN);
     tick(&w, S);
     answer_read_of_new_server(&w);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* R4: what we saw free may have been taken, and lost */
@@ -53,10 +53,10 @@ static void test_claim_behind_a_lost_row_is_given_up(void **state)
     (void)state;
     follow(&w, &row);
     first = w.lease.claim_nonce;
-    answer_write(&w, LEASE_ANSWER_UNKNOWN);
+    answer_write(&w, LEASE_RESULT_UNKNOWN);
     w.row.version.counter = 25; /* the version that the claim waits for is gone for ever */
     tick(&w, S);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     watch(&w, 60 * S);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
@@ -74,7 +74,7 @@ static void test_claim_rises_above_what_others_remember(void **state)
     follow(&w, &row);
     assert_int_equal(w.write.write.wanted.version.epoch, 4);
     feed(&w, &e); /* 4 has been used, and lost: m2 remembers */
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_BUMP); /* R8 */
     assert_int_equal(w.write.write.wanted.version.epoch, 5);
     assert_int_equal(w.promotes, 0);
@@ -83,17 +83,17 @@ static void test_claim_rises_above_what_others_remember(void **state)
 static void test_resume_is_a_new_nonce_and_a_new_epoch(void **state)
 {
     struct world w;
-    struct lease_memory memory = {.epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 15 * S};
+    struct lease_saved_state memory = {.epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 15 * S};
 
     (void)state;
     start(&w, &memory);
     assert_int_equal(w.guard.type, LEASE_COMMAND_ARM);
     w.row = held_row(4, 40);
     guardian(&w, LEASE_GUARDIAN_UP);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME); /* R7 */
     assert_true(memcmp(&w.write.write.wanted.version.nonce, &memory.nonce, sizeof memory.nonce) != 0);
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     hook_ends(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_BUMP); /* R9 */
     assert_int_equal(w.write.write.wanted.version.epoch, 5);
@@ -102,16 +102,16 @@ static void test_resume_is_a_new_nonce_and_a_new_epoch(void **state)
 
 static void test_late_resume_never_starts_under_its_old_epoch(void **state)
 {
-    struct lease_memory memory = {.epoch_seen = 5, .epoch = 5, .remaining_ns = 15 * S, .nonce = {{9}}};
+    struct lease_saved_state memory = {.epoch_seen = 5, .epoch = 5, .remaining_ns = 15 * S, .nonce = {{9}}};
     struct world w;
 
     (void)state;
     start(&w, &memory);
     guardian(&w, LEASE_GUARDIAN_UP);
     w.row = held_row(5, 50);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME);
-    answer_write(&w, LEASE_ANSWER_UNKNOWN);
+    answer_write(&w, LEASE_RESULT_UNKNOWN);
     while (w.lease.role != LEASE_FOLLOWER) { /* no answer: the deadline comes, the controller is stopped */
         tick(&w, 100 * MS);
         if (w.lease.hook_id != 0)
@@ -129,24 +129,24 @@ static void test_late_resume_never_starts_under_its_old_epoch(void **state)
 
 static void test_claim_given_up_and_confirmed_is_no_hold(void **state)
 {
-    struct lease_memory memory = {.epoch_seen = 5, .epoch = 5, .remaining_ns = 12 * S, .nonce = {{9}}};
+    struct lease_saved_state memory = {.epoch_seen = 5, .epoch = 5, .remaining_ns = 12 * S, .nonce = {{9}}};
     struct world w;
 
     (void)state;
     start(&w, &memory);
     guardian(&w, LEASE_GUARDIAN_UP);
     w.row = held_row(5, 50);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME);
     while (w.lease.role == LEASE_ACQUIRING)
         tick(&w, 100 * MS);
     hook_ends(&w, LEASE_HOOK_DONE);
     hook_ends(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
-    answer_write(&w, LEASE_ANSWER_ROW); /* the resume, at last */
+    answer_write(&w, LEASE_RESULT_OK); /* the resume, at last */
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     tick(&w, S);
-    answer_read(&w, LEASE_ANSWER_ROW); /* the row says that it is ours: settled from there (R3) */
+    answer_read(&w, LEASE_RESULT_OK); /* the row says that it is ours: settled from there (R3) */
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
 }
 

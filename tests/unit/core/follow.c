@@ -21,7 +21,7 @@ static void test_held_row_is_watched_for_a_whole_ttl(void **state)
     while (w.lease.role == LEASE_FOLLOWER) {
         tick(&w, 500 * MS);
         if (w.lease.op.id != 0 && !w.lease.op.is_write)
-            answer_read(&w, LEASE_ANSWER_ROW);
+            answer_read(&w, LEASE_RESULT_OK);
         if (w.lease.hook_id != 0)
             hook_ends(&w, LEASE_HOOK_STOPPED);
     }
@@ -42,7 +42,7 @@ static void test_challenger_counts_on_the_slow_clock(void **state)
     tick(&w, MS);
     if (w.lease.hook_id != 0)
         hook_ends(&w, LEASE_HOOK_STOPPED);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
 }
 
@@ -59,14 +59,14 @@ static void test_free_row_below_memory_is_watched(void **state)
     w.row = row;
     guardian(&w, LEASE_GUARDIAN_UP);
     feed(&w, &e);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     hook_ends(&w, LEASE_HOOK_DONE);
     hook_ends(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* not at once */
     for (unsigned i = 0; i < 60 && w.lease.role == LEASE_FOLLOWER; i++) {
         tick(&w, 500 * MS);
         if (w.lease.op.id != 0 && !w.lease.op.is_write)
-            answer_read(&w, LEASE_ANSWER_ROW);
+            answer_read(&w, LEASE_RESULT_OK);
         if (w.lease.hook_id != 0)
             hook_ends(&w, LEASE_HOOK_STOPPED);
     }

@@ -27,7 +27,7 @@ static void test_hold_lengthens_and_shortens_first(void **state)
     assert_int_equal(w.write.write.wanted.ttl_ms, 600000);   /* R12 */
     assert_int_equal(w.write.write.wanted.hold_ms, 600000);
     assert_true(w.lease.deadline_ns <= w.now.fast_ns + 20 * S); /* not before it is confirmed */
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.deadline_ns, w.now.fast_ns + 594 * S);
     tick(&w, 100 * S); /* a silent database costs nothing now */
     assert_int_equal(w.lease.role, LEASE_LEADER);
@@ -35,7 +35,7 @@ static void test_hold_lengthens_and_shortens_first(void **state)
     uint64_t before = w.lease.deadline_ns;
 
     assert_int_equal(w.guard.guard.deadline_ns, before);
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_true(w.lease.deadline_ns >= before && w.lease.deadline_ns <= before + S);
     while (w.lease.hook_id != 0)
         hook_ends(&w, LEASE_HOOK_DONE);
@@ -59,7 +59,7 @@ static void test_hold_ends_by_itself(void **state)
     ask(&w, LEASE_REQUEST_HOLD, 30 * S);
     for (unsigned i = 0; i < 70; i++) {
         if (w.lease.op.id != 0)
-            answer_write(&w, LEASE_ANSWER_ROW);
+            answer_write(&w, LEASE_RESULT_OK);
         if (w.lease.hook_id != 0)
             hook_ends(&w, LEASE_HOOK_DONE);
         tick(&w, 500 * MS);
@@ -74,14 +74,14 @@ static void test_hold_ends_by_itself(void **state)
 static void test_hold_outlives_its_sidecar(void **state)
 {
     struct world w;
-    struct lease_memory memory = {.epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 300 * S};
+    struct lease_saved_state memory = {.epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 300 * S};
 
     (void)state;
     start(&w, &memory);
     w.row = held_row(4, 40);
     w.row.ttl_ms = 400000;
     guardian(&w, LEASE_GUARDIAN_UP);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME);
     assert_int_equal(w.write.write.wanted.ttl_ms, 303030);  /* to the stored deadline */
     assert_true(lease_hold_left_ns(&w.lease) >= 300 * S);   /* and on, until its end */
@@ -103,7 +103,7 @@ static void test_lost_hold_is_watched_in_full(void **state)
     for (unsigned i = 0; i < 600 && w.lease.role == LEASE_FOLLOWER; i++) {
         tick(&w, S);
         if (w.lease.op.id != 0 && !w.lease.op.is_write)
-            answer_read(&w, LEASE_ANSWER_ROW);
+            answer_read(&w, LEASE_RESULT_OK);
         if (w.lease.hook_id != 0)
             hook_ends(&w, LEASE_HOOK_STOPPED);
     }

@@ -14,13 +14,13 @@ static void test_start_needs_epoch_saved_and_seen(void **state)
 
     (void)state;
     follow(&w, &(struct lease_row){.ttl_ms = 20000});
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_true(w.save.save.durable && w.save.save.epoch_seen == 1); /* R8 */
     assert_int_equal(w.promotes, 0);
     saved(&w);
     assert_true(w.read.read.causal && w.read.read.controller_endpoint); /* R9 */
     assert_int_equal(w.promotes, 0);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.promotes, 1);
     assert_int_equal(w.hook.hook.epoch, 1);
     assert_int_equal(w.guard.type, LEASE_COMMAND_ARM); /* R5: armed before the hook */
@@ -38,7 +38,7 @@ static void test_deadline_counts_from_send(void **state)
     sent = w.now.fast_ns;
     w.now.fast_ns += 3 * S;
     w.now.slow_ns += 3 * S;
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.deadline_ns, sent + 20 * S - S / 5); /* R1 */
     assert_int_equal(w.guard.guard.deadline_ns, w.lease.deadline_ns);
 }
@@ -52,19 +52,19 @@ static void test_unknown_extends_nothing_and_loses_nothing(void **state)
     lead(&w);
     deadline = w.lease.deadline_ns;
     tick(&w, 2 * S);
-    answer_write(&w, LEASE_ANSWER_UNKNOWN);
+    answer_write(&w, LEASE_RESULT_UNKNOWN);
     assert_int_equal(w.lease.deadline_ns, deadline); /* R3 */
     assert_int_equal(w.lease.role, LEASE_LEADER);
     /* It had landed: the next write meets MISMATCH, the causal read shows our nonce, and it goes on from
      * there. */
     tick(&w, S);
     w.row.version.counter++;
-    answer_write(&w, LEASE_ANSWER_MISMATCH);
+    answer_write(&w, LEASE_RESULT_MISMATCH);
     assert_true(w.read.read.causal);
     assert_int_equal(w.lease.role, LEASE_LEADER);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.expected.counter, w.row.version.counter);
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_true(w.lease.deadline_ns > deadline);
 }
 
@@ -76,8 +76,8 @@ static void test_another_nonce_fences_now(void **state)
     lead(&w);
     tick(&w, 2 * S);
     w.row = held_row(5, 50);
-    answer_write(&w, LEASE_ANSWER_MISMATCH);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_MISMATCH);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FENCED); /* R2 */
     assert_int_equal(w.fences, 1);
     assert_int_equal(w.releases, 0);
@@ -93,8 +93,8 @@ static void test_twin_is_lost(void **state)
     lead(&w);
     tick(&w, 2 * S);
     w.row.version.counter += 5; /* our nonce, a counter that we never wrote */
-    answer_write(&w, LEASE_ANSWER_MISMATCH);
-    answer_read(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_MISMATCH);
+    answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FENCED);
     assert_int_equal(w.lease.reason, LEASE_REASON_TWIN);
 }
@@ -108,7 +108,7 @@ static void test_silence_demotes_in_time(void **state)
     lead(&w);
     deadline = w.lease.deadline_ns;
     while (w.lease.role == LEASE_LEADER) {
-        struct lease_now wake = lease_wake(&w.lease);
+        struct lease_now wake = lease_next_wakeup(&w.lease);
         uint64_t delay = wake.fast_ns - w.now.fast_ns;
 
         tick(&w, delay < MS ? MS : delay);
@@ -128,16 +128,16 @@ static void test_release_only_after_confirmed_stop(void **state)
     (void)state;
     lead(&w);
     feed(&w, &e);
-    answer_write(&w, LEASE_ANSWER_ROW); /* the handover is announced */
+    answer_write(&w, LEASE_RESULT_OK); /* the handover is announced */
     tick(&w, 2 * S);
     assert_int_equal(w.lease.role, LEASE_DEMOTING);
     while (w.lease.op.id != 0)
-        answer_write(&w, LEASE_ANSWER_ROW);
+        answer_write(&w, LEASE_RESULT_OK);
     hook_ends(&w, LEASE_HOOK_DONE);
     hook_ends(&w, LEASE_HOOK_DONE); /* the check: it still runs */
     assert_int_equal(w.fences, 1);
     tick(&w, 3 * S);
-    answer_write(&w, LEASE_ANSWER_ROW); /* R6: renewed meanwhile */
+    answer_write(&w, LEASE_RESULT_OK); /* R6: renewed meanwhile */
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RENEW);
     assert_int_equal(w.releases, 0);
     guardian(&w, LEASE_GUARDIAN_STOPPED);
@@ -145,7 +145,7 @@ static void test_release_only_after_confirmed_stop(void **state)
     assert_int_equal(w.releases, 0);
     saved(&w);
     assert_int_equal(w.releases, 1);
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.exits, 1);
 }
 
@@ -157,7 +157,7 @@ static void test_rogue_controller_is_stopped(void **state)
     (void)state;
     follow(&w, &row);
     if (w.lease.op.id != 0)
-        answer_read(&w, LEASE_ANSWER_ROW);
+        answer_read(&w, LEASE_RESULT_OK);
     tick(&w, 5 * S);
     assert_int_equal(w.hook.hook.hook, LEASE_HOOK_CHECK);
     hook_ends(&w, LEASE_HOOK_DONE);
@@ -174,7 +174,7 @@ static void test_restart_in_place_bumps_the_epoch(void **state)
     lead(&w);
     tick(&w, 5 * S);
     while (w.lease.op.id != 0)
-        answer_write(&w, LEASE_ANSWER_ROW);
+        answer_write(&w, LEASE_RESULT_OK);
     hook_ends(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_DEMOTING);
     hook_ends(&w, LEASE_HOOK_DONE);
@@ -195,7 +195,7 @@ static void test_two_dead_guardians_and_no_start(void **state)
     guardian(&w, LEASE_GUARDIAN_UP);
     guardian(&w, LEASE_GUARDIAN_DOWN);
     guardian(&w, LEASE_GUARDIAN_UP);
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.promotes, 0); /* not started, to be stopped in the same step */
     assert_int_equal(w.lease.role, LEASE_DEMOTING);
 }
@@ -217,7 +217,7 @@ static void test_renewal_of_a_hold_given_up_is_no_hold(void **state)
     w.lease.deadline_ns = w.now.fast_ns; /* sent before the deadline, answered after it */
     hook_ends(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     assert_false(w.lease.holding);
 }

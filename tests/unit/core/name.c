@@ -27,11 +27,11 @@ static void start_named(struct world *w, uint8_t previous)
     lease_init(&w->lease, &config);
     feed(w, &e);
     guardian(w, LEASE_GUARDIAN_UP);
-    answer_read(w, LEASE_ANSWER_ROW);
+    answer_read(w, LEASE_RESULT_OK);
     hook_ends(w, LEASE_HOOK_DONE);
     hook_ends(w, LEASE_HOOK_STOPPED);
     assert_int_equal(w->lease.role, LEASE_FOLLOWER); /* R10: first of all the name */
-    assert_int_equal(lease_name_right(&w->lease), LEASE_NAME_WAIT);
+    assert_int_equal(lease_heartbeat_mode(&w->lease), LEASE_HEARTBEAT_WAIT);
 }
 
 static void test_newcomer_of_a_live_name_ends(void **state)
@@ -43,7 +43,7 @@ static void test_newcomer_of_a_live_name_ends(void **state)
     members(&w, 7, 100);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     members(&w, 7, 101);
-    assert_int_equal(w.lease.name, LEASE_NAME_DOUBLE); /* R10 */
+    assert_int_equal(w.lease.name, LEASE_NAME_DUPLICATE); /* R10 */
     if (w.lease.save_id != 0)
         saved(&w);
     assert_int_equal(w.exits, 1);
@@ -58,18 +58,18 @@ static void test_dead_name_is_taken(void **state)
     members(&w, 7, 100);
     tick(&w, 10 * S);
     members(&w, 7, 100);
-    assert_int_equal(w.lease.name, LEASE_NAME_OPEN); /* may only be slow */
+    assert_int_equal(w.lease.name, LEASE_NAME_UNKNOWN); /* may only be slow */
     tick(&w, 2 * S);
     members(&w, 7, 100);
-    assert_int_equal(lease_name_right(&w.lease), LEASE_NAME_TAKE);
+    assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
     members(&w, 5, 1);
-    assert_int_equal(lease_name_right(&w.lease), LEASE_NAME_KEEP);
+    assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_IF_OURS);
     start_named(&w, 7); /* the sidecar before us on this host */
     members(&w, 7, 100);
-    assert_int_equal(lease_name_right(&w.lease), LEASE_NAME_TAKE);
+    assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
     start_named(&w, 0);
     members(&w, 0, 100); /* ended in order */
-    assert_int_equal(lease_name_right(&w.lease), LEASE_NAME_TAKE);
+    assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
 }
 
 static void test_leader_keeps_its_name(void **state)
@@ -84,13 +84,13 @@ static void test_leader_keeps_its_name(void **state)
     while (w.lease.role == LEASE_FOLLOWER) {
         tick(&w, 500 * MS);
         if (w.lease.op.id != 0 && !w.lease.op.is_write)
-            answer_read(&w, LEASE_ANSWER_ROW);
+            answer_read(&w, LEASE_RESULT_OK);
     }
-    answer_write(&w, LEASE_ANSWER_ROW);
+    answer_write(&w, LEASE_RESULT_OK);
     members(&w, 7, 1);
-    assert_int_equal(lease_name_right(&w.lease), LEASE_NAME_KEEP);
+    assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_IF_OURS);
     members(&w, 7, 2);
-    assert_int_equal(lease_name_right(&w.lease), LEASE_NAME_TAKE);
+    assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
     assert_int_equal(w.lease.name, LEASE_NAME_OURS);
     assert_int_equal(w.exits, 0);
 }

@@ -58,7 +58,7 @@ static void test_a_node_dies(void **state)
         lease_timing_defaults(ttl * S, &t);
         assert_int_equal(lease_timing_check(&t), LEASE_TIMING_OK);
         assert_true(lease_timing_silent_ns(&t) >= 7150 * S / 1000);
-        assert_true(lease_timing_peer_patience_ns(&t) >= 6500 * S / 1000 + 2 * lease_timing_heartbeat_ns(&t));
+        assert_true(lease_timing_peer_timeout_ns(&t) >= 6500 * S / 1000 + 2 * lease_timing_heartbeat_ns(&t));
     }
     lease_timing_defaults(10 * S, &t);
     assert_int_equal(lease_timing_silent_ns(&t), 7400 * S / 1000);

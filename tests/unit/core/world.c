@@ -69,7 +69,7 @@ void tick(struct world *w, uint64_t ns)
     feed(w, &e);
 }
 
-void answer_read(struct world *w, enum lease_answer answer)
+void answer_read(struct world *w, enum lease_result answer)
 {
     struct lease_event e = {.type = LEASE_EVENT_READ};
 
@@ -87,20 +87,20 @@ void answer_read_of_new_server(struct world *w)
     struct lease_event e = {.type = LEASE_EVENT_READ};
 
     e.read.op = w->lease.op.id;
-    e.read.answer = LEASE_ANSWER_ROW;
+    e.read.answer = LEASE_RESULT_OK;
     e.read.instance = 8;
     e.read.row = w->row;
     feed(w, &e);
 }
 
-void answer_write(struct world *w, enum lease_answer answer)
+void answer_write(struct world *w, enum lease_result answer)
 {
     struct lease_event e = {.type = LEASE_EVENT_WRITE};
 
     assert_true(w->lease.op.id != 0 && w->lease.op.is_write);
     e.write.op = w->lease.op.id;
     e.write.answer = answer;
-    if (answer == LEASE_ANSWER_ROW) {
+    if (answer == LEASE_RESULT_OK) {
         w->row = w->lease.op.wanted;
         w->row.epoch_table = w->row.version.epoch;
     }
@@ -117,7 +117,7 @@ void hook_ends(struct world *w, enum lease_hook_result result)
     feed(w, &e);
 }
 
-void guardian(struct world *w, enum lease_guardian_news news)
+void guardian(struct world *w, enum lease_guardian_event news)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
 
@@ -134,7 +134,7 @@ void saved(struct world *w)
     feed(w, &e);
 }
 
-void start(struct world *w, const struct lease_memory *memory)
+void start(struct world *w, const struct lease_saved_state *memory)
 {
     struct lease_config config = {
         .member = "m1", .priority = 100, .restarts = 1, .check_failures = 2, .restart_window_ns = 600 * S};
@@ -157,7 +157,7 @@ void follow(struct world *w, const struct lease_row *row)
     start(w, NULL);
     w->row = mine;
     guardian(w, LEASE_GUARDIAN_UP);
-    answer_read(w, LEASE_ANSWER_ROW);
+    answer_read(w, LEASE_RESULT_OK);
     hook_ends(w, LEASE_HOOK_DONE);
     hook_ends(w, LEASE_HOOK_STOPPED);
 }
@@ -166,9 +166,9 @@ void lead(struct world *w)
 {
     follow(w, &(struct lease_row){.ttl_ms = 20000});
     assert_int_equal(w->lease.role, LEASE_ACQUIRING);
-    answer_write(w, LEASE_ANSWER_ROW);
+    answer_write(w, LEASE_RESULT_OK);
     saved(w);
-    answer_read(w, LEASE_ANSWER_ROW);
+    answer_read(w, LEASE_RESULT_OK);
     assert_int_equal(w->lease.role, LEASE_PROMOTING);
     hook_ends(w, LEASE_HOOK_DONE);
     assert_int_equal(w->lease.role, LEASE_LEADER);
@@ -181,7 +181,7 @@ void watch(struct world *w, uint64_t ns)
     while (w->lease.role == LEASE_FOLLOWER && w->now.fast_ns < until) {
         tick(w, 100 * MS);
         if (w->lease.op.id != 0 && !w->lease.op.is_write)
-            answer_read(w, LEASE_ANSWER_ROW);
+            answer_read(w, LEASE_RESULT_OK);
         if (w->lease.hook_id != 0)
             hook_ends(w, LEASE_HOOK_STOPPED);
     }

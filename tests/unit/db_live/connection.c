@@ -21,12 +21,12 @@ static void test_schema_gone(void **state)
     for (uint32_t id = 1; id < 10; id++) {
         assert_int_equal(client_read(client, id, false, false), 0);
         wait_answer(client, &seen);
-        assert_true(seen.last.answer == LEASE_ANSWER_REFUSED && seen.last.error == 1146);
+        assert_true(seen.last.answer == LEASE_RESULT_REFUSED && seen.last.error == 1146);
     }
     exec_expect(db, "RENAME TABLE galera_lease.lease_away TO galera_lease.lease", 0);
     assert_int_equal(client_read(client, 10, false, false), 0);
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     client_status(client, &status);
     assert_int_equal(status.switches, 0);
     client_free(client);
@@ -57,7 +57,7 @@ static void test_server_grows_old(void **state)
     uint64_t asked_ns = now_ns();
     assert_int_equal(worker_submit(worker, 2, WORKER_READ, false, "SELECT 1"), 0);
     wait_worker(worker, &result);
-    assert_int_equal(result.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(result.answer, LEASE_RESULT_OK);
     worker_result_deinit(&result);
     /* Two clocks of one machine: a little room. */
     assert_true(result.facts.up_ns - up_ns >= (asked_ns - after_ns) / 10 * 9);
@@ -112,13 +112,13 @@ static void test_cancel(void **state)
         worker_cancel(worker);
         wait_worker(worker, &result);
         assert_true(now_ns() - start_ns < 2 * LEASE_NS_PER_S);
-        assert_int_equal(result.answer, i ? LEASE_ANSWER_UNKNOWN : LEASE_ANSWER_REFUSED);
+        assert_int_equal(result.answer, i ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED);
         assert_false(result.connected);
     }
     /* the next operation connects again; a frozen server cannot keep us from leaving */
     assert_int_equal(worker_submit(worker, 4, WORKER_READ, true, "SELECT 1"), 0);
     wait_worker(worker, &result);
-    assert_int_equal(result.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(result.answer, LEASE_RESULT_OK);
     worker_result_deinit(&result);
     assert_int_equal(worker_submit(worker, 5, WORKER_READ, false, "SELECT SLEEP(30)"), 0);
     uint64_t start_ns = now_ns();
@@ -150,7 +150,7 @@ static void test_client_cancel(void **state)
     assert_int_equal(client_read(client, 3, false, false), 0);
     wait_answer(client, &seen);
     assert_int_equal(seen.last.id, 3);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     client_status(client, &status);
     assert_int_equal(status.connections[CLIENT_LEASE].endpoint, 1);
     assert_int_equal(status.switches, 1);
@@ -189,7 +189,7 @@ static void test_heartbeats_tell(void **state)
             beat.heartbeat++;
             assert_int_equal(client_heartbeat(client, &beat), 0);
             wait_answer(client, &seen);
-            assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+            assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
         }
         client_tick(client, now);
         assert_null(client_unreachable(client));
@@ -216,7 +216,7 @@ static void test_unreachable(void **state)
     for (uint32_t id = 2; id < 6; id++) {
         assert_int_equal(client_read(client, id, false, false), 0);
         wait_answer(client, &seen);
-        assert_int_equal(seen.last.answer, LEASE_ANSWER_REFUSED);
+        assert_int_equal(seen.last.answer, LEASE_RESULT_REFUSED);
         assert_int_equal(seen.last.id, id);
         assert_true(seen.last.error != 0 && seen.text[0]);
     }

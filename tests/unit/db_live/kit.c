@@ -226,11 +226,11 @@ struct lease_row read_row(struct client *client, struct seen *seen)
 {
     assert_int_equal(client_read(client, 1, false, false), 0);
     wait_answer(client, seen);
-    assert_int_equal(seen->last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen->last.answer, LEASE_RESULT_OK);
     return seen->last.row;
 }
 
-enum lease_answer write_row(struct client *client, struct seen *seen, enum lease_write kind,
+enum lease_result write_row(struct client *client, struct seen *seen, enum lease_write kind,
                             const struct lease_version *from, const struct lease_row *to)
 {
     assert_int_equal(client_write(client, 2, kind, from, to, NULL), 0);
@@ -244,6 +244,6 @@ struct lease_row take(struct client *client, struct seen *seen)
                      held = wanted_row(&was.version, was.version.epoch + 1,
                                        (uint8_t)(was.version.counter % 100 + 10));
 
-    assert_int_equal(write_row(client, seen, LEASE_WRITE_ACQUIRE, &was.version, &held), LEASE_ANSWER_ROW);
+    assert_int_equal(write_row(client, seen, LEASE_WRITE_ACQUIRE, &was.version, &held), LEASE_RESULT_OK);
     return held;
 }

@@ -56,7 +56,7 @@ struct lease_row wanted_row(const struct lease_version *from, uint64_t epoch, ui
 
 /* The row as it is now. */
 struct lease_row read_row(struct client *client, struct seen *seen);
-enum lease_answer write_row(struct client *client, struct seen *seen, enum lease_write kind,
+enum lease_result write_row(struct client *client, struct seen *seen, enum lease_write kind,
                             const struct lease_version *from, const struct lease_row *to);
 /* Free or not, the row is taken; returns it. */
 struct lease_row take(struct client *client, struct seen *seen);

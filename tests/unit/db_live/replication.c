@@ -13,7 +13,7 @@ static void refuse_claim(struct client *client, struct seen *seen, const char *w
                      wanted = wanted_row(&was.version, was.version.epoch + 1, 9);
 
     assert_int_equal(write_row(client, seen, LEASE_WRITE_ACQUIRE, &was.version, &wanted),
-                     LEASE_ANSWER_REFUSED);
+                     LEASE_RESULT_REFUSED);
     if (!strstr(seen->text, why))
         print_error("%u %s\n", seen->last.error, seen->text);
     assert_non_null(strstr(seen->text, why));
@@ -39,7 +39,7 @@ static void test_engines(void **state)
         snprintf(sql, sizeof sql, "ALTER TABLE galera_lease.lease ENGINE = %s", engines[i]);
         exec_expect(root, sql, 0); /* under a leader that renews */
         assert_int_equal(write_row(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed),
-                         LEASE_ANSWER_UNKNOWN);
+                         LEASE_RESULT_UNKNOWN);
         assert_non_null(strstr(seen.text, engines[i]));
         refuse_claim(client, &seen, engines[i]);
         exec_expect(root, "ALTER TABLE galera_lease.lease ENGINE = InnoDB", 0);
@@ -61,7 +61,7 @@ static void test_wsrep_off(void **state)
     (void)state;
 
     exec_expect(root, "SET GLOBAL wsrep_on = OFF", 0);
-    assert_int_equal(write_row(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed), LEASE_ANSWER_ROW);
+    assert_int_equal(write_row(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed), LEASE_RESULT_OK);
     assert_null(open_as("root", NULL, true, &error));
     assert_non_null(strstr(error.text, "wsrep_on is OFF"));
     exec_expect(root, "SET GLOBAL wsrep_on = ON", 0);
@@ -76,18 +76,18 @@ static void test_wsrep_off_for_the_session(void **state)
     static const struct {
         enum worker_kind kind;
         const char *sql;
-        enum lease_answer answer;
+        enum lease_result answer;
         const char *why;
     } steps[] = {
-        {WORKER_LEASE, ADD_ONE, LEASE_ANSWER_ROW, ""},
-        {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_ANSWER_UNKNOWN,
+        {WORKER_LEASE, ADD_ONE, LEASE_RESULT_OK, ""},
+        {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
          "this node does not confirm"},
-        {WORKER_LEASE, ADD_ONE, LEASE_ANSWER_ROW, ""},
-        {WORKER_WRITE, ADD_ONE, LEASE_ANSWER_ROW, ""}, /* vouches for no other */
-        {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_ANSWER_UNKNOWN,
+        {WORKER_LEASE, ADD_ONE, LEASE_RESULT_OK, ""},
+        {WORKER_WRITE, ADD_ONE, LEASE_RESULT_OK, ""}, /* vouches for no other */
+        {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
          "this node does not confirm"},
-        {WORKER_WRITE, "SET SESSION wsrep_on = OFF", LEASE_ANSWER_MISMATCH, ""},
-        {WORKER_LEASE, ADD_ONE, LEASE_ANSWER_REFUSED, "wsrep_on is OFF"},
+        {WORKER_WRITE, "SET SESSION wsrep_on = OFF", LEASE_RESULT_MISMATCH, ""},
+        {WORKER_LEASE, ADD_ONE, LEASE_RESULT_REFUSED, "wsrep_on is OFF"},
     };
     struct worker_config config = {.endpoint = root_endpoint,
                                    .user = "root",
@@ -141,7 +141,7 @@ static void test_requests_told(void **state)
 
         exec_expect(root, steps[i].sql, 0);
         assert_int_equal(write_row(client, &seen, LEASE_WRITE_RENEW, &row.version, &renewed),
-                         LEASE_ANSWER_ROW);
+                         LEASE_RESULT_OK);
         assert_int_equal(seen.last.requests_known, steps[i].known);
         assert_int_equal(seen.last.requests_open, steps[i].open);
         row = renewed;
@@ -206,7 +206,7 @@ static void test_binlog_filters(void **state)
         refuse_claim(client, &seen, "binlog_ignore_db or binlog_do_db");
         assert_int_equal(client_heartbeat(client, &beat), 0);
         wait_answer(client, &seen);
-        assert_int_equal(seen.last.answer, LEASE_ANSWER_REFUSED);
+        assert_int_equal(seen.last.answer, LEASE_RESULT_REFUSED);
         assert_int_equal(client_event(client, &event), 0);
         client_hurry(client);
         client_free(client);
@@ -296,15 +296,15 @@ static void test_another_cluster(void **state)
     struct client *client = client_open(&seen, 1);
     assert_int_equal(client_read(client, 1, false, false), 0);
     wait_answer(client, &seen);
-    assert_true(seen.last.answer == LEASE_ANSWER_REFUSED && seen.last.error == WORKER_ERROR_OTHER_CLUSTER);
+    assert_true(seen.last.answer == LEASE_RESULT_REFUSED && seen.last.error == WORKER_ERROR_OTHER_CLUSTER);
     assert_non_null(client_kept(client)); /* what status says */
     run_init(root);
-    for (uint32_t id = 2; id < 6 && seen.last.answer != LEASE_ANSWER_ROW; id++) {
+    for (uint32_t id = 2; id < 6 && seen.last.answer != LEASE_RESULT_OK; id++) {
         assert_int_equal(client_read(client, id, false, false),
                          0); /* one may have been refused before init */
         wait_answer(client, &seen);
     }
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     assert_null(client_kept(client));
     client_free(client);
     lead_again();

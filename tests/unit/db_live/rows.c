@@ -7,7 +7,7 @@
 
 static void write_expect(struct client *client, struct seen *seen, enum lease_write kind,
                          const struct lease_version *expected, const struct lease_row *wanted,
-                         enum lease_answer answer)
+                         enum lease_result answer)
 {
     assert_int_equal(client_write(client, 5, kind, expected, wanted, NULL), 0);
     wait_answer(client, seen);
@@ -45,15 +45,15 @@ static void test_compare_and_set(void **state)
     assert_int_equal(client_read(client, 1, true, true), 0);
     assert_int_equal(client_read(client, 2, false, false), -EBUSY);
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     assert_true(seen.last.id == 1 && seen.last.instance != 0 && seen.last.row.version.counter == 0);
 
-    write_expect(client, &seen, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_ANSWER_ROW);
-    write_expect(client, &seen, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_ANSWER_MISMATCH);
-    write_expect(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_ANSWER_ROW);
-    write_expect(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_ANSWER_MISMATCH);
-    write_expect(client, &seen, LEASE_WRITE_RESUME, &renewed.version, &resumed, LEASE_ANSWER_ROW);
-    write_expect(client, &seen, LEASE_WRITE_BUMP, &resumed.version, &bumped, LEASE_ANSWER_ROW);
+    write_expect(client, &seen, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_RESULT_OK);
+    write_expect(client, &seen, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_RESULT_MISMATCH);
+    write_expect(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_RESULT_OK);
+    write_expect(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_RESULT_MISMATCH);
+    write_expect(client, &seen, LEASE_WRITE_RESUME, &renewed.version, &resumed, LEASE_RESULT_OK);
+    write_expect(client, &seen, LEASE_WRITE_BUMP, &resumed.version, &bumped, LEASE_RESULT_OK);
     assert_int_equal(client_read(client, 3, false, false), 0);
     wait_answer(client, &seen);
     assert_memory_equal(&seen.last.row.version, &bumped.version, sizeof(bumped.version));
@@ -68,9 +68,9 @@ static void test_compare_and_set(void **state)
     beat.role = "ended";
     assert_int_equal(client_heartbeat(client, &beat), 0); /* ... and this comes after it */
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     struct blocking_error error;
     struct blocking *op = open_as("op", "o", true, &error);
     uint64_t request = 0;
@@ -86,10 +86,10 @@ static void test_compare_and_set(void **state)
     assert_string_equal(seen.request.why, "it's time");
     assert_int_equal(client_claim(client, request), 0);
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     assert_int_equal(client_claim(client, request), 0); /* never twice */
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_MISMATCH);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_left(client), 0);
     wait_answer(client, &seen);
     assert_true(seen.last.request_count == 1 && seen.request.id == request);
@@ -97,10 +97,10 @@ static void test_compare_and_set(void **state)
     wait_answer(client, &seen);
     assert_int_equal(client_abandon(client, &request, 1, "unknown"), 0); /* it came after all */
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_MISMATCH);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_left(client), 0);
     wait_answer(client, &seen);
-    assert_true(seen.last.answer == LEASE_ANSWER_ROW && seen.last.request_count == 0);
+    assert_true(seen.last.answer == LEASE_RESULT_OK && seen.last.request_count == 0);
     char claimed[ROWS_WORD_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
     assert_int_equal(blocking_request_outcome(op, request, LEASE_NS_PER_S, claimed, outcome, &error),
                      BLOCKING_OK);
@@ -109,15 +109,15 @@ static void test_compare_and_set(void **state)
     blocking_close(op);
     assert_int_equal(client_event(client, &told), 0);
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     assert_int_equal(client_event(client, &told), 0); /* as after a lost answer: it stands there once */
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_MISMATCH);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_members(client, false), 0);
     wait_answer(client, &seen);
     assert_true(seen.last.member_count == 1 && seen.member.heartbeat == 1 && !seen.member.drifted);
 
-    write_expect(client, &seen, LEASE_WRITE_RELEASE, &bumped.version, &released, LEASE_ANSWER_ROW);
+    write_expect(client, &seen, LEASE_WRITE_RELEASE, &bumped.version, &released, LEASE_RESULT_OK);
     assert_true(client_idle(client));
     client_free(client);
 }
@@ -135,11 +135,11 @@ static void test_heartbeat_twin(void **state)
     struct client_heartbeat beat = {.heartbeat = 9};
     assert_int_equal(client_heartbeat(client, &beat), 0);
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_MISMATCH);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_MISMATCH);
     beat.take_over = true;
     assert_int_equal(client_heartbeat(client, &beat), 0);
     wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
     client_free(client);
     blocking_close(db);
 }
@@ -191,7 +191,7 @@ static void test_history_refused(void **state)
     exec_expect(db, "RENAME TABLE galera_lease.event TO galera_lease.event_away", 0);
     assert_int_equal(client_event(client, &event), 0);
     wait_answer(client, &seen);
-    assert_true(seen.last.kind == CLIENT_EVENT && seen.last.answer == LEASE_ANSWER_REFUSED);
+    assert_true(seen.last.kind == CLIENT_EVENT && seen.last.answer == LEASE_RESULT_REFUSED);
     assert_int_equal(seen.last.error, 1146);
     exec_expect(db, "RENAME TABLE galera_lease.event_away TO galera_lease.event", 0);
 
@@ -205,14 +205,14 @@ static void test_history_refused(void **state)
     assert_int_equal(client_dispatch(client), 0); /* the first is under way */
     assert_int_equal(client_heartbeat(client, &beat), 0);
     wait_answer(client, &seen);
-    assert_true(seen.last.kind == CLIENT_HEARTBEAT && seen.last.answer == LEASE_ANSWER_ROW);
+    assert_true(seen.last.kind == CLIENT_HEARTBEAT && seen.last.answer == LEASE_RESULT_OK);
     client_status(client, &status);
     assert_int_equal(status.queued, pushed);
     exec_expect(db, "UNLOCK TABLES", 0);
     client_tick(client, now_ns());
     for (int i = 0; i < pushed; i++) {
         wait_answer(client, &seen);
-        assert_true(seen.last.kind == CLIENT_EVENT && seen.last.answer == LEASE_ANSWER_ROW);
+        assert_true(seen.last.kind == CLIENT_EVENT && seen.last.answer == LEASE_RESULT_OK);
     }
     assert_true(client_idle(client));
     exec_expect(db, "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY LIMIT 3", 0);
@@ -225,7 +225,7 @@ static void test_history_refused(void **state)
                 0);
     assert_int_equal(client_forget(client, 7), 0);
     wait_answer(client, &seen);
-    assert_true(seen.last.kind == CLIENT_FORGET && seen.last.answer == LEASE_ANSWER_ROW);
+    assert_true(seen.last.kind == CLIENT_FORGET && seen.last.answer == LEASE_RESULT_OK);
     struct table *table = NULL;
     assert_int_equal(blocking_query(db, false, "SELECT COUNT(*) FROM galera_lease.event", &table, &error), 0);
     uint64_t left = 0;

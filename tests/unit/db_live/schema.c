@@ -39,7 +39,7 @@ static void test_init(void **state)
     blocking_close(db);
     assert_null(open_as("sc", "wrong", true, &error));
     assert_int_equal(error.error, 1045);
-    assert_int_equal(error.answer, LEASE_ANSWER_REFUSED);
+    assert_int_equal(error.answer, LEASE_RESULT_REFUSED);
 }
 
 static void test_unknown_schema(void **state)
@@ -95,7 +95,7 @@ static uint64_t heartbeat_bytes(struct blocking *root)
         beat.heartbeat++;
         assert_int_equal(client_heartbeat(client, &beat), 0);
         wait_answer(client, &seen);
-        assert_int_equal(seen.last.answer, LEASE_ANSWER_ROW);
+        assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
         assert_int_equal(blocking_query(root, false, "SHOW STATUS LIKE 'wsrep_replicated_bytes'", &t, &error),
                          BLOCKING_OK);
         assert_true(table_u64(t, 0, 1, &sent[i]));

@@ -91,7 +91,7 @@ static void test_limits_of_the_account(void **state)
         write_row(client, &seen, LEASE_WRITE_ACQUIRE, &row.version, &held);
         row = seen.last.error ? row : held;
     }
-    assert_int_equal(seen.last.answer, LEASE_ANSWER_REFUSED);
+    assert_int_equal(seen.last.answer, LEASE_RESULT_REFUSED);
     assert_non_null(strstr(client_kept(client), "max_updates_per_hour"));
     assert_non_null(strstr(client_advice(client), "MAX_UPDATES_PER_HOUR 0"));
     read_row(client, &seen); /* that reads are answered changes nothing */

@@ -13,7 +13,7 @@
 static void test_save_and_load(void **state)
 {
     struct state_record r = now_record(20 * S);
-    struct lease_memory memory;
+    struct lease_saved_state memory;
     struct stat st;
 
     (void)state;
@@ -41,7 +41,7 @@ static void test_save_and_load(void **state)
 static void test_order_to_disk(void **state)
 {
     struct state_record r = now_record(20 * S), newer = r;
-    struct lease_memory memory;
+    struct lease_saved_state memory;
 
     (void)state;
     calls[0] = '\0';
@@ -81,7 +81,7 @@ static void test_new_folders_are_synced(void **state)
 static void test_left_over(void **state)
 {
     struct state_record r = now_record(20 * S);
-    struct lease_memory memory;
+    struct lease_saved_state memory;
     char tmp[80];
 
     (void)state;

@@ -95,7 +95,7 @@ static void test_machine_of_another_boot(void **state)
     struct machine_mark mark = machine_mark(MACHINE_SYS, folder);
     struct state_record record = example;
     char text[STATE_TEXT_MAX];
-    struct lease_memory memory;
+    struct lease_saved_state memory;
 
     (void)state;
     machine_sign(&mark, record.nonce.bytes);

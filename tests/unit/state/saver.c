@@ -19,7 +19,7 @@ static void next_result(struct saver *saver, uint32_t id, int error)
 
 static uint64_t epoch_on_disk(void)
 {
-    struct lease_memory memory;
+    struct lease_saved_state memory;
 
     assert_int_equal(state_load(folder, &memory), STATE_OK);
     return memory.epoch_seen;
@@ -87,7 +87,7 @@ static void test_saver_always_syncs(void **state)
 static void test_saver_does_not_sync_time(void **state)
 {
     struct state_record r = now_record(10 * S);
-    struct lease_memory memory;
+    struct lease_saved_state memory;
     struct saver *saver;
 
     (void)state;

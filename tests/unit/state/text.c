@@ -20,8 +20,8 @@ static void put(const char *text, size_t length)
 /* Nothing at all is taken from a file like this. */
 static void assert_nothing_known(const char *text, size_t length, int result)
 {
-    static const struct lease_memory nothing;
-    struct lease_memory memory;
+    static const struct lease_saved_state nothing;
+    struct lease_saved_state memory;
 
     put(text, length);
     memset(&memory, 0x55, sizeof memory);
@@ -154,7 +154,7 @@ static void test_only_our_own_words(void **state)
     }
     /* The control: the same way of making a file, nothing changed. */
     size_t body = (size_t)(strstr(text, "sum ") - text);
-    struct lease_memory memory;
+    struct lease_saved_state memory;
 
     sprintf(text + body, "sum %016llx\n", (unsigned long long)fnv(text, body));
     put(text, strlen(text));
@@ -165,7 +165,7 @@ static void test_other_contents(void **state)
 {
     static char big[5000];
     char text[STATE_TEXT_MAX], twice[2 * STATE_TEXT_MAX];
-    struct lease_memory memory;
+    struct lease_saved_state memory;
     size_t length = encode_for_this_boot(text);
 
     (void)state;
@@ -191,7 +191,7 @@ static void test_other_contents(void **state)
 static void test_other_boot(void **state)
 {
     char text[STATE_TEXT_MAX];
-    struct lease_memory memory;
+    struct lease_saved_state memory;
 
     (void)state;
     put(text, state_encode(&example, other_boot, text));
