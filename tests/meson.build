@@ -1,5 +1,6 @@
 subdir('lib')
 subdir('unit')
+subdir('integration')
 subdir('scenario')
 subdir('sim')
 subdir('model')

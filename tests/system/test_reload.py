@@ -1,5 +1,5 @@
 """SIGHUP on a leader: reloadable options change, and the controller keeps running. See also
-unit/test_reload.py."""
+integration/test_reload.py."""
 import os
 import signal
 

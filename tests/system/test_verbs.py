@@ -38,7 +38,7 @@ VERBS = {
     "alarm ack": ["--reason", "test"],
     "release": ["--i-stopped-it", "--reason", "test"],
     "forget": ["--member", "m9"],
-    "replay": None,  # takes a trace, and no configuration: see tests/unit/test_replay.py
+    "replay": None,  # takes a trace, and no configuration: see tests/integration/test_replay.py
     "version": None,
 }
 OFFLINE = ("run", "replay", "version")  # need no database

@@ -1,91 +1,90 @@
-# one test executable per module; where one file would be too long, a folder of the module's name
-long = 1 # those that take longest begin first, those that want to be alone come last: fewer seconds in which a core is idle
-alone = -1
-test('core', executable('test_core', files('core/main.c', 'core/world.c', 'core/lead.c', 'core/follow.c', 'core/claim.c', 'core/hold.c',
-  'core/name.c', 'core/rules.c'), dependencies: [core_dep, dep_cmocka]), suite: 'unit')
-test('db', executable('test_db', 'test_db.c', dependencies: [db_dep, dep_cmocka]), suite: 'unit')
-test('background_queue', executable('test_background_queue', 'test_background_queue.c',
-  dependencies: [db_dep, dep_cmocka]), suite: 'unit')
-test('backoff', executable('test_backoff', 'test_backoff.c', dependencies: [db_dep, dep_cmocka]),
-  suite: 'unit')
-test('freshness', executable('test_freshness', 'test_freshness.c', dependencies: [db_dep, dep_cmocka]),
-  suite: 'unit')
-test('schema', executable('test_schema', 'test_schema.c', dependencies: [db_dep, dep_cmocka]), suite: 'unit')
-test('db_live', executable('test_db_live', files('db_live/main.c', 'db_live/kit.c', 'db_live/schema.c', 'db_live/rows.c',
-  'db_live/pulse.c',
-  'db_live/replication.c', 'db_live/session.c', 'db_live/connection.c'), dependencies: [db_dep, dep_cmocka]), suite: 'unit', timeout: 120, is_parallel: false, priority: alone)
-test('config', executable('test_config', 'test_config.c', dependencies: [conf_dep, dep_cmocka],
-  c_args: ['-DSAMPLE="@0@"'.format(meson.project_source_root() / 'packaging/galera-lease.conf.sample')]), suite: 'unit')
-foreach name, deps : {'clocks': [util_dep], 'parse': [util_dep], 'fsio': [util_dep], 'marked': [controller_dep], 'loop': [loop_dep], 'log': [loop_dep], 'utf8': [util_dep], 'trace': [trace_dep]}
-  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: deps + [dep_cmocka]), suite: 'unit')
+# One test program for each module. Its source is test_NAME.c, or the files of the directory NAME.
+# The slowest begin first, and those that must run alone come last, so that no core is idle for long.
+first = 1
+last = -1
+source_root = meson.project_source_root()
+launcher = exe_launch.full_path()
+
+unit_tests = {
+  'background_queue': {'deps': [db_dep]},
+  'backoff': {'deps': [db_dep]},
+  'child': {'deps': [hook_dep, dep_dl, dep_threads], 'sources': ['test_child.c', '../lib/asker.c']},
+  'cli': {'deps': [cli_dep],
+    'sources': ['cli/main.c', 'cli/fixture.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c']},
+  'clocks': {'deps': [util_dep]},
+  'config': {'deps': [conf_dep],
+    'c_args': ['-DSAMPLE="@0@"'.format(source_root / 'packaging/galera-lease.conf.sample')]},
+  'confine': {'deps': [proc_dep]},
+  'core': {'deps': [core_dep],
+    'sources': ['core/main.c', 'core/world.c', 'core/lead.c', 'core/follow.c', 'core/claim.c', 'core/hold.c',
+      'core/name.c', 'core/rules.c']},
+  'dashboard': {'deps': [daemon_dep]},
+  'db': {'deps': [db_dep]},
+  'delivery_queue': {'deps': [notify_dep]},
+  'departure': {'deps': [cli_dep]},
+  'doctor': {'deps': [doctor_dep],
+    'sources': ['doctor/main.c', 'doctor/kit.c', 'doctor/verdicts.c', 'doctor/provider.c', 'doctor/stall.c',
+      'doctor/watchdog.c']},
+  'drift': {'deps': [monitor_dep, util_dep]},
+  'feed': {'deps': [device_dep]},
+  'freshness': {'deps': [db_dep]},
+  'fsio': {'deps': [util_dep]},
+  'guardian': {'deps': [guardian_process_dep, page_dep, hook_dep],
+    'sources': ['guardian/main.c', 'guardian/kit.c', 'guardian/due.c', 'guardian/sidecar.c',
+      'guardian/kill.c', 'guardian/orphan.c', 'guardian/obstacle.c'],
+    'env': {'LAUNCHER': launcher, 'GUARDIAN': exe_guardian.full_path()},
+    'depends': [exe_launch, exe_guardian], 'timeout': 60},
+  'hook': {'deps': [hook_dep],
+    'sources': ['hook/main.c', 'hook/kit.c', 'hook/contract.c', 'hook/folder.c', 'hook/backup.c',
+      'hook/end.c', 'hook/tree.c'],
+    'link_args': ['-Wl,--wrap=execve'], 'env': {'LAUNCHER': launcher}, 'depends': [exe_launch]},
+  'hook_process': {'deps': [hook_dep],
+    'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOK': source_root / 'hooks/process'},
+    'depends': [exe_launch, exe_process], 'timeout': 120, 'priority': last},
+  'http': {'deps': [http_dep], 'timeout': 60, 'priority': first},
+  'http_client': {'deps': [http_client_dep, util_dep]},
+  'http_handlers': {'deps': [handlers_dep]},
+  'log': {'deps': [loop_dep]},
+  'loop': {'deps': [loop_dep]},
+  'marked': {'deps': [controller_dep]},
+  'page': {'deps': [page_dep, dep_threads]},
+  'parse': {'deps': [util_dep]},
+  'plan': {'deps': [cli_dep]},
+  'poller': {'deps': [monitor_dep]},
+  'sandbox': {'deps': [cli_dep]},
+  'schema': {'deps': [db_dep]},
+  'service': {'deps': [util_dep]},
+  'setup': {'deps': [cli_dep]},
+  'shipped': {'deps': [hook_dep],
+    'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': source_root / 'hooks'},
+    'depends': [exe_launch, exe_process]},
+  'start_check': {'deps': [daemon_dep]},
+  'state': {'deps': [state_dep],
+    'sources': ['state/main.c', 'state/kit.c', 'state/text.c', 'state/disk.c', 'state/saver.c',
+      'state/machine.c'],
+    'link_args': ['-Wl,--wrap=fsync,--wrap=rename']},
+  'trace': {'deps': [trace_dep]},
+  'trace_file': {'deps': [trace_file_dep, driver_dep],
+    'sources': ['trace_file/main.c', 'trace_file/kit.c', 'trace_file/ring.c', 'trace_file/writer.c',
+      'trace_file/replay.c'],
+    'link_args': ['-Wl,--wrap=write']},
+  'units': {'deps': [units_dep],
+    'sources': ['units/fixture.c', 'units/driver.c', 'units/health.c', 'units/shape.c'],
+    'env': {'HOOK': source_root / 'hooks/systemd', 'GALERA_LEASE_LIBEXECDIR': build_libexecdir},
+    'depends': [exe_unit], 'timeout': 90},
+  'utf8': {'deps': [util_dep]},
+  'watchdog': {'deps': [device_dep, page_dep, dep_threads],
+    'sources': ['test_watchdog.c', '../../sidecar/guardian/watchdog.c'],
+    'link_args': ['-Wl,--wrap=stat64,--wrap=__xstat64,--wrap=ioctl,--wrap=fsio_read'], 'timeout': 120},
+  'webhook': {'deps': [notify_dep, http_client_dep],
+    'c_args': ['-DRECEIVER="@0@"'.format(source_root / 'tests/lib/receiver.py')]},
+}
+
+foreach name, t : unit_tests
+  program = executable('test_' + name, t.get('sources', ['test_' + name + '.c']),
+    dependencies: t['deps'] + [dep_cmocka],
+    c_args: t.get('c_args', []), link_args: t.get('link_args', []))
+  priority = t.get('priority', 0)
+  test(name, program, suite: 'unit', env: t.get('env', {}), depends: t.get('depends', []),
+    timeout: t.get('timeout', 30), priority: priority, is_parallel: priority != last)
 endforeach
-test('hook', executable('test_hook', files('hook/main.c', 'hook/kit.c', 'hook/contract.c', 'hook/folder.c', 'hook/backup.c', 'hook/end.c', 'hook/tree.c'),
-  dependencies: [hook_dep, dep_cmocka], link_args: '-Wl,--wrap=execve'), suite: 'unit', env: {'LAUNCHER': exe_launch.full_path()},
-  depends: exe_launch)
-test('child', executable('test_child', 'test_child.c', '../lib/asker.c',
-  dependencies: [hook_dep, dep_dl, dep_threads, dep_cmocka]), suite: 'unit')
-test('hook_process', executable('test_hook_process', 'test_hook_process.c', dependencies: [hook_dep, dep_cmocka]),
-  suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'LIBEXEC': build_libexecdir,
-  'HOOK': meson.project_source_root() / 'hooks/process'},
-  depends: [exe_launch, exe_process], is_parallel: false, timeout: 120, priority: alone)
-test('shipped', executable('test_shipped', 'test_shipped.c', dependencies: [hook_dep, dep_cmocka]),
-  suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'LIBEXEC': build_libexecdir,
-  'HOOKS': meson.project_source_root() / 'hooks'}, depends: [exe_launch, exe_process])
-test('service', executable('test_service', 'test_service.c', dependencies: [util_dep, dep_cmocka]),
-  suite: 'unit')
-test('units', executable('test_units',
-  files('units/fixture.c', 'units/driver.c', 'units/health.c', 'units/shape.c'),
-  dependencies: [units_dep, dep_cmocka]), suite: 'unit', depends: exe_unit, timeout: 90,
-  env: {'HOOK': meson.project_source_root() / 'hooks/systemd', 'GALERA_LEASE_LIBEXECDIR': build_libexecdir})
-test('state', executable('test_state', files('state/main.c', 'state/kit.c', 'state/text.c', 'state/disk.c', 'state/saver.c', 'state/machine.c'),
-  dependencies: [state_dep, dep_cmocka], link_args: ['-Wl,--wrap=fsync', '-Wl,--wrap=rename']), suite: 'unit')
-test('trace_file', executable('test_trace_file', files('trace_file/main.c', 'trace_file/kit.c', 'trace_file/ring.c', 'trace_file/writer.c', 'trace_file/replay.c'),
-  dependencies: [trace_file_dep, driver_dep, dep_cmocka], link_args: ['-Wl,--wrap=write']), suite: 'unit')
-test('delivery_queue', executable('test_delivery_queue', 'test_delivery_queue.c', dependencies: [notify_dep, dep_cmocka]), suite: 'unit')
-test('drift', executable('test_drift', 'test_drift.c', dependencies: [monitor_dep, util_dep, dep_cmocka]), suite: 'unit')
-test('webhook', executable('test_webhook', 'test_webhook.c', dependencies: [notify_dep, http_client_dep, dep_cmocka],
-  c_args: ['-DRECEIVER="@0@"'.format(meson.project_source_root() / 'tests/lib/receiver.py')]), suite: 'unit')
-test('poller', executable('test_poller', 'test_poller.c', dependencies: [monitor_dep, dep_cmocka]), suite: 'unit')
-test('http_handlers', executable('test_http_handlers', 'test_http_handlers.c', dependencies: [handlers_dep, dep_cmocka]), suite: 'unit')
-test('dashboard', executable('test_dashboard', 'test_dashboard.c', dependencies: [daemon_dep, dep_cmocka]), suite: 'unit')
-test('start_check', executable('test_start_check', 'test_start_check.c',
-  dependencies: [daemon_dep, dep_cmocka]), suite: 'unit')
-test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]), suite: 'unit', timeout: 60, priority: long)
-test('http_client', executable('test_http_client', 'test_http_client.c',
-  dependencies: [http_client_dep, util_dep, dep_cmocka]), suite: 'unit')
-test('sandbox', executable('test_sandbox', 'test_sandbox.c', dependencies: [cli_dep, dep_cmocka]),
-  suite: 'unit')
-test('confine', executable('test_confine', 'test_confine.c', dependencies: [proc_dep, dep_cmocka]),
-  suite: 'unit')
-test('page', executable('test_page', 'test_page.c', dependencies: [page_dep, dep_threads, dep_cmocka]), suite: 'unit')
-test('feed', executable('test_feed', 'test_feed.c', dependencies: [device_dep, dep_cmocka]), suite: 'unit')
-test('watchdog', executable('test_watchdog', 'test_watchdog.c', '../../sidecar/guardian/watchdog.c', dependencies: [device_dep, page_dep, dep_threads, dep_cmocka],
-  link_args: ['-Wl,--wrap=stat64', '-Wl,--wrap=__xstat64', '-Wl,--wrap=ioctl', '-Wl,--wrap=fsio_read']),
-  suite: 'unit', timeout: 120)
-test('guardian', executable('test_guardian', files('guardian/main.c', 'guardian/kit.c', 'guardian/due.c', 'guardian/sidecar.c',
-  'guardian/kill.c', 'guardian/orphan.c', 'guardian/obstacle.c'), dependencies: [guardian_process_dep, page_dep, hook_dep, dep_cmocka]),
-  suite: 'unit', env: {'LAUNCHER': exe_launch.full_path(), 'GUARDIAN': exe_guardian.full_path()},
-  depends: [exe_launch, exe_guardian], timeout: 60)
-test('cli', executable('test_cli', files('cli/main.c', 'cli/fixture.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c'),
-  dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
-test('setup', executable('test_setup', 'test_setup.c', dependencies: [cli_dep, dep_cmocka]), suite: 'unit')
-foreach name : ['departure', 'plan']
-  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [cli_dep, dep_cmocka]),
-    suite: 'unit')
-endforeach
-test('doctor', executable('test_doctor', files('doctor/main.c', 'doctor/kit.c', 'doctor/verdicts.c',
-  'doctor/provider.c', 'doctor/stall.c', 'doctor/watchdog.c'),
-  dependencies: [doctor_dep, dep_cmocka]), suite: 'unit')
-# the program as people start it; pytest, because such tables read better in Python.
-foreach name : ['boot', 'command_line', 'completion', 'config_files', 'config_text', 'dashboard_texts', 'expiry',
-    'fake_server', 'hook_conf', 'http_process', 'print_config', 'reload', 'replay', 'saved_files', 'start',
-    'version']
-  test(name, find_program('/usr/bin/python3'), args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', files('test_' + name + '.py')],
-    suite: name == 'dashboard_texts' ? ['unit', 'new-tools'] : 'unit',
-    env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [exe_galera_lease, exe_guardian, exe_launch,
-    exe_process, lib_exit_probe, lib_old_connector], timeout: name == 'hook_conf' ? 300 : 180,
-    priority: name in ['command_line', 'config_files', 'hook_conf', 'start'] ? long : 0)
-endforeach
-test('mutant_refresh', find_program('/usr/bin/python3'), suite: ['unit', 'new-tools'],
-  env: {'PYTHONDONTWRITEBYTECODE': '1'},
-  args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', files('test_mutant_refresh.py')])

@@ -171,7 +171,7 @@ LINES = [
     (("replay", "/"), "/: Is a directory\n"),
     (("replay", "/dev/null"), "/dev/null: this is not a trace: it is empty\n"),
     (("replay", "/etc/passwd"), "/etc/passwd:1: this is not a trace: it does not begin with a segment\n"),
-    (("init", "--lease", "a", "--socket"), "galera-lease init: option '--socket' requires an argument\n"),]
+    (("init", "--lease", "a", "--socket"), "galera-lease init: option '--socket' requires an argument\n")]
 
 
 @pytest.mark.parametrize("words, said", LINES, ids=[" ".join(line[0]) for line in LINES])

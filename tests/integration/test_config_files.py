@@ -127,7 +127,7 @@ HOOKS = [
     (hook_folder_with_a_backup_and_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {MINE_RULE}"),
     (hook_folder_with_a_copy_only, "DIR/hook",
      "DIR/hook/10-hook (copy) is named like a backup, and there is no 10-hook: "
-     "rename it if it is the hook, else move it out of the folder"),]
+     "rename it if it is the hook, else move it out of the folder")]
 
 
 @pytest.mark.parametrize("prepare, path, reason", HOOKS, ids=[h[0].__name__ for h in HOOKS])

@@ -389,7 +389,7 @@ def test_lines_pasted_from_windows_into_a_hook(folder):
         "CONF:1: demote: hook refused: DIR/h/2 cannot be started: it is empty"])
 
 
-# ---- the hooks' own files: every form stands in unit/test_hook_conf.py
+# ---- the hooks' own files: every form stands in integration/test_hook_conf.py
 
 CONFS = {
     "crlf": (b'COMMAND="/bin/sleep 600"\r\n', 0, None), "another_file_and_a_limit":
