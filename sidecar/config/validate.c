@@ -315,15 +315,15 @@ static void check_files(struct config_reader *r, const config_t *file)
     size_t length = 0;
 
     for (size_t i = 0; i < files->count; i++) {
-        length += strlen(files->text[i]) + DRIFT_ENTRY_MORE;
+        length += strlen(files->text[i]) + DRIFT_ENTRY_OVERHEAD;
         if (r->verify)
             check_file(r, config_lookup(file, "files"), files->text[i]);
     }
     if (length > DRIFT_DIGEST_MAX)
         config_error(r, config_lookup(file, "files"),
                      "files: their paths are too long: %zu characters in total, but only %zu fit",
-                     length - files->count * DRIFT_ENTRY_MORE,
-                     DRIFT_DIGEST_MAX - files->count * DRIFT_ENTRY_MORE);
+                     length - files->count * DRIFT_ENTRY_OVERHEAD,
+                     DRIFT_DIGEST_MAX - files->count * DRIFT_ENTRY_OVERHEAD);
 }
 
 static const char *first_remote(const struct config *c)

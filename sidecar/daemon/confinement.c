@@ -8,11 +8,11 @@
 
 #define HINT "Run galera-lease enable again, and restart the sidecar"
 
-static bool is_read_only(const char *folder)
+static bool is_read_only(const char *directory)
 {
     struct statvfs st;
 
-    return statvfs(folder, &st) == 0 && (st.f_flag & ST_RDONLY);
+    return statvfs(directory, &st) == 0 && (st.f_flag & ST_RDONLY);
 }
 
 /* A custom fence may fail in the sandbox, and that would show only when it is needed. */

@@ -21,17 +21,17 @@
 
 #define FENCE_REASON_MAX 31
 
-static void path_of_record(const struct node *n, char ret_path[CONFIG_PATH_MAX + 16])
+static void marker_path(const struct node *n, char ret_path[CONFIG_PATH_MAX + 16])
 {
     snprintf(ret_path, CONFIG_PATH_MAX + 16, "%s/promoting", n->config->run_dir);
 }
 
-void crash_cleanup_begun(const struct node *n)
+void crash_cleanup_mark_promote(const struct node *n)
 {
     char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
 
-    path_of_record(n, path);
+    marker_path(n, path);
     if (r == 0)
         r = fsio_replace(path, boot, strlen(boot), 0600, false);
     if (r < 0)
@@ -41,11 +41,11 @@ void crash_cleanup_begun(const struct node *n)
                     "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
 }
 
-void crash_cleanup_over(const struct node *n)
+void crash_cleanup_unmark_promote(const struct node *n)
 {
     char path[CONFIG_PATH_MAX + 16];
 
-    path_of_record(n, path);
+    marker_path(n, path);
     unlink(path);
 }
 
@@ -53,13 +53,13 @@ bool crash_cleanup_kill(const struct node *n)
 {
     char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE], ours[CLOCKS_BOOT_ID_SIZE];
 
-    path_of_record(n, path);
+    marker_path(n, path);
     int r = fsio_read(path, boot, sizeof boot, NULL);
 
     if (r == -ENOENT)
         return false;
     if (r < 0 || clocks_boot_id(ours) < 0 || strcmp(boot, ours) != 0) {
-        crash_cleanup_over(n); /* from another boot, or never written: no process can be left */
+        crash_cleanup_unmark_promote(n); /* from another boot, or never written: no process can be left */
         return false;
     }
     log_warning("hook-kill",
@@ -71,12 +71,12 @@ bool crash_cleanup_kill(const struct node *n)
                                        .promoted = true};
 
     controller_kill_wait(&ref, END_NS); /* the first check confirms the stop */
-    crash_cleanup_over(n);
+    crash_cleanup_unmark_promote(n);
     return true;
 }
 
 /* The event gets the time of the fence, because the history is sorted by time. */
-void crash_cleanup_tell(struct node *n)
+void crash_cleanup_report_fence(struct node *n)
 {
     char path[CONFIG_PATH_MAX + 16], text[128], reason[FENCE_REASON_MAX + 1];
     struct client_event event = {.what = "fenced", .reason = reason};

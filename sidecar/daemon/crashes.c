@@ -41,7 +41,7 @@ static void report_crash(struct node *n, uint64_t at_ms)
                 n->config->name, n->config->member, cause, event.epoch,
                 log_quote(status[0] ? status : "unknown", quoted, sizeof quoted));
     history_add(n, &event);
-    dashboard_event(n, &event);
+    dashboard_post_event(n, &event);
 }
 
 /* A follower whose check hook fails also demotes as "unhealthy", but it has no controller. */
@@ -53,7 +53,7 @@ static bool is_crash(const struct lease_command *c)
 }
 
 /* The exit status may be written as late as the stop is confirmed, so the report waits for that. */
-void crashes_note(struct node *n, const struct lease_command *c, uint64_t at_ms)
+void crashes_on_note(struct node *n, const struct lease_command *c, uint64_t at_ms)
 {
     if (is_crash(c)) {
         n->crashes.failed_epoch = c->note.epoch;
@@ -82,7 +82,7 @@ void crashes_tick(struct node *n)
         c->queried_epoch = n->lease.epoch_seen;
 }
 
-void crashes_answered(struct node *n, const struct client_answer *a)
+void crashes_on_answer(struct node *n, const struct client_answer *a)
 {
     if (!a->table || !*a->table)
         return;

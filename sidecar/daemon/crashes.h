@@ -17,6 +17,6 @@ struct crashes {
 };
 
 /* Call it for each note of the core. @at_ms is the note's wall time. */
-void crashes_note(struct node *node, const struct lease_command *note, uint64_t at_ms);
+void crashes_on_note(struct node *node, const struct lease_command *note, uint64_t at_ms);
 void crashes_tick(struct node *node); /* once a second */
-void crashes_answered(struct node *node, const struct client_answer *answer);
+void crashes_on_answer(struct node *node, const struct client_answer *answer);

@@ -7,7 +7,7 @@
 #include "daemon/node.h"
 #include "util/cleanup.h"
 
-#define ASK_NS   (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
+#define QUERY_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
 #define FRESH_NS (5 * LEASE_NS_PER_S) /* an open dashboard keeps the history younger than this */
 #define WAIT_NS  LEASE_NS_PER_S       /* for the history */
 
@@ -29,36 +29,37 @@ static bool pack_row(const struct table *t, size_t row, struct dashboard_packed 
     return true;
 }
 
-void dashboard_answer(struct node *n, const struct client_answer *a)
+void dashboard_post_table(struct node *n, const struct client_answer *a)
 {
     static struct dashboard_packed packed; /* only the pages in use cost memory */
     const struct table *t = a->table ? *a->table : NULL;
     size_t used = 0;
 
-    if (!n->http_child.board || !t)
+    if (!n->http_child.double_buffer || !t)
         return;
     packed.at_fast_ns = n->clocks.fast_ns;
     packed.columns = t->columns;
     for (packed.rows = 0; packed.rows < t->rows && pack_row(t, packed.rows, &packed, &used);)
         packed.rows++;
-    board_post(n->http_child.board, a->kind == CLIENT_MEMBERS ? BOARD_MEMBERS : BOARD_HISTORY, &packed,
-               offsetof(struct dashboard_packed, cells) + used);
+    double_buffer_write(n->http_child.double_buffer,
+                        a->kind == CLIENT_MEMBERS ? BUFFER_MEMBERS : BUFFER_HISTORY, &packed,
+                        offsetof(struct dashboard_packed, cells) + used);
 }
 
-void dashboard_event(struct node *n, const struct client_event *e)
+void dashboard_post_event(struct node *n, const struct client_event *e)
 {
-    struct dashboard_news *news = &n->news;
+    struct dashboard_events *own_events = &n->own_events;
 
-    if (!n->http_child.board)
+    if (!n->http_child.double_buffer)
         return;
-    memmove(news->list + 1, news->list, sizeof news->list - sizeof news->list[0]);
-    news->count += news->count < DASHBOARD_NEWS;
-    news->list[0].at_ms = e->at_ms;
-    news->list[0].epoch = e->epoch;
-    news->list[0].alarm = e->alarm;
-    snprintf(news->list[0].what, sizeof news->list[0].what, "%s", e->what);
-    snprintf(news->list[0].reason, sizeof news->list[0].reason, "%s", e->reason);
-    board_post(n->http_child.board, BOARD_NEWS, news, sizeof *news);
+    memmove(own_events->list + 1, own_events->list, sizeof own_events->list - sizeof own_events->list[0]);
+    own_events->count += own_events->count < DASHBOARD_EVENTS_MAX;
+    own_events->list[0].at_ms = e->at_ms;
+    own_events->list[0].epoch = e->epoch;
+    own_events->list[0].alarm = e->alarm;
+    snprintf(own_events->list[0].what, sizeof own_events->list[0].what, "%s", e->what);
+    snprintf(own_events->list[0].reason, sizeof own_events->list[0].reason, "%s", e->reason);
+    double_buffer_write(n->http_child.double_buffer, BUFFER_EVENTS, own_events, sizeof *own_events);
 }
 
 /* ---------------------------------------------------------------- in the HTTP process */
@@ -84,10 +85,10 @@ static void unpack(struct dashboard_copy *c)
     }
 }
 
-static const struct dashboard_table *take_table(const struct board *b, enum board_part part,
+static const struct dashboard_table *take_table(const struct double_buffer *b, enum double_buffer_part part,
                                                 struct dashboard_copy *c)
 {
-    if (board_take(b, part, &c->version, &c->packed, sizeof c->packed))
+    if (double_buffer_read(b, part, &c->version, &c->packed, sizeof c->packed))
         unpack(c);
     return c->table.cells ? &c->part : NULL;
 }
@@ -96,31 +97,32 @@ bool dashboard_wants_history(struct dashboard_reader *d)
 {
     uint64_t now = clocks_boot_ns();
 
-    if (d->asked_ns != 0 && now - d->asked_ns < ASK_NS)
+    if (d->queried_ns != 0 && now - d->queried_ns < QUERY_NS)
         return false;
-    d->asked_ns = now;
+    d->queried_ns = now;
     return true;
 }
 
 /* A first view with no history, or with that of the last viewer, would show the wrong alarms. */
 static bool awaits_history(const struct dashboard_reader *d, const struct dashboard_table *history,
-                           const struct view *v, const struct handler_now *now)
+                           const struct view *v, const struct view_now *now)
 {
     return (!history || now->clocks.fast_ns > history->at_fast_ns + FRESH_NS) &&
-           clocks_boot_ns() - d->asked_ns < WAIT_NS && !handler_hangs(v, now) &&
-           !handler_database_silent(v, now);
+           clocks_boot_ns() - d->queried_ns < WAIT_NS && !view_is_stale(v, now) &&
+           !view_database_is_silent(v, now);
 }
 
-bool dashboard_reply(struct dashboard_reader *d, const struct board *b, const struct handler_site *site,
-                     const struct view *v, const struct handler_now *now, struct handler_reply *r)
+bool dashboard_reply(struct dashboard_reader *d, const struct double_buffer *b,
+                     const struct handler_site *site, const struct view *v, const struct view_now *now,
+                     struct handler_reply *r)
 {
-    const struct dashboard data = {.members = take_table(b, BOARD_MEMBERS, &d->members),
-                                   .history = take_table(b, BOARD_HISTORY, &d->history),
-                                   .told = &d->news};
+    const struct dashboard data = {.members = take_table(b, BUFFER_MEMBERS, &d->members),
+                                   .history = take_table(b, BUFFER_HISTORY, &d->history),
+                                   .own_events = &d->own_events};
 
     if (awaits_history(d, data.history, v, now))
         return false;
-    board_take(b, BOARD_NEWS, &d->news_version, &d->news, sizeof d->news);
+    double_buffer_read(b, BUFFER_EVENTS, &d->own_events_version, &d->own_events, sizeof d->own_events);
     _cleanup_(freep) char *text = dashboard_json(&data, site, v, now);
 
     text_add(&r->body, "%s\n", text ? text : "no memory");

@@ -11,14 +11,14 @@
 
 #include "core/lease.h"
 #include "db/rows.h"
-#include "http/board.h"
+#include "http/double_buffer.h"
 #include "http/handler.h"
 
 struct client_answer;
 struct client_event;
 struct node;
 
-#define DASHBOARD_NEWS 16
+#define DASHBOARD_EVENTS_MAX 16
 
 /* An answer of the database. */
 struct dashboard_table {
@@ -27,25 +27,26 @@ struct dashboard_table {
 };
 
 /* This member's events, newest first. The database may not have them yet. */
-struct dashboard_news {
+struct dashboard_events {
     size_t count;
     struct {
         uint64_t at_ms, epoch; /* wall time, as the history has it */
         bool alarm;
         char what[ROWS_WORD_MAX + 1], reason[ROWS_TEXT_MAX + 1];
-    } list[DASHBOARD_NEWS];
+    } list[DASHBOARD_EVENTS_MAX];
 };
 
 struct dashboard {
     const struct dashboard_table *members, *history; /* NULL: never read */
-    const struct dashboard_news *told;
+    const struct dashboard_events *own_events;
 };
 
 /* A table on the board. Rows that do not fit are left out. */
 struct dashboard_packed {
     uint64_t at_fast_ns;
     size_t rows, columns;
-    char cells[BOARD_PART_MAX - 3 * sizeof(uint64_t)]; /* each: its size (int32_t; -1: NULL), its text, NUL */
+    char
+        cells[BUFFER_PART_MAX - 3 * sizeof(uint64_t)]; /* each: its size (int32_t; -1: NULL), its text, NUL */
 };
 
 /* What the HTTP process has taken from the board. It begins as zero. */
@@ -56,22 +57,23 @@ struct dashboard_reader {
         struct table table; /* points into packed */
         struct dashboard_table part;
     } members, history;
-    struct dashboard_news news;
-    uint64_t news_version, asked_ns;
+    struct dashboard_events own_events;
+    uint64_t own_events_version, queried_ns;
 };
 
 /* The sidecar's loop. Without http_listen these do nothing. */
-void dashboard_answer(struct node *node, const struct client_answer *answer); /* of members, or of history */
-void dashboard_event(struct node *node, const struct client_event *event);
+void dashboard_post_table(struct node *node,
+                          const struct client_answer *answer); /* of members, or of history */
+void dashboard_post_event(struct node *node, const struct client_event *event);
 
 /* The HTTP process, for each request. True: ask the sidecar for the history now. */
 bool dashboard_wants_history(struct dashboard_reader *reader);
 
 /* The HTTP process. False: no reply yet, because the history is being read. That lasts a second at most. */
-bool dashboard_reply(struct dashboard_reader *reader, const struct board *board,
-                     const struct handler_site *site, const struct view *view, const struct handler_now *now,
+bool dashboard_reply(struct dashboard_reader *reader, const struct double_buffer *double_buffer,
+                     const struct handler_site *site, const struct view *view, const struct view_now *now,
                      struct handler_reply *ret_reply);
 
 /* Pure. The caller frees the result; NULL: no memory. */
 char *dashboard_json(const struct dashboard *dashboard, const struct handler_site *site,
-                     const struct view *view, const struct handler_now *now);
+                     const struct view *view, const struct view_now *now);

@@ -11,17 +11,17 @@
 #include "db/standing.h"
 #include "util/cleanup.h"
 
-#define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_NEWS)
+#define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_EVENTS_MAX)
 #define TIME_MAX   32
 
 /* Columns of statement_history(). */
 enum { KIND, AT, MEMBER, EPOCH, WHAT, REASON, WHO, ALARM, NUMBER, COLUMNS };
 
-struct scene {
+struct context {
     const struct dashboard *d;
     const struct handler_site *site;
     const struct view *v;
-    const struct handler_now *now;
+    const struct view_now *now;
     json_t *status;           /* as /status has it; NULL: none yet */
     struct rows_member *list; /* as last read, this member as it is now */
     size_t count;
@@ -49,7 +49,7 @@ static void time_text(uint64_t at_ms, char buf[TIME_MAX])
 }
 
 /* Seconds since then; null: never. */
-static json_t *age_json(const struct scene *s, uint64_t then_fast_ns)
+static json_t *age_json(const struct context *s, uint64_t then_fast_ns)
 {
     uint64_t now = s->now->clocks.fast_ns;
 
@@ -58,7 +58,7 @@ static json_t *age_json(const struct scene *s, uint64_t then_fast_ns)
     return json_integer((json_int_t)((now > then_fast_ns ? now - then_fast_ns : 0) / LEASE_NS_PER_S));
 }
 
-static json_t *read_age(const struct scene *s, const struct dashboard_table *part)
+static json_t *read_age(const struct context *s, const struct dashboard_table *part)
 {
     return age_json(s, part ? part->at_fast_ns : 0);
 }
@@ -66,7 +66,7 @@ static json_t *read_age(const struct scene *s, const struct dashboard_table *par
 /* ---------------------------------------------------------------- members */
 
 /* Uses this member's current state, which is newer than its row in the database. */
-static void fill_self(const struct scene *s, struct rows_member *m)
+static void fill_self(const struct context *s, struct rows_member *m)
 {
     const char *why = json_string_value(json_object_get(s->status, "why_not_leader"));
     bool starts = json_is_true(json_object_get(s->status, "starting"));
@@ -79,7 +79,7 @@ static void fill_self(const struct scene *s, struct rows_member *m)
     m->seen_ms = 0;
 }
 
-static void read_members(struct scene *s)
+static void read_members(struct context *s)
 {
     const struct table *t = s->d->members ? s->d->members->table : NULL;
     uint64_t newest_ms = UINT64_MAX;
@@ -108,7 +108,7 @@ static void read_members(struct scene *s)
         fill_self(s, &s->list[s->count++]);
 }
 
-static const struct rows_member *find(const struct scene *s, const char *name)
+static const struct rows_member *find_member(const struct context *s, const char *name)
 {
     for (size_t i = 0; i < s->count; i++)
         if (strcmp(s->list[i].member.name, name) == 0)
@@ -116,7 +116,7 @@ static const struct rows_member *find(const struct scene *s, const char *name)
     return NULL;
 }
 
-static json_t *member_json(const struct scene *s, const struct rows_member *m)
+static json_t *member_json(const struct context *s, const struct rows_member *m)
 {
     char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "",
                                            state[2] = {standing_sign(&s->standing, m)};
@@ -133,7 +133,7 @@ static json_t *member_json(const struct scene *s, const struct rows_member *m)
                      standing_starts(&s->standing, m));
 }
 
-static json_t *members_json(const struct scene *s)
+static json_t *members_json(const struct context *s)
 {
     json_t *list = json_array();
 
@@ -144,18 +144,18 @@ static json_t *members_json(const struct scene *s)
 
 /* ---------------------------------------------------------------- who leads */
 
-static const char *holder_state(const struct scene *s)
+static const char *holder_state(const struct context *s)
 {
     const struct lease_row *row = &s->v->row;
-    const struct rows_member *m = find(s, row->holder);
+    const struct rows_member *m = find_member(s, row->holder);
     /* A member does not watch a row that it renews itself. */
     bool ours = strcmp(row->holder, s->site->member) == 0 && s->v->role != LEASE_FOLLOWER;
 
     if (row->state == LEASE_ROW_HANDOVER)
         return "stopping";
-    if (handler_somebody_leads(s->v, s->now))
+    if (view_other_member_leads(s->v, s->now))
         return "leads";
-    if (!ours && handler_row_stands(s->v, s->now))
+    if (!ours && view_holder_is_silent(s->v, s->now))
         return "silent";
     if (m && (strcmp(m->role, lease_role_name(LEASE_DEMOTING)) == 0 ||
               strcmp(m->role, lease_role_name(LEASE_FENCED)) == 0))
@@ -167,13 +167,13 @@ static const char *holder_state(const struct scene *s)
  * Returns "leads"; "starting" or "stopping" (the holder's controller); "silent" (the holder does not renew,
  * so another member will take the lease); "nobody"; or "unknown" (this sidecar cannot tell).
  */
-static const char *lease_state(const struct scene *s)
+static const char *lease_state(const struct context *s)
 {
-    if (handler_leads(s->v, s->now))
+    if (view_is_leader(s->v, s->now))
         return "leads";
-    if (handler_hangs(s->v, s->now) || handler_database_silent(s->v, s->now))
+    if (view_is_stale(s->v, s->now) || view_database_is_silent(s->v, s->now))
         return "unknown";
-    if (freshness_leader_unknown(&s->stall) && !handler_somebody_leads(s->v, s->now))
+    if (freshness_leader_unknown(&s->stall) && !view_other_member_leads(s->v, s->now))
         return "unknown";
     return s->v->row.state == LEASE_ROW_FREE ? "nobody" : holder_state(s);
 }
@@ -185,7 +185,7 @@ static bool is_kind(const struct table *t, size_t row, const char *kind)
     return strcmp(table_text(t, row, KIND), kind) == 0;
 }
 
-static const struct table *history(const struct scene *s)
+static const struct table *history(const struct context *s)
 {
     const struct table *t = s->d->history ? s->d->history->table : NULL;
 
@@ -204,7 +204,7 @@ static json_t *event_json(const struct table *t, size_t row)
                      strcmp(table_text(t, row, ALARM), "1") == 0, "stored", true);
 }
 
-static json_t *alarms_json(const struct scene *s)
+static json_t *alarms_json(const struct context *s)
 {
     const struct table *t = history(s);
     json_t *list = json_array();
@@ -230,7 +230,7 @@ static int newest_first(const void *a, const void *b)
 }
 
 /* Is the event in the history? An event older than all rows that were read was cut off by the row limit. */
-static bool is_stored(const struct scene *s, const char *at, const char *what)
+static bool is_stored(const struct context *s, const char *at, const char *what)
 {
     const struct table *t = history(s);
     bool older = false;
@@ -249,11 +249,11 @@ static bool is_stored(const struct scene *s, const char *at, const char *what)
 }
 
 /* The events in the database, plus those that this member could not write yet. */
-static json_t *events_json(const struct scene *s)
+static json_t *events_json(const struct context *s)
 {
     _cleanup_(freep) struct event *list = calloc(EVENTS_MAX, sizeof *list);
     const struct table *t = history(s);
-    const struct dashboard_news *news = s->d->told;
+    const struct dashboard_events *own_events = s->d->own_events;
     json_t *sorted = json_array();
     size_t count = 0;
 
@@ -264,17 +264,17 @@ static json_t *events_json(const struct scene *s)
         table_u64(t, i, NUMBER, &list[count].number);
         list[count++].json = event_json(t, i);
     }
-    for (size_t i = 0; list && news && i < news->count; i++) {
+    for (size_t i = 0; list && own_events && i < own_events->count; i++) {
         struct event *e = &list[count];
 
-        time_text(news->list[i].at_ms, e->at);
-        if (is_stored(s, e->at, news->list[i].what))
+        time_text(own_events->list[i].at_ms, e->at);
+        if (is_stored(s, e->at, own_events->list[i].what))
             continue;
         e->number = UINT64_MAX - i;
         e->json = json_pack("{s:s, s:s, s:I, s:s, s:o, s:s, s:b, s:b}", "at", e->at, "member",
-                            s->site->member, "epoch", (json_int_t)news->list[i].epoch, "what",
-                            news->list[i].what, "reason", text_json(news->list[i].reason), "who", "", "alarm",
-                            news->list[i].alarm, "stored", false);
+                            s->site->member, "epoch", (json_int_t)own_events->list[i].epoch, "what",
+                            own_events->list[i].what, "reason", text_json(own_events->list[i].reason), "who",
+                            "", "alarm", own_events->list[i].alarm, "stored", false);
         count++;
     }
     if (list)
@@ -285,7 +285,7 @@ static json_t *events_json(const struct scene *s)
 }
 
 /* The current hold. The leader knows about it at once; the reason comes from the database. */
-static json_t *hold_json(const struct scene *s)
+static json_t *hold_json(const struct context *s)
 {
     const struct table *t = history(s);
 
@@ -302,7 +302,7 @@ static json_t *hold_json(const struct scene *s)
 }
 
 /* When the holder took the lease. Empty unless the row that was read has the current epoch. */
-static json_t *since_json(const struct scene *s)
+static json_t *since_json(const struct context *s)
 {
     const struct table *t = history(s);
     uint64_t epoch;
@@ -315,10 +315,10 @@ static json_t *since_json(const struct scene *s)
 
 /* ---------------------------------------------------------------- all of it */
 
-static json_t *whole(const struct scene *s)
+static json_t *dashboard_object(const struct context *s)
 {
-    const char *unwell = handler_unwell(s->v, s->now), *state = lease_state(s);
-    bool held = handler_leads(s->v, s->now) || s->v->row.state != LEASE_ROW_FREE;
+    const char *unhealthy = view_unhealthy_reason(s->v, s->now), *state = lease_state(s);
+    bool held = view_is_leader(s->v, s->now) || s->v->row.state != LEASE_ROW_FREE;
     char at[TIME_MAX], url[REDIRECT_URL_MAX];
     json_t *root = json_object();
 
@@ -336,8 +336,8 @@ static json_t *whole(const struct scene *s)
         root, "redirect",
         json_boolean(strcmp(state, "leads") == 0 && redirect_url(s->site->redirect_url, s->v->leader_address,
                                                                  s->v->leader_port, url, sizeof url) == 0));
-    json_object_set_new(root, "unwell", json_string(unwell ? unwell : ""));
-    json_object_set_new(root, "database_heard_s", age_json(s, s->v->heard_fast_ns));
+    json_object_set_new(root, "unwell", json_string(unhealthy ? unhealthy : ""));
+    json_object_set_new(root, "database_heard_s", age_json(s, s->v->answered_fast_ns));
     json_object_set_new(root, "members_read_s", read_age(s, s->d->members));
     json_object_set_new(root, "history_read_s", read_age(s, s->d->history));
     json_object_set_new(root, "members", members_json(s));
@@ -352,17 +352,17 @@ static json_t *whole(const struct scene *s)
 }
 
 char *dashboard_json(const struct dashboard *d, const struct handler_site *site, const struct view *v,
-                     const struct handler_now *now)
+                     const struct view_now *now)
 {
-    struct scene s = {.d = d, .site = site, .v = v, .now = now, .status = handler_status(v, now)};
+    struct context s = {.d = d, .site = site, .v = v, .now = now, .status = handler_status(v, now)};
 
-    if (!handler_hangs(v, now))
+    if (!view_is_stale(v, now))
         s.stall = (struct freshness){.stale_ms = v->write_stall_ns / LEASE_NS_PER_MS,
                                      .evidence = v->pulsing ? EVIDENCE_PULSE : EVIDENCE_NONE};
     s.standing =
         (struct standing){.row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = s.stall};
     read_members(&s);
-    json_t *root = whole(&s);
+    json_t *root = dashboard_object(&s);
     char *text = json_dumps(root, JSON_COMPACT);
 
     json_decref(root);

@@ -14,7 +14,7 @@
 #define ERROR_REPEAT_NS (30 * LEASE_NS_PER_S)
 
 /* The status shows this error and its time until the next error. */
-void errors_remember(struct node *n, const char *format, ...)
+void errors_set_last(struct node *n, const char *format, ...)
 {
     va_list args;
 
@@ -41,13 +41,13 @@ static bool logged_within(struct node *n, const char *text, uint64_t repeat_ns)
     return false;
 }
 
-bool errors_logged_lately(struct node *n, const char *text)
+bool errors_logged_recently(struct node *n, const char *text)
 {
     return logged_within(n, text, ERROR_REPEAT_NS);
 }
 
 /* In a stall every write times out. With pulses, the stall has its own log lines. */
-static bool worth_logging(struct node *n)
+static bool should_log(struct node *n)
 {
     bool timeout = stall_status_explains(n->errors.database_code);
     bool lasts = n->clocks.fast_ns - n->stall_status.written_fast_ns > ERROR_REPEAT_NS;
@@ -57,28 +57,28 @@ static bool worth_logging(struct node *n)
     return !logged_within(n, n->errors.last, timeout && lasts ? STALL_LOG_REPEAT_NS : ERROR_REPEAT_NS);
 }
 
-void errors_answer(struct node *n, const struct client_answer *a)
+void errors_on_answer(struct node *n, const struct client_answer *a)
 {
     char quoted[2 * CLIENT_TEXT_MAX + 3];
 
     if (a->error == 0)
         return;
     n->errors.database_code = a->error;
-    errors_remember(n, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
-    if (worth_logging(n))
+    errors_set_last(n, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
+    if (should_log(n))
         log_warning("database", "A database statement failed", NULL,
                     "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
                     a->endpoint ? a->endpoint : "-", a->error,
                     log_quote(a->text ? a->text : "", quoted, sizeof quoted), lease_result_name(a->answer));
 }
 
-void errors_silent(struct node *n, const char *endpoint)
+void errors_on_timeout(struct node *n, const char *endpoint)
 {
     if (!endpoint)
         return;
     n->errors.database_code = ERROR_NO_ANSWER;
-    errors_remember(n, "%s: no answer in time", endpoint);
-    if (worth_logging(n))
+    errors_set_last(n, "%s: no answer in time", endpoint);
+    if (should_log(n))
         log_warning("database", "The endpoint is silent. Trying another one", NULL,
                     "lease=%s endpoint=%s error=0 text=\"no answer in time\"", n->config->name, endpoint);
 }

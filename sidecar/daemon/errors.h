@@ -20,7 +20,7 @@ struct errors {
     } recent[ERRORS_RECENT];
 };
 
-void errors_remember(struct node *node, const char *format, ...) __attribute__((format(printf, 2, 3)));
-bool errors_logged_lately(struct node *node, const char *text); /* if not, it counts as logged now */
-void errors_answer(struct node *node, const struct client_answer *answer);
-void errors_silent(struct node *node, const char *endpoint); /* it did not answer in time; NULL: none */
+void errors_set_last(struct node *node, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool errors_logged_recently(struct node *node, const char *text); /* if not, it counts as logged now */
+void errors_on_answer(struct node *node, const struct client_answer *answer);
+void errors_on_timeout(struct node *node, const char *endpoint); /* it did not answer in time; NULL: none */

@@ -8,7 +8,7 @@ static void answer_refused(struct node *n, uint32_t op, bool is_write)
 
     /* Not accepted by the router: certainly not sent. */
     if (is_write) {
-        counters_written(&n->counters, LEASE_RESULT_REFUSED, hook_now_ns());
+        counters_write_answered(&n->counters, LEASE_RESULT_REFUSED, hook_now_ns());
         e.write.op = op;
         e.write.answer = LEASE_RESULT_REFUSED;
     } else {
@@ -47,14 +47,14 @@ static void perform(struct node *n, const struct lease_command *c)
                   n->config->name, lease_write_name(c->write.kind),
                   (unsigned long long)c->write.wanted.version.epoch,
                   (unsigned long long)c->write.wanted.version.counter);
-        counters_write(&n->counters, c->write.kind, hook_now_ns());
+        counters_write_sent(&n->counters, c->write.kind, hook_now_ns());
         if (client_write(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
                          requests_hold_reason(n, &c->write.wanted)) < 0)
             answer_refused(n, c->write.op, true);
         break;
     case LEASE_COMMAND_CANCEL:
-        counters_silent(&n->counters);
-        errors_silent(n, client_cancel(n->client, c->cancel.op));
+        counters_write_timed_out(&n->counters);
+        errors_on_timeout(n, client_cancel(n->client, c->cancel.op));
         break;
     case LEASE_COMMAND_HOOK: hooks_start(n, c); break;
     case LEASE_COMMAND_HOOK_KILL: hooks_kill(n, c->hook_kill.id); break;
@@ -84,7 +84,7 @@ static bool for_guardian(const struct lease_command *c)
  * Commands for the guardian go first (R2: fence at once). Other commands may block: a note writes to the log
  * and to run_dir, where a disk can hang without limit, and killing a hook scans /proc.
  */
-void execute(struct node *n, const struct lease_commands *commands)
+void execute_commands(struct node *n, const struct lease_commands *commands)
 {
     for (size_t i = 0; i < commands->count; i++)
         if (for_guardian(&commands->list[i]))

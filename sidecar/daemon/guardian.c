@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "config/watchdog.h"
-#include "daemon/folders.h"
+#include "daemon/directories.h"
 #include "daemon/node.h"
 #include "guardian/device.h"
 #include "util/log.h"
@@ -47,10 +47,10 @@ int guardian_init(struct node *n)
     int r = make_page(n);
 
     if (r < 0)
-        return not_started(c, "-", "no memory to share with the guardian", r);
+        return directories_log_start_error(c, "-", "no memory to share with the guardian", r);
     r = guardian_process_init(&n->guardian.process, n->guardian_path, n->guardian.page_fd, n->lock_fd);
     if (r < 0)
-        return not_started(c, "-", "no descriptors to talk to the guardian", r);
+        return directories_log_start_error(c, "-", "no descriptors to talk to the guardian", r);
     return 0;
 }
 
@@ -62,9 +62,9 @@ static void on_guardian_end(void *userdata)
     loop_unwatch(n->loop, n->guardian.process.pidfd);
     int status = guardian_process_reap(&n->guardian.process);
 
-    errors_remember(n, "the guardian ended: %s %d", WIFEXITED(status) ? "exit" : "signal",
+    errors_set_last(n, "the guardian ended: %s %d", WIFEXITED(status) ? "exit" : "signal",
                     WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
-    if (!errors_logged_lately(n, n->errors.last))
+    if (!errors_logged_recently(n, n->errors.last))
         log_error("guardian",
                   "The guardian ended and is restarted. Until then only the sidecar can stop the controller. "
                   "If it dies repeatedly, the lease is released",
@@ -89,8 +89,8 @@ void guardian_start(void *userdata)
     if (r < 0) {
         guardian_process_kill(
             &n->guardian.process); /* its end would go unnoticed; the core does not know it yet */
-        errors_remember(n, "guardian: %s", strerror(-r));
-        if (!errors_logged_lately(n, n->errors.last))
+        errors_set_last(n, "guardian: %s", strerror(-r));
+        if (!errors_logged_recently(n, n->errors.last))
             log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
                       "Check libexec_dir and the limit on processes", "lease=%s path=%s error=\"%s\"",
                       n->config->name, n->guardian_path, strerror(-r));
@@ -100,7 +100,7 @@ void guardian_start(void *userdata)
     node_feed(n, &e);
 }
 
-static void say_watchdog(struct node *n)
+static void log_watchdog_state(struct node *n)
 {
     const struct config *c = n->config;
     const char *fault = guardian_watchdog_fault(n);
@@ -122,7 +122,7 @@ static void say_watchdog(struct node *n)
                  c->watchdog_device, guardian_watchdog_armed(n) ? "yes" : "no");
 }
 
-void guardian_heard(void *userdata)
+void guardian_on_report(void *userdata)
 {
     struct node *n = userdata;
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
@@ -130,7 +130,7 @@ void guardian_heard(void *userdata)
 
     if (read(n->guardian.process.notify_fd, &count, sizeof count) < 0)
         return;
-    say_watchdog(n);
+    log_watchdog_state(n);
     monitors_watchdog(n);
     if (!page_fencing(n->guardian.page))
         return;
@@ -151,7 +151,7 @@ static void leave_without_watchdog(struct node *n)
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
 
-    if (!n->monitors.unguarded || n->guardian.watchdog_logged == DEVICE_UNTRIED ||
+    if (!n->monitors.watchdog_missing || n->guardian.watchdog_logged == DEVICE_UNTRIED ||
         n->lease.role != LEASE_LEADER || n->lease.handover)
         return;
     log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,
@@ -160,7 +160,7 @@ static void leave_without_watchdog(struct node *n)
 }
 
 /* For how many ticks (seconds) the guardian may show no progress. Includes a margin for a busy host. */
-static uint64_t quiet_limit(const struct lease_timing *t)
+static uint64_t idle_tick_limit(const struct lease_timing *t)
 {
     return PAGE_ATTEMPT_TIMES_MAX * (t->kill_budget_ns + t->check_budget_ns) / LEASE_NS_PER_S + 3;
 }
@@ -170,7 +170,7 @@ static uint64_t quiet_limit(const struct lease_timing *t)
  * SIGKILL still works, and the next guardian finds the order in the page (R5). We count ticks, not time,
  * because this process may have been suspended too.
  */
-void guardian_watch(struct node *n)
+void guardian_tick(struct node *n)
 {
     uint64_t attempts = atomic_load(&n->guardian.page->attempts), epoch;
 
@@ -178,12 +178,12 @@ void guardian_watch(struct node *n)
     if (!page_fencing(n->guardian.page) || page_stopped(n->guardian.page, &epoch) ||
         n->guardian.process.pid == 0 || attempts != n->guardian.attempts) {
         n->guardian.attempts = attempts;
-        n->guardian.quiet_ticks = 0;
+        n->guardian.idle_ticks = 0;
         return;
     }
-    if (++n->guardian.quiet_ticks < quiet_limit(&n->config->timing))
+    if (++n->guardian.idle_ticks < idle_tick_limit(&n->config->timing))
         return;
-    n->guardian.quiet_ticks = 0;
+    n->guardian.idle_ticks = 0;
     log_error("guardian",
               "The guardian is frozen during a fence, so the controller may still run. A new guardian "
               "replaces it and stops the controller",
@@ -193,7 +193,7 @@ void guardian_watch(struct node *n)
 
 /* ---------------------------------------------------------------- the core's commands */
 
-static void guardian_news(struct node *n, enum lease_guardian_event news)
+static void queue_guardian_event(struct node *n, enum lease_guardian_event news)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = news}};
 
@@ -204,7 +204,7 @@ void guardian_arm(struct node *n, const struct lease_command *c)
 {
     n->guardian.deadline_ns = c->guard.deadline_ns;
     if (page_arm(n->guardian.page, c->guard.epoch, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
-        guardian_news(n, LEASE_GUARDIAN_FENCING);
+        queue_guardian_event(n, LEASE_GUARDIAN_FENCING);
     guardian_process_wake(&n->guardian.process);
 }
 
@@ -214,7 +214,7 @@ void guardian_extend(struct node *n, const struct lease_command *c)
 
     n->guardian.deadline_ns = c->guard.deadline_ns;
     if (page_extend(n->guardian.page, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
-        guardian_news(n, LEASE_GUARDIAN_FENCING);
+        queue_guardian_event(n, LEASE_GUARDIAN_FENCING);
     if (earlier)
         guardian_process_wake(&n->guardian.process); /* it sleeps until the old deadline */
 }
@@ -222,7 +222,7 @@ void guardian_extend(struct node *n, const struct lease_command *c)
 void guardian_disarm(struct node *n)
 {
     if (page_disarm(n->guardian.page) == PAGE_FENCING)
-        guardian_news(n, LEASE_GUARDIAN_FENCING);
+        queue_guardian_event(n, LEASE_GUARDIAN_FENCING);
     guardian_process_wake(&n->guardian.process);
 }
 
@@ -269,7 +269,7 @@ void guardian_watchdog_advice(const struct node *n, char *buf, size_t size)
                            atomic_load(&page->watchdog_least_s), buf, size);
 }
 
-void guardian_nothing_left(struct node *n)
+void guardian_on_stop_confirmed(struct node *n)
 {
     atomic_store(&n->guardian.page->nothing_left, true);
     if (config_wants_watchdog(n->config))

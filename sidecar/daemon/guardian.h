@@ -14,8 +14,8 @@ struct guardian_link {
     int page_fd;
     struct guardian_process process;
     uint64_t started_ns, deadline_ns;
-    uint64_t attempts, quiet_ticks; /* during a fence: its last sign of life, and the ticks since */
-    unsigned watchdog_logged;       /* enum device_state */
+    uint64_t attempts, idle_ticks; /* during a fence: its last sign of life, and the ticks since */
+    unsigned watchdog_logged;      /* enum device_state */
 };
 
 int guardian_init(struct node *node); /* 0 or an exit code */
@@ -27,12 +27,12 @@ void guardian_fence(struct node *node, uint64_t epoch);
 
 /* Callbacks of the loop. A start that fails is retried. */
 void guardian_start(void *node);
-void guardian_heard(void *node);
+void guardian_on_report(void *node);
 /*
  * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader
  * without its required watchdog steps down.
  */
-void guardian_watch(struct node *node);
+void guardian_tick(struct node *node);
 
 bool guardian_watchdog_armed(const struct node *node);
 /* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
@@ -41,4 +41,4 @@ const char *guardian_watchdog_fault_name(const struct node *node); /* one word; 
 /* The times or the driver that would fit; empty: the device fits, or has another fault. */
 void guardian_watchdog_advice(const struct node *node, char *buf, size_t size);
 /* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
-void guardian_nothing_left(struct node *node);
+void guardian_on_stop_confirmed(struct node *node);

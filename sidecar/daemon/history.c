@@ -5,7 +5,7 @@
 #include "daemon/node.h"
 #include "util/log.h"
 
-#define FORGET_TICKS 600 /* a leader clears some of the old history this often, in small parts */
+#define PRUNE_TICKS 600 /* a leader clears some of the old history this often, in small parts */
 
 void history_add(struct node *n, struct client_event *event)
 {
@@ -15,7 +15,7 @@ void history_add(struct node *n, struct client_event *event)
                     NULL, "lease=%s what=\"%s\"", n->config->name, event->what);
 }
 
-void history_answered(struct node *n, const struct client_answer *a)
+void history_on_answer(struct node *n, const struct client_answer *a)
 {
     char quoted[2 * CLIENT_TEXT_MAX + 3];
 
@@ -28,12 +28,12 @@ void history_answered(struct node *n, const struct client_answer *a)
 
 void history_tick(struct node *n)
 {
-    if (n->lease.role == LEASE_LEADER && n->history.forget_ticks++ % FORGET_TICKS == 0)
+    if (n->lease.role == LEASE_LEADER && n->history.prune_ticks++ % PRUNE_TICKS == 0)
         client_forget(n->client, (uint32_t)n->config->history_days);
 }
 
-void history_pruned(struct node *n, const struct client_answer *a)
+void history_on_pruned(struct node *n, const struct client_answer *a)
 {
     if (a->answer == LEASE_RESULT_OK) /* there may be more: the next part follows at the next tick */
-        n->history.forget_ticks = 0;
+        n->history.prune_ticks = 0;
 }

@@ -8,11 +8,11 @@
 struct node;
 
 struct history {
-    uint64_t events;       /* numbered so far */
-    unsigned forget_ticks; /* counts while this member leads */
+    uint64_t events;      /* numbered so far */
+    unsigned prune_ticks; /* counts while this member leads */
 };
 
 void history_add(struct node *node, struct client_event *event); /* sets its number */
-void history_answered(struct node *node, const struct client_answer *answer);
+void history_on_answer(struct node *node, const struct client_answer *answer);
 void history_tick(struct node *node); /* once a second */
-void history_pruned(struct node *node, const struct client_answer *answer);
+void history_on_pruned(struct node *node, const struct client_answer *answer);

@@ -63,11 +63,11 @@ static const char *path_of(const struct node *n, enum lease_hook hook)
 }
 
 /* From now on a fence finds the processes of this promote, and no older processes. */
-static void promote_begins(struct node *n)
+static void prepare_promote(struct node *n)
 {
     controller_forget(&n->controller);
     page_promote_over(n->guardian.page);
-    crash_cleanup_begun(n);
+    crash_cleanup_mark_promote(n);
 }
 
 static void unwatch_hook(struct node *n)
@@ -134,7 +134,7 @@ static void hook_ended(struct node *n, enum hook_outcome outcome)
                         outcome != HOOK_OK && outcome != HOOK_STOPPED, hook_now_ns());
     if (n->hooks.kind == LEASE_HOOK_PROMOTE) {
         controller_take(&n->controller, &n->hooks.run);
-        crash_cleanup_over(n);
+        crash_cleanup_unmark_promote(n);
     }
     if (n->hooks.kind == LEASE_HOOK_CHECK)
         n->hooks.check_works = outcome == HOOK_OK || outcome == HOOK_STOPPED;
@@ -149,28 +149,28 @@ static void hook_ended(struct node *n, enum hook_outcome outcome)
  * hook said "stopped" are unknown to the hook, and are killed. If that exceeds the check's budget, the core
  * ends the check, and the stop is not confirmed.
  */
-static void end_rest(void *userdata)
+static void kill_leftovers(void *userdata)
 {
     struct node *n = userdata;
 
-    if (!n->hooks.killing_rest)
+    if (!n->hooks.killing_leftovers)
         return;
     struct controller_ref ref = controller_ref_of(&n->controller);
 
-    n->hooks.killing_rest = !controller_confirm_stop(&ref);
-    if (!n->hooks.killing_rest) {
+    n->hooks.killing_leftovers = !controller_confirm_stop(&ref);
+    if (!n->hooks.killing_leftovers) {
         hook_ended(n, HOOK_STOPPED);
         return;
     }
     controller_kill(&ref);
-    loop_timer(n->loop, NODE_TIMER_REST, LEASE_NS_PER_MS, end_rest, n);
+    loop_timer(n->loop, NODE_TIMER_LEFTOVERS, LEASE_NS_PER_MS, kill_leftovers, n);
 }
 
 static void on_hook_ready(void *userdata)
 {
     struct node *n = userdata;
 
-    if (n->hooks.id == 0 || n->hooks.killing_rest || n->hooks.checking_quickly)
+    if (n->hooks.id == 0 || n->hooks.killing_leftovers || n->hooks.quick_check_running)
         return;
     unwatch_hook(n); /* before dispatch closes the fds: their numbers may be reused at once */
     enum hook_outcome outcome = hook_dispatch(&n->hooks.run);
@@ -179,14 +179,14 @@ static void on_hook_ready(void *userdata)
         watch_hook(n);
     } else if (outcome == HOOK_STOPPED) {
         hooks_note_exit(n);
-        n->hooks.killing_rest = true;
-        end_rest(n);
+        n->hooks.killing_leftovers = true;
+        kill_leftovers(n);
     } else {
         hook_ended(n, outcome);
     }
 }
 
-static const char *why_not_started(const struct hook_run *run, int r, char buf[HOOK_LINE_MAX])
+static const char *start_error_text(const struct hook_run *run, int r, char buf[HOOK_LINE_MAX])
 {
     if (!run->copy[0])
         return strerror(-r);
@@ -234,7 +234,7 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
                  hook_kind_name(spec.kind), spec.path, (unsigned long long)c->hook.epoch, facts.reason,
                  (unsigned long long)(c->hook.budget_ns / LEASE_NS_PER_MS));
     if (promote)
-        promote_begins(n);
+        prepare_promote(n);
     int r = hook_start(&n->hooks.run, &spec, &facts, on_hook_line, n);
 
     if (r < 0) {
@@ -250,7 +250,7 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
                   "Check the path, libexec_dir and the limit on processes",
                   "lease=%s hook=%s path=%s launcher=%s error=%s", n->config->name, hook_kind_name(spec.kind),
                   spec.path, spec.launcher,
-                  log_quote(why_not_started(&n->hooks.run, r, why), quoted, sizeof quoted));
+                  log_quote(start_error_text(&n->hooks.run, r, why), quoted, sizeof quoted));
         node_feed(n, &e);
         return;
     }
@@ -275,16 +275,16 @@ void hooks_start(struct node *n, const struct lease_command *c)
 {
     n->hooks.kind = c->hook.hook;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
-    counters_hook_begun(&n->counters, counted_as(c->hook.hook), hook_now_ns());
+    counters_hook_started(&n->counters, counted_as(c->hook.hook), hook_now_ns());
     if (is_routine(n, c)) {
         bool seek_rogue =
             command_rogue_possible(lease_role_name(n->lease.role), lease_reason_name(c->hook.reason));
         enum hook_outcome expected = n->lease.role == LEASE_LEADER ? HOOK_OK : HOOK_STOPPED;
 
-        n->hooks.checking_quickly =
-            quick_check_begin(&n->hooks.quick_check, c->hook.id, expected, seek_rogue);
+        n->hooks.quick_check_running =
+            quick_check_start(&n->hooks.quick_check, c->hook.id, expected, seek_rogue);
     }
-    if (!n->hooks.checking_quickly) {
+    if (!n->hooks.quick_check_running) {
         run_hook_command(n, c);
         return;
     }
@@ -299,10 +299,10 @@ static void on_quick_check(void *userdata)
     enum hook_outcome outcome;
     uint32_t id;
 
-    if (!quick_check_take(&n->hooks.quick_check, &id, &outcome) || !n->hooks.checking_quickly ||
+    if (!quick_check_take(&n->hooks.quick_check, &id, &outcome) || !n->hooks.quick_check_running ||
         id != n->hooks.id)
         return; /* too late: the check was cancelled */
-    n->hooks.checking_quickly = false;
+    n->hooks.quick_check_running = false;
     n->hooks.id = 0;
     if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_lives(&n->controller))) {
         struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = result_of(outcome)}};
@@ -318,7 +318,7 @@ static void on_quick_check(void *userdata)
     run_hook_command(n, &c);
 }
 
-void hooks_stepped(struct node *n)
+void hooks_after_step(struct node *n)
 {
     if (n->hooks.id == 0 || n->hooks.id != n->lease.hook_id ||
         n->lease.hook_until_fast_ns <= n->hooks.until_fast_ns)
@@ -341,14 +341,14 @@ void hooks_kill(struct node *n, uint32_t id)
                     late ? "its budget is used up" : "something else is more urgent");
     /* A hook that is killed for more urgent work does not count as failed. */
     counters_hook_ended(&n->counters, counted_as(n->hooks.kind), late, hook_now_ns());
-    if (!n->hooks.checking_quickly) {
+    if (!n->hooks.quick_check_running) {
         unwatch_hook(n);
         hook_deinit(&n->hooks.run); /* kills the hook and its remaining processes */
     }
-    n->hooks.checking_quickly = false;
+    n->hooks.quick_check_running = false;
     if (n->hooks.kind == LEASE_HOOK_PROMOTE)
-        crash_cleanup_over(n);
-    n->hooks.killing_rest = false;
+        crash_cleanup_unmark_promote(n);
+    n->hooks.killing_leftovers = false;
     n->hooks.id = 0;
 }
 

@@ -18,12 +18,12 @@ struct hooks {
     struct hook_run run;
     uint64_t until_fast_ns; /* the end of its budget */
     int end_fd, out_fd;
-    bool killing_rest; /* the check said "stopped", and the remaining processes are being killed */
-    int check_code;    /* the last check's exit code if that was neither 0 nor 3; else 0 */
+    bool killing_leftovers; /* the check said "stopped", and the remaining processes are being killed */
+    int check_code;         /* the last check's exit code if that was neither 0 nor 3; else 0 */
 
     struct quick_check quick_check;
     bool check_works;              /* the check hook has run, and its last answer was running or stopped */
-    bool checking_quickly;         /* the hook runs only if the quick check cannot tell */
+    bool quick_check_running;      /* the hook runs only if the quick check cannot tell */
     struct lease_command deferred; /* the command for that hook */
     unsigned follower_checks;
 };
@@ -36,4 +36,4 @@ void hooks_kill(struct node *node, uint32_t id);
 void hooks_note_exit(const struct node *node);
 
 /* Follows the core when a write stall pauses the promote hook's budget (R15). */
-void hooks_stepped(struct node *n);
+void hooks_after_step(struct node *n);

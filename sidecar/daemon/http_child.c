@@ -47,7 +47,7 @@ static void log_failure(void *userdata, int error)
               HTTP_RETRY_S);
 }
 
-static void take_outcome(struct node *n, int error)
+static void on_outcome(struct node *n, int error)
 {
     struct http_child *h = &n->http_child;
     const struct config *c = n->config;
@@ -60,11 +60,11 @@ static void take_outcome(struct node *n, int error)
     h->outcome = error;
     if (error == 0 && !h->serves) {
         h->serves = true;
-        members_heartbeat(n); /* it has the port */
+        members_send_heartbeat(n); /* it has the port */
     }
 }
 
-static void take_gaps(struct node *n, int gaps)
+static void on_gaps(struct node *n, int gaps)
 {
     if (n->http_child.gaps_logged)
         return;
@@ -78,7 +78,7 @@ static void take_gaps(struct node *n, int gaps)
                     NULL, "lease=%s", n->config->name);
 }
 
-static void take_viewer(struct node *n)
+static void on_viewer(struct node *n)
 {
     uint64_t now = clocks_boot_ns();
 
@@ -89,19 +89,19 @@ static void take_viewer(struct node *n)
 }
 
 /* False: our program does not send that. */
-static bool take_report(struct node *n, const struct http_report *r)
+static bool handle_report(struct node *n, const struct http_report *r)
 {
     struct http_child *h = &n->http_child;
 
     if (++h->reports > REPORTS_MAX)
         return false;
     if (r->kind == HTTP_REPORT_VIEWER)
-        take_viewer(n);
+        on_viewer(n);
     else if (r->kind == HTTP_REPORT_GAPS)
-        take_gaps(n, r->value);
+        on_gaps(n, r->value);
     else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
              ++h->outcomes <= OUTCOMES_MAX)
-        take_outcome(n, r->value);
+        on_outcome(n, r->value);
     else
         return false;
     return true;
@@ -124,7 +124,7 @@ static void on_reports(void *userdata)
 
     do
         size = recv(h->report_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
-    while (size == sizeof r && take_report(n, &r));
+    while (size == sizeof r && handle_report(n, &r));
     if (size < 0 && errno == EAGAIN)
         return;
     kill(h->pid, SIGKILL); /* it is ending, or it misbehaves */
@@ -134,9 +134,9 @@ static void on_reports(void *userdata)
 /* ---------------------------------------------------------------- start and restart */
 
 /* Runs in the child. Use only system calls: another thread may have held any lock during the fork. */
-static _Noreturn void become_http(const struct http_child *h, int report_fd, char *const envp[])
+static _Noreturn void exec_http_process(const struct http_child *h, int report_fd, char *const envp[])
 {
-    int fds[HTTP_FD_END] = {[HTTP_BOARD_FD] = h->board_fd, h->page_fd, report_fd};
+    int fds[HTTP_FD_END] = {[HTTP_BUFFER_FD] = h->buffer_fd, h->page_fd, report_fd};
 
     fds[0] = fds[1] = fds[2] = open("/dev/null", O_RDWR);
     for (int i = 0; i < HTTP_FD_END; i++) /* out of the way first */
@@ -165,14 +165,14 @@ static pid_t spawn(const struct http_child *h, int report_fd)
     pid_t pid = _Fork();
 
     if (pid == 0)
-        become_http(h, report_fd, envp);
+        exec_http_process(h, report_fd, envp);
     pid = pid < 0 ? -errno : pid;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return pid;
 }
 
 /* Forgets the process, and sets the time of the next start. */
-static void forget(struct node *n)
+static void schedule_restart(struct node *n)
 {
     struct http_child *h = &n->http_child;
     uint64_t now = clocks_boot_ns();
@@ -192,7 +192,7 @@ static void log_end(struct node *n, const char *how, const char *detail)
     char text[ERRORS_TEXT_SIZE];
 
     snprintf(text, sizeof text, "the HTTP process: %s %s", how, detail);
-    if (!errors_logged_lately(n, text))
+    if (!errors_logged_recently(n, text))
         log_error(
             "http",
             "The HTTP process has ended or cannot start, retrying. HTTP is off until then. The lease is "
@@ -216,7 +216,7 @@ static void on_end(void *userdata)
     snprintf(number, sizeof number, "%d", WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
     if (h->serves || h->outcome == 0 || !WIFEXITED(status)) /* else it has reported why */
         log_end(n, WIFEXITED(status) ? "exit" : "signal", number);
-    forget(n);
+    schedule_restart(n);
     start_if_due(n);
 }
 
@@ -256,12 +256,12 @@ static void start_if_due(struct node *n)
         reap_later(h->pid);
     }
     log_end(n, "start:", strerror(-r));
-    forget(n);
+    schedule_restart(n);
 }
 
 /* ---------------------------------------------------------------- begin and end */
 
-static void post_site(const struct config *c, struct board *board)
+static void post_site(const struct config *c, struct double_buffer *double_buffer)
 {
     struct http_site site = {.sidecar = getpid(), .tls = c->http_tls_cert[0] != '\0'};
 
@@ -269,7 +269,7 @@ static void post_site(const struct config *c, struct board *board)
     strcpy(site.member, c->member);
     strcpy(site.listen, c->http_listen);
     strcpy(site.redirect, c->http_redirect);
-    board_post(board, BOARD_SITE, &site, sizeof site);
+    double_buffer_write(double_buffer, BUFFER_SITE, &site, sizeof site);
 }
 
 void http_child_init(struct node *n)
@@ -283,7 +283,7 @@ void http_child_init(struct node *n)
     if (c->http_listen[0] == '\0')
         return;
     h->page_fd = fsio_reopen_read_only(n->guardian.page_fd);
-    int r = h->page_fd < 0 ? h->page_fd : board_create(&pair.board, &h->board_fd);
+    int r = h->page_fd < 0 ? h->page_fd : double_buffer_create(&pair.double_buffer, &h->buffer_fd);
 
     if (r == 0 && c->http_tls_cert[0])
         r = keypair_reader_new(&pair, &h->keypair);
@@ -293,14 +293,14 @@ void http_child_init(struct node *n)
                   "lease=%s error=\"%s\"", c->name, strerror(-r));
         return;
     }
-    h->board = pair.board;
-    post_site(c, h->board);
+    h->double_buffer = pair.double_buffer;
+    post_site(c, h->double_buffer);
 }
 
 void http_child_tick(struct node *n)
 {
     n->http_child.reports = n->http_child.outcomes = 0;
-    if (n->http_child.board)
+    if (n->http_child.double_buffer)
         start_if_due(n);
 }
 
@@ -310,11 +310,11 @@ void http_child_end(struct node *n)
     struct http_child *h = &n->http_child;
 
     h->keypair = keypair_reader_free(h->keypair);
-    h->board = NULL; /* it stays mapped: the reader's thread may still post */
+    h->double_buffer = NULL; /* it stays mapped: the reader's thread may still post */
     if (h->pid == 0)
         return;
     kill(h->pid, SIGKILL);
     poll(&(struct pollfd){.fd = h->pidfd, .events = POLLIN}, 1, END_MS);
     waitpid(h->pid, NULL, WNOHANG);
-    forget(n);
+    schedule_restart(n);
 }

@@ -8,14 +8,14 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "http/board.h"
+#include "http/double_buffer.h"
 
 struct keypair_reader;
 struct node;
 
 struct http_child {
-    struct board *board;   /* NULL: HTTP is off */
-    int board_fd, page_fd; /* read-only */
+    struct double_buffer *double_buffer; /* NULL: HTTP is off */
+    int buffer_fd, page_fd;              /* read-only */
     struct keypair_reader *keypair;
 
     pid_t pid; /* 0: none runs */

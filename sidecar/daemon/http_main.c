@@ -19,15 +19,15 @@
 #include "util/program.h"
 
 #define NICE          5 /* under load the lease comes first */
-#define TURN_MS       1000
-#define FIRST_TURN_MS 50 /* while it has no certificate */
+#define POLL_MS       1000
+#define FIRST_POLL_MS 50 /* while it has no certificate */
 
-_Static_assert(sizeof(struct view) <= BOARD_PART_MAX && sizeof(struct keypair) <= BOARD_PART_MAX &&
-                   sizeof(struct dashboard_news) <= BOARD_PART_MAX,
+_Static_assert(sizeof(struct view) <= BUFFER_PART_MAX && sizeof(struct keypair) <= BUFFER_PART_MAX &&
+                   sizeof(struct dashboard_events) <= BUFFER_PART_MAX,
                "a part does not fit on the board");
 
 struct process {
-    const struct board *board;
+    const struct double_buffer *double_buffer;
     const struct page *page;
     struct http_site site;
     struct http_server *server;
@@ -58,29 +58,30 @@ static bool on_request(void *userdata, const char *path, const struct http_count
                                       .redirect_url = p->site.redirect,
                                       .tls = p->site.tls};
 
-    board_take(p->board, BOARD_VIEW, &p->view_version, &p->view, sizeof p->view);
-    struct handler_now now = {.clocks = p->view.at,
-                              .wall_s = (int64_t)time(NULL),
-                              .old_build = program_replaced(getpid()),
-                              .requests = counts->requests,
-                              .connections = counts->connections,
-                              .dropped = counts->dropped};
+    double_buffer_read(p->double_buffer, BUFFER_VIEW, &p->view_version, &p->view, sizeof p->view);
+    struct view_now now = {.clocks = p->view.at,
+                           .wall_s = (int64_t)time(NULL),
+                           .old_build = program_replaced(getpid()),
+                           .requests = counts->requests,
+                           .connections = counts->connections,
+                           .dropped = counts->dropped};
 
     clocks_sample(&now.clocks);
     now.fencing = page_fencing(p->page);
     if (strcmp(path, "/status.json") != 0) {
-        answer(&site, &p->view, &now, path, reply);
+        handler_respond(&site, &p->view, &now, path, reply);
         return true;
     }
     if (dashboard_wants_history(&p->dashboard))
         report(HTTP_REPORT_VIEWER, 0);
-    return dashboard_reply(&p->dashboard, p->board, &site, &p->view, &now, reply);
+    return dashboard_reply(&p->dashboard, p->double_buffer, &site, &p->view, &now, reply);
 }
 
 /* Begins to serve, loads a renewed certificate, or repeats a try that has failed. */
-static void open_what_is_due(struct process *p)
+static void open_server_if_due(struct process *p)
 {
-    bool renewed = board_take(p->board, BOARD_KEYPAIR, &p->pair_version, &p->pair, sizeof p->pair);
+    bool renewed =
+        double_buffer_read(p->double_buffer, BUFFER_KEYPAIR, &p->pair_version, &p->pair, sizeof p->pair);
     bool first = p->outcome > 0 && !p->site.tls;
     bool again = p->outcome < 0 && clocks_boot_ns() - p->opened_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
 
@@ -95,7 +96,7 @@ static void open_what_is_due(struct process *p)
     p->serves = p->serves || r == 0;
 }
 
-static void leave_the_sidecar(void)
+static void detach_from_sidecar(void)
 {
     sigset_t none;
 
@@ -112,17 +113,17 @@ static void leave_the_sidecar(void)
 static int prepare(struct process *p)
 {
     struct http_config config = {
-        .stop_fd = HTTP_REPORT_FD, .idle_ns = HTTP_IDLE_NS, .answer = on_request, .userdata = p};
-    int r = board_map(HTTP_BOARD_FD, &p->board);
+        .stop_fd = HTTP_REPORT_FD, .idle_ns = HTTP_IDLE_NS, .handler = on_request, .userdata = p};
+    int r = double_buffer_map(HTTP_BUFFER_FD, &p->double_buffer);
 
     if (r == 0)
         r = page_map_read_only(HTTP_PAGE_FD, &p->page);
     if (r < 0)
         return r;
-    close(HTTP_BOARD_FD);
+    close(HTTP_BUFFER_FD);
     close(HTTP_PAGE_FD);
-    board_take(p->board, BOARD_SITE, &p->site_version, &p->site, sizeof p->site);
-    r = http_listen(p->site.listen, &config.listen_fd);
+    double_buffer_read(p->double_buffer, BUFFER_SITE, &p->site_version, &p->site, sizeof p->site);
+    r = http_server_listen(p->site.listen, &config.listen_fd);
     if (r == 0)
         r = confine_self(p->site.sidecar);
     if (r > 0)
@@ -134,7 +135,7 @@ void http_main(void)
 {
     static struct process p;
 
-    leave_the_sidecar();
+    detach_from_sidecar();
     int r = prepare(&p);
 
     if (r < 0) {
@@ -143,7 +144,7 @@ void http_main(void)
     }
     p.outcome = 1;
     do
-        open_what_is_due(&p);
-    while (http_server_turn(p.server, p.serves ? TURN_MS : FIRST_TURN_MS));
+        open_server_if_due(&p);
+    while (http_server_iterate(p.server, p.serves ? POLL_MS : FIRST_POLL_MS));
     _exit(0);
 }

@@ -12,9 +12,9 @@
 
 /* Its descriptors. The first three are /dev/null. */
 enum {
-    HTTP_BOARD_FD = 3, /* read-only */
-    HTTP_PAGE_FD,      /* the guardian's page, read-only */
-    HTTP_REPORT_FD,    /* a socket */
+    HTTP_BUFFER_FD = 3, /* read-only */
+    HTTP_PAGE_FD,       /* the guardian's page, read-only */
+    HTTP_REPORT_FD,     /* a socket */
     HTTP_FD_END
 };
 

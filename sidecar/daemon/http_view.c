@@ -10,14 +10,15 @@
 
 static bool wanted(const struct node *n)
 {
-    return n->http_child.board != NULL;
+    return n->http_child.double_buffer != NULL;
 }
 
 static void post(struct node *n)
 {
     const struct view *v = &n->http_view.view;
 
-    board_post(n->http_child.board, BOARD_VIEW, v, offsetof(struct view, status) + v->status_size);
+    double_buffer_write(n->http_child.double_buffer, BUFFER_VIEW, v,
+                        offsetof(struct view, status) + v->status_size);
 }
 
 static void fill_leadership(const struct node *n, struct view *v)
@@ -52,8 +53,8 @@ static void fill_stall(const struct node *n, struct view *v)
     v->pulse_unreadable = !l->holding && l->row_known && l->row.marked && l->row.pulse == 0;
     v->stall_timeout_ns = l->config.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
-    if (l->stall.deadline_ns > v->heard_fast_ns + valid_ns) /* a good round is an answer, too */
-        v->heard_fast_ns = l->stall.deadline_ns - valid_ns;
+    if (l->stall.deadline_ns > v->answered_fast_ns + valid_ns) /* a good round is an answer, too */
+        v->answered_fast_ns = l->stall.deadline_ns - valid_ns;
 }
 
 static void set_place(struct view *v, const char *address, uint64_t port)
@@ -85,7 +86,7 @@ void http_view_step(struct node *n)
         return;
     v->at = n->clocks;
     v->timing = n->lease.config.timing;
-    v->heard_fast_ns = n->http_view.heard_fast_ns;
+    v->answered_fast_ns = n->http_view.answered_fast_ns;
     fill_leadership(n, v);
     fill_stall(n, v);
     fill_holder(n, v);
@@ -101,7 +102,7 @@ void http_view_answer(struct node *n, const struct client_answer *a)
     if (!wanted(n) || !heard)
         return;
     clocks_sample(&n->clocks);
-    n->http_view.heard_fast_ns = n->clocks.fast_ns;
+    n->http_view.answered_fast_ns = n->clocks.fast_ns;
     /* A new leader shows up with its next heartbeat. Read now, so that clients need not wait for ours too. */
     if (n->lease.role == LEASE_FOLLOWER && n->http_view.view.row_held && !n->http_view.view.holder_leads)
         members_read(n);

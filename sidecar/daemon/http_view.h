@@ -14,7 +14,7 @@ struct node;
 
 struct http_view {
     struct view view; /* as posted last */
-    uint64_t heard_fast_ns;
+    uint64_t answered_fast_ns;
 };
 
 /* Without http_listen all of these do nothing. */

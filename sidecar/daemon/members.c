@@ -5,7 +5,7 @@
 #include "daemon/node.h"
 #include "util/build_version.h"
 
-void members_heartbeat(struct node *n)
+void members_send_heartbeat(struct node *n)
 {
     char why[ROWS_TEXT_MAX + 1];
     enum lease_heartbeat_mode right = lease_heartbeat_mode(&n->lease);
@@ -41,7 +41,7 @@ void members_read(struct node *n)
                    n->members.read_causally || lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_WAIT);
 }
 
-void members_answered(struct node *n, const struct client_answer *a)
+void members_on_answer(struct node *n, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
                             .members = {.list = a->members, .count = a->member_count}};
@@ -55,18 +55,18 @@ void members_answered(struct node *n, const struct client_answer *a)
     }
     if (a->namesake)
         snprintf(n->members.namesake, sizeof n->members.namesake, "%s", a->namesake);
-    monitors_drifted(n, a->drift);
+    monitors_set_drift(n, a->drift);
     enum lease_heartbeat_mode before = lease_heartbeat_mode(&n->lease);
 
     node_feed(n, &e);
     if (lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE && before != LEASE_HEARTBEAT_OVERWRITE)
-        members_heartbeat(n); /* so that the others see us at once */
-    requests_look_back(n);
+        members_send_heartbeat(n); /* so that the others see us at once */
+    requests_query_unfinished(n);
 }
 
 /* A switchover to a member with priority 0 is refused, so a change must not wait for the next heartbeat. */
-void members_stepped(struct node *n)
+void members_after_step(struct node *n)
 {
     if (!n->lease.exited && lease_effective_priority(&n->lease) != n->members.priority)
-        members_heartbeat(n);
+        members_send_heartbeat(n);
 }

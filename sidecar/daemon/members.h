@@ -14,7 +14,7 @@ struct members {
     bool read_causally;                  /* there may be such a sidecar: only a causal read can tell */
 };
 
-void members_heartbeat(struct node *node);
-void members_stepped(struct node *node); /* after the steps of the core */
+void members_send_heartbeat(struct node *node);
+void members_after_step(struct node *node); /* after the steps of the core */
 void members_read(struct node *node);
-void members_answered(struct node *node, const struct client_answer *answer);
+void members_on_answer(struct node *node, const struct client_answer *answer);

@@ -6,20 +6,20 @@
 
 #include "daemon/node.h"
 #include "monitor/drift.h"
-#include "monitor/probe.h"
+#include "monitor/health_probe.h"
 #include "util/log.h"
 #include "util/parse.h"
 
-#define END_PATIENCE_NS   (100 * LEASE_NS_PER_MS)
-#define START_PATIENCE_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
+#define END_TIMEOUT_NS      (100 * LEASE_NS_PER_MS)
+#define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
 
-static void start(struct node *n, const char *what, poller_ask_fn ask, uint64_t interval_ns,
-                  loop_fn on_answer, struct poller **ret)
+static void start(struct node *n, const char *what, poller_check_fn check, uint64_t interval_ns,
+                  loop_fn on_result, struct poller **ret)
 {
-    int r = poller_new(ask, n, interval_ns, ret);
+    int r = poller_new(check, n, interval_ns, ret);
 
     if (r == 0)
-        r = loop_watch(n->loop, poller_fd(*ret), on_answer, n);
+        r = loop_watch(n->loop, poller_fd(*ret), on_result, n);
     if (r < 0)
         log_error("watch", "Cannot start this monitor. Its check does not run",
                   "Check the limit on processes, then restart the sidecar", "lease=%s what=%s error=\"%s\"",
@@ -30,18 +30,18 @@ static void start(struct node *n, const char *what, poller_ask_fn ask, uint64_t 
 
 static void keep_first_line(void *userdata, const char *line)
 {
-    struct poller_answer *answer = userdata;
+    struct poller_result *result = userdata;
 
-    if (answer->text[0] == '\0')
-        snprintf(answer->text, sizeof answer->text, "%s", line);
+    if (result->text[0] == '\0')
+        snprintf(result->text, sizeof result->text, "%s", line);
 }
 
 /* Runs in the poller's thread. Reads only data that never changes while the sidecar runs. */
-static void ask_precheck(void *userdata, struct poller_answer *ret)
+static void run_precheck(void *userdata, struct poller_result *ret)
 {
     const struct node *n = userdata;
     const struct config *c = n->config;
-    static const uint8_t nobody[LEASE_NONCE_SIZE];
+    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
     struct hook_facts facts = {.lease = c->name,
                                .member = c->member,
                                .role = "",
@@ -52,7 +52,7 @@ static void ask_precheck(void *userdata, struct poller_answer *ret)
                                .libexec_dir = config_libexec_dir(c),
                                .promote_cgroup = n->cgroups.controller,
                                .unit = c->controller_unit,
-                               .nonce = nobody};
+                               .nonce = no_nonce};
     struct hook_spec spec = {.kind = HOOK_PRECHECK,
                              .path = c->precheck,
                              .launcher = n->launcher_path,
@@ -73,41 +73,41 @@ static void ask_precheck(void *userdata, struct poller_answer *ret)
 /* R14: an adoption starts nothing, and its refusal would stop a running controller. */
 static bool start_blocked(const struct node *n)
 {
-    const struct monitors *w = &n->monitors;
+    const struct monitors *m = &n->monitors;
 
-    return (w->start_awaited_ns != 0 || w->obstacle.reason[0]) && n->lease.adopt_until_fast_ns == 0;
+    return (m->start_awaited_ns != 0 || m->obstacle.reason[0]) && n->lease.adopt_until_fast_ns == 0;
 }
 
 static bool is_fit(const struct node *n)
 {
-    const struct monitors *w = &n->monitors;
-    bool prechecked = !n->config->precheck[0] || (w->precheck_answered && w->prechecked.good);
+    const struct monitors *m = &n->monitors;
+    bool prechecked = !n->config->precheck[0] || (m->has_precheck_result && m->prechecked.good);
 
-    return prechecked && w->reaches && !w->unguarded && !start_blocked(n);
+    return prechecked && m->endpoint_reachable && !m->watchdog_missing && !start_blocked(n);
 }
 
 /* Tells the core whether this member may be elected. */
-static void tell_fitness(struct node *n)
+static void report_fitness(struct node *n)
 {
     struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = is_fit(n)}};
 
-    n->monitors.told_fit = e.fitness.fit;
+    n->monitors.reported_fit = e.fitness.fit;
     node_feed(n, &e);
-    members_heartbeat(n); /* fitness affects the ranking */
+    members_send_heartbeat(n); /* fitness affects the ranking */
     status_write(n);
 }
 
-void monitors_reach(struct node *n)
+void monitors_check_endpoint(struct node *n)
 {
-    struct monitors *w = &n->monitors;
-    const char *why = client_unreachable(n->client), *endpoint = config_controller_endpoint(n->config);
+    struct monitors *m = &n->monitors;
+    const char *reason = client_unreachable(n->client), *endpoint = config_controller_endpoint(n->config);
     char quoted[2 * CLIENT_TEXT_MAX + 3];
 
-    if (why && !why[0])
+    if (reason && !reason[0])
         return; /* not asked yet */
-    if (w->reach_known && w->reaches == !why)
+    if (m->endpoint_checked && m->endpoint_reachable == !reason)
         return;
-    if (why)
+    if (reason)
         log_warning("reach",
                     n->lease.role == LEASE_LEADER
                         ? "The controller's database node does not answer. This member keeps the lease, but "
@@ -115,79 +115,79 @@ void monitors_reach(struct node *n)
                         : "The controller's database node does not answer. This member does not compete for "
                           "the lease",
                     "Check that node", "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s",
-                    n->config->name, n->config->member, endpoint, log_quote(why, quoted, sizeof quoted));
-    else if (w->reach_known) /* do not log a good first answer */
+                    n->config->name, n->config->member, endpoint, log_quote(reason, quoted, sizeof quoted));
+    else if (m->endpoint_checked) /* do not log a good first answer */
         log_info("reach", "The controller's database node answers", NULL,
                  "lease=%s member=%s controller_endpoint=%s may_lead=yes", n->config->name, n->config->member,
                  endpoint);
-    w->reach_known = true;
-    w->reaches = !why;
-    tell_fitness(n);
+    m->endpoint_checked = true;
+    m->endpoint_reachable = !reason;
+    report_fitness(n);
 }
 
 void monitors_watchdog(struct node *n)
 {
-    bool unguarded = config_needs_watchdog(n->config) && guardian_watchdog_fault(n) != NULL;
+    bool watchdog_missing = config_needs_watchdog(n->config) && guardian_watchdog_fault(n) != NULL;
 
-    if (unguarded == n->monitors.unguarded)
+    if (watchdog_missing == n->monitors.watchdog_missing)
         return;
-    n->monitors.unguarded = unguarded;
-    tell_fitness(n);
+    n->monitors.watchdog_missing = watchdog_missing;
+    report_fitness(n);
 }
 
 static void on_precheck(void *userdata)
 {
     struct node *n = userdata;
-    struct monitors *w = &n->monitors;
-    struct poller_answer answer;
+    struct monitors *m = &n->monitors;
+    struct poller_result result;
     char quoted[2 * POLLER_TEXT_MAX];
 
-    if (!poller_take(w->precheck, &answer))
+    if (!poller_take(m->precheck, &result))
         return;
-    counters_hook_took(&n->counters, COUNTERS_PRECHECK, !answer.good, answer.took_ns);
-    bool news = !w->precheck_answered || answer.good != w->prechecked.good ||
-                (!answer.good && strcmp(answer.text, w->prechecked.text) != 0);
+    counters_hook_add(&n->counters, COUNTERS_PRECHECK, !result.good, result.took_ns);
+    bool changed = !m->has_precheck_result || result.good != m->prechecked.good ||
+                   (!result.good && strcmp(result.text, m->prechecked.text) != 0);
 
-    w->prechecked = answer;
-    w->precheck_answered = true;
-    if (!news)
+    m->prechecked = result;
+    m->has_precheck_result = true;
+    if (!changed)
         return;
-    if (answer.good)
+    if (result.good)
         log_info("precheck", "The precheck hook passed", NULL, "lease=%s member=%s may_lead=yes",
                  n->config->name, n->config->member);
     else
         log_warning("precheck", "The precheck hook failed. This member cannot be elected", NULL,
                     "lease=%s member=%s may_lead=no why=%s", n->config->name, n->config->member,
-                    log_quote(answer.text, quoted, sizeof quoted));
-    tell_fitness(n);
+                    log_quote(result.text, quoted, sizeof quoted));
+    report_fitness(n);
 }
 
-void monitors_why_unfit(const struct node *n, char *buf, size_t size)
+void monitors_unfit_reason(const struct node *n, char *buf, size_t size)
 {
-    const struct monitors *w = &n->monitors;
-    const char *why = client_unreachable(n->client);
+    const struct monitors *m = &n->monitors;
+    const char *reason = client_unreachable(n->client);
 
-    if (why && !why[0])
+    if (reason && !reason[0])
         snprintf(buf, size, "It has not asked the database node that its controller uses yet.");
-    else if (why)
+    else if (reason)
         snprintf(buf, size, "The database node that its controller uses does not answer: %s: %s",
-                 config_controller_endpoint(n->config), why);
-    else if (w->unguarded)
+                 config_controller_endpoint(n->config), reason);
+    else if (m->watchdog_missing)
         snprintf(buf, size, "It leads only with a watchdog, and %s cannot be used: %s",
                  n->config->watchdog_device, guardian_watchdog_fault(n));
     else if (monitors_remedy(n))
-        snprintf(buf, size, ROWS_CANNOT_START "%s.", w->obstacle.reason);
+        snprintf(buf, size, ROWS_CANNOT_START "%s.", m->obstacle.reason);
     else if (start_blocked(n))
         snprintf(buf, size, "It has not checked yet whether its controller can start.");
     else
         snprintf(buf, size, "Its precheck does not let it lead: %s",
-                 w->precheck_answered ? w->prechecked.text : "it has not answered yet");
+                 m->has_precheck_result ? m->prechecked.text : "it has not answered yet");
 }
 
 /* ---------------------------------------------------------------- start check */
 
 /* Runs in the poller's thread. */
-static void ask_start(void *userdata, struct poller_answer *ret)
+static void run_start_check(void *userdata, struct poller_result *ret)
 {
     struct node *n = userdata;
     struct obstacle o = {0};
@@ -218,126 +218,127 @@ static void log_obstacle(const struct node *n)
 static void on_start_check(void *userdata)
 {
     struct node *n = userdata;
-    struct monitors *w = &n->monitors;
-    struct poller_answer answer;
+    struct monitors *m = &n->monitors;
+    struct poller_result result;
     struct obstacle o = {0};
 
-    if (!poller_take(w->start, &answer))
+    if (!poller_take(m->start, &result))
         return;
-    obstacle_set(&o, "%s", answer.text);
+    obstacle_set(&o, "%s", result.text);
     parse_sanitise(o.reason);
     parse_sanitise(o.remedy);
-    w->start_awaited_ns = 0;
-    bool news = strcmp(o.reason, w->obstacle.reason) != 0;
+    m->start_awaited_ns = 0;
+    bool changed = strcmp(o.reason, m->obstacle.reason) != 0;
 
-    w->obstacle = o;
-    if (news)
+    m->obstacle = o;
+    if (changed)
         log_obstacle(n);
-    if (news || is_fit(n) != w->told_fit)
-        tell_fitness(n);
+    if (changed || is_fit(n) != m->reported_fit)
+        report_fitness(n);
 }
 
-void monitors_save_failed(struct node *n)
+void monitors_on_save_error(struct node *n)
 {
     atomic_store(&n->monitors.start_check.save_failed, true);
 }
 
 const char *monitors_remedy(const struct node *n)
 {
-    const struct monitors *w = &n->monitors;
+    const struct monitors *m = &n->monitors;
 
-    return w->obstacle.reason[0] && !w->unguarded && !client_unreachable(n->client) ? w->obstacle.remedy
-                                                                                    : NULL;
+    return m->obstacle.reason[0] && !m->watchdog_missing && !client_unreachable(n->client)
+               ? m->obstacle.remedy
+               : NULL;
 }
 
 /* ---------------------------------------------------------------- health URL */
 
-struct question {
+struct probe_context {
     const struct node *node;
     uint64_t epoch;
 };
 
 /* Cancels the request when its epoch is over or the sidecar ends. */
-static bool nobody_asks(void *userdata)
+static bool is_probe_cancelled(void *userdata)
 {
-    const struct question *q = userdata;
-    const struct monitors *w = &q->node->monitors;
+    const struct probe_context *q = userdata;
+    const struct monitors *m = &q->node->monitors;
 
-    return atomic_load(&w->ending) || atomic_load(&w->leading_epoch) != q->epoch;
+    return atomic_load(&m->ending) || atomic_load(&m->leading_epoch) != q->epoch;
 }
 
 /* Runs in the poller's thread. While this member does not lead, it sends no request and the tag is 0. */
-static void ask_health(void *userdata, struct poller_answer *ret)
+static void run_health_probe(void *userdata, struct poller_result *ret)
 {
     const struct node *n = userdata;
     const struct config *c = n->config;
-    struct question question = {.node = n, .epoch = atomic_load(&n->monitors.leading_epoch)};
-    const struct probe probe = {.url = c->health_url,
-                                .ca_file = c->health_ca,
-                                .text = c->health_text,
-                                .timeout_ns = c->health_timeout_ns,
-                                .give_up = nobody_asks,
-                                .userdata = &question};
+    struct probe_context probe_context = {.node = n, .epoch = atomic_load(&n->monitors.leading_epoch)};
+    const struct health_probe health_probe = {.url = c->health_url,
+                                              .ca_file = c->health_ca,
+                                              .text = c->health_text,
+                                              .timeout_ns = c->health_timeout_ns,
+                                              .is_cancelled = is_probe_cancelled,
+                                              .userdata = &probe_context};
 
-    if (question.epoch == 0)
+    if (probe_context.epoch == 0)
         return;
-    enum probe_result result = probe_ask(&probe, ret->text, sizeof ret->text);
+    enum health_probe_result result = health_probe_run(&health_probe, ret->text, sizeof ret->text);
 
-    ret->good = result == PROBE_HEALTHY;
-    ret->tag = result == PROBE_GIVEN_UP ? 0 : question.epoch;
+    ret->good = result == HEALTH_PROBE_PASSED;
+    ret->tag = result == HEALTH_PROBE_CANCELLED ? 0 : probe_context.epoch;
 }
 
 static void on_health(void *userdata)
 {
     struct node *n = userdata;
-    struct monitors *w = &n->monitors;
-    struct poller_answer answer;
+    struct monitors *m = &n->monitors;
+    struct poller_result result;
     char quoted[2 * POLLER_TEXT_MAX];
 
-    if (!poller_take(w->health, &answer) || answer.tag == 0)
+    if (!poller_take(m->health, &result) || result.tag == 0)
         return;
-    bool news = answer.tag != w->healthy.tag || answer.good != w->healthy.good ||
-                strcmp(answer.text, w->healthy.text) != 0;
+    bool changed = result.tag != m->healthy.tag || result.good != m->healthy.good ||
+                   strcmp(result.text, m->healthy.text) != 0;
     struct lease_event e = {.type = LEASE_EVENT_HEALTH,
-                            .health = {.epoch = answer.tag, .healthy = answer.good}};
+                            .health = {.epoch = result.tag, .healthy = result.good}};
 
-    w->healthy = answer;
-    if (answer.good)
+    m->healthy = result;
+    if (result.good)
         n->counters.healthy++;
     else
         n->counters.unhealthy++;
-    if (news && answer.good)
+    if (changed && result.good)
         log_info("health", "health_url reports a healthy controller", NULL,
                  "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", n->config->name, n->config->member,
-                 answer.tag);
-    else if (news)
+                 result.tag);
+    else if (changed)
         log_warning("health", "The check of health_url failed", NULL,
                     "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", n->config->name,
-                    n->config->member, answer.tag, log_quote(answer.text, quoted, sizeof quoted));
+                    n->config->member, result.tag, log_quote(result.text, quoted, sizeof quoted));
     node_feed(n, &e);
-    if (news)
+    if (changed)
         status_write(n);
 }
 
-void monitors_stepped(struct node *n)
+void monitors_after_step(struct node *n)
 {
     const struct lease *l = &n->lease;
-    struct monitors *w = &n->monitors;
+    struct monitors *m = &n->monitors;
 
-    atomic_store(&w->leading_epoch, l->role == LEASE_LEADER ? l->own.epoch : 0);
-    if (hook_now_ns() >= w->start_awaited_ns)
-        w->start_awaited_ns = 0;
-    if (!l->exited && is_fit(n) != w->told_fit)
-        tell_fitness(n);
+    atomic_store(&m->leading_epoch, l->role == LEASE_LEADER ? l->own.epoch : 0);
+    if (hook_now_ns() >= m->start_awaited_ns)
+        m->start_awaited_ns = 0;
+    if (!l->exited && is_fit(n) != m->reported_fit)
+        report_fitness(n);
 }
 
 enum view_health monitors_health(const struct node *n)
 {
-    const struct monitors *w = &n->monitors;
+    const struct monitors *m = &n->monitors;
 
-    if (!w->health || n->lease.role != LEASE_LEADER || w->healthy.tag != n->lease.own.epoch)
-        return VIEW_HEALTH_NOT_ASKED;
-    return w->healthy.good ? VIEW_HEALTHY : VIEW_UNHEALTHY;
+    if (!m->health || n->lease.role != LEASE_LEADER || m->healthy.tag != n->lease.own.epoch)
+        return VIEW_HEALTH_UNKNOWN;
+    return m->healthy.good ? VIEW_HEALTHY : VIEW_UNHEALTHY;
 }
 
 json_t *monitors_health_status(const struct node *n)
@@ -348,13 +349,13 @@ json_t *monitors_health_status(const struct node *n)
     if (!n->monitors.health)
         return NULL;
     return json_pack("{s:s, s:s}", "state", states[health], "why",
-                     health == VIEW_HEALTH_NOT_ASKED ? "" : n->monitors.healthy.text);
+                     health == VIEW_HEALTH_UNKNOWN ? "" : n->monitors.healthy.text);
 }
 
 /* ---------------------------------------------------------------- files */
 
 /* Runs in the poller's thread. */
-static void ask_files(void *userdata, struct poller_answer *ret)
+static void hash_files(void *userdata, struct poller_result *ret)
 {
     const struct node *n = userdata;
 
@@ -365,25 +366,25 @@ static void ask_files(void *userdata, struct poller_answer *ret)
 static void on_files(void *userdata)
 {
     struct node *n = userdata;
-    struct monitors *w = &n->monitors;
-    struct poller_answer answer;
+    struct monitors *m = &n->monitors;
+    struct poller_result result;
 
-    if (!poller_take(w->files, &answer) || strcmp(answer.text, w->digest) == 0)
+    if (!poller_take(m->files, &result) || strcmp(result.text, m->digest) == 0)
         return;
-    memcpy(w->digest, answer.text, sizeof w->digest);
+    memcpy(m->digest, result.text, sizeof m->digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
-             n->config->name, n->config->member, w->digest);
-    members_heartbeat(n); /* drift affects the ranking */
+             n->config->name, n->config->member, m->digest);
+    members_send_heartbeat(n); /* drift affects the ranking */
 }
 
-void monitors_drifted(struct node *n, const char *drift)
+void monitors_set_drift(struct node *n, const char *drift)
 {
-    struct monitors *w = &n->monitors;
-    char quoted[2 * sizeof w->drifted];
+    struct monitors *m = &n->monitors;
+    char quoted[2 * sizeof m->drifted];
 
-    if (!drift || strcmp(drift, w->drifted) == 0)
+    if (!drift || strcmp(drift, m->drifted) == 0)
         return;
-    snprintf(w->drifted, sizeof w->drifted, "%s", drift);
+    snprintf(m->drifted, sizeof m->drifted, "%s", drift);
     if (drift[0])
         log_warning("drift",
                     n->config->require_match
@@ -412,37 +413,39 @@ static void start_files(struct node *n)
         log_error("watch", "The controller's files are not compared", NULL,
                   "lease=%s what=files error=\"%s\"", c->name, strerror(-r));
     else
-        start(n, "files", ask_files, c->timing.check_interval_ns, on_files, &n->monitors.files);
+        start(n, "files", hash_files, c->timing.check_interval_ns, on_files, &n->monitors.files);
 }
 
 /* ---------------------------------------------------------------- all of them */
 
 void monitors_start(struct node *n)
 {
-    n->monitors.start_awaited_ns = hook_now_ns() + START_PATIENCE_NS;
-    start(n, "start", ask_start, n->config->timing.check_interval_ns, on_start_check, &n->monitors.start);
+    n->monitors.start_awaited_ns = hook_now_ns() + START_CHECK_WAIT_NS;
+    start(n, "start", run_start_check, n->config->timing.check_interval_ns, on_start_check,
+          &n->monitors.start);
     if (n->config->precheck[0])
-        start(n, "precheck", ask_precheck, n->config->timing.check_interval_ns, on_precheck,
+        start(n, "precheck", run_precheck, n->config->timing.check_interval_ns, on_precheck,
               &n->monitors.precheck);
     if (n->config->health_url[0])
-        start(n, "health", ask_health, n->config->timing.check_interval_ns, on_health, &n->monitors.health);
+        start(n, "health", run_health_probe, n->config->timing.check_interval_ns, on_health,
+              &n->monitors.health);
     if (n->config->files.count > 0)
         start_files(n);
 }
 
-void monitors_end(struct monitors *w)
+void monitors_end(struct monitors *m)
 {
-    atomic_store(&w->ending, true);
-    if (w->start && poller_end(w->start, END_PATIENCE_NS))
-        start_check_free(&w->start_check);
-    w->start = NULL;
-    if (w->precheck)
-        poller_end(w->precheck, END_PATIENCE_NS);
-    w->precheck = NULL;
-    if (w->health)
-        poller_end(w->health, END_PATIENCE_NS);
-    w->health = NULL;
-    if (!w->files || poller_end(w->files, END_PATIENCE_NS))
-        w->drift = drift_free(w->drift); /* else its thread still uses it */
-    w->files = NULL;
+    atomic_store(&m->ending, true);
+    if (m->start && poller_end(m->start, END_TIMEOUT_NS))
+        start_check_free(&m->start_check);
+    m->start = NULL;
+    if (m->precheck)
+        poller_end(m->precheck, END_TIMEOUT_NS);
+    m->precheck = NULL;
+    if (m->health)
+        poller_end(m->health, END_TIMEOUT_NS);
+    m->health = NULL;
+    if (!m->files || poller_end(m->files, END_TIMEOUT_NS))
+        m->drift = drift_free(m->drift); /* else its thread still uses it */
+    m->files = NULL;
 }

@@ -13,12 +13,12 @@
 struct node;
 
 struct monitors {
-    bool unguarded;                  /* a watchdog is required, and cannot be used */
-    bool reach_known, reaches;       /* does the database node that the controller uses answer? */
-    struct poller *precheck;         /* NULL: none is configured */
-    struct poller_answer prechecked; /* the last answer */
-    bool precheck_answered;
-    bool told_fit; /* what the core was told last */
+    bool watchdog_missing;                     /* a watchdog is required, and cannot be used */
+    bool endpoint_checked, endpoint_reachable; /* does the database node that the controller uses answer? */
+    struct poller *precheck;                   /* NULL: none is configured */
+    struct poller_result prechecked;           /* the last answer */
+    bool has_precheck_result;
+    bool reported_fit; /* what the core was told last */
 
     struct poller *start;
     struct start_check start_check; /* belongs to that poller */
@@ -26,7 +26,7 @@ struct monitors {
     struct obstacle obstacle;       /* its last answer */
 
     struct poller *health;        /* NULL: there is no health URL */
-    struct poller_answer healthy; /* the last answer for the current start; tag: its epoch, 0: none */
+    struct poller_result healthy; /* the last answer for the current start; tag: its epoch, 0: none */
     struct poller *files;         /* NULL: none are compared */
     struct drift *drift;
     char digest[POLLER_TEXT_MAX + 1]; /* of the files, as published; "": none are compared */
@@ -41,10 +41,10 @@ void monitors_start(struct node *node);
 void monitors_end(struct monitors *monitors);
 
 /* After each step of the core: tells the pollers whether this member leads. */
-void monitors_stepped(struct node *node);
+void monitors_after_step(struct node *node);
 
 /* @drift: the differing files, from our member row; NULL: the row is missing. */
-void monitors_drifted(struct node *node, const char *drift);
+void monitors_set_drift(struct node *node, const char *drift);
 
 /* What the health URL said last. */
 enum view_health monitors_health(const struct node *node);
@@ -52,16 +52,16 @@ enum view_health monitors_health(const struct node *node);
 json_t *monitors_health_status(const struct node *node);
 
 /* After a database answer or a tick: checks whether a controller can be started here (R9). */
-void monitors_reach(struct node *node);
+void monitors_check_endpoint(struct node *node);
 
 /* Call when the state file could not be written. */
-void monitors_save_failed(struct node *node);
+void monitors_on_save_error(struct node *node);
 
 /* Call after the guardian has reported the state of the watchdog. */
 void monitors_watchdog(struct node *node);
 
 /* Why this member cannot be elected: one sentence. */
-void monitors_why_unfit(const struct node *node, char *buf, size_t size);
+void monitors_unfit_reason(const struct node *node, char *buf, size_t size);
 
 /* What to do if the controller cannot start here; NULL: it can, or another reason comes first. */
 const char *monitors_remedy(const struct node *node);

@@ -13,8 +13,8 @@
 #include "util/log.h"
 #include "util/service.h"
 
-#define TICK_NS      LEASE_NS_PER_S
-#define STOP_MORE_US UINT64_C(10000000) /* for bookkeeping, and a busy host */
+#define TICK_NS       LEASE_NS_PER_S
+#define STOP_EXTRA_US UINT64_C(10000000) /* for bookkeeping, and a busy host */
 
 static void on_wake(void *userdata);
 
@@ -26,7 +26,7 @@ void node_queue(struct node *n, const struct lease_event *event)
 }
 
 /* R1, R7: subtracts the time since the state file was read. The process may have stalled for any time. */
-static void run_out(const struct node *n, struct lease_saved_state *memory)
+static void subtract_elapsed(const struct node *n, struct lease_saved_state *memory)
 {
     struct clocks_instant now;
 
@@ -45,13 +45,13 @@ static void step(struct node *n, struct lease_event *event)
     clocks_salt(n->clocks.boot_ns, event->entropy);
     machine_sign(&n->machine, event->entropy);
     if (event->type == LEASE_EVENT_START)
-        run_out(n, &event->start); /* after the clock sample that the deadline counts from */
-    n->tracing.told = event;
+        subtract_elapsed(n, &event->start); /* after the clock sample that the deadline counts from */
+    n->tracing.current_event = event;
     lease_step(&n->lease, event, &commands);
     counters_fencing(&n->counters, n->lease.fencing, hook_now_ns());
     http_view_step(n); /* /leader must say no before a hook or the guardian acts */
     tracing_step(&n->tracing, &n->lease, event, &commands);
-    execute(n, &commands);
+    execute_commands(n, &commands);
 }
 
 /*
@@ -84,11 +84,11 @@ void node_feed(struct node *n, struct lease_event *event)
         step(n, &next);
     }
     n->stepping = false;
-    hooks_stepped(n);
-    monitors_stepped(n);
-    members_stepped(n);
-    unit_watch_stepped(n);
-    stall_status_stepped(n);
+    hooks_after_step(n);
+    monitors_after_step(n);
+    members_after_step(n);
+    unit_watch_after_step(n);
+    stall_status_after_step(n);
     set_wake(n);
 }
 
@@ -100,13 +100,13 @@ static void on_wake(void *userdata)
 }
 
 /* Asks systemd for more time: the controller's stop may take longer than the sidecar's unit allows. */
-static void tell_stopping(const struct node *n)
+static void notify_stopping(const struct node *n)
 {
     const struct config *c = n->config;
     char text[96];
 
     snprintf(text, sizeof text, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
-             (c->stop_timeout_ns + 2 * c->timing.ttl_ns) / 1000 + STOP_MORE_US);
+             (c->stop_timeout_ns + 2 * c->timing.ttl_ns) / 1000 + STOP_EXTRA_US);
     service_tell(text);
 }
 
@@ -120,7 +120,7 @@ static void on_signal(void *userdata, int signal)
                         : "Shutting down: the controller is stopped, then the lease is released",
              NULL, "lease=%s signal=%d", n->config->name, signal);
     if (!n->exiting)
-        tell_stopping(n);
+        notify_stopping(n);
     n->exiting = true;
     node_feed(n, &e);
 }
@@ -134,9 +134,9 @@ static void on_saved(void *userdata)
 
     while (saver_take(n->saver, &id, &error)) {
         if (error < 0) {
-            monitors_save_failed(n);
-            errors_remember(n, "state file: %s", strerror(-error));
-            if (!errors_logged_lately(n, n->errors.last)) /* the write is retried */
+            monitors_on_save_error(n);
+            errors_set_last(n, "state file: %s", strerror(-error));
+            if (!errors_logged_recently(n, n->errors.last)) /* the write is retried */
                 log_error(
                     "state",
                     "Cannot write the state file. Nothing is started or released until it can be written",
@@ -155,7 +155,7 @@ static void on_saved(void *userdata)
  * At start, a wrong schema version is an installation error, and waiting does not help. Later it means that
  * the database was changed: this member logs that and does not compete until the schema is fixed.
  */
-static void judge_schema(struct node *n, const struct client_answer *a)
+static void check_schema(struct node *n, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_STOP};
 
@@ -195,8 +195,8 @@ static void on_answer(const struct client_answer *a, void *userdata)
     struct lease_event e = {0};
 
     if (a->kind != CLIENT_PROBE) {
-        errors_answer(n, a);
-        judge_schema(n, a);
+        errors_on_answer(n, a);
+        check_schema(n, a);
     }
     if (a->kind == CLIENT_READ || a->kind == CLIENT_WRITE)
         http_view_answer(n, a);
@@ -216,32 +216,32 @@ static void on_answer(const struct client_answer *a, void *userdata)
         e.write.op = a->id;
         e.write.answer = a->answer;
         e.write.denied = a->denied;
-        counters_written(&n->counters, a->answer, hook_now_ns());
+        counters_write_answered(&n->counters, a->answer, hook_now_ns());
         node_feed(n, &e);
-        requests_told(n, a);
+        requests_on_renewal(n, a);
         break;
     case CLIENT_PROBE: on_probe(n, a); break;
-    case CLIENT_MEMBERS: members_answered(n, a); break;
+    case CLIENT_MEMBERS: members_on_answer(n, a); break;
     case CLIENT_HISTORY: break;
-    case CLIENT_CRASH_LOOP: crashes_answered(n, a); break;
+    case CLIENT_CRASH_LOOP: crashes_on_answer(n, a); break;
     case CLIENT_REQUESTS:
         if (a->answer == LEASE_RESULT_OK)
-            requests_read(n, a);
+            requests_on_read(n, a);
         break;
     case CLIENT_LEFT:
         if (a->answer == LEASE_RESULT_OK)
-            requests_left(n, a);
+            requests_on_unfinished(n, a);
         break;
-    case CLIENT_CLAIM: requests_claimed(n, a); break;
+    case CLIENT_CLAIM: requests_on_claim(n, a); break;
     case CLIENT_FINISH:
-    case CLIENT_EVENT: history_answered(n, a); break;
-    case CLIENT_FORGET: history_pruned(n, a); break;
+    case CLIENT_EVENT: history_on_answer(n, a); break;
+    case CLIENT_FORGET: history_on_pruned(n, a); break;
     case CLIENT_HEARTBEAT:
     case CLIENT_ABANDON: break;
     }
     if (a->kind == CLIENT_MEMBERS || a->kind == CLIENT_HISTORY)
-        dashboard_answer(n, a);
-    stall_status_answer(n, a);
+        dashboard_post_table(n, a);
+    stall_status_on_answer(n, a);
 }
 
 static void on_client(void *userdata)
@@ -249,18 +249,19 @@ static void on_client(void *userdata)
     struct node *n = userdata;
 
     client_dispatch(n->client);
-    monitors_reach(n);
+    monitors_check_endpoint(n);
 }
 
-static void on_beat(void *userdata)
+static void on_heartbeat_timer(void *userdata)
 {
     struct node *n = userdata;
 
-    members_heartbeat(n);
+    members_send_heartbeat(n);
     members_read(n);
     status_write(n);
-    warnings_servers(n);
-    loop_timer_about(n->loop, NODE_TIMER_BEAT, lease_timing_heartbeat_ns(&n->config->timing), on_beat, n);
+    warnings_check_servers(n);
+    loop_timer_about(n->loop, NODE_TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&n->config->timing),
+                     on_heartbeat_timer, n);
 }
 
 static void on_tick(void *userdata)
@@ -269,9 +270,9 @@ static void on_tick(void *userdata)
 
     status_measure(n);
     client_tick(n->client, hook_now_ns());
-    monitors_reach(n);
+    monitors_check_endpoint(n);
     http_view_tick(n);
-    guardian_watch(n);
+    guardian_tick(n);
     tracing_tick(&n->tracing, n->config->name);
     history_tick(n);
     service_retry();
@@ -333,7 +334,7 @@ int node_start(struct node *n, const struct lease_saved_state *memory)
     if (r >= 0)
         r = loop_watch(n->loop, client_fd(n->client), on_client, n);
     if (r >= 0)
-        r = loop_watch(n->loop, n->guardian.process.notify_fd, guardian_heard, n);
+        r = loop_watch(n->loop, n->guardian.process.notify_fd, guardian_on_report, n);
     if (r < 0)
         return r;
     controller_init(&n->controller, n->config->name, n->config->run_dir, n->cgroups.controller, n->loop,
@@ -341,10 +342,10 @@ int node_start(struct node *n, const struct lease_saved_state *memory)
     http_view_start(n);
     notifications_start(n);
     monitors_start(n);
-    crash_cleanup_tell(n);
+    crash_cleanup_report_fence(n);
     node_feed(n, &e);
     guardian_start(n);
-    on_beat(n);
+    on_heartbeat_timer(n);
     on_tick(n);
     return 0;
 }

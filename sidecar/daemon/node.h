@@ -41,12 +41,12 @@
 
 enum node_timer {
     NODE_TIMER_WAKE,
-    NODE_TIMER_BEAT,
+    NODE_TIMER_HEARTBEAT,
     NODE_TIMER_MAIN_PROCESS,
     NODE_TIMER_REQUESTS,
     NODE_TIMER_TICK,
     NODE_TIMER_GUARDIAN,
-    NODE_TIMER_REST
+    NODE_TIMER_LEFTOVERS
 };
 
 struct node {
@@ -90,7 +90,7 @@ struct node {
     struct counters counters;
     struct http_view http_view;
     struct http_child http_child;
-    struct dashboard_news news;
+    struct dashboard_events own_events;
     struct tracing tracing;
 };
 
@@ -104,4 +104,4 @@ void node_feed(struct node *node, struct lease_event *event);
 void node_queue(struct node *node, const struct lease_event *event);
 
 /* Performs the commands of one step (execute.c). */
-void execute(struct node *node, const struct lease_commands *commands);
+void execute_commands(struct node *node, const struct lease_commands *commands);

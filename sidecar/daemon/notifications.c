@@ -11,9 +11,9 @@
 #include "util/log.h"
 #include "util/parse.h"
 
-#define END_PATIENCE_NS LEASE_NS_PER_S
-#define PAUSE_NS        LEASE_NS_PER_S /* after a webhook's first failure; doubled up to PAUSE_MAX_NS */
-#define PAUSE_MAX_NS    (60 * LEASE_NS_PER_S)
+#define END_TIMEOUT_NS LEASE_NS_PER_S
+#define PAUSE_NS       LEASE_NS_PER_S /* after a webhook's first failure; doubled up to PAUSE_MAX_NS */
+#define PAUSE_MAX_NS   (60 * LEASE_NS_PER_S)
 
 /* Read-only once the delivery queue has started, unless the comment of a field says otherwise. */
 struct receiver {
@@ -59,7 +59,7 @@ static void on_line(void *userdata, const char *line)
 static enum delivery_result run_hook(void *userdata, const struct notice *notice)
 {
     struct receiver *r = userdata;
-    static const uint8_t nobody[LEASE_NONCE_SIZE];
+    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
     struct hook_facts facts = {.lease = r->lease,
                                .member = r->member,
                                .role = notice->role,
@@ -71,7 +71,7 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
                                .promote_cgroup = r->promote_cgroup,
                                .unit = r->unit,
                                .epoch = notice->epoch,
-                               .nonce = nobody,
+                               .nonce = no_nonce,
                                .event = notice->what,
                                .from = notice->from,
                                .alarm = notice->alarm};
@@ -89,12 +89,12 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
 /* ---------------------------------------------------------------- webhooks */
 
 /* Is the delivery queue ending? False while its pointer is unset: the first delivery may start earlier. */
-static bool nobody_waits(void *userdata)
+static bool is_abandoned(void *userdata)
 {
     const struct receiver *r = userdata;
     struct delivery_queue *c = __atomic_load_n(&r->delivery_queue, __ATOMIC_ACQUIRE);
 
-    return c && delivery_queue_ending(c);
+    return c && delivery_queue_is_abandoned(c);
 }
 
 /* The secret is read for each delivery, so that it can be changed while we run. */
@@ -106,11 +106,11 @@ static enum delivery_result post_webhook(void *userdata, const struct notice *no
                                     .lease = r->lease,
                                     .member = r->member,
                                     .timeout_ns = r->webhook->timeout_ns,
-                                    .give_up = nobody_waits,
+                                    .is_cancelled = is_abandoned,
                                     .userdata = r};
     const char *path = r->webhook->secret_file;
     char secret[ACCESS_PASSWORD_MAX + 1], error[WEBHOOK_ERROR_MAX + 1];
-    enum delivery_result result = DELIVERY_AGAIN;
+    enum delivery_result result = DELIVERY_RETRY;
     int access = path[0] ? access_password_read(path, secret) : ACCESS_OK;
 
     if (access == ACCESS_OK)
@@ -232,7 +232,7 @@ static void put(const struct node *n, struct receiver *r, struct notice *notice)
                     n->config->name, r->name, dropped);
 }
 
-void notifications_note(struct node *n, const struct lease_command *c, const struct client_event *event)
+void notifications_on_note(struct node *n, const struct lease_command *c, const struct client_event *event)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = event->alarm};
@@ -250,7 +250,7 @@ void notifications_note(struct node *n, const struct lease_command *c, const str
     }
 }
 
-void notifications_budget(struct notifications *a, uint64_t budget_ns)
+void notifications_set_budget(struct notifications *a, uint64_t budget_ns)
 {
     for (size_t i = 0; i < a->count; i++)
         a->receivers[i]->budget_ns = budget_ns;
@@ -259,7 +259,7 @@ void notifications_budget(struct notifications *a, uint64_t budget_ns)
 /* Stops all queues together, so that a hanging receiver does not use up the time of the others. */
 void notifications_end(struct notifications *a)
 {
-    uint64_t end = hook_now_ns() + END_PATIENCE_NS;
+    uint64_t end = hook_now_ns() + END_TIMEOUT_NS;
 
     for (size_t i = 0; i < a->count; i++)
         delivery_queue_stop(a->receivers[i]->delivery_queue);

@@ -25,11 +25,11 @@ struct notifications {
 void notifications_start(struct node *node);
 
 /* Call for every note. Each receiver has its own event filter. */
-void notifications_note(struct node *node, const struct lease_command *note,
-                        const struct client_event *event);
+void notifications_on_note(struct node *node, const struct lease_command *note,
+                           const struct client_event *event);
 
 /* The new budget applies from the next notice on. */
-void notifications_budget(struct notifications *notifications, uint64_t budget_ns);
+void notifications_set_budget(struct notifications *notifications, uint64_t budget_ns);
 
 /* Waits about one second in total for queued notices to be delivered. */
 void notifications_end(struct notifications *notifications);

@@ -8,53 +8,53 @@
 
 #define STACK_SIZE ((size_t)256 * 1024)
 
-static bool is_as_expected(const struct quick_check *g)
+static bool is_as_expected(const struct quick_check *q)
 {
-    const struct command *c = &g->command;
+    const struct command *c = &q->command;
 
-    if (g->driver == CONTROLLER_DRIVER_UNIT)
-        return g->outcome == HOOK_OK ? unit_known_running(c->run_dir) : unit_known_stopped(c->run_dir);
-    return g->outcome == HOOK_OK ? command_known_running(c) : command_known_stopped(c);
+    if (q->driver == CONTROLLER_DRIVER_UNIT)
+        return q->outcome == HOOK_OK ? unit_known_running(c->run_dir) : unit_known_stopped(c->run_dir);
+    return q->outcome == HOOK_OK ? command_known_running(c) : command_known_stopped(c);
 }
 
-static void *work(void *userdata)
+static void *check_thread(void *userdata)
 {
-    struct quick_check *g = userdata;
+    struct quick_check *q = userdata;
 
-    if (!is_as_expected(g))
-        g->outcome = HOOK_NOT_RUN;
-    eventfd_write(g->fd, 1);
+    if (!is_as_expected(q))
+        q->outcome = HOOK_NOT_RUN;
+    eventfd_write(q->fd, 1);
     return NULL;
 }
 
-int quick_check_init(struct quick_check *g, const struct config *c)
+int quick_check_init(struct quick_check *q, const struct config *c)
 {
-    *g = (struct quick_check){
+    *q = (struct quick_check){
         .driver = controller_driver_of(c->check, config_libexec_dir(c)),
         .command = {.run_dir = c->run_dir, .state_dir = c->state_dir, .lease = c->name, .member = c->member}};
-    g->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    return g->fd < 0 ? -errno : 0;
+    q->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    return q->fd < 0 ? -errno : 0;
 }
 
-bool quick_check_begin(struct quick_check *g, uint32_t id, enum hook_outcome expected, bool seek_rogue)
+bool quick_check_start(struct quick_check *q, uint32_t id, enum hook_outcome expected, bool seek_rogue)
 {
-    if (g->busy || g->driver == CONTROLLER_DRIVER_CUSTOM)
+    if (q->busy || q->driver == CONTROLLER_DRIVER_CUSTOM)
         return false;
-    g->id = id;
-    g->outcome = expected;
-    g->command.seek_rogue = seek_rogue;
-    g->busy = thread_start_detached(work, g, STACK_SIZE) == 0;
-    return g->busy;
+    q->id = id;
+    q->outcome = expected;
+    q->command.seek_rogue = seek_rogue;
+    q->busy = thread_start_detached(check_thread, q, STACK_SIZE) == 0;
+    return q->busy;
 }
 
-bool quick_check_take(struct quick_check *g, uint32_t *ret_id, enum hook_outcome *ret_outcome)
+bool quick_check_take(struct quick_check *q, uint32_t *ret_id, enum hook_outcome *ret_outcome)
 {
     eventfd_t count;
 
-    if (eventfd_read(g->fd, &count) < 0)
+    if (eventfd_read(q->fd, &count) < 0)
         return false;
-    *ret_id = g->id;
-    *ret_outcome = g->outcome;
-    g->busy = false;
+    *ret_id = q->id;
+    *ret_outcome = q->outcome;
+    q->busy = false;
     return true;
 }

@@ -31,7 +31,7 @@ int quick_check_init(struct quick_check *quick_check, const struct config *confi
  * Starts a quick check; quick_check.fd becomes readable when it ends. @expected is HOOK_OK or HOOK_STOPPED.
  * False: run the hook instead.
  */
-bool quick_check_begin(struct quick_check *quick_check, uint32_t id, enum hook_outcome expected,
+bool quick_check_start(struct quick_check *quick_check, uint32_t id, enum hook_outcome expected,
                        bool seek_rogue);
 
 /* Takes the answer; false if there is none. @ret_id: the id of the check. HOOK_NOT_RUN: run the hook. */

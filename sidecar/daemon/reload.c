@@ -21,14 +21,14 @@ struct reload {
     struct node *node;
     struct config *config; /* the active configuration */
     int fd;
-    bool reading, again; /* again: SIGHUP arrived during the read */
+    bool reading, pending; /* again: SIGHUP arrived during the read */
 
     /* owned by the thread while it reads */
-    struct config fresh;
+    struct config loaded;
     struct config_errors errors;
 
     time_t at;                      /* of the last reload */
-    char mistake[768];              /* the first error; empty: none */
+    char first_error[768];          /* the first error; empty: none */
     bool waits[CONFIG_OPTIONS_MAX]; /* needs a restart; indexed like option_rows */
 };
 
@@ -40,7 +40,7 @@ static void *read_file(void *userdata)
     const uint64_t one = 1;
 
     backoff_retry_now(r->config->run_dir); /* a reload never changes run_dir */
-    config_load(r->config->file, hook_verify, &r->fresh, &r->errors);
+    config_load(r->config->file, hook_verify, &r->loaded, &r->errors);
     if (write(r->fd, &one, sizeof one) < 0)
         errno = 0; /* the counter can't be full */
     return NULL;
@@ -53,7 +53,7 @@ static const void *field(const struct config *c, const struct option_row *o)
     return (const char *)c + o->offset;
 }
 
-static bool same(const struct option_row *o, const struct config *a, const struct config *b)
+static bool option_equal(const struct option_row *o, const struct config *a, const struct config *b)
 {
     switch (o->type) {
     case OPTION_NAME:
@@ -77,7 +77,7 @@ static bool same(const struct option_row *o, const struct config *a, const struc
     return memcmp(field(a, o), field(b, o), o->size) == 0;
 }
 
-static const char *show(const struct option_row *o, const struct config *c, char *buf, size_t size)
+static const char *format_option(const struct option_row *o, const struct config *c, char *buf, size_t size)
 {
     uint64_t value = 0;
 
@@ -91,31 +91,32 @@ static const char *show(const struct option_row *o, const struct config *c, char
     return buf;
 }
 
-static void take(struct reload *r, size_t i)
+static void apply_option(struct reload *r, size_t i)
 {
     const struct option_row *o = &option_rows[i];
     char before[2 * CONFIG_TEXT_MAX], after[2 * CONFIG_TEXT_MAX];
 
     log_info("reload", "The option changed", NULL, "lease=%s option=%s from=%s to=%s", r->config->name,
-             o->name, show(o, r->config, before, sizeof before), show(o, &r->fresh, after, sizeof after));
-    memcpy((char *)r->config + o->offset, field(&r->fresh, o), o->size);
-    r->config->origins[i] = r->fresh.origins[i];
+             o->name, format_option(o, r->config, before, sizeof before),
+             format_option(o, &r->loaded, after, sizeof after));
+    memcpy((char *)r->config + o->offset, field(&r->loaded, o), o->size);
+    r->config->origins[i] = r->loaded.origins[i];
 }
 
 /* Skips an option that neither file sets: it changed only because it derives from another option. */
-static bool refuse(struct reload *r, size_t i)
+static bool warn_needs_restart(struct reload *r, size_t i)
 {
-    const struct config_origin *now = &r->fresh.origins[i];
+    const struct config_origin *now = &r->loaded.origins[i];
 
     if (now->line == 0 && r->config->origins[i].line == 0)
         return false;
     log_warning("reload", "The option cannot change while the sidecar runs, and keeps its value",
                 "Restart the sidecar to apply it", "lease=%s option=%s file=%s line=%u", r->config->name,
-                option_rows[i].name, now->line ? now->file : r->fresh.file, now->line);
+                option_rows[i].name, now->line ? now->file : r->loaded.file, now->line);
     return true;
 }
 
-static void say_warnings(const struct reload *r)
+static void log_warnings(const struct reload *r)
 {
     char quoted[2 * sizeof r->errors.warnings[0]];
 
@@ -136,18 +137,19 @@ static void apply(struct reload *r)
     const struct config *c = r->config;
 
     for (size_t i = 0; i < option_row_count; i++) {
-        bool changed = !same(&option_rows[i], c, &r->fresh), may = option_rows[i].flags & OPTION_RELOAD;
+        bool changed = !option_equal(&option_rows[i], c, &r->loaded),
+             may = option_rows[i].flags & OPTION_RELOAD;
 
-        r->waits[i] = changed && !may && refuse(r, i);
+        r->waits[i] = changed && !may && warn_needs_restart(r, i);
         waiting += r->waits[i];
         taken += changed && may;
         if (changed && may)
-            take(r, i);
+            apply_option(r, i);
     }
     log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%u waiting=%u",
              c->name, c->file, taken, waiting);
     log_set_level_named(c->log_level);
-    notifications_budget(&n->notifications, c->notify_budget_ns);
+    notifications_set_budget(&n->notifications, c->notify_budget_ns);
     struct lease_event e = {.type = LEASE_EVENT_SETTINGS,
                             .settings = {.priority = (uint32_t)c->priority,
                                          .restarts = (uint32_t)c->restarts,
@@ -158,24 +160,24 @@ static void apply(struct reload *r)
                                          .stall_timeout_ns = c->stall_timeout_ns}};
 
     node_feed(n, &e);
-    members_heartbeat(n); /* for the ranking and the member list */
+    members_send_heartbeat(n); /* for the ranking and the member list */
 }
 
-static void complain(struct reload *r)
+static void log_errors(struct reload *r)
 {
-    char quoted[2 * sizeof r->mistake];
+    char quoted[2 * sizeof r->first_error];
 
     for (size_t i = 0; i < r->errors.count; i++)
         log_error("reload", "The configuration has an error", NULL, "lease=%s mistake=%s", r->config->name,
                   log_quote(r->errors.list[i], quoted, sizeof quoted));
     log_error("reload", "The reload failed. Nothing has changed", "Fix the file and reload",
               "lease=%s file=%s mistakes=%zu", r->config->name, r->config->file, r->errors.count);
-    snprintf(r->mistake, sizeof r->mistake, "%s", r->errors.list[0]);
+    snprintf(r->first_error, sizeof r->first_error, "%s", r->errors.list[0]);
 }
 
-static void begin(struct reload *r)
+static void start_reading(struct reload *r)
 {
-    r->again = false;
+    r->pending = false;
     int error = -thread_start_detached(read_file, r, THREAD_DEFAULT_STACK);
 
     r->reading = error == 0;
@@ -194,15 +196,15 @@ static void on_read(void *userdata)
         return;
     r->reading = false;
     r->at = time(NULL);
-    r->mistake[0] = '\0';
-    say_warnings(r);
+    r->first_error[0] = '\0';
+    log_warnings(r);
     if (r->errors.count > 0)
-        complain(r);
+        log_errors(r);
     else
         apply(r);
     status_write(r->node);
-    if (r->again)
-        begin(r);
+    if (r->pending)
+        start_reading(r);
 }
 
 static void on_hangup(void *userdata, int signal)
@@ -211,9 +213,9 @@ static void on_hangup(void *userdata, int signal)
 
     (void)signal;
     if (r->reading)
-        r->again = true; /* the file may have changed during the read */
+        r->pending = true; /* the file may have changed during the read */
     else
-        begin(r);
+        start_reading(r);
 }
 
 int reload_start(struct node *n, struct config *config)
@@ -246,6 +248,6 @@ json_t *reload_status(const struct reload *r)
     for (size_t i = 0; r && i < option_row_count; i++)
         if (r->waits[i])
             json_array_append_new(waits, json_string(option_rows[i].name));
-    return json_pack("{s:I, s:s, s:o}", "at", (json_int_t)(r ? r->at : 0), "mistake", r ? r->mistake : "",
+    return json_pack("{s:I, s:s, s:o}", "at", (json_int_t)(r ? r->at : 0), "mistake", r ? r->first_error : "",
                      "waits_for_restart", waits);
 }

@@ -138,7 +138,7 @@ static const char *role_event(enum lease_role role)
 }
 
 /* Names the two hosts that use the same member name (R10). Without an address, uses this host's name. */
-static void name_hosts(const struct node *n, char *here, size_t size, const char **ret_there)
+static void get_host_names(const struct node *n, char *here, size_t size, const char **ret_there)
 {
     if (n->config->address[0])
         snprintf(here, size, "%s", n->config->address);
@@ -155,13 +155,13 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
                                          reason == LEASE_REASON_SWITCHOVER || reason == LEASE_REASON_HOLD);
 
     if (asked)
-        snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.asked.who,
-                 n->requests.asked.why[0] ? ": " : "", n->requests.asked.why);
+        snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.current.who,
+                 n->requests.current.why[0] ? ": " : "", n->requests.current.why);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
         char here[sizeof n->config->address];
         const char *there;
 
-        name_hosts(n, here, sizeof here, &there);
+        get_host_names(n, here, sizeof here, &there);
         snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), here, there);
     } else if (c->note.note == LEASE_NOTE_STALLED) {
         snprintf(buf, size, "writes are stalled; %s keeps %s", n->config->member,
@@ -181,7 +181,7 @@ static void log_double(const struct node *n)
         quoted_there[2 * sizeof n->members.namesake + 3];
     const char *there;
 
-    name_hosts(n, here, sizeof here, &there);
+    get_host_names(n, here, sizeof here, &there);
     log_error("double",
               n->lease.name == LEASE_NAME_DUPLICATE
                   ? "Another sidecar has this member's name. This one ends"
@@ -192,7 +192,7 @@ static void log_double(const struct node *n)
 }
 
 /* Is this member stopping its controller without a request to do so? */
-static bool unasked_end(const struct lease_command *c)
+static bool is_unplanned_stop(const struct lease_command *c)
 {
     bool asked = c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER ||
                  c->note.reason == LEASE_REASON_SHUTDOWN || c->note.reason == LEASE_REASON_START;
@@ -202,11 +202,11 @@ static bool unasked_end(const struct lease_command *c)
 
 static void log_role(const struct node *n, const struct lease_command *c)
 {
-    bool unasked = unasked_end(c);
+    bool unplanned = is_unplanned_stop(c);
 
-    log_emit(unasked ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "role",
-             unasked ? "This member must stop its controller" : "The role changed",
-             unasked ? "Run galera-lease check. galera-lease-sql(7) explains the reasons" : NULL,
+    log_emit(unplanned ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "role",
+             unplanned ? "This member must stop its controller" : "The role changed",
+             unplanned ? "Run galera-lease check. galera-lease-sql(7) explains the reasons" : NULL,
              "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
              lease_role_name(c->note.from), lease_role_name(c->note.role), lease_reason_name(c->note.reason),
              c->note.epoch);
@@ -251,23 +251,23 @@ void report_note(struct node *n, const struct lease_command *c)
                                  .reason = reason,
                                  .alarm = is_alarm(c)};
 
-    crashes_note(n, c, event.at_ms);
+    crashes_on_note(n, c, event.at_ms);
     log_note(n, c);
     counters_note(&n->counters, c->note.note, c->note.role, event.alarm);
     fill_reason(n, c, reason, sizeof reason);
     history_add(n, &event);
     if (event.what)
-        dashboard_event(n, &event);
-    notifications_note(n, c, &event);
+        dashboard_post_event(n, &event);
+    notifications_on_note(n, c, &event);
     bool starts = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
 
     if (role || starts)
-        members_heartbeat(n);
+        members_send_heartbeat(n);
     if (role || starts || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
         status_write(n); /* before the request is answered: its sender reads the status next */
-    requests_noted(n, c);
+    requests_on_note(n, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
-        guardian_nothing_left(n);
+        guardian_on_stop_confirmed(n);
 }
 
 /* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */

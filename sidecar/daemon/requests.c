@@ -14,11 +14,11 @@
 #include "util/log.h"
 #include "util/parse.h"
 
-#define LEFT_OUTCOME "unknown: the sidecar that had begun it ended; the history tells what came of it"
+#define UNFINISHED_OUTCOME "unknown: the sidecar that had begun it ended; the history tells what came of it"
 
-#define TOLD_POLLS 4 /* poll less often while renewals announce the requests */
+#define SLOW_POLL_FACTOR 4 /* poll less often while renewals announce the requests */
 
-static bool hears(const struct node *n)
+static bool accepts_requests(const struct node *n)
 {
     return (n->lease.role == LEASE_LEADER || n->lease.role == LEASE_PROMOTING) && !n->lease.handover;
 }
@@ -27,7 +27,7 @@ static bool hears(const struct node *n)
  * A hanging promote hook would keep the lease for its whole budget, so handover requests are accepted during
  * a promote. A hold needs a running controller, so that request waits until the controller runs.
  */
-static const struct rows_request *next_of(const struct node *n, const struct client_answer *a)
+static const struct rows_request *next_request(const struct node *n, const struct client_answer *a)
 {
     for (size_t i = 0; i < a->request_count; i++) {
         bool leave = action_specs[a->requests[i].action].hands_over;
@@ -50,12 +50,12 @@ static void finish(struct node *n, const char *outcome)
  */
 static void end_unconfirmed(struct node *n)
 {
-    bool hold = n->requests.asked.action == ACTION_HOLD || n->requests.asked.action == ACTION_UNHOLD;
+    bool hold = n->requests.current.action == ACTION_HOLD || n->requests.current.action == ACTION_UNHOLD;
 
-    if (n->requests.state != REQUEST_ACTED_ON || !hold || n->lease.hold_confirmed ||
+    if (n->requests.state != REQUEST_EXECUTED || !hold || n->lease.hold_confirmed ||
         lease_hold_left_ns(&n->lease) != 0)
         return;
-    finish(n, n->requests.asked.action == ACTION_HOLD
+    finish(n, n->requests.current.action == ACTION_HOLD
                   ? "refused: the hold was over before the database confirmed it"
                   : "done: the hold is over, the database had never confirmed it");
 }
@@ -66,35 +66,35 @@ static void end_unconfirmed(struct node *n)
  */
 static void end_overdue(struct node *n)
 {
-    if (n->requests.state == REQUEST_ACTED_ON && n->requests.asked.action == ACTION_UNHOLD &&
-        hook_now_ns() - n->requests.acted_ns > 2 * n->config->timing.ttl_ns)
+    if (n->requests.state == REQUEST_EXECUTED && n->requests.current.action == ACTION_UNHOLD &&
+        hook_now_ns() - n->requests.executed_ns > 2 * n->config->timing.ttl_ns)
         finish(
             n,
             "refused: not confirmed in time, because the state file or the database cannot be written; the "
             "hold ends as soon as they can");
 }
 
-static void look(struct node *n)
+static void query_requests(struct node *n)
 {
-    if (n->requests.id == 0 && hears(n))
+    if (n->requests.id == 0 && accepts_requests(n))
         client_requests(n->client);
 }
 
-void requests_told(struct node *n, const struct client_answer *a)
+void requests_on_renewal(struct node *n, const struct client_answer *a)
 {
     if (!a->requests_known)
         return;
-    n->requests.told_ns = hook_now_ns();
+    n->requests.announced_ns = hook_now_ns();
     if (a->requests_open)
-        look(n);
+        query_requests(n);
 }
 
 /* Do renewals announce requests at least as often as we would poll? */
-static bool is_told(const struct node *n)
+static bool renewals_announce_requests(const struct node *n)
 {
     const struct lease_timing *t = &n->config->timing;
 
-    return t->renew_ns <= t->poll_ns && hook_now_ns() - n->requests.told_ns < 2 * t->poll_ns;
+    return t->renew_ns <= t->poll_ns && hook_now_ns() - n->requests.announced_ns < 2 * t->poll_ns;
 }
 
 static void poll_in(struct node *n, unsigned polls)
@@ -106,21 +106,21 @@ void requests_poll(void *userdata)
 {
     struct node *n = userdata;
 
-    if (n->requests.id != 0 && n->requests.state == REQUEST_UNSETTLED && !n->requests.claiming)
+    if (n->requests.id != 0 && n->requests.state == REQUEST_CLAIM_UNKNOWN && !n->requests.claiming)
         n->requests.claiming = client_claim(n->client, n->requests.id) == 0;
     if (n->requests.id != 0)
         end_unconfirmed(n);
     if (n->requests.id != 0)
         end_overdue(n);
-    if (!is_told(n))
-        look(n);
-    if (n->requests.id != 0 || hears(n)) /* else requests_noted() restarts the polling */
-        poll_in(n, n->requests.id == 0 && is_told(n) ? TOLD_POLLS : 1);
+    if (!renewals_announce_requests(n))
+        query_requests(n);
+    if (n->requests.id != 0 || accepts_requests(n)) /* else requests_on_note() restarts the polling */
+        poll_in(n, n->requests.id == 0 && renewals_announce_requests(n) ? SLOW_POLL_FACTOR : 1);
 }
 
-void requests_read(struct node *n, const struct client_answer *a)
+void requests_on_read(struct node *n, const struct client_answer *a)
 {
-    const struct rows_request *q = n->requests.id == 0 && hears(n) ? next_of(n, a) : NULL;
+    const struct rows_request *q = n->requests.id == 0 && accepts_requests(n) ? next_request(n, a) : NULL;
 
     if (q && q->action == ACTION_STEP_DOWN)
         members_read(n); /* before the claim, so that has_successor() sees current rows */
@@ -130,7 +130,7 @@ void requests_read(struct node *n, const struct client_answer *a)
 
     n->requests.id = q->id;
     n->requests.released = false;
-    n->requests.asked = *q;
+    n->requests.current = *q;
     n->requests.state = REQUEST_CLAIMING;
     n->requests.claiming = true;
     poll_in(n, 1);
@@ -150,14 +150,14 @@ static const struct lease_peer *find_peer(const struct lease *l, const char *nam
 }
 
 /* A new leader may not have seen two heartbeats of the peer yet. */
-static bool surely_silent(const struct lease *l, const struct lease_peer *p)
+static bool is_surely_silent(const struct lease *l, const struct lease_peer *p)
 {
     return !lease_peer_alive(l, p) &&
            (p->heartbeat_slow_ns != 0 || l->now.fast_ns - l->role_since_fast_ns > l->config.timing.ttl_ns);
 }
 
 /* The members that could take the lease now: "m2, m3". */
-static void name_others(const struct lease *l, char *buf, size_t size)
+static void list_candidates(const struct lease *l, char *buf, size_t size)
 {
     size_t used = 0;
 
@@ -182,9 +182,9 @@ static bool refuse_silent(struct node *n, const char *target)
     const struct client_place *place = client_place(n->client, target);
     char others[ROWS_TEXT_MAX / 2], outcome[ROWS_TEXT_MAX + 1];
 
-    if (!p || !surely_silent(&n->lease, p))
+    if (!p || !is_surely_silent(&n->lease, p))
         return false;
-    name_others(&n->lease, others, sizeof others);
+    list_candidates(&n->lease, others, sizeof others);
     snprintf(outcome, sizeof outcome,
              "refused: %s is not alive: last seen at %s (UTC). Alive and able to lead: %s", target,
              place ? place->seen_at : "?", others);
@@ -199,14 +199,14 @@ static bool refuse_silent(struct node *n, const char *target)
  */
 static bool has_successor(const struct node *n)
 {
-    static const struct lease_nonce nobody;
+    static const struct lease_nonce no_nonce;
     const struct lease *l = &n->lease;
 
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
         const struct client_place *place = client_place(n->client, p->member.name);
         bool recent =
             place && place->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
-        bool ended = memcmp(&p->member.incarnation, &nobody, sizeof nobody) == 0;
+        bool ended = memcmp(&p->member.incarnation, &no_nonce, sizeof no_nonce) == 0;
 
         if (strcmp(p->member.name, l->config.member) != 0 && !ended && (lease_peer_alive(l, p) || recent) &&
             (p->member.priority != 0 || p->member.epoch_seen < l->own.epoch))
@@ -215,9 +215,9 @@ static bool has_successor(const struct node *n)
     return false;
 }
 
-static void act(struct node *n)
+static void execute_request(struct node *n)
 {
-    const struct rows_request *q = &n->requests.asked;
+    const struct rows_request *q = &n->requests.current;
     struct lease_event e = {.type = LEASE_EVENT_REQUEST, .request = {.id = q->id}};
 
     switch (q->action) {
@@ -247,43 +247,43 @@ static void act(struct node *n)
     memcpy(e.request.target, q->target, sizeof e.request.target);
     if (q->action == ACTION_STEP_DOWN && !has_successor(n))
         memcpy(e.request.target, n->config->member, sizeof e.request.target);
-    n->requests.state = REQUEST_ACTED_ON;
-    n->requests.acted_ns = hook_now_ns();
+    n->requests.state = REQUEST_EXECUTED;
+    n->requests.executed_ns = hook_now_ns();
     node_feed(n, &e);
 }
 
-void requests_claimed(struct node *n, const struct client_answer *a)
+void requests_on_claim(struct node *n, const struct client_answer *a)
 {
-    bool unsettled = n->requests.state == REQUEST_UNSETTLED;
-    bool tells = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH;
+    bool claim_unknown = n->requests.state == REQUEST_CLAIM_UNKNOWN;
+    bool conclusive = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH;
 
     if (a->request != n->requests.id)
         return;
     n->requests.claiming = false;
-    if (a->answer == LEASE_RESULT_UNKNOWN || (unsettled && !tells))
-        n->requests.state = REQUEST_UNSETTLED; /* claimed once more by requests_poll() */
-    else if (a->answer == LEASE_RESULT_MISMATCH && unsettled)
+    if (a->answer == LEASE_RESULT_UNKNOWN || (claim_unknown && !conclusive))
+        n->requests.state = REQUEST_CLAIM_UNKNOWN; /* claimed once more by requests_poll() */
+    else if (a->answer == LEASE_RESULT_MISMATCH && claim_unknown)
         finish(n, "refused: the database did not say in time that it was claimed: ask again");
     else if (a->answer != LEASE_RESULT_OK)
         n->requests.id = 0; /* already claimed, or the claim was not sent: read again */
-    else if (!hears(n))
+    else if (!accepts_requests(n))
         finish(n, "refused: this member does not lead any more");
-    else if (n->requests.asked.epoch != 0 && n->requests.asked.epoch != n->lease.own.epoch)
+    else if (n->requests.current.epoch != 0 && n->requests.current.epoch != n->lease.own.epoch)
         finish(n, "refused: it was meant for another epoch");
     else
-        act(n);
+        execute_request(n);
 }
 
 /* A note of the core may complete the open request. */
-void requests_noted(struct node *n, const struct lease_command *c)
+void requests_on_note(struct node *n, const struct lease_command *c)
 {
-    bool hold = n->requests.asked.action == ACTION_HOLD || n->requests.asked.action == ACTION_UNHOLD;
+    bool hold = n->requests.current.action == ACTION_HOLD || n->requests.current.action == ACTION_UNHOLD;
     bool follows = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
     char outcome[ROWS_TEXT_MAX + 1];
 
-    if (c->note.note == LEASE_NOTE_ROLE && hears(n))
+    if (c->note.note == LEASE_NOTE_ROLE && accepts_requests(n))
         requests_poll(n);
-    if (n->requests.id == 0 || n->requests.state != REQUEST_ACTED_ON)
+    if (n->requests.id == 0 || n->requests.state != REQUEST_EXECUTED)
         return;
     n->requests.released = n->requests.released || c->note.note == LEASE_NOTE_RELEASED;
     if (follows && hold) {
@@ -292,11 +292,11 @@ void requests_noted(struct node *n, const struct lease_command *c)
         finish(n, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
     } else if (follows) {
         finish(n, "done: the controller is stopped and the lease is given back");
-    } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.asked.action == ACTION_HOLD) {
+    } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.current.action == ACTION_HOLD) {
         snprintf(outcome, sizeof outcome, "done: the lease lasts for %llu s at least",
                  (unsigned long long)(lease_hold_left_ns(&n->lease) / LEASE_NS_PER_S));
         finish(n, outcome);
-    } else if (c->note.note == LEASE_NOTE_UNHOLD && n->requests.asked.action == ACTION_UNHOLD) {
+    } else if (c->note.note == LEASE_NOTE_UNHOLD && n->requests.current.action == ACTION_UNHOLD) {
         finish(n, "done: the hold is over, the lease is as long as configured");
     }
 }
@@ -305,9 +305,9 @@ void requests_noted(struct node *n, const struct lease_command *c)
  * Looks for unfinished requests only after our heartbeat is in our member row. Until then, a live sidecar
  * with the same name may have claimed them (R10).
  */
-void requests_look_back(struct node *n)
+void requests_query_unfinished(struct node *n)
 {
-    if (!n->requests.none_left && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_IF_OURS)
+    if (!n->requests.none_unfinished && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_IF_OURS)
         client_left(n->client);
 }
 
@@ -315,7 +315,7 @@ void requests_look_back(struct node *n)
  * Finishes the requests of a previous run, but skips the current request. Our own unsent outcomes are earlier
  * in the queue. The answer does not matter: the next read shows which requests remain.
  */
-void requests_left(struct node *n, const struct client_answer *a)
+void requests_on_unfinished(struct node *n, const struct client_answer *a)
 {
     uint64_t left[CLIENT_REQUESTS_MAX];
     size_t count = 0;
@@ -323,12 +323,12 @@ void requests_left(struct node *n, const struct client_answer *a)
     for (size_t i = 0; i < a->request_count; i++)
         if (a->requests[i].id != n->requests.id)
             left[count++] = a->requests[i].id;
-    n->requests.none_left = count == 0;
-    if (count == 0 || client_abandon(n->client, left, count, LEFT_OUTCOME) < 0)
+    n->requests.none_unfinished = count == 0;
+    if (count == 0 || client_abandon(n->client, left, count, UNFINISHED_OUTCOME) < 0)
         return;
     log_info("request", "Closing the requests that the previous sidecar left open", NULL,
              "lease=%s count=%zu first=%llu outcome=\"%s\"", n->config->name, count,
-             (unsigned long long)left[0], LEFT_OUTCOME);
+             (unsigned long long)left[0], UNFINISHED_OUTCOME);
 }
 
 /* NULL for a hold that a previous run began: the row already has its reason. */

@@ -8,27 +8,27 @@
 struct node;
 
 struct requests {
-    uint64_t id;               /* claimed and not finished; 0: none */
-    struct rows_request asked; /* that request, as read */
-    bool claiming;             /* a claim of it is under way */
-    bool released;             /* the lease was released since */
+    uint64_t id;                 /* claimed and not finished; 0: none */
+    struct rows_request current; /* that request, as read */
+    bool claiming;               /* a claim of it is under way */
+    bool released;               /* the lease was released since */
     enum {
         REQUEST_CLAIMING,
-        REQUEST_UNSETTLED, /* a claim may have been applied, or may still be */
-        REQUEST_ACTED_ON
+        REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
+        REQUEST_EXECUTED
     } state;
-    uint64_t acted_ns;                   /* when it was acted on, by hook_now_ns() */
-    uint64_t told_ns;                    /* when a renewal's answer last said whether there is a request */
-    bool none_left;                      /* every request that a previous sidecar claimed has an outcome */
+    uint64_t executed_ns;                /* when it was acted on, by hook_now_ns() */
+    uint64_t announced_ns;               /* when a renewal's answer last said whether there is a request */
+    bool none_unfinished;                /* every request that a previous sidecar claimed has an outcome */
     uint64_t hold_id;                    /* the request behind the current hold */
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
 };
 
 void requests_poll(void *node);
-void requests_told(struct node *node, const struct client_answer *answer); /* of a write of the lease */
-void requests_read(struct node *node, const struct client_answer *answer);
-void requests_claimed(struct node *node, const struct client_answer *answer);
-void requests_look_back(struct node *node); /* after each read of the member table */
-void requests_left(struct node *node, const struct client_answer *answer);
-void requests_noted(struct node *node, const struct lease_command *note);
+void requests_on_renewal(struct node *node, const struct client_answer *answer); /* of a write of the lease */
+void requests_on_read(struct node *node, const struct client_answer *answer);
+void requests_on_claim(struct node *node, const struct client_answer *answer);
+void requests_query_unfinished(struct node *node); /* after each read of the member table */
+void requests_on_unfinished(struct node *node, const struct client_answer *answer);
+void requests_on_note(struct node *node, const struct lease_command *note);
 const char *requests_hold_reason(const struct node *node, const struct lease_row *wanted);

@@ -30,7 +30,7 @@ static uint64_t holder_beat_ns(const struct node *n)
     return 0;
 }
 
-void stall_status_answer(struct node *n, const struct client_answer *a)
+void stall_status_on_answer(struct node *n, const struct client_answer *a)
 {
     struct stall_status *s = &n->stall_status;
     bool writes = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
@@ -101,7 +101,7 @@ static void log_stall(struct node *n)
                     lease_stall_ns(l) / LEASE_NS_PER_S);
 }
 
-void stall_status_stepped(struct node *n)
+void stall_status_after_step(struct node *n)
 {
     struct stall_status *s = &n->stall_status;
     const struct lease *l = &n->lease;

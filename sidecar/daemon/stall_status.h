@@ -17,8 +17,9 @@ struct stall_status {
     bool pulsing;                 /* as the status file has it */
 };
 
-void stall_status_answer(struct node *node, const struct client_answer *answer); /* after the core has it */
-void stall_status_stepped(struct node *node);
+void stall_status_on_answer(struct node *node,
+                            const struct client_answer *answer); /* after the core has it */
+void stall_status_after_step(struct node *node);
 
 struct freshness stall_status_freshness(const struct node *node);
 

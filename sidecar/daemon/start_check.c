@@ -23,36 +23,37 @@
 /* ---------------------------------------------------------------- folders */
 
 /* Needs no write, so a disk at rest stays at rest. */
-static bool looks_writable(const char *folder)
+static bool seems_writable(const char *directory)
 {
     struct statvfs v;
 
-    return statvfs(folder, &v) == 0 && access(folder, W_OK) == 0 &&
+    return statvfs(directory, &v) == 0 && access(directory, W_OK) == 0 &&
            (v.f_blocks == 0 || (uint64_t)v.f_bavail * v.f_frsize >= AMPLE_BYTES) &&
            (v.f_files == 0 || v.f_favail >= AMPLE_FILES);
 }
 
 /* Only a write is proof: root has reserved blocks, and some file systems only estimate their free space. */
-static bool refuses_file(const char *option, const char *folder, struct obstacle *ret)
+static bool test_write_fails(const char *option, const char *directory, struct obstacle *ret)
 {
     static const char text[STATE_TEXT_MAX] = "galera-lease tests whether it can write here\n";
     char path[PATH_MAX];
 
-    snprintf(path, sizeof path, "%s/probe", folder);
+    snprintf(path, sizeof path, "%s/probe", directory);
     int r = fsio_replace(path, text, sizeof text, 0600, true);
 
     unlink(path);
     switch (-r) {
     case ENOSPC:
-    case EDQUOT: return obstacle_set(ret, "%s %s is full\nfree some space in %s", option, folder, folder);
+    case EDQUOT:
+        return obstacle_set(ret, "%s %s is full\nfree some space in %s", option, directory, directory);
     case EROFS:
         return obstacle_set(ret, "%s %s is read-only\nfind the cause in the kernel log, then remount it",
-                            option, folder);
+                            option, directory);
     case EACCES:
     case EPERM:
     case ENOENT:
     case EIO:
-        return obstacle_set(ret, "%s %s cannot be written: %s\nrepair that folder", option, folder,
+        return obstacle_set(ret, "%s %s cannot be written: %s\nrepair that folder", option, directory,
                             strerror(-r));
     default: return false;
     }
@@ -61,9 +62,9 @@ static bool refuses_file(const char *option, const char *folder, struct obstacle
 /* R8: the epoch is saved before each start. Only a failed save shows a quota or a broken disk. */
 static bool state_dir_fails(struct start_check *s, const struct config *c, struct obstacle *ret)
 {
-    if (!atomic_exchange(&s->save_failed, false) && looks_writable(c->state_dir))
+    if (!atomic_exchange(&s->save_failed, false) && seems_writable(c->state_dir))
         return false;
-    if (!refuses_file("state_dir", c->state_dir, ret))
+    if (!test_write_fails("state_dir", c->state_dir, ret))
         return false;
     atomic_store(&s->save_failed, true);
     return true;
@@ -71,7 +72,7 @@ static bool state_dir_fails(struct start_check *s, const struct config *c, struc
 
 static bool run_dir_fails(const struct config *c, struct obstacle *ret)
 {
-    return !looks_writable(c->run_dir) && refuses_file("run_dir", c->run_dir, ret);
+    return !seems_writable(c->run_dir) && test_write_fails("run_dir", c->run_dir, ret);
 }
 
 /* The process hook overwrites its record in place. That works in a full run_dir. */

@@ -28,7 +28,7 @@ void status_measure(struct node *n)
 }
 
 /* Is a fence waiting on a check hook that returns an unexpected exit code? */
-static bool hook_is_odd(const struct node *n)
+static bool check_hook_misbehaves(const struct node *n)
 {
     return n->hooks.check_code != 0 && n->lease.stop == LEASE_STOP_FENCE;
 }
@@ -67,13 +67,13 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
         snprintf(buf, size, "%.*s: %s", (int)strlen(why) - 1, why, n->errors.last);
         return buf;
     }
-    const struct poller_answer *health = &n->monitors.healthy;
+    const struct poller_result *health = &n->monitors.healthy;
 
     if (n->lease.now.fast_ns < n->lease.backoff_fast_ns && health->tag != 0 && !health->good) {
         snprintf(buf, size, "%s health_url said last: %s", why, health->text);
         return buf;
     }
-    if (hook_is_odd(n)) {
+    if (check_hook_misbehaves(n)) {
         snprintf(buf, size,
                  "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".", why,
                  n->hooks.check_code);
@@ -81,7 +81,7 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
     }
     if (strcmp(why, LEASE_WHY_UNFIT) != 0)
         return why;
-    monitors_why_unfit(n, buf, size);
+    monitors_unfit_reason(n, buf, size);
     parse_sanitise(buf);
     return buf;
 }
@@ -99,7 +99,7 @@ static bool waits_long(const struct lease *l)
 }
 
 /* The first thing to do about status_why_not(); "": nothing, or that text already has the advice. */
-static const char *what_to_do(const struct node *n, char *buf, size_t size)
+static const char *suggested_action(const struct node *n, char *buf, size_t size)
 {
     const char *advice = n->client ? client_advice(n->client) : NULL, *why = lease_why_not(&n->lease);
 
@@ -119,8 +119,9 @@ static const char *what_to_do(const struct node *n, char *buf, size_t size)
         return BAR_START_ADVICE;
     if (strcmp(why, LEASE_WHY_RETIRED) == 0)
         return bar_retired_advice(&n->lease.row, buf, size);
-    return hook_is_odd(n) ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
-                          : "";
+    return check_hook_misbehaves(n)
+               ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
+               : "";
 }
 
 static json_t *endpoints(const struct node *n)
@@ -145,15 +146,15 @@ static json_t *endpoints(const struct node *n)
 }
 
 /* Logs the error, because an old file makes a healthy sidecar look stuck to `status` and `check`. */
-static void say_unwritten(struct node *n, const char *path, int error)
+static void log_write_error(struct node *n, const char *path, int error)
 {
     bool full = error == -ENOSPC || error == -EDQUOT;
     char text[ERRORS_TEXT_SIZE];
 
     snprintf(text, sizeof text, "status.json: %s", strerror(-error));
-    if (errors_logged_lately(n, text))
+    if (errors_logged_recently(n, text))
         return;
-    errors_remember(n, "%s", text);
+    errors_set_last(n, "%s", text);
     log_warning("status",
                 "Cannot write the status file. The lease is not affected. On this host, status and check "
                 "show old data and cannot tell whether the sidecar runs",
@@ -164,7 +165,7 @@ static void say_unwritten(struct node *n, const char *path, int error)
 }
 
 /* One line in `systemctl status`. */
-static void tell_service(struct node *n, const char *why)
+static void notify_service_manager(struct node *n, const char *why)
 {
     const struct lease *l = &n->lease;
     char text[sizeof n->status.service_text];
@@ -208,7 +209,7 @@ void status_write(struct node *n)
     json_int_t left = l->deadline_ns > now ? (json_int_t)((l->deadline_ns - now) / LEASE_NS_PER_MS) : 0;
 
     status_measure(n);
-    tell_service(n, status_why_not(n, why, sizeof why));
+    notify_service_manager(n, status_why_not(n, why, sizeof why));
     json_t *status = json_pack(
         "{s:s, s:s, s:i, s:I, s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:b, s:b, s:s, s:i, s:I, s:o, "
         "s:I, s:s, s:o, s:o}",
@@ -228,7 +229,7 @@ void status_write(struct node *n)
 
     if (!status)
         return;
-    json_object_set_new(status, "action", json_string(what_to_do(n, why, sizeof why)));
+    json_object_set_new(status, "action", json_string(suggested_action(n, why, sizeof why)));
     json_object_set_new(status, "starting", json_boolean(lease_starting(l)));
     json_object_set_new(status, "name_confirmed", json_boolean(l->name == LEASE_NAME_OURS));
     json_object_set_new(status, "rank", json_integer(lease_rank(l)));
@@ -251,7 +252,7 @@ void status_write(struct node *n)
     int r = text ? fsio_replace(path, text, strlen(text), 0644, false) : 0;
 
     if (r < 0)
-        say_unwritten(n, path, r);
+        log_write_error(n, path, r);
     free(text);
     json_decref(status);
 }

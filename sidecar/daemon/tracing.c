@@ -10,9 +10,9 @@
 #include "trace/replay.h"
 #include "util/log.h"
 
-#define LAST_LINES      12
-#define LAST_WIDTH      512
-#define END_PATIENCE_NS LEASE_NS_PER_S
+#define LAST_LINES     12
+#define LAST_WIDTH     512
+#define END_TIMEOUT_NS LEASE_NS_PER_S
 
 static struct node *running; /* for the assertion handler */
 
@@ -31,7 +31,7 @@ static const char *error_text(int error)
  * Is the path on the command line wrong? The operator must fix that. Other errors may be temporary, and must
  * not keep this member from leading.
  */
-static bool wrong_path(int error)
+static bool is_path_error(int error)
 {
     switch (error) {
     case -EINVAL:
@@ -48,7 +48,7 @@ static bool wrong_path(int error)
     }
 }
 
-int tracing_begin(struct node *n, const char *path)
+int tracing_start(struct node *n, const char *path)
 {
     const char *lease = n->config->name;
 
@@ -60,14 +60,14 @@ int tracing_begin(struct node *n, const char *path)
 
     if (r == 0)
         log_info("trace", "The trace is written to a file", NULL, "lease=%s path=%s", lease, path);
-    else if (wrong_path(r))
+    else if (is_path_error(r))
         log_error("trace", "The sidecar cannot start", "Give --trace another file",
                   "lease=%s path=%s error=\"%s\"", lease, path, error_text(r));
     else
         log_error("trace", "Cannot write the trace. The lease is not affected",
                   "Fix the disk, then restart the sidecar", "lease=%s path=%s error=\"%s\"", lease, path,
                   strerror(-r));
-    return wrong_path(r) ? r : 0;
+    return is_path_error(r) ? r : 0;
 }
 
 void tracing_step(struct tracing *t, const struct lease *after, const struct lease_event *event,
@@ -76,7 +76,7 @@ void tracing_step(struct tracing *t, const struct lease *after, const struct lea
     static char text[TRACE_STEP_MAX];
     int length = trace_step_print(event, commands, text, sizeof text);
 
-    t->told = NULL;
+    t->current_event = NULL;
     if (length < 0)
         ring_gap(&t->ring, after);
     else
@@ -92,22 +92,22 @@ void tracing_tick(struct tracing *t, const char *lease)
     if (!t->trace_writer)
         return;
     trace_writer_counts(t->trace_writer, &counts);
-    if (counts.error != t->error_said && counts.error < 0)
+    if (counts.error != t->logged_error && counts.error < 0)
         log_warning("trace", "Cannot write the trace. The lease is not affected", "Check the disk",
                     "lease=%s error=\"%s\"", lease, error_text(counts.error));
-    else if (counts.error != t->error_said)
+    else if (counts.error != t->logged_error)
         log_info("trace", "The trace continues", NULL, "lease=%s dropped=%" PRIu64, lease, counts.dropped);
-    else if (counts.error == 0 && counts.dropped != t->dropped_said)
+    else if (counts.error == 0 && counts.dropped != t->logged_dropped)
         log_warning("trace", "The trace has a gap", NULL,
                     "lease=%s dropped=%" PRIu64 " why=\"the disk is too slow\"", lease,
-                    counts.dropped - t->dropped_said);
-    t->error_said = counts.error;
-    t->dropped_said = counts.dropped;
+                    counts.dropped - t->logged_dropped);
+    t->logged_error = counts.error;
+    t->logged_dropped = counts.dropped;
 }
 
 void tracing_end(struct tracing *t)
 {
-    trace_writer_end(t->trace_writer, END_PATIENCE_NS);
+    trace_writer_end(t->trace_writer, END_TIMEOUT_NS);
     t->trace_writer = NULL;
 }
 
@@ -124,7 +124,7 @@ static void order_fence(struct node *n)
     guardian_process_wake(&n->guardian.process);
 }
 
-static void say_last(const struct node *n)
+static void log_last_steps(const struct node *n)
 {
     struct ring_line lines[LAST_LINES];
     char text[LAST_WIDTH], quoted[2 * LAST_WIDTH];
@@ -135,7 +135,7 @@ static void say_last(const struct node *n)
         log_error("assert-trace", "A step before the failed assertion", NULL, "lease=%s line=%s",
                   n->config->name, log_quote(text, quoted, sizeof quoted));
     }
-    if (n->tracing.told && trace_event_print(n->tracing.told, text, sizeof text) > 0)
+    if (n->tracing.current_event && trace_event_print(n->tracing.current_event, text, sizeof text) > 0)
         log_error("assert-trace", "The assertion failed in this step", NULL, "lease=%s line=%s",
                   n->config->name, log_quote(text, quoted, sizeof quoted));
 }
@@ -143,7 +143,7 @@ static void say_last(const struct node *n)
 static void save(const struct node *n, const char *expression, const char *file, int line)
 {
     struct ring_assertion a = {
-        .event = n->tracing.told, .expression = expression, .file = file, .line = line};
+        .event = n->tracing.current_event, .expression = expression, .file = file, .line = line};
     char path[CONFIG_PATH_MAX + 16];
 
     snprintf(path, sizeof path, "%s/assert.trace", n->config->run_dir);
@@ -168,7 +168,7 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
     log_error("assert", "An assertion failed. The sidecar aborts, and the guardian stops the controller",
               NULL, "expression=\"%s\" file=%s line=%d", expression, file, line);
     if (n) {
-        say_last(n);
+        log_last_steps(n);
         save(n, expression, file, line);
     }
     abort();

@@ -10,17 +10,17 @@ struct node;
 
 struct tracing {
     struct ring ring;
-    struct trace_writer *trace_writer; /* NULL: no trace file */
-    const struct lease_event *told;    /* the event of the running step; NULL: none */
-    uint64_t dropped_said;
-    int error_said;
+    struct trace_writer *trace_writer;       /* NULL: no trace file */
+    const struct lease_event *current_event; /* the event of the running step; NULL: none */
+    uint64_t logged_dropped;
+    int logged_error;
 };
 
 /*
  * Call before the first step. @path NULL: trace in memory only. Returns 0, or logs and returns -errno. From
  * now on, a failed assertion of the core orders the fence and saves the trace.
  */
-int tracing_begin(struct node *node, const char *path);
+int tracing_start(struct node *node, const char *path);
 
 /* Traces a step. Call before its commands are performed. */
 void tracing_step(struct tracing *tracing, const struct lease *after, const struct lease_event *event,

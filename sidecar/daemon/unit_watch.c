@@ -100,7 +100,7 @@ static void start(struct node *n, uint64_t epoch)
     }
 }
 
-void unit_watch_stepped(struct node *n)
+void unit_watch_after_step(struct node *n)
 {
     uint64_t epoch = n->lease.role == LEASE_LEADER && n->config->controller_unit[0] ? n->lease.own.epoch : 0;
 

@@ -17,4 +17,4 @@ struct unit_watch {
 };
 
 /* Call after each step: starts or ends the thread as the role demands. */
-void unit_watch_stepped(struct node *node);
+void unit_watch_after_step(struct node *node);

@@ -8,7 +8,7 @@
 #include "db/version.h"
 #include "util/log.h"
 
-void warnings_config(const struct config *c)
+void warnings_check_config(const struct config *c)
 {
     if (config_unencrypted_endpoint(c))
         log_warning("tls", "tls = false: traffic to other hosts can be read and changed",
@@ -24,7 +24,7 @@ void warnings_config(const struct config *c)
             NULL, "lease=%s endpoint=%s", c->name, c->endpoints[0]);
 }
 
-static void warnings_server(struct node *n, const char *endpoint, const char *version)
+static void check_version(struct node *n, const char *endpoint, const char *version)
 {
     const char *wanted = "";
     enum version_result r = version_judge(version, &wanted);
@@ -41,7 +41,7 @@ static void warnings_server(struct node *n, const char *endpoint, const char *ve
                     NULL, "lease=%s endpoint=%s version=%s", n->config->name, endpoint, quoted);
 }
 
-static void warnings_schema(struct node *n, const char *endpoint, uint32_t revision)
+static void check_schema(struct node *n, const char *endpoint, uint32_t revision)
 {
     if (revision >= SCHEMA_REVISION || n->warnings.old_schema_logged)
         return;
@@ -52,7 +52,7 @@ static void warnings_schema(struct node *n, const char *endpoint, uint32_t revis
                 (unsigned)SCHEMA_REVISION);
 }
 
-void warnings_servers(struct node *n)
+void warnings_check_servers(struct node *n)
 {
     struct client_status *s = calloc(1, sizeof *s);
 
@@ -64,11 +64,11 @@ void warnings_servers(struct node *n)
         const char *version = s->connections[role].version;
 
         if (s->connections[role].connected)
-            warnings_schema(n, s->endpoints[endpoint].text, s->connections[role].revision);
+            check_schema(n, s->endpoints[endpoint].text, s->connections[role].revision);
         if (!s->connections[role].connected || strcmp(n->warnings.versions[endpoint], version) == 0)
             continue;
         snprintf(n->warnings.versions[endpoint], sizeof n->warnings.versions[endpoint], "%s", version);
-        warnings_server(n, s->endpoints[endpoint].text, version);
+        check_version(n, s->endpoints[endpoint].text, version);
     }
     free(s);
 }

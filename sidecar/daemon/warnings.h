@@ -13,5 +13,5 @@ struct warnings {
     bool old_schema_logged;
 };
 
-void warnings_config(const struct config *config);
-void warnings_servers(struct node *node);
+void warnings_check_config(const struct config *config);
+void warnings_check_servers(struct node *node);

@@ -14,7 +14,7 @@
 #include "util/compat.h"
 
 #define NS_PER_MS 1000000u
-#define TURN_MS   50 /* give_up is asked this often */
+#define POLL_MS   50 /* is_cancelled is asked this often */
 
 struct transfer {
     CURL *easy;
@@ -22,7 +22,7 @@ struct transfer {
     struct curl_slist *headers;
     char error[CURL_ERROR_SIZE];
     bool resolved; /* curl has the address of the host */
-    bool over;     /* curl has ended the transfer */
+    bool done;     /* curl has ended the transfer */
 };
 
 /*
@@ -39,10 +39,10 @@ int http_client_init(void)
     return curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK ? 0 : -ENOMEM;
 }
 
-void http_client_answer_deinit(struct http_client_answer *answer)
+void http_client_response_deinit(struct http_client_response *response)
 {
-    free(answer->body);
-    answer->body = NULL;
+    free(response->body);
+    response->body = NULL;
 }
 
 /* Sanitises remote text, because it goes to logs and terminals. */
@@ -55,17 +55,17 @@ static void printable(char *text)
 
 static size_t on_body(char *data, size_t one, size_t count, void *userdata)
 {
-    struct http_client_answer *answer = userdata;
-    size_t size = one * count, room = HTTP_CLIENT_BODY_MAX - answer->length;
+    struct http_client_response *response = userdata;
+    size_t size = one * count, room = HTTP_CLIENT_BODY_MAX - response->length;
     size_t take = size < room ? size : room;
-    char *bigger = realloc(answer->body, answer->length + take + 1);
+    char *bigger = realloc(response->body, response->length + take + 1);
 
     if (!bigger)
         return 0;
-    answer->body = bigger;
-    memcpy(bigger + answer->length, data, take);
-    answer->length += take;
-    bigger[answer->length] = '\0';
+    response->body = bigger;
+    memcpy(bigger + response->length, data, take);
+    response->length += take;
+    bigger[response->length] = '\0';
     return take; /* a short count ends the transfer */
 }
 
@@ -79,7 +79,7 @@ static int on_socket(void *userdata, curl_socket_t fd, curlsocktype purpose)
 
 /* Sets the options for the request, its target and TLS verification. */
 static CURLcode prepare(struct transfer *t, const struct http_client_request *q,
-                        struct http_client_answer *answer)
+                        struct http_client_response *response)
 {
     CURLcode r = CURLE_OK;
     char agent[128];
@@ -109,7 +109,7 @@ static CURLcode prepare(struct transfer *t, const struct http_client_request *q,
     SET(CURLOPT_USERAGENT, agent);
     SET(CURLOPT_HTTPHEADER, t->headers);
     SET(CURLOPT_WRITEFUNCTION, on_body);
-    SET(CURLOPT_WRITEDATA, answer);
+    SET(CURLOPT_WRITEDATA, response);
     if (q->post) {
         SET(CURLOPT_POSTFIELDSIZE, (long)strlen(q->post));
         SET(CURLOPT_POSTFIELDS, q->post);
@@ -119,7 +119,7 @@ static CURLcode prepare(struct transfer *t, const struct http_client_request *q,
 }
 
 /* One round of work or of waiting, at most @wait_ms. False: curl has failed. */
-static bool turn(struct transfer *t, int wait_ms)
+static bool iterate(struct transfer *t, int wait_ms)
 {
     int running = 1;
 
@@ -130,28 +130,28 @@ static bool turn(struct transfer *t, int wait_ms)
     }
     if (curl_multi_perform(t->multi, &running) != CURLM_OK)
         return false;
-    t->over = running == 0;
-    return t->over || curl_multi_poll(t->multi, NULL, 0, wait_ms, NULL) == CURLM_OK;
+    t->done = running == 0;
+    return t->done || curl_multi_poll(t->multi, NULL, 0, wait_ms, NULL) == CURLM_OK;
 }
 
 /* Runs until the transfer ends, the time is over, or the caller gives up. */
-static int drive(struct transfer *t, const struct http_client_request *q, CURLcode *ret_code)
+static int run_until_done(struct transfer *t, const struct http_client_request *q, CURLcode *ret_code)
 {
     uint64_t end_ns = clocks_boot_ns() + q->timeout_ns;
     int left;
 
-    while (!t->over) {
+    while (!t->done) {
         uint64_t now_ns = clocks_boot_ns(), left_ms = (end_ns - now_ns) / NS_PER_MS + 1;
 
-        if (q->give_up && q->give_up(q->userdata))
-            return HTTP_CLIENT_GIVEN_UP;
+        if (q->is_cancelled && q->is_cancelled(q->userdata))
+            return HTTP_CLIENT_CANCELLED;
         if (now_ns >= end_ns) {
             snprintf(t->error, sizeof t->error, "%s timed out after %llu milliseconds",
                      t->resolved ? "Operation" : "Resolving",
                      (unsigned long long)(q->timeout_ns / NS_PER_MS));
             return HTTP_CLIENT_FAILED;
         }
-        if (!turn(t, left_ms < TURN_MS ? (int)left_ms : TURN_MS))
+        if (!iterate(t, left_ms < POLL_MS ? (int)left_ms : POLL_MS))
             return -EIO;
     }
     const CURLMsg *message = curl_multi_info_read(t->multi, &left);
@@ -159,10 +159,10 @@ static int drive(struct transfer *t, const struct http_client_request *q, CURLco
     if (!message || message->msg != CURLMSG_DONE)
         return -EIO;
     *ret_code = message->data.result;
-    return HTTP_CLIENT_ANSWERED;
+    return HTTP_CLIENT_OK;
 }
 
-static int transfer(struct transfer *t, const struct http_client_request *q, struct http_client_answer *ret)
+static int transfer(struct transfer *t, const struct http_client_request *q, struct http_client_response *ret)
 {
     CURLcode code = prepare(t, q, ret);
     long status = 0;
@@ -171,9 +171,9 @@ static int transfer(struct transfer *t, const struct http_client_request *q, str
         return -EINVAL;
     if (curl_multi_add_handle(t->multi, t->easy) != CURLM_OK)
         return -ENOMEM;
-    int r = drive(t, q, &code);
+    int r = run_until_done(t, q, &code);
 
-    if (r == HTTP_CLIENT_ANSWERED) {
+    if (r == HTTP_CLIENT_OK) {
         curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
         /* A response still counts if its body is longer than our limit. */
         if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && ret->length == HTTP_CLIENT_BODY_MAX))
@@ -181,7 +181,7 @@ static int transfer(struct transfer *t, const struct http_client_request *q, str
         else
             r = HTTP_CLIENT_FAILED;
     }
-    if (r != HTTP_CLIENT_ANSWERED) {
+    if (r != HTTP_CLIENT_OK) {
         snprintf(ret->error, sizeof ret->error, "%s", t->error[0] ? t->error : curl_easy_strerror(code));
         printable(ret->error);
     }
@@ -204,7 +204,7 @@ static void *transfer_free(void *userdata)
 static void transfer_end(struct transfer *t)
 {
     /* While a cleaner runs, this transfer has not begun. */
-    if (!t->over && !t->resolved && !cleaner.runs && pthread_create(&cleaner.id, NULL, transfer_free, t) == 0)
+    if (!t->done && !t->resolved && !cleaner.runs && pthread_create(&cleaner.id, NULL, transfer_free, t) == 0)
         cleaner.runs = true;
     else
         transfer_free(t);
@@ -225,12 +225,12 @@ static struct curl_slist *header_list(const struct http_client_request *q)
     return list;
 }
 
-int http_client_ask(const struct http_client_request *q, struct http_client_answer *ret)
+int http_client_send(const struct http_client_request *q, struct http_client_response *ret)
 {
     struct transfer *t = calloc(1, sizeof *t);
     int r = -ENOMEM;
 
-    *ret = (struct http_client_answer){0};
+    *ret = (struct http_client_response){0};
     if (!t)
         return r;
     *t = (struct transfer){.easy = curl_easy_init(), .multi = curl_multi_init(), .headers = header_list(q)};

@@ -1,6 +1,6 @@
 #include "http/counters.h"
 
-void counters_write(struct counters *c, enum lease_write kind, uint64_t now_ns)
+void counters_write_sent(struct counters *c, enum lease_write kind, uint64_t now_ns)
 {
     c->renewing = kind == LEASE_WRITE_RENEW;
     c->renewal_sent_ns = now_ns;
@@ -18,7 +18,7 @@ static enum counters_outcome outcome_of(enum lease_result answer)
     return COUNTERS_UNKNOWN;
 }
 
-void counters_written(struct counters *c, enum lease_result answer, uint64_t now_ns)
+void counters_write_answered(struct counters *c, enum lease_result answer, uint64_t now_ns)
 {
     if (!c->renewing)
         return;
@@ -28,9 +28,9 @@ void counters_written(struct counters *c, enum lease_result answer, uint64_t now
         histogram_add(&c->renewal, now_ns - c->renewal_sent_ns);
 }
 
-void counters_silent(struct counters *c)
+void counters_write_timed_out(struct counters *c)
 {
-    c->renewals[COUNTERS_SILENT] += c->renewing;
+    c->renewals[COUNTERS_TIMED_OUT] += c->renewing;
     c->renewing = false;
 }
 
@@ -44,20 +44,20 @@ void counters_note(struct counters *c, enum lease_note note, enum lease_role rol
         c->roles[role]++;
 }
 
-void counters_hook_begun(struct counters *c, enum counters_hook hook, uint64_t now_ns)
+void counters_hook_started(struct counters *c, enum counters_hook hook, uint64_t now_ns)
 {
-    c->hooks[hook].begun_ns = now_ns;
+    c->hooks[hook].started_ns = now_ns;
 }
 
 void counters_hook_ended(struct counters *c, enum counters_hook hook, bool failed, uint64_t now_ns)
 {
-    if (c->hooks[hook].begun_ns == 0)
+    if (c->hooks[hook].started_ns == 0)
         return;
-    counters_hook_took(c, hook, failed, now_ns - c->hooks[hook].begun_ns);
-    c->hooks[hook].begun_ns = 0;
+    counters_hook_add(c, hook, failed, now_ns - c->hooks[hook].started_ns);
+    c->hooks[hook].started_ns = 0;
 }
 
-void counters_hook_took(struct counters *c, enum counters_hook hook, bool failed, uint64_t took_ns)
+void counters_hook_add(struct counters *c, enum counters_hook hook, bool failed, uint64_t took_ns)
 {
     c->hooks[hook].failures += failed;
     histogram_add(&c->hooks[hook].duration, took_ns);
@@ -67,13 +67,13 @@ void counters_fencing(struct counters *c, bool fencing, uint64_t now_ns)
 {
     if (!fencing)
         counters_hook_ended(c, COUNTERS_FENCE, false, now_ns);
-    else if (c->hooks[COUNTERS_FENCE].begun_ns == 0)
-        counters_hook_begun(c, COUNTERS_FENCE, now_ns);
+    else if (c->hooks[COUNTERS_FENCE].started_ns == 0)
+        counters_hook_started(c, COUNTERS_FENCE, now_ns);
 }
 
 uint64_t counters_fences(const struct counters *c)
 {
-    uint64_t count = c->hooks[COUNTERS_FENCE].begun_ns != 0;
+    uint64_t count = c->hooks[COUNTERS_FENCE].started_ns != 0;
 
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++)
         count += c->hooks[COUNTERS_FENCE].duration.counts[i];

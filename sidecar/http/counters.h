@@ -15,7 +15,7 @@ enum counters_outcome {
     COUNTERS_MISMATCH,
     COUNTERS_REFUSED,
     COUNTERS_UNKNOWN,
-    COUNTERS_SILENT, /* timed out */
+    COUNTERS_TIMED_OUT, /* timed out */
     COUNTERS_OUTCOMES
 };
 
@@ -38,7 +38,7 @@ struct counters {
     struct {
         struct histogram duration;
         uint64_t failures;
-        uint64_t begun_ns; /* 0: not running, or no start was counted */
+        uint64_t started_ns; /* 0: not running, or no start was counted */
     } hooks[COUNTERS_HOOKS];
     uint64_t guardian_starts;
     uint64_t healthy, unhealthy; /* answers of the health URL */
@@ -48,16 +48,16 @@ struct counters {
 };
 
 /* A write of the lease row was handed over; one at a time. Only renewals are counted. */
-void counters_write(struct counters *counters, enum lease_write kind, uint64_t now_ns);
-void counters_written(struct counters *counters, enum lease_result answer, uint64_t now_ns);
-void counters_silent(struct counters *counters); /* a timeout; ignored if no renewal is running */
+void counters_write_sent(struct counters *counters, enum lease_write kind, uint64_t now_ns);
+void counters_write_answered(struct counters *counters, enum lease_result answer, uint64_t now_ns);
+void counters_write_timed_out(struct counters *counters); /* a timeout; ignored if no renewal is running */
 
 void counters_note(struct counters *counters, enum lease_note note, enum lease_role role, bool alarm);
 
 /* An end is ignored unless a start was counted. */
-void counters_hook_begun(struct counters *counters, enum counters_hook hook, uint64_t now_ns);
+void counters_hook_started(struct counters *counters, enum counters_hook hook, uint64_t now_ns);
 void counters_hook_ended(struct counters *counters, enum counters_hook hook, bool failed, uint64_t now_ns);
-void counters_hook_took(struct counters *counters, enum counters_hook hook, bool failed, uint64_t took_ns);
+void counters_hook_add(struct counters *counters, enum counters_hook hook, bool failed, uint64_t took_ns);
 
 /* Reports whether the guardian is fencing. A change of @fencing counts as the start or end of a fence. */
 void counters_fencing(struct counters *counters, bool fencing, uint64_t now_ns);

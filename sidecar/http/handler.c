@@ -13,7 +13,7 @@ static uint64_t since(uint64_t then_ns, uint64_t now_ns)
     return now_ns > then_ns ? now_ns - then_ns : 0;
 }
 
-bool handler_leads(const struct view *v, const struct handler_now *now)
+bool view_is_leader(const struct view *v, const struct view_now *now)
 {
     return v->leads && !now->fencing && now->clocks.fast_ns < v->lead_until_fast_ns;
 }
@@ -24,55 +24,55 @@ static uint64_t silence_ns(const struct view *v, uint64_t ttl_ns)
     return since(lease_timing_demote_lead_ns(&v->timing), ttl_ns);
 }
 
-bool handler_hangs(const struct view *v, const struct handler_now *now)
+bool view_is_stale(const struct view *v, const struct view_now *now)
 {
-    return since(v->at.fast_ns, now->clocks.fast_ns) > HANDLER_LOOP_NS;
+    return since(v->at.fast_ns, now->clocks.fast_ns) > VIEW_STALE_NS;
 }
 
-bool handler_database_silent(const struct view *v, const struct handler_now *now)
+bool view_database_is_silent(const struct view *v, const struct view_now *now)
 {
-    return v->heard_fast_ns == 0 ||
-           since(v->heard_fast_ns, now->clocks.fast_ns) > silence_ns(v, v->timing.ttl_ns);
+    return v->answered_fast_ns == 0 ||
+           since(v->answered_fast_ns, now->clocks.fast_ns) > silence_ns(v, v->timing.ttl_ns);
 }
 
-const char *handler_unwell(const struct view *v, const struct handler_now *now)
+const char *view_unhealthy_reason(const struct view *v, const struct view_now *now)
 {
-    if (handler_hangs(v, now))
+    if (view_is_stale(v, now))
         return "the sidecar's loop hangs";
     if (!v->guardian_up)
         return "the guardian is not running";
-    return handler_database_silent(v, now) ? "the database does not answer" : NULL;
+    return view_database_is_silent(v, now) ? "the database does not answer" : NULL;
 }
 
-static void say(struct handler_reply *r, unsigned status, const char *text)
+static void reply_text(struct handler_reply *r, unsigned status, const char *text)
 {
     r->status = status;
     text_add(&r->body, "%s\n", text);
 }
 
-static void leader(const struct view *v, const struct handler_now *now, struct handler_reply *r)
+static void handle_leader(const struct view *v, const struct view_now *now, struct handler_reply *r)
 {
-    bool leads = handler_leads(v, now);
+    bool leads = view_is_leader(v, now);
 
-    say(r, leads ? 200 : 503, leads ? "leader" : "not the leader");
+    reply_text(r, leads ? 200 : 503, leads ? "leader" : "not the leader");
 }
 
-static void follower(const struct view *v, const struct handler_now *now, struct handler_reply *r)
+static void handle_follower(const struct view *v, const struct view_now *now, struct handler_reply *r)
 {
-    const char *why = v->role != LEASE_FOLLOWER ? "not a follower" : handler_unwell(v, now);
+    const char *reason = v->role != LEASE_FOLLOWER ? "not a follower" : view_unhealthy_reason(v, now);
 
-    say(r, why ? 503 : 200, why ? why : "follower");
+    reply_text(r, reason ? 503 : 200, reason ? reason : "follower");
 }
 
-static void health(const struct view *v, const struct handler_now *now, struct handler_reply *r)
+static void handle_health(const struct view *v, const struct view_now *now, struct handler_reply *r)
 {
-    const char *why = handler_unwell(v, now);
+    const char *reason = view_unhealthy_reason(v, now);
 
-    say(r, why ? 503 : 200, why ? why : "well");
+    reply_text(r, reason ? 503 : 200, reason ? reason : "well");
 }
 
 /* The last status that the sidecar wrote, plus the fields that depend on the time of the request. */
-json_t *handler_status(const struct view *v, const struct handler_now *now)
+json_t *handler_status(const struct view *v, const struct view_now *now)
 {
     json_t *s = v->status_size > 0 ? json_loadb(v->status, v->status_size, 0, NULL) : NULL;
     uint64_t left_ns = since(now->clocks.fast_ns, v->deadline_fast_ns);
@@ -82,24 +82,24 @@ json_t *handler_status(const struct view *v, const struct handler_now *now)
     json_object_set_new(s, "source", json_string("sidecar"));
     json_object_set_new(s, "age_s",
                         json_integer(now->wall_s - json_integer_value(json_object_get(s, "written"))));
-    json_object_set_new(s, "answers", json_boolean(!handler_hangs(v, now)));
+    json_object_set_new(s, "answers", json_boolean(!view_is_stale(v, now)));
     json_object_set_new(s, "time_left_ms", json_integer((json_int_t)(left_ns / LEASE_NS_PER_MS)));
-    if (handler_hangs(v, now) && v->write_stall_ns > 0)
+    if (view_is_stale(v, now) && v->write_stall_ns > 0)
         json_object_set_new(s, "write_stall", json_null());
     return s;
 }
 
-static void status(const struct view *v, const struct handler_now *now, struct handler_reply *r)
+static void status(const struct view *v, const struct view_now *now, struct handler_reply *r)
 {
     json_t *s = handler_status(v, now);
 
     if (!s) {
-        say(r, 503, "the sidecar has not written its status yet");
+        reply_text(r, 503, "the sidecar has not written its status yet");
         return;
     }
     char *text = json_dumps(s, JSON_INDENT(2) | JSON_ENSURE_ASCII);
 
-    say(r, text ? 200 : 500, text ? text : "no memory");
+    reply_text(r, text ? 200 : 500, text ? text : "no memory");
     if (text)
         r->type = "application/json";
     free(text);
@@ -107,7 +107,7 @@ static void status(const struct view *v, const struct handler_now *now, struct h
 }
 
 /* The dashboard is static. It fetches its data with separate requests. */
-static void page(struct handler_reply *r)
+static void handle_page(struct handler_reply *r)
 {
     r->status = 200;
     r->type = "text/html; charset=utf-8";
@@ -115,34 +115,34 @@ static void page(struct handler_reply *r)
     text_add(&r->body, "%s", (const char *)page_html);
 }
 
-static void metrics(const struct handler_site *site, const struct view *v, const struct handler_now *now,
-                    struct handler_reply *r)
+static void handle_metrics(const struct handler_site *site, const struct view *v, const struct view_now *now,
+                           struct handler_reply *r)
 {
     r->status = 200;
     r->type = "text/plain; version=0.0.4; charset=utf-8";
     metrics_render(site, v, now, &r->body);
 }
 
-bool handler_row_stands(const struct view *v, const struct handler_now *now)
+bool view_holder_is_silent(const struct view *v, const struct view_now *now)
 {
     return since(v->row_since_slow_ns, now->clocks.slow_ns) >= silence_ns(v, v->row_ttl_ns);
 }
 
-bool handler_somebody_leads(const struct view *v, const struct handler_now *now)
+bool view_other_member_leads(const struct view *v, const struct view_now *now)
 {
-    return v->row_held && v->holder_leads && !handler_row_stands(v, now);
+    return v->row_held && v->holder_leads && !view_holder_is_silent(v, now);
 }
 
-static void redirect(const struct handler_site *site, const struct view *v, const struct handler_now *now,
-                     struct handler_reply *r)
+static void handle_redirect(const struct handler_site *site, const struct view *v, const struct view_now *now,
+                            struct handler_reply *r)
 {
-    if (!handler_leads(v, now)) {
-        const char *why = handler_unwell(v, now);
+    if (!view_is_leader(v, now)) {
+        const char *reason = view_unhealthy_reason(v, now);
 
-        if (!why && v->write_stall_ns > 0 && !handler_somebody_leads(v, now))
-            why = "writes are stalled, or the database node is behind; it is unknown who leads";
-        if (why || !handler_somebody_leads(v, now)) {
-            say(r, 503, why ? why : "nobody leads right now");
+        if (!reason && v->write_stall_ns > 0 && !view_other_member_leads(v, now))
+            reason = "writes are stalled, or the database node is behind; it is unknown who leads";
+        if (reason || !view_other_member_leads(v, now)) {
+            reply_text(r, 503, reason ? reason : "nobody leads right now");
             return;
         }
     }
@@ -150,37 +150,37 @@ static void redirect(const struct handler_site *site, const struct view *v, cons
         redirect_url(site->redirect_url, v->leader_address, v->leader_port, r->location, sizeof r->location);
 
     if (e == 0) {
-        say(r, 307, "the leader is elsewhere");
+        reply_text(r, 307, "the leader is elsewhere");
         return;
     }
     r->location[0] = '\0';
-    say(r, 503,
-        e == -ENOENT ? "the leader's address or controller_port is not configured there"
-                     : "the leader's address is no host name or address");
+    reply_text(r, 503,
+               e == -ENOENT ? "the leader's address or controller_port is not configured there"
+                            : "the leader's address is no host name or address");
 }
 
-void answer(const struct handler_site *site, const struct view *v, const struct handler_now *now,
-            const char *path, struct handler_reply *r)
+void handler_respond(const struct handler_site *site, const struct view *v, const struct view_now *now,
+                     const char *path, struct handler_reply *r)
 {
     r->type = "text/plain; charset=utf-8";
     r->location[0] = '\0';
     r->policy = NULL;
     if (strcmp(path, "/") == 0)
-        page(r);
+        handle_page(r);
     else if (strcmp(path, "/leader") == 0)
-        leader(v, now, r);
+        handle_leader(v, now, r);
     else if (strcmp(path, "/follower") == 0)
-        follower(v, now, r);
+        handle_follower(v, now, r);
     else if (strcmp(path, "/health") == 0)
-        health(v, now, r);
+        handle_health(v, now, r);
     else if (strcmp(path, "/status") == 0)
         status(v, now, r);
     else if (strcmp(path, "/metrics") == 0)
-        metrics(site, v, now, r);
+        handle_metrics(site, v, now, r);
     else if (strcmp(path, "/redirect") == 0)
-        redirect(site, v, now, r);
+        handle_redirect(site, v, now, r);
     else
-        say(r, 404, "paths: / /leader /follower /health /status /status.json /metrics /redirect");
+        reply_text(r, 404, "paths: / /leader /follower /health /status /status.json /metrics /redirect");
     if (r->body.cut)
         r->status = 500; /* a truncated response would mislead */
 }

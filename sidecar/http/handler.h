@@ -23,7 +23,7 @@
 #include "util/clocks.h"
 
 /* The loop posts a view at least once a second. After this time without one, it counts as hung. */
-#define HANDLER_LOOP_NS (3 * LEASE_NS_PER_S)
+#define VIEW_STALE_NS (3 * LEASE_NS_PER_S)
 
 /* Never changes while the sidecar runs; not owned. */
 struct handler_site {
@@ -32,7 +32,7 @@ struct handler_site {
     bool tls;                 /* this server and those of the other members use https */
 };
 
-struct handler_now {
+struct view_now {
     struct clocks clocks;                    /* the view's clocks, advanced to now */
     bool fencing;                            /* the guardian has begun to stop the controller */
     bool old_build;                          /* the program was replaced since it was started */
@@ -49,21 +49,20 @@ struct handler_reply {
 };
 
 /* Is this sidecar the leader, at this very time? */
-bool handler_leads(const struct view *view, const struct handler_now *now);
+bool view_is_leader(const struct view *view, const struct view_now *now);
 
 /* Why the sidecar is unhealthy; NULL: it is healthy. */
-const char *handler_unwell(const struct view *view, const struct handler_now *now);
+const char *view_unhealthy_reason(const struct view *view, const struct view_now *now);
 
 /* The individual checks, for use in other responses. */
-bool handler_hangs(const struct view *view, const struct handler_now *now); /* the loop */
-bool handler_database_silent(const struct view *view,
-                             const struct handler_now *now); /* for too long to lead */
+bool view_is_stale(const struct view *view, const struct view_now *now);           /* the loop */
+bool view_database_is_silent(const struct view *view, const struct view_now *now); /* for too long to lead */
 /* The lease row is unchanged for so long that the holder's controller is about to be stopped. */
-bool handler_row_stands(const struct view *view, const struct handler_now *now);
+bool view_holder_is_silent(const struct view *view, const struct view_now *now);
 /* As far as this host can know, another member leads. */
-bool handler_somebody_leads(const struct view *view, const struct handler_now *now);
+bool view_other_member_leads(const struct view *view, const struct view_now *now);
 /* The body of /status; NULL: there is none yet. A new reference. */
-json_t *handler_status(const struct view *view, const struct handler_now *now);
+json_t *handler_status(const struct view *view, const struct view_now *now);
 
-void answer(const struct handler_site *site, const struct view *view, const struct handler_now *now,
-            const char *path, struct handler_reply *ret_reply);
+void handler_respond(const struct handler_site *site, const struct view *view, const struct view_now *now,
+                     const char *path, struct handler_reply *ret_reply);

@@ -16,7 +16,7 @@ struct keypair_reader {
     struct keypair read, posted;
 };
 
-static void look(struct keypair_reader *k)
+static void read_and_post(struct keypair_reader *k)
 {
     int r = fsio_read(k->config.cert, k->read.cert, sizeof k->read.cert, NULL);
 
@@ -34,15 +34,15 @@ static void look(struct keypair_reader *k)
     strncpy(k->posted.cert, k->read.cert, sizeof k->posted.cert);
     strncpy(k->posted.key, k->read.key, sizeof k->posted.key);
     k->has_posted = true;
-    board_post(k->config.board, BOARD_KEYPAIR, &k->posted, sizeof k->posted);
+    double_buffer_write(k->config.double_buffer, BUFFER_KEYPAIR, &k->posted, sizeof k->posted);
 }
 
-static void work(void *userdata)
+static void reader_thread(void *userdata)
 {
     struct keypair_reader *k = userdata;
 
     for (bool stopping = false; !stopping;) {
-        look(k);
+        read_and_post(k);
         thread_lock(&k->thread);
         thread_sleep(&k->thread, HTTP_RETRY_S * LEASE_NS_PER_S);
         stopping = k->thread.stopping;
@@ -57,7 +57,7 @@ int keypair_reader_new(const struct keypair_config *config, struct keypair_reade
     if (!k)
         return -ENOMEM;
     k->config = *config;
-    int r = thread_start(&k->thread, work, k, THREAD_DEFAULT_STACK);
+    int r = thread_start(&k->thread, reader_thread, k, THREAD_DEFAULT_STACK);
 
     if (r < 0)
         free(k);

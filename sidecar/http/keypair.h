@@ -4,7 +4,7 @@
  * changed. This is the sidecar's job, because only root may be able to read them. It has a thread, because a
  * disk may hang.
  */
-#include "http/board.h"
+#include "http/double_buffer.h"
 
 #define KEYPAIR_FILE_MAX 65536
 
@@ -15,7 +15,7 @@ struct keypair {
 /* Texts and board are the caller's, and must outlive the thread. */
 struct keypair_config {
     const char *cert, *key;
-    struct board *board;
+    struct double_buffer *double_buffer;
     void (*failed)(void *userdata, int error); /* runs in the thread, once for each new error */
     void *userdata;
 };

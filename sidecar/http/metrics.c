@@ -111,7 +111,7 @@ static void controller(struct metrics *m, const struct view *v)
 {
     family(m, "controller_healthy", "gauge",
            "The last result of health_url for the controller that leads here.");
-    if (v->health != VIEW_HEALTH_NOT_ASKED) {
+    if (v->health != VIEW_HEALTH_UNKNOWN) {
         sample(m, "", NULL, NULL, NULL, NULL);
         text_add(m->out, "%d\n", v->health == VIEW_HEALTHY);
     }
@@ -130,17 +130,17 @@ static void crashes(struct metrics *m, const struct view *v)
     }
 }
 
-static void lease(struct metrics *m, const struct view *v, const struct handler_now *now)
+static void lease(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     uint64_t fast = now->clocks.fast_ns;
 
     family(m, "role", "gauge", "The member's role: 1 for the one it has.");
     for (unsigned i = 0; i < LEASE_ROLES; i++)
         labelled(m, "role", lease_role_name((enum lease_role)i), v->role == i);
-    number(m, "leader", "gauge", handler_leads(v, now), "1: this member leads, as /leader says.");
-    number(m, "healthy", "gauge", handler_unwell(v, now) == NULL,
+    number(m, "leader", "gauge", view_is_leader(v, now), "1: this member leads, as /leader says.");
+    number(m, "healthy", "gauge", view_unhealthy_reason(v, now) == NULL,
            "1: the sidecar is healthy, as /health says.");
-    number(m, "stopped", "gauge", v->row.stopped && !handler_database_silent(v, now),
+    number(m, "stopped", "gauge", v->row.stopped && !view_database_is_silent(v, now),
            "1: an operator has stopped the lease, so no member may lead.");
     number(m, "unstopped", "gauge", v->unstopped,
            "1: the controller must be stopped, but its check hook does not confirm it.");
@@ -171,9 +171,9 @@ static void renewals(struct metrics *m, const struct view *v)
         labelled(m, "role", lease_role_name((enum lease_role)i), c->roles[i]);
 }
 
-static void write_stalls(struct metrics *m, const struct view *v, const struct handler_now *now)
+static void write_stalls(struct metrics *m, const struct view *v, const struct view_now *now)
 {
-    bool current = !handler_hangs(v, now);
+    bool current = !view_is_stale(v, now);
 
     duration(m, "write_stall_seconds", current ? v->write_stall_ns : 0,
              "For how long writes have been stalled, or the database node has been behind.");
@@ -185,7 +185,7 @@ static void write_stalls(struct metrics *m, const struct view *v, const struct h
     duration(m, "stall_timeout_seconds", v->stall_timeout_ns,
              "How long a leader keeps leading in a write stall.");
     family(m, "stall_protected", "gauge", "1: this leader would keep leading through a write stall.");
-    if (handler_leads(v, now) && v->stall_cover != LEASE_COVER_OFF)
+    if (view_is_leader(v, now) && v->stall_cover != LEASE_COVER_OFF)
         labelled(m, NULL, NULL, v->stall_cover == LEASE_COVER_READY);
     number(m, "pulse_unreadable", "gauge", v->pulse_unreadable,
            "1: this member cannot read the pulse, so it cannot take over from a dead leader.");
@@ -214,7 +214,7 @@ static void hooks(struct metrics *m, const struct view *v)
         labelled(m, "hook", counters_hook_name((enum counters_hook)i), c->hooks[i].failures);
 }
 
-static void safety_net(struct metrics *m, const struct view *v, const struct handler_now *now)
+static void safety_net(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct counters *c = &v->counters;
 
@@ -235,15 +235,15 @@ static void safety_net(struct metrics *m, const struct view *v, const struct han
     histogram(m, &v->lateness, NULL, NULL);
 }
 
-static void database(struct metrics *m, const struct view *v, const struct handler_now *now)
+static void database(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     family(m, "database_heard_age_seconds", "gauge",
            "Time since the database last answered about the lease.");
     sample(m, "", NULL, NULL, NULL, NULL);
-    if (v->heard_fast_ns == 0)
+    if (v->answered_fast_ns == 0)
         text_add(m->out, "+Inf\n");
     else
-        seconds(m->out, left(now->clocks.fast_ns, v->heard_fast_ns));
+        seconds(m->out, left(now->clocks.fast_ns, v->answered_fast_ns));
     family(m, "endpoint_in_use", "gauge", "1: the lease goes through this endpoint.");
     for (size_t i = 0; i < v->endpoint_count; i++)
         labelled(m, "endpoint", v->endpoints[i].text, v->endpoints[i].in_use);
@@ -278,7 +278,7 @@ static void notices(struct metrics *m, const struct view *v)
         labelled(m, "receiver", v->receivers[i].name, v->receivers[i].waiting);
 }
 
-static void server(struct metrics *m, const struct handler_now *now)
+static void server(struct metrics *m, const struct view_now *now)
 {
     number(m, "http_requests_total", "counter", now->requests, "Requests answered here.");
     number(m, "http_connections", "gauge", now->connections, "Connections that are open.");
@@ -286,7 +286,7 @@ static void server(struct metrics *m, const struct handler_now *now)
            "Connections closed for being idle or slow, some to make room for others.");
 }
 
-void metrics_render(const struct handler_site *site, const struct view *v, const struct handler_now *now,
+void metrics_render(const struct handler_site *site, const struct view *v, const struct view_now *now,
                     struct text *out)
 {
     struct metrics m = {.out = out, .lease = site->lease};

@@ -6,22 +6,22 @@
 
 #include "util/parse.h"
 
-static const char address_word[] = "{address}", port_word[] = "{port}";
+static const char address_placeholder[] = "{address}", port_placeholder[] = "{port}";
 
-static int begins(const char *text, const char *with)
+static int starts_with(const char *text, const char *with)
 {
     return strncmp(text, with, strlen(with)) == 0;
 }
 
 int redirect_check(const char *url)
 {
-    if (!begins(url, "http://") && !begins(url, "https://"))
+    if (!starts_with(url, "http://") && !starts_with(url, "https://"))
         return -EINVAL;
     for (const char *at = url; *at; at++) {
-        if (begins(at, address_word))
-            at += strlen(address_word) - 1;
-        else if (begins(at, port_word))
-            at += strlen(port_word) - 1;
+        if (starts_with(at, address_placeholder))
+            at += strlen(address_placeholder) - 1;
+        else if (starts_with(at, port_placeholder))
+            at += strlen(port_placeholder) - 1;
         else if (*at <= ' ' || *at > '~' || strchr("{}\"<>\\^`|", *at))
             return -EINVAL;
     }
@@ -36,7 +36,7 @@ static int address_ok(const char *address)
 }
 
 /* Also accepts "10.0.0.1:9501" and "[fd00::1]". @ret_port is unchanged if @text has no port. */
-static void split(const char *text, char *ret_host, size_t size, uint16_t *ret_port)
+static void split_host_port(const char *text, char *ret_host, size_t size, uint16_t *ret_port)
 {
     const char *colon = strchr(text, ':'), *end = text + strlen(text);
     uint64_t port;
@@ -59,10 +59,10 @@ int redirect_url(const char *url, const char *address, uint16_t port, char *buf,
     char host[REDIRECT_URL_MAX];
     size_t used = 0;
 
-    split(address, host, sizeof host, &port);
+    split_host_port(address, host, sizeof host, &port);
     const char *bracket = strchr(host, ':') ? "[" : "";
 
-    if (host[0] == '\0' || (port == 0 && strstr(url, port_word)))
+    if (host[0] == '\0' || (port == 0 && strstr(url, port_placeholder)))
         return -ENOENT;
     if (!address_ok(host))
         return -EINVAL;
@@ -70,12 +70,12 @@ int redirect_url(const char *url, const char *address, uint16_t port, char *buf,
         char part[REDIRECT_URL_MAX] = {*url};
         size_t step = 1;
 
-        if (begins(url, address_word)) {
+        if (starts_with(url, address_placeholder)) {
             snprintf(part, sizeof part, "%s%s%s", bracket, host, bracket[0] ? "]" : "");
-            step = strlen(address_word);
-        } else if (begins(url, port_word)) {
+            step = strlen(address_placeholder);
+        } else if (starts_with(url, port_placeholder)) {
             snprintf(part, sizeof part, "%u", port);
-            step = strlen(port_word);
+            step = strlen(port_placeholder);
         }
         if (used + strlen(part) >= size)
             return -EINVAL;

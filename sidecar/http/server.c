@@ -13,11 +13,12 @@
 #include "util/clocks.h"
 #include "util/parse.h"
 
-#define NEWCOMERS 8 /* accepted per iteration; all are answered before newer ones can evict them */
-#define SLOTS     (HTTP_PLACES + NEWCOMERS) /* a closing connection keeps its slot one more iteration */
-#define BACKLOG   128
-#define AGAIN_MS  10 /* for a request without a reply */
-#define CIPHERS   "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
+#define ACCEPT_BATCH 8 /* accepted per iteration; all are answered before newer ones can evict them */
+#define SLOTS                                                                                                \
+    (HTTP_CONNECTIONS_MAX + ACCEPT_BATCH) /* a closing connection keeps its slot one more iteration */
+#define BACKLOG  128
+#define RETRY_MS 10 /* for a request without a reply */
+#define CIPHERS  "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
 /* Without this flag, newer library versions queue added connections, as if another thread added them. */
 #if MHD_VERSION >= 0x00097707
@@ -118,7 +119,7 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
     if (!reads)
         return send_allowed(s, connection, 204);
     text_init(&r.body, s->body, sizeof s->body);
-    if (!s->config.answer(s->config.userdata, url, &s->counts, &r))
+    if (!s->config.handler(s->config.userdata, url, &s->counts, &r))
         return postpone(s, connection);
     return send_reply(connection, &r);
 }
@@ -176,14 +177,14 @@ static struct slot *free_slot(struct http_server *s)
                 oldest = slot;
         }
     }
-    if (unused && taken >= HTTP_PLACES)
+    if (unused && taken >= HTTP_CONNECTIONS_MAX)
         close_slot(s, oldest);
     return unused;
 }
 
-static void take_newcomers(struct http_server *s)
+static void accept_connections(struct http_server *s)
 {
-    for (unsigned i = 0; i < NEWCOMERS; i++) {
+    for (unsigned i = 0; i < ACCEPT_BATCH; i++) {
         struct sockaddr_storage address;
         socklen_t size = sizeof address;
         struct slot *slot = free_slot(s);
@@ -214,7 +215,7 @@ static void close_idle(struct http_server *s)
 
 /* ---------------------------------------------------------------- the port and the certificates */
 
-int http_listen(const char *text, int *ret_fd)
+int http_server_listen(const char *text, int *ret_fd)
 {
     struct sockaddr_storage address;
     socklen_t size;
@@ -278,19 +279,19 @@ int http_server_open(struct http_server *s, const char *cert, const char *key)
 /* ---------------------------------------------------------------- turns */
 
 /* How long to wait for something to happen. */
-static int due_ms(struct http_server *s, int patience_ms)
+static int due_ms(struct http_server *s, int timeout_ms)
 {
     MHD_UNSIGNED_LONG_LONG library_ms;
 
     for (unsigned i = 0; i < SLOTS; i++)
-        if (s->slots[i].waiting && patience_ms > AGAIN_MS)
-            patience_ms = AGAIN_MS;
-    if (s->daemon && MHD_get_timeout(s->daemon, &library_ms) == MHD_YES && library_ms < (unsigned)patience_ms)
+        if (s->slots[i].waiting && timeout_ms > RETRY_MS)
+            timeout_ms = RETRY_MS;
+    if (s->daemon && MHD_get_timeout(s->daemon, &library_ms) == MHD_YES && library_ms < (unsigned)timeout_ms)
         return (int)library_ms;
-    return patience_ms;
+    return timeout_ms;
 }
 
-bool http_server_turn(struct http_server *s, int patience_ms)
+bool http_server_iterate(struct http_server *s, int timeout_ms)
 {
     const union MHD_DaemonInfo *info =
         s->daemon ? MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
@@ -298,11 +299,11 @@ bool http_server_turn(struct http_server *s, int patience_ms)
                            {.fd = info ? s->config.listen_fd : -1, .events = POLLIN},
                            {.fd = info ? info->epoll_fd : -1, .events = POLLIN}};
 
-    poll(fds, 3, due_ms(s, patience_ms));
+    poll(fds, 3, due_ms(s, timeout_ms));
     if (fds[0].revents || !s->daemon)
         return !fds[0].revents;
     if (fds[1].revents)
-        take_newcomers(s);
+        accept_connections(s);
     close_idle(s);
     resume_waiting(s);
     MHD_run(s->daemon);

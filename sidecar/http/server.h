@@ -14,7 +14,7 @@
 
 #include "http/handler.h"
 
-#define HTTP_PLACES 32
+#define HTTP_CONNECTIONS_MAX 32
 #define HTTP_MEMORY                                                                                          \
     ((size_t)16384) /* of one connection: line, headers (browsers send cookies of other ports, too) and      \
                       reply's headers; longer ones: 431 or 414 */
@@ -26,23 +26,23 @@ struct http_counts {
     uint64_t requests, connections, dropped;
 };
 
-/* Must not block. @ret_reply: see answer(). False: there is no reply yet; it is called again soon. */
-typedef bool (*http_answer_fn)(void *userdata, const char *path, const struct http_counts *counts,
-                               struct handler_reply *ret_reply);
+/* Must not block. @ret_reply: see handler(). False: there is no reply yet; it is called again soon. */
+typedef bool (*http_handler_fn)(void *userdata, const char *path, const struct http_counts *counts,
+                                struct handler_reply *ret_reply);
 
 /* The descriptors stay the caller's. */
 struct http_config {
     int listen_fd;
-    int stop_fd; /* once it is readable or closed, http_server_turn() returns false */
+    int stop_fd; /* once it is readable or closed, http_server_iterate() returns false */
     uint64_t idle_ns;
-    http_answer_fn answer;
+    http_handler_fn handler;
     void *userdata;
 };
 
 struct http_server;
 
 /* @text: as parse_socket_address() reads it. 0 or negative errno. */
-int http_listen(const char *text, int *ret_fd);
+int http_server_listen(const char *text, int *ret_fd);
 
 int http_server_new(const struct http_config *config, struct http_server **ret); /* 0 or -ENOMEM */
 struct http_server *http_server_free(struct http_server *server);
@@ -54,5 +54,5 @@ struct http_server *http_server_free(struct http_server *server);
  */
 int http_server_open(struct http_server *server, const char *cert, const char *key);
 
-/* Waits at most @patience_ms for work, and does it. */
-bool http_server_turn(struct http_server *server, int patience_ms);
+/* Waits at most @timeout_ms for work, and does it. */
+bool http_server_iterate(struct http_server *server, int timeout_ms);

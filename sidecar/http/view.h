@@ -18,7 +18,7 @@
 #define VIEW_STATUS_MAX    32768
 
 /* What the health URL says of the controller that leads here. */
-enum view_health { VIEW_HEALTH_NOT_ASKED, VIEW_HEALTHY, VIEW_UNHEALTHY };
+enum view_health { VIEW_HEALTH_UNKNOWN, VIEW_HEALTHY, VIEW_UNHEALTHY };
 
 struct view {
     struct clocks at; /* when the loop posted this */
@@ -33,7 +33,7 @@ struct view {
     bool unstopped;          /* the controller must be stopped, and its check hook does not confirm it */
     char watchdog_fault[16]; /* one word; empty: none */
     enum view_health health;
-    uint64_t heard_fast_ns; /* when the database last answered; 0: never */
+    uint64_t answered_fast_ns; /* when the database last answered; 0: never */
 
     /* the lease row as last read, and where its holder is, as the member table says */
     uint64_t row_read_fast_ns, row_ttl_ns;

@@ -13,9 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define HASH_BYTES 6
-#define DEPTH_MAX  8  /* of nested folders */
-#define WORD_MAX   12 /* hex digits of a hash; "unreadable" is shorter */
+#define HASH_BYTES    6
+#define DEPTH_MAX     8  /* of nested folders */
+#define HASH_TEXT_MAX 12 /* hex digits of a hash; "unreadable" is shorter */
 
 struct drift {
     char *paths[DRIFT_FILES_MAX];
@@ -36,7 +36,7 @@ int drift_pattern_check(const char *pattern, char *ret_reason, size_t size)
     return r != 0;
 }
 
-static int by_text(const void *a, const void *b)
+static int compare_strings(const void *a, const void *b)
 {
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
@@ -63,7 +63,7 @@ int drift_new(const char *const *paths, size_t path_count, const char *const *pa
         drift_free(d);
         return r;
     }
-    qsort(d->paths, d->path_count, sizeof d->paths[0], by_text);
+    qsort(d->paths, d->path_count, sizeof d->paths[0], compare_strings);
     *ret = d;
     return 0;
 }
@@ -82,7 +82,7 @@ struct drift *drift_free(struct drift *d)
 
 /* ---------------------------------------------------------------- one file */
 
-static bool ignored(const struct drift *d, const char *line, size_t length)
+static bool is_ignored(const struct drift *d, const char *line, size_t length)
 {
     for (size_t i = 0; i < d->pattern_count; i++) {
         regmatch_t all = {.rm_so = 0, .rm_eo = (regoff_t)length};
@@ -101,31 +101,31 @@ static bool add_lines(const struct drift *d, const char *text, size_t size, EVP_
     while (ok && text < end) {
         const char *line_end = memchr(text, '\n', (size_t)(end - text));
         size_t length = (size_t)((line_end ? line_end : end) - text);
-        size_t shown = length > 0 && text[length - 1] == '\r' ? length - 1 : length;
+        size_t content_length = length > 0 && text[length - 1] == '\r' ? length - 1 : length;
 
-        if (!ignored(d, text, shown))
-            ok = EVP_DigestUpdate(hash, text, shown) == 1 && EVP_DigestUpdate(hash, "\n", 1) == 1;
+        if (!is_ignored(d, text, content_length))
+            ok = EVP_DigestUpdate(hash, text, content_length) == 1 && EVP_DigestUpdate(hash, "\n", 1) == 1;
         text += line_end ? length + 1 : length;
     }
     return ok;
 }
 
-static bool end_hash(EVP_MD_CTX *hash, char *ret_word)
+static bool end_hash(EVP_MD_CTX *hash, char *ret_hash)
 {
     unsigned char bytes[EVP_MAX_MD_SIZE];
 
     if (EVP_DigestFinal_ex(hash, bytes, NULL) != 1)
         return false;
     for (size_t i = 0; i < HASH_BYTES; i++)
-        snprintf(ret_word + 2 * i, 3, "%02x", bytes[i]);
+        snprintf(ret_hash + 2 * i, 3, "%02x", bytes[i]);
     return true;
 }
 
-static bool hash_text(const struct drift *d, const char *text, size_t size, char *ret_word)
+static bool hash_text(const struct drift *d, const char *text, size_t size, char *ret_hash)
 {
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
     bool ok = hash && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1 && add_lines(d, text, size, hash) &&
-              end_hash(hash, ret_word);
+              end_hash(hash, ret_hash);
 
     EVP_MD_CTX_free(hash);
     return ok;
@@ -149,27 +149,27 @@ static ssize_t read_all(int fd, char *text, size_t size)
 }
 
 /* Describes a file in one word: its hash, "missing", "unreadable" or "too-big". */
-static void look_at_file(const struct drift *d, const char *path, char *text, char ret_word[WORD_MAX + 1])
+static void hash_file(const struct drift *d, const char *path, char *text, char ret_hash[HASH_TEXT_MAX + 1])
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY); /* do not block on a FIFO */
     struct stat st;
     ssize_t length = -1;
 
-    snprintf(ret_word, WORD_MAX + 1, "%s",
+    snprintf(ret_hash, HASH_TEXT_MAX + 1, "%s",
              fd < 0 && (errno == ENOENT || errno == ENOTDIR) ? "missing" : "unreadable");
     if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
         length = read_all(fd, text, (size_t)DRIFT_SIZE_MAX + 1);
     if (fd >= 0)
         close(fd);
     if (length > (ssize_t)DRIFT_SIZE_MAX)
-        snprintf(ret_word, WORD_MAX + 1, "too-big");
-    else if (length >= 0 && !hash_text(d, text, (size_t)length, ret_word))
-        snprintf(ret_word, WORD_MAX + 1, "unreadable");
+        snprintf(ret_hash, HASH_TEXT_MAX + 1, "too-big");
+    else if (length >= 0 && !hash_text(d, text, (size_t)length, ret_hash))
+        snprintf(ret_hash, HASH_TEXT_MAX + 1, "unreadable");
 }
 
 /* ---------------------------------------------------------------- several under one path */
 
-static bool is_folder(const char *path)
+static bool is_directory(const char *path)
 {
     struct stat st;
 
@@ -182,42 +182,43 @@ static bool add_matches(const struct drift *d, const char *pattern, char *text, 
                         EVP_MD_CTX *hash)
 {
     glob_t found = {0};
-    char word[WORD_MAX + 1], inner[PATH_MAX];
+    char file_hash[HASH_TEXT_MAX + 1], inner[PATH_MAX];
     int r = glob(pattern, GLOB_NOSORT, NULL, &found);
     bool ok = r == 0 || r == GLOB_NOMATCH;
 
     if (r == 0)
-        qsort(found.gl_pathv, found.gl_pathc, sizeof found.gl_pathv[0], by_text); /* locale-independent */
+        qsort(found.gl_pathv, found.gl_pathc, sizeof found.gl_pathv[0],
+              compare_strings); /* locale-independent */
     for (size_t i = 0; ok && i < found.gl_pathc; i++) {
         const char *path = found.gl_pathv[i];
 
         ok = ++*count <= DRIFT_MATCHES_MAX;
-        if (ok && is_folder(path)) {
+        if (ok && is_directory(path)) {
             ok = depth < DEPTH_MAX && snprintf(inner, sizeof inner, "%s/*", path) < (int)sizeof inner &&
                  add_matches(d, inner, text, depth + 1, count, hash);
             continue;
         }
         if (ok)
-            look_at_file(d, path, text, word);
+            hash_file(d, path, text, file_hash);
         ok = ok && EVP_DigestUpdate(hash, path, strlen(path) + 1) == 1 &&
-             EVP_DigestUpdate(hash, word, strlen(word) + 1) == 1;
+             EVP_DigestUpdate(hash, file_hash, strlen(file_hash) + 1) == 1;
     }
     globfree(&found);
     return ok;
 }
 
-static void look_at_matches(const struct drift *d, const char *pattern, char *text,
-                            char ret_word[WORD_MAX + 1])
+static void hash_matches(const struct drift *d, const char *pattern, char *text,
+                         char ret_hash[HASH_TEXT_MAX + 1])
 {
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
     size_t count = 0;
     bool ok = hash && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1 &&
               add_matches(d, pattern, text, 0, &count, hash);
 
-    if (!ok || !end_hash(hash, ret_word))
-        snprintf(ret_word, WORD_MAX + 1, count > DRIFT_MATCHES_MAX ? "too-big" : "unreadable");
+    if (!ok || !end_hash(hash, ret_hash))
+        snprintf(ret_hash, HASH_TEXT_MAX + 1, count > DRIFT_MATCHES_MAX ? "too-big" : "unreadable");
     else if (count == 0)
-        snprintf(ret_word, WORD_MAX + 1, "missing");
+        snprintf(ret_hash, HASH_TEXT_MAX + 1, "missing");
     EVP_MD_CTX_free(hash);
 }
 
@@ -227,26 +228,26 @@ bool drift_is_pattern(const char *path)
     return strpbrk(path, "*?[") && access(path, F_OK) < 0;
 }
 
-static void look(const struct drift *d, const char *path, char *text, char ret_word[WORD_MAX + 1])
+static void hash_path(const struct drift *d, const char *path, char *text, char ret_hash[HASH_TEXT_MAX + 1])
 {
-    if (drift_is_pattern(path) || is_folder(path))
-        look_at_matches(d, path, text, ret_word);
+    if (drift_is_pattern(path) || is_directory(path))
+        hash_matches(d, path, text, ret_hash);
     else
-        look_at_file(d, path, text, ret_word);
+        hash_file(d, path, text, ret_hash);
 }
 
 void drift_digest(const struct drift *d, char ret_digest[DRIFT_DIGEST_MAX + 1])
 {
     char *text = malloc((size_t)DRIFT_SIZE_MAX + 1);
-    char word[WORD_MAX + 1] = "unreadable";
+    char file_hash[HASH_TEXT_MAX + 1] = "unreadable";
     size_t at = 0;
 
     ret_digest[0] = '\0';
     for (size_t i = 0; i < d->path_count && at < DRIFT_DIGEST_MAX; i++) {
         if (text)
-            look(d, d->paths[i], text, word);
+            hash_path(d, d->paths[i], text, file_hash);
         int r = snprintf(ret_digest + at, DRIFT_DIGEST_MAX + 1 - at, "%s%s:%s", i > 0 ? "," : "", d->paths[i],
-                         word);
+                         file_hash);
 
         at += r > 0 ? (size_t)r : 0;
     }

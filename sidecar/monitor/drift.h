@@ -14,12 +14,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define DRIFT_FILES_MAX    8
-#define DRIFT_PATTERNS_MAX 16
-#define DRIFT_MATCHES_MAX  1000       /* files under one path that is a pattern or a folder */
-#define DRIFT_SIZE_MAX     (1u << 20) /* of a file: a bigger one is not compared */
-#define DRIFT_DIGEST_MAX   1023
-#define DRIFT_ENTRY_MORE   14 /* bytes of an entry in addition to its path */
+#define DRIFT_FILES_MAX      8
+#define DRIFT_PATTERNS_MAX   16
+#define DRIFT_MATCHES_MAX    1000       /* files under one path that is a pattern or a folder */
+#define DRIFT_SIZE_MAX       (1u << 20) /* of a file: a bigger one is not compared */
+#define DRIFT_DIGEST_MAX     1023
+#define DRIFT_ENTRY_OVERHEAD 14 /* bytes of an entry in addition to its path */
 
 /* The digest until the files are first read. */
 #define DRIFT_UNREAD "?"

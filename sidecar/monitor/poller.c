@@ -9,13 +9,13 @@
 #include "util/thread.h"
 
 struct poller {
-    poller_ask_fn ask;
+    poller_check_fn check;
     void *userdata;
     uint64_t interval_ns;
     struct thread thread;
     int fd;
-    bool answered;
-    struct poller_answer answer;
+    bool has_result;
+    struct poller_result result;
 };
 
 static uint64_t now_ns(void)
@@ -26,78 +26,78 @@ static uint64_t now_ns(void)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-static void work(void *userdata)
+static void poller_thread(void *userdata)
 {
-    struct poller *w = userdata;
+    struct poller *p = userdata;
     uint64_t one = 1;
 
-    thread_lock(&w->thread);
-    while (!w->thread.stopping) {
-        struct poller_answer answer = {0};
+    thread_lock(&p->thread);
+    while (!p->thread.stopping) {
+        struct poller_result result = {0};
 
-        thread_unlock(&w->thread);
-        uint64_t begun_ns = now_ns();
+        thread_unlock(&p->thread);
+        uint64_t started_ns = now_ns();
 
-        w->ask(w->userdata, &answer);
-        answer.took_ns = now_ns() - begun_ns;
-        thread_lock(&w->thread);
-        w->answer = answer;
-        w->answered = true;
-        if (write(w->fd, &one, sizeof one) < 0)
+        p->check(p->userdata, &result);
+        result.took_ns = now_ns() - started_ns;
+        thread_lock(&p->thread);
+        p->result = result;
+        p->has_result = true;
+        if (write(p->fd, &one, sizeof one) < 0)
             errno = 0; /* already readable */
-        thread_sleep(&w->thread, w->interval_ns);
+        thread_sleep(&p->thread, p->interval_ns);
     }
-    thread_unlock(&w->thread);
+    thread_unlock(&p->thread);
 }
 
-int poller_new(poller_ask_fn ask, void *userdata, uint64_t interval_ns, struct poller **ret)
+int poller_new(poller_check_fn check, void *userdata, uint64_t interval_ns, struct poller **ret)
 {
-    struct poller *w = calloc(1, sizeof *w);
+    struct poller *p = calloc(1, sizeof *p);
 
-    if (!w)
+    if (!p)
         return -ENOMEM;
-    w->ask = ask;
-    w->userdata = userdata;
-    w->interval_ns = interval_ns;
-    w->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = w->fd < 0 ? -errno : thread_start(&w->thread, work, w, THREAD_DEFAULT_STACK);
+    p->check = check;
+    p->userdata = userdata;
+    p->interval_ns = interval_ns;
+    p->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int r = p->fd < 0 ? -errno : thread_start(&p->thread, poller_thread, p, THREAD_DEFAULT_STACK);
 
     if (r < 0) {
-        if (w->fd >= 0)
-            close(w->fd);
-        free(w);
+        if (p->fd >= 0)
+            close(p->fd);
+        free(p);
         return r;
     }
-    *ret = w;
+    *ret = p;
     return 0;
 }
 
-int poller_fd(const struct poller *w)
+int poller_fd(const struct poller *p)
 {
-    return w->fd;
+    return p->fd;
 }
 
-bool poller_take(struct poller *w, struct poller_answer *ret)
+bool poller_take(struct poller *p, struct poller_result *ret)
 {
     uint64_t count;
-    bool answered;
+    bool has_result;
 
-    thread_lock(&w->thread);
-    if (read(w->fd, &count, sizeof count) < 0)
+    thread_lock(&p->thread);
+    if (read(p->fd, &count, sizeof count) < 0)
         errno = 0; /* nothing new */
-    answered = w->answered;
-    w->answered = false;
-    if (answered)
-        *ret = w->answer;
-    thread_unlock(&w->thread);
-    return answered;
+    has_result = p->has_result;
+    p->has_result = false;
+    if (has_result)
+        *ret = p->result;
+    thread_unlock(&p->thread);
+    return has_result;
 }
 
-bool poller_end(struct poller *w, uint64_t patience_ns)
+bool poller_end(struct poller *p, uint64_t timeout_ns)
 {
-    if (!thread_end(&w->thread, patience_ns))
+    if (!thread_end(&p->thread, timeout_ns))
         return false;
-    close(w->fd);
-    free(w);
+    close(p->fd);
+    free(p);
     return true;
 }

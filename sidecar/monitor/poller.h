@@ -8,26 +8,26 @@
 
 #define POLLER_TEXT_MAX 1023
 
-struct poller_answer {
+struct poller_result {
     bool good;
     uint64_t tag;                   /* set by the check: what it checked */
     char text[POLLER_TEXT_MAX + 1]; /* the reason for a failure, or the result */
     uint64_t took_ns;               /* filled in by the poller */
 };
 
-/* Runs in the poller's thread. @ret_answer is zeroed. */
-typedef void (*poller_ask_fn)(void *userdata, struct poller_answer *ret_answer);
+/* Runs in the poller's thread. @ret_result is zeroed. */
+typedef void (*poller_check_fn)(void *userdata, struct poller_result *ret_result);
 
 struct poller;
 
 /* Asks at once and then every @interval_ns, counted from the end of the last answer. */
-int poller_new(poller_ask_fn ask, void *userdata, uint64_t interval_ns, struct poller **ret);
+int poller_new(poller_check_fn check, void *userdata, uint64_t interval_ns, struct poller **ret);
 
 /* Readable when there is an answer. */
 int poller_fd(const struct poller *poller);
 
 /* The newest answer that was not taken yet; false: none. Never waits. */
-bool poller_take(struct poller *poller, struct poller_answer *ret_answer);
+bool poller_take(struct poller *poller, struct poller_result *ret_result);
 
 /* True: ended and freed. False: the thread hangs in a check, and stays until the process exits. */
-bool poller_end(struct poller *poller, uint64_t patience_ns);
+bool poller_end(struct poller *poller, uint64_t timeout_ns);

@@ -14,120 +14,120 @@ struct delivery_queue {
     struct thread thread;
     struct notice queue[DELIVERY_QUEUE_MAX];
     unsigned count;
-    bool under_way;
+    bool delivering;
     atomic_bool abandoned; /* the owner has stopped waiting */
     struct delivery_queue_counts counts;
 };
 
 /* Called with the lock held. Releases it during the delivery. */
-static void carry(struct delivery_queue *c, const struct notice *notice)
+static void deliver_with_retries(struct delivery_queue *q, const struct notice *notice)
 {
-    uint64_t pause = c->config.pause_ns;
+    uint64_t pause = q->config.pause_ns;
     enum delivery_result result;
     unsigned tries = 0;
 
     for (;;) {
-        thread_unlock(&c->thread);
-        result = c->config.deliver(c->config.userdata, notice);
-        thread_lock(&c->thread);
+        thread_unlock(&q->thread);
+        result = q->config.deliver(q->config.userdata, notice);
+        thread_lock(&q->thread);
         tries++;
-        if (result != DELIVERY_AGAIN || tries >= c->config.tries || c->thread.stopping)
+        if (result != DELIVERY_RETRY || tries >= q->config.tries || q->thread.stopping)
             break;
-        c->counts.retries++;
-        thread_sleep(&c->thread, pause);
-        pause = 2 * pause < c->config.pause_max_ns ? 2 * pause : c->config.pause_max_ns;
+        q->counts.retries++;
+        thread_sleep(&q->thread, pause);
+        pause = 2 * pause < q->config.pause_max_ns ? 2 * pause : q->config.pause_max_ns;
     }
     if (result == DELIVERY_DONE)
-        c->counts.delivered++;
+        q->counts.delivered++;
     else
-        c->counts.failed++;
-    if (result != DELIVERY_DONE && c->config.failed) {
-        thread_unlock(&c->thread);
-        c->config.failed(c->config.userdata, notice, tries);
-        thread_lock(&c->thread);
+        q->counts.failed++;
+    if (result != DELIVERY_DONE && q->config.failed) {
+        thread_unlock(&q->thread);
+        q->config.failed(q->config.userdata, notice, tries);
+        thread_lock(&q->thread);
     }
 }
 
-static void work(void *userdata)
+static void delivery_thread(void *userdata)
 {
-    struct delivery_queue *c = userdata;
+    struct delivery_queue *q = userdata;
 
-    thread_lock(&c->thread);
+    thread_lock(&q->thread);
     for (;;) {
-        while (c->count == 0 && !c->thread.stopping)
-            thread_wait(&c->thread);
-        if (c->count == 0 || atomic_load(&c->abandoned))
+        while (q->count == 0 && !q->thread.stopping)
+            thread_wait(&q->thread);
+        if (q->count == 0 || atomic_load(&q->abandoned))
             break;
-        struct notice notice = c->queue[0];
+        struct notice notice = q->queue[0];
 
-        memmove(c->queue, c->queue + 1, --c->count * sizeof notice);
-        c->under_way = true;
-        carry(c, &notice);
-        c->under_way = false;
+        memmove(q->queue, q->queue + 1, --q->count * sizeof notice);
+        q->delivering = true;
+        deliver_with_retries(q, &notice);
+        q->delivering = false;
     }
-    thread_unlock(&c->thread);
+    thread_unlock(&q->thread);
 }
 
 int delivery_queue_new(const struct delivery_queue_config *config, struct delivery_queue **ret)
 {
-    struct delivery_queue *c = calloc(1, sizeof *c);
+    struct delivery_queue *q = calloc(1, sizeof *q);
 
-    if (!c)
+    if (!q)
         return -ENOMEM;
-    c->config = *config;
-    int r = thread_start(&c->thread, work, c, THREAD_DEFAULT_STACK);
+    q->config = *config;
+    int r = thread_start(&q->thread, delivery_thread, q, THREAD_DEFAULT_STACK);
 
     if (r < 0) {
-        free(c);
+        free(q);
         return r;
     }
-    *ret = c;
+    *ret = q;
     return 0;
 }
 
-bool delivery_queue_put(struct delivery_queue *c, const struct notice *notice, uint64_t *ret_dropped)
+bool delivery_queue_put(struct delivery_queue *q, const struct notice *notice, uint64_t *ret_dropped)
 {
     bool full;
 
-    thread_lock(&c->thread);
-    full = c->count == DELIVERY_QUEUE_MAX;
+    thread_lock(&q->thread);
+    full = q->count == DELIVERY_QUEUE_MAX;
     if (full) {
-        *ret_dropped = c->queue[0].number;
-        memmove(c->queue, c->queue + 1, --c->count * sizeof *notice);
-        c->counts.dropped++;
+        *ret_dropped = q->queue[0].number;
+        memmove(q->queue, q->queue + 1, --q->count * sizeof *notice);
+        q->counts.dropped++;
     }
-    c->queue[c->count++] = *notice;
-    c->counts.put++;
-    thread_wake(&c->thread);
-    thread_unlock(&c->thread);
+    q->queue[q->count++] = *notice;
+    q->counts.put++;
+    thread_wake(&q->thread);
+    thread_unlock(&q->thread);
     return full;
 }
 
-void delivery_queue_counts(struct delivery_queue *c, struct delivery_queue_counts *ret)
+void delivery_queue_counts(struct delivery_queue *q, struct delivery_queue_counts *ret)
 {
-    thread_lock(&c->thread);
-    *ret = c->counts;
-    ret->waiting = c->count + c->under_way;
-    thread_unlock(&c->thread);
+    thread_lock(&q->thread);
+    *ret = q->counts;
+    ret->waiting = q->count + q->delivering;
+    thread_unlock(&q->thread);
 }
 
-bool delivery_queue_ending(struct delivery_queue *c)
+bool delivery_queue_is_abandoned(struct delivery_queue *q)
 {
-    return atomic_load(&c->abandoned);
+    return atomic_load(&q->abandoned);
 }
 
-void delivery_queue_stop(struct delivery_queue *c)
+void delivery_queue_stop(struct delivery_queue *q)
 {
-    thread_stop(&c->thread);
+    thread_stop(&q->thread);
 }
 
-bool delivery_queue_end(struct delivery_queue *c, uint64_t patience_ns)
+bool delivery_queue_end(struct delivery_queue *q, uint64_t timeout_ns)
 {
-    thread_stop(&c->thread);
-    thread_await(&c->thread, patience_ns);
-    atomic_store(&c->abandoned, true);
-    if (!thread_end(&c->thread, GRACE_NS))
+    thread_stop(&q->thread);
+    thread_await(&q->thread, timeout_ns);
+    atomic_store(&q->abandoned, true);
+    if (!thread_end(&q->thread, GRACE_NS))
         return false;
-    free(c);
+    free(q);
     return true;
 }

@@ -15,7 +15,7 @@
 
 enum delivery_result {
     DELIVERY_DONE,
-    DELIVERY_AGAIN,  /* temporary failure: retry */
+    DELIVERY_RETRY,  /* temporary failure: retry */
     DELIVERY_REFUSED /* permanent failure: do not retry */
 };
 
@@ -51,7 +51,7 @@ bool delivery_queue_put(struct delivery_queue *delivery_queue, const struct noti
 void delivery_queue_counts(struct delivery_queue *delivery_queue, struct delivery_queue_counts *ret);
 
 /* True once the owner has stopped waiting. A slow delivery should then abort. Thread: any. */
-bool delivery_queue_ending(struct delivery_queue *delivery_queue);
+bool delivery_queue_is_abandoned(struct delivery_queue *delivery_queue);
 
 /*
  * From now on each notice is tried once, without a pause. Call delivery_queue_end() next. This lets several
@@ -60,8 +60,8 @@ bool delivery_queue_ending(struct delivery_queue *delivery_queue);
 void delivery_queue_stop(struct delivery_queue *delivery_queue);
 
 /*
- * Tries each queued notice once. Waits at most @patience_ns, plus a moment for a delivery to see
- * delivery_queue_ending(). True: ended and freed. False: the thread hangs in a delivery; the thread and its
- * data stay until the process exits.
+ * Tries each queued notice once. Waits at most @timeout_ns, plus a moment for a delivery to see
+ * delivery_queue_is_abandoned(). True: ended and freed. False: the thread hangs in a delivery; the thread and
+ * its data stay until the process exits.
  */
-bool delivery_queue_end(struct delivery_queue *delivery_queue, uint64_t patience_ns);
+bool delivery_queue_end(struct delivery_queue *delivery_queue, uint64_t timeout_ns);

@@ -54,13 +54,13 @@ int webhook_sign(const char *secret, const char *body, char ret_signature[WEBHOO
     return 0;
 }
 
-static enum delivery_result judge(int status, char *ret_error)
+static enum delivery_result classify_status(int status, char *ret_error)
 {
     if (status >= 200 && status < 300)
         return DELIVERY_DONE;
     snprintf(ret_error, WEBHOOK_ERROR_MAX + 1, "it answered %d%s", status,
              status >= 300 && status < 400 ? ", and redirects are not followed" : "");
-    return status >= 500 || status == 429 || status == 408 ? DELIVERY_AGAIN : DELIVERY_REFUSED;
+    return status >= 500 || status == 429 || status == 408 ? DELIVERY_RETRY : DELIVERY_REFUSED;
 }
 
 static enum delivery_result post(const struct webhook *w, const char *const *headers, const char *body,
@@ -71,19 +71,19 @@ static enum delivery_result post(const struct webhook *w, const char *const *hea
                                           .headers = headers,
                                           .ca_file = w->ca_file,
                                           .timeout_ns = w->timeout_ns,
-                                          .give_up = w->give_up,
+                                          .is_cancelled = w->is_cancelled,
                                           .userdata = w->userdata};
-    enum delivery_result result = DELIVERY_AGAIN;
-    struct http_client_answer answer;
-    int r = http_client_ask(&request, &answer);
+    enum delivery_result result = DELIVERY_RETRY;
+    struct http_client_response response;
+    int r = http_client_send(&request, &response);
 
-    if (r == HTTP_CLIENT_ANSWERED)
-        result = judge(answer.status, ret_error);
-    else if (r == HTTP_CLIENT_GIVEN_UP)
+    if (r == HTTP_CLIENT_OK)
+        result = classify_status(response.status, ret_error);
+    else if (r == HTTP_CLIENT_CANCELLED)
         snprintf(ret_error, WEBHOOK_ERROR_MAX + 1, "the sidecar ended meanwhile");
     else
-        snprintf(ret_error, WEBHOOK_ERROR_MAX + 1, "%s", r < 0 ? strerror(-r) : answer.error);
-    http_client_answer_deinit(&answer);
+        snprintf(ret_error, WEBHOOK_ERROR_MAX + 1, "%s", r < 0 ? strerror(-r) : response.error);
+    http_client_response_deinit(&response);
     return result;
 }
 

@@ -33,7 +33,7 @@ struct webhook {
     const char *url, *ca_file; /* see http/client.h */
     const char *lease, *member;
     uint64_t timeout_ns;
-    bool (*give_up)(void *userdata);
+    bool (*is_cancelled)(void *userdata);
     void *userdata;
 };
 

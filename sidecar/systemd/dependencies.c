@@ -8,7 +8,7 @@
 #include "util/cleanup.h"
 #include "util/words.h"
 
-/* The first sidecar writes this file, and later ones leave it as it is (daemon/folders.c). */
+/* The first sidecar writes this file, and later ones leave it as it is (daemon/directories.c). */
 static uint64_t first_use_us(const char *run_dir)
 {
     char path[PATH_MAX];

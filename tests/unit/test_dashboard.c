@@ -16,13 +16,13 @@
 #define EVIL "</script><img src=x onerror=\"alert('ü')\">"
 
 static struct view view;
-static struct handler_now now;
+static struct view_now now;
 static struct dashboard dashboard;
 static struct dashboard_table members, history;
 static struct table member_table, history_table;
 static struct table_cell member_cells[3 * 16], history_cells[60 * 9];
-static struct dashboard_news news;
-static json_t *shown;
+static struct dashboard_events own_events;
+static json_t *rendered;
 static const struct handler_site site = {
     .lease = "cmon", .member = "m2", .version = "1.2.3", .redirect_url = "http://{address}:{port}/"};
 
@@ -64,23 +64,23 @@ static void add_history(const char *kind, const char *at, const char *member, co
 }
 
 /* m1 leads, m2 is asked at 2026-01-02 03:04:05. */
-static int make(void **state)
+static int setup(void **state)
 {
     (void)state;
     memset(&view, 0, sizeof view);
-    memset(&news, 0, sizeof news);
+    memset(&own_events, 0, sizeof own_events);
     lease_timing_defaults(20 * S, &view.timing);
     view.at = (struct clocks){.fast_ns = 1000 * S, .slow_ns = 1000 * S};
     view.role = LEASE_FOLLOWER;
     view.guardian_up = view.row_held = view.holder_leads = true;
-    view.heard_fast_ns = 1000 * S;
+    view.answered_fast_ns = 1000 * S;
     view.row_since_slow_ns = 1000 * S;
     view.row_ttl_ns = 20 * S;
     view.row = (struct lease_row){
         .version = {.epoch = 42}, .ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "m1"};
     strcpy(view.leader_address, "10.0.0.1");
     view.leader_port = 9501;
-    now = (struct handler_now){.clocks = view.at, .wall_s = 1767323045};
+    now = (struct view_now){.clocks = view.at, .wall_s = 1767323045};
     member_table = (struct table){.columns = 16, .cells = member_cells};
     history_table = (struct table){.columns = 9, .cells = history_cells};
     members = (struct dashboard_table){.at_fast_ns = 998 * S, .table = &member_table};
@@ -88,27 +88,27 @@ static int make(void **state)
     memset(&dashboard, 0, sizeof dashboard);
     dashboard.members = &members;
     dashboard.history = &history;
-    dashboard.told = &news;
+    dashboard.own_events = &own_events;
     add_member("m1", "leader", "", "100");
     add_member("m2", "boot", "It is old.", "900");
     return 0;
 }
 
-static int forget(void **state)
+static int teardown(void **state)
 {
     (void)state;
-    json_decref(shown);
-    shown = NULL;
+    json_decref(rendered);
+    rendered = NULL;
     return 0;
 }
 
-static void look(void)
+static void render(void)
 {
     char *text = dashboard_json(&dashboard, &site, &view, &now);
 
-    json_decref(shown);
-    shown = text ? json_loads(text, 0, NULL) : NULL;
-    assert_non_null(shown);
+    json_decref(rendered);
+    rendered = text ? json_loads(text, 0, NULL) : NULL;
+    assert_non_null(rendered);
     free(text);
 }
 
@@ -121,21 +121,21 @@ static const char *text_of(const json_t *object, const char *key)
 
 static const json_t *entry(const char *list, size_t index)
 {
-    return json_array_get(json_object_get(shown, list), index);
+    return json_array_get(json_object_get(rendered, list), index);
 }
 
 static void assert_state(const char *state)
 {
-    look();
-    assert_string_equal(text_of(shown, "state"), state);
+    render();
+    assert_string_equal(text_of(rendered, "state"), state);
 }
 
-static void test_who_leads(void **state)
+static void test_state_follows_the_holder(void **state)
 {
     (void)state;
     assert_state("leads");
-    assert_string_equal(text_of(shown, "holder"), "m1");
-    assert_true(json_is_true(json_object_get(shown, "redirect")));
+    assert_string_equal(text_of(rendered, "holder"), "m1");
+    assert_true(json_is_true(json_object_get(rendered, "redirect")));
     view.holder_leads = false;
     member_table.rows = 0;
     add_member("m1", "demoting", "", "100");
@@ -143,70 +143,70 @@ static void test_who_leads(void **state)
     member_table.rows = 0;
     add_member("m1", "promoting", "", "100");
     assert_state("starting");
-    assert_false(json_is_true(json_object_get(shown, "redirect")));
+    assert_false(json_is_true(json_object_get(rendered, "redirect")));
     /* It does not renew, and the database answers. */
     now.clocks.fast_ns += 15 * S;
     now.clocks.slow_ns += 15 * S;
     view.at = now.clocks;
-    view.heard_fast_ns = now.clocks.fast_ns;
+    view.answered_fast_ns = now.clocks.fast_ns;
     assert_state("silent");
     view.row.state = LEASE_ROW_FREE;
     assert_state("nobody");
-    assert_string_equal(text_of(shown, "holder"), "");
-    assert_true(json_is_false(json_object_get(shown, "stopped")));
-    assert_true(json_is_null(json_object_get(shown, "retired_by")));
+    assert_string_equal(text_of(rendered, "holder"), "");
+    assert_true(json_is_false(json_object_get(rendered, "stopped")));
+    assert_true(json_is_null(json_object_get(rendered, "retired_by")));
     view.row.stopped = view.row.retired = true;
     strcpy(view.row.retired_by, "m3");
     assert_state("nobody");
-    assert_true(json_is_true(json_object_get(shown, "stopped")));
-    assert_string_equal(text_of(shown, "retired_by"), "m3");
+    assert_true(json_is_true(json_object_get(rendered, "stopped")));
+    assert_string_equal(text_of(rendered, "retired_by"), "m3");
     /* The loop hangs, or the database is silent. */
-    now.clocks.fast_ns += HANDLER_LOOP_NS + 1;
+    now.clocks.fast_ns += VIEW_STALE_NS + 1;
     assert_state("unknown");
     view.at = now.clocks;
     assert_state("nobody");
-    view.heard_fast_ns = 0;
+    view.answered_fast_ns = 0;
     assert_state("unknown");
-    assert_true(json_is_null(json_object_get(shown, "database_heard_s")));
+    assert_true(json_is_null(json_object_get(rendered, "database_heard_s")));
 }
 
 /* A member knows its own state better than the database does. */
-static void test_self(void **state)
+static void test_own_row_shows_the_current_state(void **state)
 {
     (void)state;
-    look();
-    assert_int_equal(json_array_size(json_object_get(shown, "members")), 2);
+    render();
+    assert_int_equal(json_array_size(json_object_get(rendered, "members")), 2);
     assert_string_equal(text_of(entry("members", 1), "role"), "follower");
     assert_string_equal(text_of(entry("members", 1), "state"), "f");
     assert_string_equal(text_of(entry("members", 0), "comment"), "Acting as leader.");
     assert_string_equal(text_of(entry("members", 0), "page"), "http://10.0.0.1:8008/");
-    assert_int_equal(json_integer_value(json_object_get(shown, "members_read_s")), 2);
+    assert_int_equal(json_integer_value(json_object_get(rendered, "members_read_s")), 2);
     dashboard.members = dashboard.history = NULL;
-    look();
-    assert_int_equal(json_array_size(json_object_get(shown, "members")), 1);
+    render();
+    assert_int_equal(json_array_size(json_object_get(rendered, "members")), 1);
     assert_string_equal(text_of(entry("members", 0), "name"), "m2");
-    assert_true(json_is_null(json_object_get(shown, "members_read_s")));
-    assert_true(json_is_null(json_object_get(shown, "history_read_s")));
+    assert_true(json_is_null(json_object_get(rendered, "members_read_s")));
+    assert_true(json_is_null(json_object_get(rendered, "history_read_s")));
 }
 
-static void add_news(uint64_t at_ms, const char *what)
+static void add_own_event(uint64_t at_ms, const char *what)
 {
-    news.list[news.count].at_ms = at_ms;
-    news.list[news.count].epoch = 42;
-    strcpy(news.list[news.count++].what, what);
+    own_events.list[own_events.count].at_ms = at_ms;
+    own_events.list[own_events.count].epoch = 42;
+    strcpy(own_events.list[own_events.count++].what, what);
 }
 
 /* Newest first. An event that both this member and the database have appears once. */
-static void test_events(void **state)
+static void test_events_are_merged_newest_first(void **state)
 {
     (void)state;
     add_history("event", "2026-01-02 03:04:04.000", "m1", "leading", "free", "");
     add_history("event", "2026-01-02 03:04:05.100", "m2", "stopped", "start", "");
     add_history("event", "2026-01-02 03:04:03.000", "m2", "asked: switchover", EVIL, "ops@x");
-    add_news(UINT64_C(1767323045200), "demoting");
-    add_news(UINT64_C(1767323045100), "stopped");
-    look();
-    assert_int_equal(json_array_size(json_object_get(shown, "events")), 4);
+    add_own_event(UINT64_C(1767323045200), "demoting");
+    add_own_event(UINT64_C(1767323045100), "stopped");
+    render();
+    assert_int_equal(json_array_size(json_object_get(rendered, "events")), 4);
     assert_string_equal(text_of(entry("events", 0), "what"), "demoting");
     assert_string_equal(text_of(entry("events", 0), "at"), "2026-01-02 03:04:05.200");
     assert_false(json_is_true(json_object_get(entry("events", 0), "stored")));
@@ -216,35 +216,35 @@ static void test_events(void **state)
     assert_string_equal(text_of(entry("events", 3), "who"), "ops@x");
 }
 
-static void test_alarms_and_hold(void **state)
+static void test_alarms_and_hold_are_shown(void **state)
 {
     (void)state;
-    look();
-    assert_true(json_is_null(json_object_get(shown, "hold")));
+    render();
+    assert_true(json_is_null(json_object_get(rendered, "hold")));
     view.hold_left_ns = 60 * S; /* the leader's own word, before the database was read */
-    look();
-    assert_string_equal(text_of(json_object_get(shown, "hold"), "until"), "2026-01-02 03:05:05.000");
+    render();
+    assert_string_equal(text_of(json_object_get(rendered, "hold"), "until"), "2026-01-02 03:05:05.000");
     add_history("lease", "2026-01-02 01:00:00.000", "m1", "held", EVIL, "2026-01-02 03:14:05.000");
     add_history("alarm", "2026-01-02 02:00:00.000", "m1", "rogue", "\xff\xfe", "");
-    look();
-    assert_string_equal(text_of(json_object_get(shown, "hold"), "until"), "2026-01-02 03:14:05.000");
-    assert_string_equal(text_of(json_object_get(shown, "hold"), "reason"), EVIL);
-    assert_string_equal(text_of(shown, "since"), "2026-01-02 01:00:00.000");
+    render();
+    assert_string_equal(text_of(json_object_get(rendered, "hold"), "until"), "2026-01-02 03:14:05.000");
+    assert_string_equal(text_of(json_object_get(rendered, "hold"), "reason"), EVIL);
+    assert_string_equal(text_of(rendered, "since"), "2026-01-02 01:00:00.000");
     assert_string_equal(text_of(entry("alarms", 0), "what"), "rogue");
     assert_string_equal(text_of(entry("alarms", 0), "reason"), "??"); /* no UTF-8 */
-    assert_int_equal(json_array_size(json_object_get(shown, "events")), 0);
+    assert_int_equal(json_array_size(json_object_get(rendered, "events")), 0);
 }
 
 /* An answer with an unexpected shape is ignored. */
-static void test_odd_answers(void **state)
+static void test_table_with_wrong_columns_is_ignored(void **state)
 {
     (void)state;
     add_history("event", "2026-01-02 03:04:04.000", "m1", "leading", "free", "");
     history_table.columns = 8;
     member_table.columns = 14;
-    look();
-    assert_int_equal(json_array_size(json_object_get(shown, "events")), 0);
-    assert_int_equal(json_array_size(json_object_get(shown, "members")), 1);
+    render();
+    assert_int_equal(json_array_size(json_object_get(rendered, "events")), 0);
+    assert_int_equal(json_array_size(json_object_get(rendered, "members")), 1);
 }
 
 static void test_stall_needs_pulses_for_a_leader(void **state)
@@ -255,13 +255,13 @@ static void test_stall_needs_pulses_for_a_leader(void **state)
     view.write_stall_ns = 60 * S;
     view.pulsing = true;
     assert_state("leads");
-    assert_string_equal(text_of(json_object_get(shown, "write_stall"), "text"),
+    assert_string_equal(text_of(json_object_get(rendered, "write_stall"), "text"),
                         "writes are stalled; m1 keeps leading");
     assert_string_equal(text_of(entry("members", 0), "state"), "l");
 
-    now.clocks.fast_ns += 2 * HANDLER_LOOP_NS;
+    now.clocks.fast_ns += 2 * VIEW_STALE_NS;
     assert_state("unknown");
-    assert_true(json_is_null(json_object_get(shown, "write_stall")));
+    assert_true(json_is_null(json_object_get(rendered, "write_stall")));
 
     now.clocks = view.at;
     view.pulsing = false;
@@ -283,13 +283,13 @@ static void test_old_member_table_makes_no_member_silent(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_stall_needs_pulses_for_a_leader, make, forget),
-        cmocka_unit_test_setup_teardown(test_old_member_table_makes_no_member_silent, make, forget),
-        cmocka_unit_test_setup_teardown(test_who_leads, make, forget),
-        cmocka_unit_test_setup_teardown(test_self, make, forget),
-        cmocka_unit_test_setup_teardown(test_events, make, forget),
-        cmocka_unit_test_setup_teardown(test_alarms_and_hold, make, forget),
-        cmocka_unit_test_setup_teardown(test_odd_answers, make, forget),
+        cmocka_unit_test_setup_teardown(test_stall_needs_pulses_for_a_leader, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_old_member_table_makes_no_member_silent, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_state_follows_the_holder, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_own_row_shows_the_current_state, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_events_are_merged_newest_first, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_alarms_and_hold_are_shown, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_table_with_wrong_columns_is_ignored, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

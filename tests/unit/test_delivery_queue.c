@@ -18,10 +18,10 @@ struct receiver {
     pthread_mutex_t lock;
     pthread_cond_t change;
     uint64_t seen[256];
-    unsigned tries, failures;    /* fail so many times first */
-    enum delivery_result answer; /* ... like this */
+    unsigned tries, failures;            /* fail so many times first */
+    enum delivery_result failure_result; /* ... like this */
     bool hang;
-    unsigned given_up, given_up_tries;
+    unsigned failed_number, failed_tries;
 };
 
 static uint64_t now_ns(void)
@@ -44,7 +44,7 @@ static enum delivery_result deliver(void *userdata, const struct notice *notice)
         pthread_cond_wait(&r->change, &r->lock);
     if (r->failures > 0) {
         r->failures--;
-        result = r->answer;
+        result = r->failure_result;
     }
     pthread_mutex_unlock(&r->lock);
     return result;
@@ -55,14 +55,14 @@ static void failed(void *userdata, const struct notice *notice, unsigned tries)
     struct receiver *r = userdata;
 
     pthread_mutex_lock(&r->lock);
-    r->given_up = (unsigned)notice->number;
-    r->given_up_tries = tries;
+    r->failed_number = (unsigned)notice->number;
+    r->failed_tries = tries;
     pthread_mutex_unlock(&r->lock);
 }
 
 static struct receiver receiver;
 
-static struct delivery_queue *begin(unsigned tries, uint64_t pause_ns)
+static struct delivery_queue *start_queue(unsigned tries, uint64_t pause_ns)
 {
     struct delivery_queue_config config = {.deliver = deliver,
                                            .failed = failed,
@@ -99,7 +99,7 @@ static void wait_tries(unsigned tries)
     pthread_mutex_unlock(&receiver.lock);
 }
 
-static void let_go(void)
+static void unblock_receiver(void)
 {
     pthread_mutex_lock(&receiver.lock);
     receiver.hang = false;
@@ -107,9 +107,9 @@ static void let_go(void)
     pthread_mutex_unlock(&receiver.lock);
 }
 
-static void test_in_order(void **state)
+static void test_notices_arrive_in_order(void **state)
 {
-    struct delivery_queue *c = begin(3, MS);
+    struct delivery_queue *c = start_queue(3, MS);
     struct delivery_queue_counts counts;
     uint64_t dropped;
 
@@ -128,15 +128,15 @@ static void test_in_order(void **state)
     assert_true(delivery_queue_end(c, 1000 * MS));
 }
 
-static void test_tried_again(void **state)
+static void test_failed_delivery_is_retried(void **state)
 {
-    struct delivery_queue *c = begin(4, 20 * MS);
+    struct delivery_queue *c = start_queue(4, 20 * MS);
     struct delivery_queue_counts counts;
     uint64_t dropped, start = now_ns();
 
     (void)state;
     receiver.failures = 3;
-    receiver.answer = DELIVERY_AGAIN;
+    receiver.failure_result = DELIVERY_RETRY;
     put(c, 1, &dropped);
     put(c, 2, &dropped);
     wait_tries(5);
@@ -151,15 +151,15 @@ static void test_tried_again(void **state)
     assert_true(delivery_queue_end(c, 1000 * MS));
 }
 
-static void given_up(enum delivery_result answer, unsigned tries)
+static void expect_failure(enum delivery_result failure_result, unsigned tries)
 {
-    struct delivery_queue *c = begin(3, MS);
+    struct delivery_queue *c = start_queue(3, MS);
     struct delivery_queue_counts counts;
     uint64_t dropped;
 
     receiver.failures = 3;
-    receiver.answer = answer;
-    if (answer == DELIVERY_REFUSED)
+    receiver.failure_result = failure_result;
+    if (failure_result == DELIVERY_REFUSED)
         receiver.failures = 1;
     put(c, 1, &dropped);
     put(c, 2, &dropped);
@@ -167,23 +167,23 @@ static void given_up(enum delivery_result answer, unsigned tries)
     do
         delivery_queue_counts(c, &counts);
     while (counts.waiting > 0);
-    assert_int_equal(receiver.given_up, 1);
-    assert_int_equal(receiver.given_up_tries, tries);
+    assert_int_equal(receiver.failed_number, 1);
+    assert_int_equal(receiver.failed_tries, tries);
     assert_int_equal(counts.failed, 1);
     assert_int_equal(counts.delivered, 1);
     assert_true(delivery_queue_end(c, 1000 * MS));
 }
 
-static void test_given_up(void **state)
+static void test_notice_fails_after_its_last_try(void **state)
 {
     (void)state;
-    given_up(DELIVERY_AGAIN, 3);
-    given_up(DELIVERY_REFUSED, 1);
+    expect_failure(DELIVERY_RETRY, 3);
+    expect_failure(DELIVERY_REFUSED, 1);
 }
 
-static void test_a_hanging_receiver_delays_nobody(void **state)
+static void test_hanging_receiver_does_not_block_the_sender(void **state)
 {
-    struct delivery_queue *c = begin(1, MS);
+    struct delivery_queue *c = start_queue(1, MS);
     struct delivery_queue_counts counts;
     uint64_t dropped = 0;
 
@@ -203,21 +203,21 @@ static void test_a_hanging_receiver_delays_nobody(void **state)
     delivery_queue_counts(c, &counts);
     assert_int_equal(counts.waiting, DELIVERY_QUEUE_MAX + 1);
     assert_int_equal(counts.dropped, 3);
-    let_go();
+    unblock_receiver();
     wait_tries(DELIVERY_QUEUE_MAX + 1);
     assert_int_equal(receiver.seen[1], 5);
     assert_int_equal(receiver.seen[DELIVERY_QUEUE_MAX], DELIVERY_QUEUE_MAX + 4);
     assert_true(delivery_queue_end(c, 5000 * MS));
 }
 
-static void test_the_end_delivers_what_waits(void **state)
+static void test_end_delivers_queued_notices(void **state)
 {
-    struct delivery_queue *c = begin(100, MS * 1000 * 3600);
+    struct delivery_queue *c = start_queue(100, MS * 1000 * 3600);
     uint64_t dropped, start = now_ns();
 
     (void)state;
     receiver.failures = 1;
-    receiver.answer = DELIVERY_AGAIN;
+    receiver.failure_result = DELIVERY_RETRY;
     put(c, 1, &dropped);
     wait_tries(1); /* now it pauses for an hour */
     put(c, 2, &dropped);
@@ -226,9 +226,9 @@ static void test_the_end_delivers_what_waits(void **state)
     assert_int_equal(receiver.seen[receiver.tries - 1], 2);
 }
 
-static void test_the_end_waits_for_nobody_who_hangs(void **state)
+static void test_end_does_not_wait_for_a_hanging_receiver(void **state)
 {
-    struct delivery_queue *c = begin(1, MS);
+    struct delivery_queue *c = start_queue(1, MS);
     uint64_t dropped, start;
 
     (void)state;
@@ -239,7 +239,7 @@ static void test_the_end_waits_for_nobody_who_hangs(void **state)
     start = now_ns();
     assert_false(delivery_queue_end(c, 50 * MS));
     assert_true(now_ns() - start < 2000 * MS);
-    let_go(); /* its thread ends by itself, and delivers no more */
+    unblock_receiver(); /* its thread ends by itself, and delivers no more */
     nanosleep(&(struct timespec){.tv_nsec = 50 * (long)MS}, NULL);
     assert_int_equal(receiver.tries, 1);
 }
@@ -247,12 +247,12 @@ static void test_the_end_waits_for_nobody_who_hangs(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_in_order),
-        cmocka_unit_test(test_tried_again),
-        cmocka_unit_test(test_given_up),
-        cmocka_unit_test(test_a_hanging_receiver_delays_nobody),
-        cmocka_unit_test(test_the_end_delivers_what_waits),
-        cmocka_unit_test(test_the_end_waits_for_nobody_who_hangs),
+        cmocka_unit_test(test_notices_arrive_in_order),
+        cmocka_unit_test(test_failed_delivery_is_retried),
+        cmocka_unit_test(test_notice_fails_after_its_last_try),
+        cmocka_unit_test(test_hanging_receiver_does_not_block_the_sender),
+        cmocka_unit_test(test_end_delivers_queued_notices),
+        cmocka_unit_test(test_end_does_not_wait_for_a_hanging_receiver),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

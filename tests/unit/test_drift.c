@@ -15,15 +15,15 @@
 #include "monitor/drift.h"
 #include "util/fsio.h"
 
-static char folder[] = "/tmp/test_drift.XXXXXX";
+static char directory[] = "/tmp/test_drift.XXXXXX";
 static char path[64];
 
 static int set_up(void **state)
 {
     (void)state;
-    if (!mkdtemp(folder))
+    if (!mkdtemp(directory))
         return -1;
-    snprintf(path, sizeof path, "%s/cmon.cnf", folder);
+    snprintf(path, sizeof path, "%s/cmon.cnf", directory);
     return 0;
 }
 
@@ -31,7 +31,7 @@ static int tear_down(void **state)
 {
     (void)state;
     unlink(path);
-    return rmdir(folder);
+    return rmdir(directory);
 }
 
 static void write_file(const char *text, size_t size)
@@ -44,7 +44,7 @@ static void write_file(const char *text, size_t size)
 }
 
 /* Returns the digest that follows the path. */
-static const char *word(const char *const *patterns, size_t count)
+static const char *file_hash(const char *const *patterns, size_t count)
 {
     static char digest[DRIFT_DIGEST_MAX + 1];
     const char *paths[] = {path};
@@ -58,138 +58,139 @@ static const char *word(const char *const *patterns, size_t count)
     return digest + strlen(path) + 1;
 }
 
-static void same(const char *a, const char *b, const char *const *patterns, size_t count, int expected)
+static void expect_equal_hashes(const char *a, const char *b, const char *const *patterns, size_t count,
+                                int expected)
 {
     char first[32];
 
     write_file(a, strlen(a));
-    snprintf(first, sizeof first, "%s", word(patterns, count));
+    snprintf(first, sizeof first, "%s", file_hash(patterns, count));
     assert_int_equal(strlen(first), 12);
     write_file(b, strlen(b));
-    assert_int_equal(strcmp(first, word(patterns, count)) == 0, expected);
+    assert_int_equal(strcmp(first, file_hash(patterns, count)) == 0, expected);
 }
 
-static void test_what_counts(void **state)
+static void test_line_ends_and_ignored_lines_do_not_change_the_hash(void **state)
 {
     static const char *const patterns[] = {"^[[:space:]]*#", "^(host|node)name *="};
 
     (void)state;
-    same("a = 1\nb = 2\n", "a = 1\nb = 3\n", NULL, 0, 0);
-    same("a = 1\nb = 2\n", "b = 2\na = 1\n", NULL, 0, 0);
-    same("a = 1\n", "a = 1\n\n", NULL, 0, 0);
-    same("ab\n", "a\nb\n", NULL, 0, 0);
-    same("a = 1\nb = 2\n", "a = 1\r\nb = 2", NULL, 0, 1); /* how lines end */
-    same("a = 1\n", "# a = 2\na = 1\n", NULL, 0, 0);
-    same("a = 1\n", "  # a = 2\na = 1\nhostname = x\nnodename=y", patterns, 2, 1);
-    same("a = 1\n", "a = 1 # but\n", patterns, 2, 0);
-    same("a = 1\nx hostname = y\n", "a = 1\n", patterns, 2, 0);
-    same("", "# nothing\n", patterns, 2, 1);
+    expect_equal_hashes("a = 1\nb = 2\n", "a = 1\nb = 3\n", NULL, 0, 0);
+    expect_equal_hashes("a = 1\nb = 2\n", "b = 2\na = 1\n", NULL, 0, 0);
+    expect_equal_hashes("a = 1\n", "a = 1\n\n", NULL, 0, 0);
+    expect_equal_hashes("ab\n", "a\nb\n", NULL, 0, 0);
+    expect_equal_hashes("a = 1\nb = 2\n", "a = 1\r\nb = 2", NULL, 0, 1); /* how lines end */
+    expect_equal_hashes("a = 1\n", "# a = 2\na = 1\n", NULL, 0, 0);
+    expect_equal_hashes("a = 1\n", "  # a = 2\na = 1\nhostname = x\nnodename=y", patterns, 2, 1);
+    expect_equal_hashes("a = 1\n", "a = 1 # but\n", patterns, 2, 0);
+    expect_equal_hashes("a = 1\nx hostname = y\n", "a = 1\n", patterns, 2, 0);
+    expect_equal_hashes("", "# nothing\n", patterns, 2, 1);
 }
 
 /* The same as sha256sum says. */
-static void test_hash(void **state)
+static void test_hash_matches_sha256sum(void **state)
 {
     (void)state;
     write_file("abc\n", 4);
-    assert_string_equal(word(NULL, 0), "edeaaff3f177");
+    assert_string_equal(file_hash(NULL, 0), "edeaaff3f177");
 }
 
-static void test_bytes_of_any_kind(void **state)
+static void test_nul_bytes_are_hashed(void **state)
 {
     static const char *const patterns[] = {"x$"};
     char first[32];
 
     (void)state;
     write_file("a\0b\n", 4);
-    snprintf(first, sizeof first, "%s", word(NULL, 0));
+    snprintf(first, sizeof first, "%s", file_hash(NULL, 0));
     write_file("a\0c\n", 4);
-    assert_string_not_equal(word(NULL, 0), first);
+    assert_string_not_equal(file_hash(NULL, 0), first);
     write_file("a\0c\nb\0x\n", 8);
-    snprintf(first, sizeof first, "%s", word(patterns, 1));
+    snprintf(first, sizeof first, "%s", file_hash(patterns, 1));
     write_file("a\0c\n", 4);
-    assert_string_equal(word(patterns, 1), first);
+    assert_string_equal(file_hash(patterns, 1), first);
 }
 
-static void test_what_cannot_be_read(void **state)
+static void test_unusable_file_is_named_as_such(void **state)
 {
     char *big = calloc(1, DRIFT_SIZE_MAX + 1);
 
     (void)state;
     unlink(path);
-    assert_string_equal(word(NULL, 0), "missing");
+    assert_string_equal(file_hash(NULL, 0), "missing");
     assert_int_equal(mkfifo(path, 0644), 0); /* nobody writes: it must not be waited for */
-    assert_string_equal(word(NULL, 0), "unreadable");
+    assert_string_equal(file_hash(NULL, 0), "unreadable");
     unlink(path);
     write_file(big, DRIFT_SIZE_MAX);
-    assert_int_equal(strlen(word(NULL, 0)), 12);
+    assert_int_equal(strlen(file_hash(NULL, 0)), 12);
     write_file(big, DRIFT_SIZE_MAX + 1);
-    assert_string_equal(word(NULL, 0), "too-big");
+    assert_string_equal(file_hash(NULL, 0), "too-big");
     free(big);
 }
 
 static void put(const char *name, const char *text)
 {
-    char there[96];
+    char full_path[96];
 
-    snprintf(there, sizeof there, "%s/%s", folder, name);
-    assert_int_equal(fsio_replace(there, text, strlen(text), 0600, false), 0);
+    snprintf(full_path, sizeof full_path, "%s/%s", directory, name);
+    assert_int_equal(fsio_replace(full_path, text, strlen(text), 0600, false), 0);
 }
 
 /* Returns the digest of folder/@pattern. */
-static const char *word_of(const char *pattern)
+static const char *pattern_hash(const char *pattern)
 {
     static char digest[DRIFT_DIGEST_MAX + 1];
-    char there[96];
-    const char *paths[] = {there};
+    char full_path[96];
+    const char *paths[] = {full_path};
     struct drift *d = NULL;
 
-    snprintf(there, sizeof there, "%s/%s", folder, pattern);
+    snprintf(full_path, sizeof full_path, "%s/%s", directory, pattern);
     assert_int_equal(drift_new(paths, 1, NULL, 0, &d), 0);
     drift_digest(d, digest);
     drift_free(d);
-    return digest + strlen(there) + 1;
+    return digest + strlen(full_path) + 1;
 }
 
 /* One digest covers all files under a path. It changes with the name or content of any matching file. */
-static void test_patterns_and_folders(void **state)
+static void test_one_hash_covers_a_pattern_or_directory(void **state)
 {
     static const char *const all[] = {"d/*.cnf", "d"};
     char before[32], inner[96];
 
     (void)state;
-    assert_string_equal(word_of("d/*.cnf"), "missing");
-    snprintf(inner, sizeof inner, "%s/d/e", folder);
+    assert_string_equal(pattern_hash("d/*.cnf"), "missing");
+    snprintf(inner, sizeof inner, "%s/d/e", directory);
     assert_int_equal(fsio_mkdir_p(inner, 0755), 0);
-    assert_string_equal(word_of("d/*.cnf"), "missing");
+    assert_string_equal(pattern_hash("d/*.cnf"), "missing");
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         put("d/a.cnf", "1\n");
         put("d/b.cnf", "2\n");
-        snprintf(before, sizeof before, "%s", word_of(all[i]));
+        snprintf(before, sizeof before, "%s", pattern_hash(all[i]));
         assert_int_equal(strlen(before), 12);
         put("d/b.cnf", "3\n");
-        assert_string_not_equal(word_of(all[i]), before);
+        assert_string_not_equal(pattern_hash(all[i]), before);
         put("d/b.cnf", "2\r\n");
-        assert_string_equal(word_of(all[i]), before);
+        assert_string_equal(pattern_hash(all[i]), before);
         put("d/c.cnf", "");
-        assert_string_not_equal(word_of(all[i]), before);
-        unlink(strcat(strcpy(inner, folder), "/d/c.cnf"));
-        assert_string_equal(word_of(all[i]), before);
+        assert_string_not_equal(pattern_hash(all[i]), before);
+        unlink(strcat(strcpy(inner, directory), "/d/c.cnf"));
+        assert_string_equal(pattern_hash(all[i]), before);
         put("d/e/x", "in a folder");
-        assert_int_equal(strcmp(word_of(all[i]), before) == 0, i == 0);
-        unlink(strcat(strcpy(inner, folder), "/d/e/x"));
+        assert_int_equal(strcmp(pattern_hash(all[i]), before) == 0, i == 0);
+        unlink(strcat(strcpy(inner, directory), "/d/e/x"));
     }
     put("d/[a].cnf", "a name like a pattern");
-    snprintf(before, sizeof before, "%s", word_of("d/[a].cnf"));
+    snprintf(before, sizeof before, "%s", pattern_hash("d/[a].cnf"));
     put("d/a.cnf", "which this would match");
-    assert_string_equal(word_of("d/[a].cnf"), before);
+    assert_string_equal(pattern_hash("d/[a].cnf"), before);
     for (const char *const *name = (const char *const[]){"a.cnf", "b.cnf", "[a].cnf", "e", "", NULL}; *name;
          name++) {
-        snprintf(inner, sizeof inner, "%s/d/%s", folder, *name);
+        snprintf(inner, sizeof inner, "%s/d/%s", directory, *name);
         assert_int_equal(remove(inner), 0);
     }
 }
 
-static void test_several_in_order(void **state)
+static void test_digest_is_sorted_by_path(void **state)
 {
     const char *paths[] = {"/nowhere/b", "/nowhere/a", "/nowhere/c"};
     char digest[DRIFT_DIGEST_MAX + 1];
@@ -202,7 +203,7 @@ static void test_several_in_order(void **state)
     assert_string_equal(digest, "/nowhere/a:missing,/nowhere/b:missing,/nowhere/c:missing");
 }
 
-static void test_patterns(void **state)
+static void test_invalid_pattern_is_rejected(void **state)
 {
     const char *bad[] = {"a("};
     char reason[128] = "";
@@ -218,10 +219,13 @@ static void test_patterns(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_counts),          cmocka_unit_test(test_hash),
-        cmocka_unit_test(test_bytes_of_any_kind),    cmocka_unit_test(test_what_cannot_be_read),
-        cmocka_unit_test(test_several_in_order),     cmocka_unit_test(test_patterns),
-        cmocka_unit_test(test_patterns_and_folders),
+        cmocka_unit_test(test_line_ends_and_ignored_lines_do_not_change_the_hash),
+        cmocka_unit_test(test_hash_matches_sha256sum),
+        cmocka_unit_test(test_nul_bytes_are_hashed),
+        cmocka_unit_test(test_unusable_file_is_named_as_such),
+        cmocka_unit_test(test_digest_is_sorted_by_path),
+        cmocka_unit_test(test_invalid_pattern_is_rejected),
+        cmocka_unit_test(test_one_hash_covers_a_pattern_or_directory),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

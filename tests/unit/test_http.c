@@ -33,8 +33,8 @@ static atomic_bool ready; /* /late has its reply */
 static char listen_text[32];
 static struct sockaddr_in server_address;
 
-static bool answer_path(void *userdata, const char *path, const struct http_counts *counts,
-                        struct handler_reply *reply)
+static bool echo_path(void *userdata, const char *path, const struct http_counts *counts,
+                      struct handler_reply *reply)
 {
     (void)userdata;
     last_counts = *counts;
@@ -52,7 +52,7 @@ static bool answer_path(void *userdata, const char *path, const struct http_coun
 
 static void *serve(void *userdata)
 {
-    while (http_server_turn(server, 1000))
+    while (http_server_iterate(server, 1000))
         ;
     return userdata;
 }
@@ -74,10 +74,10 @@ static int open_server(void **state)
 {
     (void)state;
     snprintf(listen_text, sizeof listen_text, "127.0.0.1:%d", find_port());
-    config = (struct http_config){.stop_fd = eventfd(0, 0), .idle_ns = IDLE_NS, .answer = answer_path};
+    config = (struct http_config){.stop_fd = eventfd(0, 0), .idle_ns = IDLE_NS, .handler = echo_path};
     ready = false;
     postponed = 0;
-    assert_int_equal(http_listen(listen_text, &config.listen_fd), 0);
+    assert_int_equal(http_server_listen(listen_text, &config.listen_fd), 0);
     assert_int_equal(http_server_new(&config, &server), 0);
     assert_int_equal(http_server_open(server, "no certificate", "no key"), -EKEYREJECTED);
     assert_int_equal(http_server_open(server, NULL, NULL), 0);
@@ -109,13 +109,13 @@ static void send_text(int fd, const char *text)
     assert_int_equal(send(fd, text, strlen(text), MSG_NOSIGNAL), strlen(text));
 }
 
-/* All that comes until the other side closes, is silent for @patience_ms, or has said @last. */
-static const char *read_to(int fd, int patience_ms, const char *last)
+/* All that comes until the other side closes, is silent for @timeout_ms, or has said @last. */
+static const char *read_to(int fd, int timeout_ms, const char *last)
 {
     static char buf[8192];
     size_t size = 0;
 
-    while (size < sizeof buf - 1 && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, patience_ms) == 1) {
+    while (size < sizeof buf - 1 && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) == 1) {
         ssize_t n = read(fd, buf + size, sizeof buf - 1 - size);
 
         if (n <= 0)
@@ -129,13 +129,13 @@ static const char *read_to(int fd, int patience_ms, const char *last)
     return buf;
 }
 
-static const char *read_all(int fd, int patience_ms)
+static const char *read_all(int fd, int timeout_ms)
 {
-    return read_to(fd, patience_ms, NULL);
+    return read_to(fd, timeout_ms, NULL);
 }
 
 /* The reply to one request on a connection of its own. */
-static const char *ask(const char *request)
+static const char *send_request(const char *request)
 {
     int fd = dial();
 
@@ -152,19 +152,19 @@ static void assert_has(const char *text, const char *part)
         fail_msg("\"%s\" is not in: %s", part, text);
 }
 
-static void test_methods(void **state)
+static void test_only_get_head_and_options_are_allowed(void **state)
 {
     (void)state;
-    const char *reply = ask("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
+    const char *reply = send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
 
     assert_has(reply, "HTTP/1.1 200 ");
     assert_has(reply, "Cache-Control: no-store\r\n");
     assert_has(reply, "\r\n\r\nyou asked for /x\n");
-    reply = ask("HEAD /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
+    reply = send_request("HEAD /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
     assert_has(reply, "HTTP/1.1 200 ");
     assert_has(reply, "Content-Length: 17\r\n");
     assert_null(strstr(reply, "you asked"));
-    reply = ask("OPTIONS /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
+    reply = send_request("OPTIONS /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
     assert_has(reply, "HTTP/1.1 204 ");
     assert_has(reply, "Allow: GET, HEAD, OPTIONS\r\n");
     const char *const others[] = {"POST", "PUT", "DELETE", "TRACE", "PATCH", "CONNECT", "get", "BREW"};
@@ -175,16 +175,16 @@ static void test_methods(void **state)
         /* The body never comes: the answer does not wait for it. */
         snprintf(request, sizeof request, "%s /x HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\n",
                  others[i]);
-        reply = ask(request);
+        reply = send_request(request);
         assert_has(reply, "HTTP/1.1 405 ");
         assert_has(reply, "Allow: GET, HEAD, OPTIONS\r\n");
     }
-    assert_has(ask("GET /hop HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
+    assert_has(send_request("GET /hop HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
                "Location: http://elsewhere/\r\n");
 }
 
 /* One connection serves many requests, even with unwanted bodies. */
-static void test_kept_alive(void **state)
+static void test_connection_serves_many_requests(void **state)
 {
     int fd = dial();
 
@@ -201,24 +201,24 @@ static void test_kept_alive(void **state)
     close(fd);
 }
 
-static void test_too_long(void **state)
+static void test_oversized_request_is_rejected(void **state)
 {
     char request[3 * HTTP_MEMORY] = "GET /x HTTP/1.1\r\nHost: h\r\nX-Long: ";
 
     (void)state;
     memset(request + strlen(request), 'a', 2 * HTTP_MEMORY);
     strcat(request, "\r\n\r\n");
-    assert_has(ask(request), "HTTP/1.1 431 ");
+    assert_has(send_request(request), "HTTP/1.1 431 ");
     strcpy(request, "GET /");
     memset(request + strlen(request), 'a', 2 * HTTP_MEMORY);
     strcpy(request + 5 + 2 * HTTP_MEMORY, " HTTP/1.1\r\nHost: h\r\n\r\n");
-    assert_has(ask(request), " 414 URI Too Long");
-    assert_has(ask("no request at all\r\n\r\n"), "HTTP/1.1 40"); /* 400, or 405 in older versions */
-    assert_has(ask("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "200");
+    assert_has(send_request(request), " 414 URI Too Long");
+    assert_has(send_request("no request at all\r\n\r\n"), "HTTP/1.1 40"); /* 400, or 405 in older versions */
+    assert_has(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "200");
 }
 
 /* Stalled clients with half a request occupy all slots. A new client is still answered at once. */
-static void test_stalled(void **state)
+static void test_stalled_clients_do_not_block_a_new_one(void **state)
 {
     static int stalled[MANY];
     struct timespec begin, end;
@@ -233,7 +233,8 @@ static void test_stalled(void **state)
     }
     for (unsigned i = 0; i < 20; i++) {
         clock_gettime(CLOCK_MONOTONIC, &begin);
-        assert_has(ask("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "you asked for /x\n");
+        assert_has(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
+                   "you asked for /x\n");
         clock_gettime(CLOCK_MONOTONIC, &end);
         int64_t took_ms = (end.tv_sec - begin.tv_sec) * 1000 + (end.tv_nsec - begin.tv_nsec) / 1000000;
         assert_in_range(took_ms, 0, 999);
@@ -243,13 +244,13 @@ static void test_stalled(void **state)
         close(stalled[i]);
     }
     /* Most have been closed: the places are few. */
-    assert_in_range(open, 1, HTTP_PLACES);
-    assert_in_range(last_counts.dropped, MANY - HTTP_PLACES, MANY);
-    assert_in_range(last_counts.connections, 1, HTTP_PLACES + 8);
+    assert_in_range(open, 1, HTTP_CONNECTIONS_MAX);
+    assert_in_range(last_counts.dropped, MANY - HTTP_CONNECTIONS_MAX, MANY);
+    assert_in_range(last_counts.connections, 1, HTTP_CONNECTIONS_MAX + 8);
 }
 
 /* A client that sends a byte now and then is no better than a silent one. */
-static void test_slow(void **state)
+static void test_slow_client_is_disconnected(void **state)
 {
     int fd = dial();
     time_t begin = time(NULL);
@@ -263,16 +264,16 @@ static void test_slow(void **state)
     close(fd);
 }
 
-static void test_a_port_that_cannot_be_opened(void **state)
+static void test_listen_fails_on_a_used_or_invalid_address(void **state)
 {
     int fd;
 
     (void)state;
-    assert_int_equal(http_listen(listen_text, &fd), -EADDRINUSE);
-    assert_int_equal(http_listen("localhost:80", &fd), -EINVAL);
+    assert_int_equal(http_server_listen(listen_text, &fd), -EADDRINUSE);
+    assert_int_equal(http_server_listen("localhost:80", &fd), -EINVAL);
 }
 
-static int ask_late(void)
+static int request_late(void)
 {
     int fd = dial();
 
@@ -281,17 +282,17 @@ static int ask_late(void)
 }
 
 /* More requests wait than there are places. Others are answered meanwhile. */
-static void test_replies_that_come_later(void **state)
+static void test_postponed_replies_do_not_block_others(void **state)
 {
-    int waiting[2 * HTTP_PLACES];
+    int waiting[2 * HTTP_CONNECTIONS_MAX];
 
     (void)state;
-    for (unsigned i = 0; i < 2 * HTTP_PLACES; i++)
-        waiting[i] = ask_late();
-    assert_has(ask("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "you asked for /x\n");
-    for (unsigned i = 0; i < 2 * HTTP_PLACES; i++)
+    for (unsigned i = 0; i < 2 * HTTP_CONNECTIONS_MAX; i++)
+        waiting[i] = request_late();
+    assert_has(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "you asked for /x\n");
+    for (unsigned i = 0; i < 2 * HTTP_CONNECTIONS_MAX; i++)
         close(waiting[i]);
-    int fd = ask_late();
+    int fd = request_late();
 
     assert_string_equal(read_all(fd, 50), "");
     assert_true(postponed > 0);
@@ -301,9 +302,9 @@ static void test_replies_that_come_later(void **state)
 }
 
 /* The library aborts if it is stopped with a suspended connection. */
-static void test_the_end_while_a_request_waits(void **state)
+static void test_server_ends_with_a_postponed_request(void **state)
 {
-    int fd = ask_late();
+    int fd = request_late();
 
     (void)state;
     for (unsigned i = 0; i < 2000 && postponed == 0; i++)
@@ -315,14 +316,18 @@ static void test_the_end_while_a_request_waits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_methods, open_server, close_server),
-        cmocka_unit_test_setup_teardown(test_kept_alive, open_server, close_server),
-        cmocka_unit_test_setup_teardown(test_too_long, open_server, close_server),
-        cmocka_unit_test_setup_teardown(test_stalled, open_server, close_server),
-        cmocka_unit_test_setup_teardown(test_slow, open_server, close_server),
-        cmocka_unit_test_setup_teardown(test_a_port_that_cannot_be_opened, open_server, close_server),
-        cmocka_unit_test_setup_teardown(test_replies_that_come_later, open_server, close_server),
-        cmocka_unit_test_setup_teardown(test_the_end_while_a_request_waits, open_server, close_server),
+        cmocka_unit_test_setup_teardown(test_only_get_head_and_options_are_allowed, open_server,
+                                        close_server),
+        cmocka_unit_test_setup_teardown(test_connection_serves_many_requests, open_server, close_server),
+        cmocka_unit_test_setup_teardown(test_oversized_request_is_rejected, open_server, close_server),
+        cmocka_unit_test_setup_teardown(test_stalled_clients_do_not_block_a_new_one, open_server,
+                                        close_server),
+        cmocka_unit_test_setup_teardown(test_slow_client_is_disconnected, open_server, close_server),
+        cmocka_unit_test_setup_teardown(test_listen_fails_on_a_used_or_invalid_address, open_server,
+                                        close_server),
+        cmocka_unit_test_setup_teardown(test_postponed_replies_do_not_block_others, open_server,
+                                        close_server),
+        cmocka_unit_test_setup_teardown(test_server_ends_with_a_postponed_request, open_server, close_server),
     };
     struct rlimit files = {4096, 4096};
 

@@ -41,9 +41,9 @@ static void end_lookups(void)
     close(fd);
 }
 
-static unsigned entries(const char *folder)
+static unsigned entries(const char *directory)
 {
-    DIR *d = opendir(folder);
+    DIR *d = opendir(directory);
     unsigned count = 0;
 
     while (readdir(d))
@@ -52,17 +52,17 @@ static unsigned entries(const char *folder)
     return count;
 }
 
-static void ask(uint64_t timeout_ns, const char *error)
+static void expect_request_error(uint64_t timeout_ns, const char *error)
 {
     const struct http_client_request request = {.url = "http://hangs.invalid/", .timeout_ns = timeout_ns};
-    struct http_client_answer answer;
-    uint64_t begun = clocks_boot_ns();
+    struct http_client_response response;
+    uint64_t started = clocks_boot_ns();
 
-    assert_int_equal(http_client_ask(&request, &answer), HTTP_CLIENT_FAILED);
-    assert_true(clocks_boot_ns() - begun < timeout_ns + 2000 * MS);
-    if (!strstr(answer.error, error))
-        fail_msg("%s", answer.error);
-    http_client_answer_deinit(&answer);
+    assert_int_equal(http_client_send(&request, &response), HTTP_CLIENT_FAILED);
+    assert_true(clocks_boot_ns() - started < timeout_ns + 2000 * MS);
+    if (!strstr(response.error, error))
+        fail_msg("%s", response.error);
+    http_client_response_deinit(&response);
 }
 
 static void test_lookups_do_not_pile_up(void **state)
@@ -71,11 +71,11 @@ static void test_lookups_do_not_pile_up(void **state)
 
     (void)state;
     for (unsigned i = 0; i < 5; i++)
-        ask(500 * MS, "Resolving timed out");
+        expect_request_error(500 * MS, "Resolving timed out");
     assert_in_range(entries("/proc/self/task"), threads + 1, threads + 2);
     assert_in_range(entries("/proc/self/fd"), files, files + 6);
     end_lookups();
-    ask(10000 * MS, "Could not resolve host");
+    expect_request_error(10000 * MS, "Could not resolve host");
     for (unsigned i = 0; i < 500 && entries("/proc/self/task") > threads; i++)
         poll(NULL, 0, 10); /* the kernel lists a joined thread for a moment */
     assert_int_equal(entries("/proc/self/task"), threads);

@@ -12,13 +12,13 @@
 
 #include <cmocka.h>
 
-#include "http/board.h"
+#include "http/double_buffer.h"
 #include "http/handler.h"
 
 #define S LEASE_NS_PER_S
 
 static struct view view;
-static struct handler_now now;
+static struct view_now now;
 static struct handler_reply reply;
 static char body[HISTOGRAM_BOUNDS * 8192];
 static const struct handler_site site = {
@@ -35,11 +35,11 @@ static int make_leader(void **state)
     view.leads = view.guardian_up = true;
     view.deadline_fast_ns = 1020 * S;
     view.lead_until_fast_ns = view.deadline_fast_ns - lease_timing_demote_lead_ns(&view.timing);
-    view.heard_fast_ns = 1000 * S;
+    view.answered_fast_ns = 1000 * S;
     view.epoch = view.epoch_seen = 42;
     strcpy(view.leader_address, "10.0.0.1");
     view.leader_port = 9501;
-    now = (struct handler_now){.clocks = view.at};
+    now = (struct view_now){.clocks = view.at};
     return 0;
 }
 
@@ -63,34 +63,34 @@ static void pass_ns(uint64_t ns)
 }
 
 /* The loop goes on meanwhile. */
-static void live_ns(uint64_t ns)
+static void run_loop_ns(uint64_t ns)
 {
     pass_ns(ns);
     view.at = now.clocks;
 }
 
-static unsigned ask(const char *path)
+static unsigned get(const char *path)
 {
     text_init(&reply.body, body, sizeof body);
-    answer(&site, &view, &now, path, &reply);
+    handler_respond(&site, &view, &now, path, &reply);
     return reply.status;
 }
 
-static void assert_says(const char *path, unsigned status, const char *text)
+static void assert_response(const char *path, unsigned status, const char *text)
 {
-    assert_int_equal(ask(path), status);
+    assert_int_equal(get(path), status);
     assert_string_equal(body, text);
 }
 
 /* ---------------------------------------------------------------- roles */
 
-static void test_leader(void **state)
+static void test_leader_answers_as_leader(void **state)
 {
     (void)state;
-    assert_says("/leader", 200, "leader\n");
-    assert_says("/follower", 503, "not a follower\n");
-    assert_says("/health", 200, "well\n");
-    assert_int_equal(ask("/redirect"), 307);
+    assert_response("/leader", 200, "leader\n");
+    assert_response("/follower", 503, "not a follower\n");
+    assert_response("/health", 200, "well\n");
+    assert_int_equal(get("/redirect"), 307);
     assert_string_equal(reply.location, "https://10.0.0.1:9501/ui");
 }
 
@@ -102,104 +102,104 @@ static void test_leader_until_the_demote_point(void **state)
     (void)state;
     assert_int_equal(left, 12 * S);
     pass_ns(left - 1);
-    assert_int_equal(ask("/leader"), 200);
+    assert_int_equal(get("/leader"), 200);
     pass_ns(1);
-    assert_says("/leader", 503, "not the leader\n");
+    assert_response("/leader", 503, "not the leader\n");
     view.at = now.clocks;
-    assert_int_equal(ask("/leader"), 503);
-    assert_int_equal(ask("/redirect"), 503);
+    assert_int_equal(get("/leader"), 503);
+    assert_int_equal(get("/redirect"), 503);
 }
 
-static void test_leader_that_is_fenced_or_leaves(void **state)
+static void test_fenced_or_leaving_leader_answers_503(void **state)
 {
     (void)state;
     now.fencing = true;
-    assert_int_equal(ask("/leader"), 503);
+    assert_int_equal(get("/leader"), 503);
     now.fencing = false;
     view.leads = false; /* it gives the lease away, the role is still the same */
-    assert_int_equal(ask("/leader"), 503);
+    assert_int_equal(get("/leader"), 503);
 }
 
-static void test_follower(void **state)
+static void test_follower_answers_as_follower(void **state)
 {
     (void)state;
-    assert_says("/follower", 200, "follower\n");
-    assert_says("/leader", 503, "not the leader\n");
+    assert_response("/follower", 200, "follower\n");
+    assert_response("/leader", 503, "not the leader\n");
     view.guardian_up = false;
-    assert_says("/follower", 503, "the guardian is not running\n");
+    assert_response("/follower", 503, "the guardian is not running\n");
 }
 
 /* ---------------------------------------------------------------- health */
 
-static void test_health(void **state)
+static void test_health_fails_on_a_hung_loop_or_silent_database(void **state)
 {
     (void)state;
-    pass_ns(HANDLER_LOOP_NS);
-    assert_int_equal(ask("/health"), 200);
+    pass_ns(VIEW_STALE_NS);
+    assert_int_equal(get("/health"), 200);
     pass_ns(1);
-    assert_says("/health", 503, "the sidecar's loop hangs\n");
+    assert_response("/health", 503, "the sidecar's loop hangs\n");
     view.at = now.clocks;
-    assert_int_equal(ask("/health"), 200);
-    live_ns(12 * S - HANDLER_LOOP_NS - 1);
-    assert_int_equal(ask("/health"), 200);
-    live_ns(1);
-    assert_says("/health", 503, "the database does not answer\n");
-    view.heard_fast_ns = now.clocks.fast_ns;
-    assert_int_equal(ask("/health"), 200);
-    view.heard_fast_ns = 0;
-    assert_says("/health", 503, "the database does not answer\n");
+    assert_int_equal(get("/health"), 200);
+    run_loop_ns(12 * S - VIEW_STALE_NS - 1);
+    assert_int_equal(get("/health"), 200);
+    run_loop_ns(1);
+    assert_response("/health", 503, "the database does not answer\n");
+    view.answered_fast_ns = now.clocks.fast_ns;
+    assert_int_equal(get("/health"), 200);
+    view.answered_fast_ns = 0;
+    assert_response("/health", 503, "the database does not answer\n");
 }
 
 /* No view was posted yet. The member is neither healthy nor leader, and nothing crashes. */
-static void test_empty_view(void **state)
+static void test_empty_view_answers_503(void **state)
 {
     static const char *const paths[] = {"/leader", "/follower", "/health", "/status", "/redirect"};
 
     (void)state;
     memset(&view, 0, sizeof view);
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
-        assert_int_equal(ask(paths[i]), 503);
-    assert_int_equal(ask("/metrics"), 200);
-    assert_int_equal(ask("/"), 200); /* the page is there, and asks again */
-    assert_int_equal(ask("/leader/"), 404);
+        assert_int_equal(get(paths[i]), 503);
+    assert_int_equal(get("/metrics"), 200);
+    assert_int_equal(get("/"), 200); /* the page is there, and asks again */
+    assert_int_equal(get("/leader/"), 404);
 }
 
-static void test_page(void **state)
+static void test_page_has_a_strict_policy(void **state)
 {
     (void)state;
-    assert_int_equal(ask("/"), 200);
+    assert_int_equal(get("/"), 200);
     assert_string_equal(reply.type, "text/html; charset=utf-8");
     assert_memory_equal(reply.policy, "default-src 'none'; ", 20);
     assert_null(strstr(reply.policy, "unsafe"));
     assert_non_null(strstr(body, "</html>"));
-    assert_int_equal(ask("/health"), 200);
+    assert_int_equal(get("/health"), 200);
     assert_null(reply.policy);
 }
 
 /* ---------------------------------------------------------------- redirect */
 
-static void test_redirect_of_a_follower(void **state)
+static void test_follower_redirects_to_a_live_leader(void **state)
 {
     (void)state;
-    assert_int_equal(ask("/redirect"), 307);
+    assert_int_equal(get("/redirect"), 307);
     assert_string_equal(reply.location, "https://10.0.0.2:9501/ui");
     view.holder_leads = false;
-    assert_says("/redirect", 503, "nobody leads right now\n");
+    assert_response("/redirect", 503, "nobody leads right now\n");
     view.holder_leads = true;
     view.row_held = false;
-    assert_int_equal(ask("/redirect"), 503);
+    assert_int_equal(get("/redirect"), 503);
     view.row_held = true;
     /* If the row is unchanged for this long, its holder is about to be stopped. */
-    view.heard_fast_ns += 100 * S;
-    live_ns(12 * S - 1);
-    assert_int_equal(ask("/redirect"), 307);
-    live_ns(1);
-    assert_says("/redirect", 503, "nobody leads right now\n");
+    view.answered_fast_ns += 100 * S;
+    run_loop_ns(12 * S - 1);
+    assert_int_equal(get("/redirect"), 307);
+    run_loop_ns(1);
+    assert_response("/redirect", 503, "nobody leads right now\n");
     view.row_ttl_ns = 600 * S; /* a hold */
-    assert_int_equal(ask("/redirect"), 307);
+    assert_int_equal(get("/redirect"), 307);
 }
 
-static void test_redirect_checks_what_came_from_outside(void **state)
+static void test_redirect_rejects_an_invalid_address(void **state)
 {
     static const char *const bad[] = {"10.0.0.2/evil?", "a b",  "x\r\nSet-Cookie: y",
                                       "user@host",      "\xff", "a\"b"};
@@ -207,19 +207,19 @@ static void test_redirect_checks_what_came_from_outside(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         strcpy(view.leader_address, bad[i]);
-        assert_says("/redirect", 503, "the leader's address is no host name or address\n");
+        assert_response("/redirect", 503, "the leader's address is no host name or address\n");
         assert_string_equal(reply.location, "");
     }
     strcpy(view.leader_address, "");
-    assert_says("/redirect", 503, "the leader's address or controller_port is not configured there\n");
+    assert_response("/redirect", 503, "the leader's address or controller_port is not configured there\n");
     strcpy(view.leader_address, "fd00::2");
-    assert_int_equal(ask("/redirect"), 307);
+    assert_int_equal(get("/redirect"), 307);
     assert_string_equal(reply.location, "https://[fd00::2]:9501/ui");
     view.leader_port = 0;
-    assert_int_equal(ask("/redirect"), 503);
+    assert_int_equal(get("/redirect"), 503);
 }
 
-static void test_redirect_urls(void **state)
+static void test_redirect_templates_are_checked_and_filled(void **state)
 {
     static const char *const good[] = {"http://{address}:{port}/", "https://{address}/x?y=%20&z",
                                        "http://ui.example/"};
@@ -256,17 +256,17 @@ static void test_redirect_urls(void **state)
 
 /* ---------------------------------------------------------------- status, metrics */
 
-static void test_status(void **state)
+static void test_status_has_the_times_of_the_request(void **state)
 {
     const char *text = "{\"written\": 990, \"last_error\": \"a \\\"quote\\\"\", \"time_left_ms\": 19000}";
 
     (void)state;
-    assert_int_equal(ask("/status"), 503);
+    assert_int_equal(get("/status"), 503);
     view.status_size = strlen(text);
     memcpy(view.status, text, view.status_size);
     now.wall_s = 995;
     pass_ns(5 * S);
-    assert_int_equal(ask("/status"), 200);
+    assert_int_equal(get("/status"), 200);
     assert_string_equal(reply.type, "application/json");
     assert_string_equal(
         body, "{\n  \"written\": 990,\n  \"last_error\": \"a \\\"quote\\\"\",\n  \"time_left_ms\": 15000,\n"
@@ -282,23 +282,23 @@ static void assert_line(const char *line)
         fail_msg("no line \"%s\" in:\n%s", line, body);
 }
 
-static void test_metrics(void **state)
+static void test_metrics_show_the_counters(void **state)
 {
     struct counters *c = &view.counters;
 
     (void)state;
-    counters_write(c, LEASE_WRITE_ACQUIRE, S);
-    counters_written(c, LEASE_RESULT_OK, 2 * S); /* no renewal */
-    counters_write(c, LEASE_WRITE_RENEW, 2 * S);
-    counters_written(c, LEASE_RESULT_OK, 2 * S + 2 * LEASE_NS_PER_MS);
-    counters_write(c, LEASE_WRITE_RENEW, 4 * S);
-    counters_silent(c);
-    counters_written(c, LEASE_RESULT_OK, 9 * S); /* nobody waits for it */
+    counters_write_sent(c, LEASE_WRITE_ACQUIRE, S);
+    counters_write_answered(c, LEASE_RESULT_OK, 2 * S); /* no renewal */
+    counters_write_sent(c, LEASE_WRITE_RENEW, 2 * S);
+    counters_write_answered(c, LEASE_RESULT_OK, 2 * S + 2 * LEASE_NS_PER_MS);
+    counters_write_sent(c, LEASE_WRITE_RENEW, 4 * S);
+    counters_write_timed_out(c);
+    counters_write_answered(c, LEASE_RESULT_OK, 9 * S); /* nobody waits for it */
     counters_note(c, LEASE_NOTE_ACQUIRED, LEASE_ACQUIRING, false);
     counters_note(c, LEASE_NOTE_ROLE, LEASE_LEADER, false);
     counters_note(c, LEASE_NOTE_REGRESSION, LEASE_FOLLOWER, true);
     counters_note(c, LEASE_NOTE_LOST, LEASE_FOLLOWER, false); /* for a reason that is no alarm */
-    counters_hook_begun(c, COUNTERS_PROMOTE, S);
+    counters_hook_started(c, COUNTERS_PROMOTE, S);
     counters_hook_ended(c, COUNTERS_PROMOTE, true, S + 30 * LEASE_NS_PER_MS);
     counters_hook_ended(c, COUNTERS_PROMOTE, true, 9 * S); /* it had ended */
     counters_fencing(c, true, S);
@@ -315,7 +315,7 @@ static void test_metrics(void **state)
     view.health = VIEW_UNHEALTHY;
     view.unstopped = now.old_build = true;
     pass_ns(S / 2);
-    assert_int_equal(ask("/metrics"), 200);
+    assert_int_equal(get("/metrics"), 200);
     assert_string_equal(reply.type, "text/plain; version=0.0.4; charset=utf-8");
     assert_line("galera_lease_build_info{lease=\"cmon\",version=\"1.2.3\",member=\"m1\"} 1");
     assert_line("galera_lease_old_build{lease=\"cmon\"} 1");
@@ -345,16 +345,16 @@ static void test_metrics(void **state)
     assert_line("galera_lease_watchdog_armed{lease=\"cmon\"} 0");
     assert_line("galera_lease_endpoint_in_use{lease=\"cmon\",endpoint=\"unix:/a\\\"b\\\\c\\nd\"} 0");
     assert_line("galera_lease_notices_total{lease=\"cmon\",receiver=\"notify\",outcome=\"failed\"} 7");
-    view.health = VIEW_HEALTH_NOT_ASKED;
-    assert_int_equal(ask("/metrics"), 200);
+    view.health = VIEW_HEALTH_UNKNOWN;
+    assert_int_equal(get("/metrics"), 200);
     assert_null(strstr(body, "\ngalera_lease_controller_healthy{"));
     /* A reply that does not fit is an error. */
     text_init(&reply.body, body, 1000);
-    answer(&site, &view, &now, "/metrics", &reply);
+    handler_respond(&site, &view, &now, "/metrics", &reply);
     assert_int_equal(reply.status, 500);
 }
 
-static void test_histogram(void **state)
+static void test_histogram_bounds_are_inclusive(void **state)
 {
     struct histogram h = {0};
 
@@ -372,61 +372,61 @@ static void test_histogram(void **state)
 
 /* ---------------------------------------------------------------- the board */
 
-static struct board *board;
-static const struct board *readers_board;
+static struct double_buffer *double_buffer;
+static const struct double_buffer *reader_buffer;
 
-static void make_board(void)
+static void create_buffer(void)
 {
     int fd;
 
-    assert_int_equal(board_create(&board, &fd), 0);
-    assert_int_equal(board_map(fd, &readers_board), 0);
+    assert_int_equal(double_buffer_create(&double_buffer, &fd), 0);
+    assert_int_equal(double_buffer_map(fd, &reader_buffer), 0);
     assert_ptr_equal(mmap(NULL, 1, PROT_WRITE, MAP_SHARED, fd, 0), MAP_FAILED);
     close(fd);
 }
 
-static void test_board(void **state)
+static void test_double_buffer_gives_the_newest_copy_once(void **state)
 {
     uint64_t version = 0;
     char seen[8] = "";
 
     (void)state;
-    make_board();
-    assert_false(board_take(readers_board, BOARD_VIEW, &version, seen, sizeof seen));
-    board_post(board, BOARD_VIEW, "first", 6);
-    board_post(board, BOARD_VIEW, "second", 7);
-    board_post(board, BOARD_NEWS, "other", 6);
-    assert_true(board_take(readers_board, BOARD_VIEW, &version, seen, sizeof seen));
+    create_buffer();
+    assert_false(double_buffer_read(reader_buffer, BUFFER_VIEW, &version, seen, sizeof seen));
+    double_buffer_write(double_buffer, BUFFER_VIEW, "first", 6);
+    double_buffer_write(double_buffer, BUFFER_VIEW, "second", 7);
+    double_buffer_write(double_buffer, BUFFER_EVENTS, "other", 6);
+    assert_true(double_buffer_read(reader_buffer, BUFFER_VIEW, &version, seen, sizeof seen));
     assert_string_equal(seen, "second");
-    assert_false(board_take(readers_board, BOARD_VIEW, &version, seen, sizeof seen));
+    assert_false(double_buffer_read(reader_buffer, BUFFER_VIEW, &version, seen, sizeof seen));
 }
 
 /* Each post is one byte repeated. */
-static _Noreturn void post_for_ever(char *data, size_t size)
+static _Noreturn void write_forever(char *data, size_t size)
 {
     for (unsigned i = 0;; i++) {
         memset(data, (int)(i % 256), size);
-        board_post(board, BOARD_VIEW, data, size);
+        double_buffer_write(double_buffer, BUFFER_VIEW, data, size);
     }
 }
 
-static void test_board_gives_whole_copies(void **state)
+static void test_double_buffer_gives_whole_copies(void **state)
 {
     static char data[65536];
     uint64_t version = 0;
     unsigned mixed = 0;
 
     (void)state;
-    make_board();
+    create_buffer();
     pid_t writer = fork();
 
     assert_true(writer >= 0);
     if (writer == 0)
-        post_for_ever(data, sizeof data);
+        write_forever(data, sizeof data);
     for (uint64_t end = clocks_boot_ns() + S / 2; version == 0 || clocks_boot_ns() < end;) {
-        board_take(readers_board, BOARD_VIEW, &(uint64_t){0}, data, sizeof data);
+        double_buffer_read(reader_buffer, BUFFER_VIEW, &(uint64_t){0}, data, sizeof data);
         mixed += memcmp(data, data + 1, sizeof data - 1) != 0;
-        board_take(readers_board, BOARD_VIEW, &version, data, 0);
+        double_buffer_read(reader_buffer, BUFFER_VIEW, &version, data, 0);
     }
     kill(writer, SIGKILL);
     waitpid(writer, NULL, 0);
@@ -438,32 +438,32 @@ static void test_stopped_only_while_the_database_answers(void **state)
 {
     (void)state;
     view.row.stopped = true;
-    assert_int_equal(ask("/metrics"), 200);
+    assert_int_equal(get("/metrics"), 200);
     assert_line("galera_lease_stopped{lease=\"cmon\"} 1");
-    live_ns(60 * S);
-    assert_int_equal(ask("/metrics"), 200);
+    run_loop_ns(60 * S);
+    assert_int_equal(get("/metrics"), 200);
     assert_line("galera_lease_stopped{lease=\"cmon\"} 0");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_leader, make_leader),
+        cmocka_unit_test_setup(test_leader_answers_as_leader, make_leader),
         cmocka_unit_test_setup(test_leader_until_the_demote_point, make_leader),
-        cmocka_unit_test_setup(test_leader_that_is_fenced_or_leaves, make_leader),
-        cmocka_unit_test_setup(test_follower, make_follower),
-        cmocka_unit_test_setup(test_health, make_leader),
-        cmocka_unit_test_setup(test_empty_view, make_leader),
-        cmocka_unit_test_setup(test_page, make_leader),
-        cmocka_unit_test_setup(test_redirect_of_a_follower, make_follower),
-        cmocka_unit_test_setup(test_redirect_checks_what_came_from_outside, make_follower),
-        cmocka_unit_test(test_redirect_urls),
-        cmocka_unit_test_setup(test_status, make_leader),
-        cmocka_unit_test_setup(test_metrics, make_leader),
+        cmocka_unit_test_setup(test_fenced_or_leaving_leader_answers_503, make_leader),
+        cmocka_unit_test_setup(test_follower_answers_as_follower, make_follower),
+        cmocka_unit_test_setup(test_health_fails_on_a_hung_loop_or_silent_database, make_leader),
+        cmocka_unit_test_setup(test_empty_view_answers_503, make_leader),
+        cmocka_unit_test_setup(test_page_has_a_strict_policy, make_leader),
+        cmocka_unit_test_setup(test_follower_redirects_to_a_live_leader, make_follower),
+        cmocka_unit_test_setup(test_redirect_rejects_an_invalid_address, make_follower),
+        cmocka_unit_test(test_redirect_templates_are_checked_and_filled),
+        cmocka_unit_test_setup(test_status_has_the_times_of_the_request, make_leader),
+        cmocka_unit_test_setup(test_metrics_show_the_counters, make_leader),
         cmocka_unit_test_setup(test_stopped_only_while_the_database_answers, make_follower),
-        cmocka_unit_test(test_histogram),
-        cmocka_unit_test(test_board),
-        cmocka_unit_test(test_board_gives_whole_copies),
+        cmocka_unit_test(test_histogram_bounds_are_inclusive),
+        cmocka_unit_test(test_double_buffer_gives_the_newest_copy_once),
+        cmocka_unit_test(test_double_buffer_gives_whole_copies),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,8 +13,8 @@
 #include "daemon/start_check.h"
 #include "util/executable.h"
 
-#define TEST(f)      cmocka_unit_test_setup_teardown(f, setup, teardown)
-#define FILL(folder) "! cat /dev/zero 2>/dev/null >" folder "/fill"
+#define TEST(f)         cmocka_unit_test_setup_teardown(f, setup, teardown)
+#define FILL(directory) "! cat /dev/zero 2>/dev/null >" directory "/fill"
 
 static char root[64];
 static struct config config;
@@ -62,19 +62,19 @@ static int teardown(void **state)
 }
 
 /* @says NULL: the controller can start. */
-static void expect(const char *says)
+static void expect(const char *expected)
 {
     struct obstacle o = {0};
     bool found = start_check_run(&check, &config, &o);
 
-    if (says ? !found || !strstr(o.reason, says) || !o.remedy[0] : found)
-        fail_msg("expected \"%s\", found \"%s\": %s", says ? says : "", o.reason, o.remedy);
+    if (expected ? !found || !strstr(o.reason, expected) || !o.remedy[0] : found)
+        fail_msg("expected \"%s\", found \"%s\": %s", expected ? expected : "", o.reason, o.remedy);
 }
 
 static void test_state_dir(void **state)
 {
     static const struct {
-        const char *spoil, *says, *repair;
+        const char *damage, *expected, *repair;
     } rows[] = {
         {FILL("state"), "/state is full", "rm state/fill"},
         {"! touch $(seq -f state/f%g 20) 2>/dev/null", "/state is full", "rm state/f*"},
@@ -83,8 +83,8 @@ static void test_state_dir(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        shell(rows[i].spoil);
-        expect(rows[i].says);
+        shell(rows[i].damage);
+        expect(rows[i].expected);
         shell(rows[i].repair);
         expect(NULL); /* little space is enough */
     }
@@ -119,7 +119,7 @@ static void test_full_run_dir_counts_where_the_hook_needs_space(void **state)
     expect("/run is read-only");
 }
 
-static void test_promote_hook(void **state)
+static void test_broken_promote_hook_is_found(void **state)
 {
     (void)state;
     shell("chmod -x hooks/own");
@@ -137,7 +137,7 @@ static void test_promote_hook(void **state)
 static void test_command(void **state)
 {
     static const struct {
-        const char *command, *says;
+        const char *command, *expected;
     } rows[] = {
         {"/no/program -f", "/no/program, which is missing"},
         {"no-such-program", "no-such-program, which is missing"},
@@ -153,7 +153,7 @@ static void test_command(void **state)
     strcpy(config.promote, inside("hooks/process"));
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         strcpy(config.controller_command, rows[i].command);
-        expect(rows[i].says);
+        expect(rows[i].expected);
     }
     strcpy(config.controller_command, "/no/program");
     shell("touch state/process.conf");
@@ -181,7 +181,7 @@ int main(void)
         TEST(test_state_dir),
         TEST(test_nothing_is_written_at_rest),
         TEST(test_full_run_dir_counts_where_the_hook_needs_space),
-        TEST(test_promote_hook),
+        TEST(test_broken_promote_hook_is_found),
         TEST(test_command),
         TEST(test_links_are_followed),
     };

@@ -55,11 +55,11 @@ static int start_receiver(void **state)
         _exit(127);
     }
     close(out[1]);
-    FILE *said = fdopen(out[0], "r");
+    FILE *output = fdopen(out[0], "r");
 
-    if (!said || !fgets(line, sizeof line, said)) /* the whole line: it may come in pieces */
+    if (!output || !fgets(line, sizeof line, output)) /* the whole line: it may come in pieces */
         return -1;
-    fclose(said);
+    fclose(output);
     port = (unsigned)atoi(line);
     return http_client_init();
 }
@@ -73,7 +73,7 @@ static int end_receiver(void **state)
     return 0;
 }
 
-static void test_body(void **state)
+static void test_body_has_all_fields(void **state)
 {
     struct webhook w = {.lease = "cmon", .member = "node1"};
     struct notice alarm = notice;
@@ -92,7 +92,7 @@ static void test_body(void **state)
 }
 
 /* RFC 4231, test case 2. */
-static void test_signature(void **state)
+static void test_signature_matches_rfc_4231(void **state)
 {
     char signature[WEBHOOK_SIGNATURE_MAX + 1];
 
@@ -101,7 +101,7 @@ static void test_signature(void **state)
     assert_string_equal(signature, "sha256=5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
 }
 
-static void test_addresses(void **state)
+static void test_only_http_urls_without_credentials_are_accepted(void **state)
 {
     static const struct {
         const char *url, *reason;
@@ -129,18 +129,18 @@ static void test_addresses(void **state)
     }
 }
 
-static enum delivery_result deliver(const char *path, uint64_t timeout_ns, bool (*give_up)(void *),
+static enum delivery_result deliver(const char *path, uint64_t timeout_ns, bool (*is_cancelled)(void *),
                                     char *error)
 {
     char url[128];
     struct webhook w = {
-        .url = url, .lease = "l", .member = "m", .timeout_ns = timeout_ns, .give_up = give_up};
+        .url = url, .lease = "l", .member = "m", .timeout_ns = timeout_ns, .is_cancelled = is_cancelled};
 
     snprintf(url, sizeof url, "http://127.0.0.1:%u%s", port, path);
     return webhook_deliver(&w, "geheim", &notice, error);
 }
 
-static void test_answers(void **state)
+static void test_status_decides_the_retry(void **state)
 {
     static const struct {
         const char *path;
@@ -150,10 +150,10 @@ static void test_answers(void **state)
         {"/ok", DELIVERY_DONE, ""},
         {"/status/204", DELIVERY_DONE, ""},
         {"/drip", DELIVERY_DONE, ""},
-        {"/status/500", DELIVERY_AGAIN, "it answered 500"},
-        {"/status/503", DELIVERY_AGAIN, "it answered 503"},
-        {"/status/429", DELIVERY_AGAIN, "it answered 429"},
-        {"/status/408", DELIVERY_AGAIN, "it answered 408"},
+        {"/status/500", DELIVERY_RETRY, "it answered 500"},
+        {"/status/503", DELIVERY_RETRY, "it answered 503"},
+        {"/status/429", DELIVERY_RETRY, "it answered 429"},
+        {"/status/408", DELIVERY_RETRY, "it answered 408"},
         {"/status/400", DELIVERY_REFUSED, "it answered 400"},
         {"/status/404", DELIVERY_REFUSED, "it answered 404"},
         {"/redirect", DELIVERY_REFUSED, "it answered 302, and redirects are not followed"},
@@ -168,7 +168,7 @@ static void test_answers(void **state)
 }
 
 /* Port 1 of loopback: nobody listens. The environment's proxy is not asked either. */
-static void test_nobody_there(void **state)
+static void test_refused_connection_is_retried(void **state)
 {
     struct webhook w = {.url = "http://127.0.0.1:1/", .lease = "l", .member = "m", .timeout_ns = 10000 * MS};
     char error[WEBHOOK_ERROR_MAX + 1], proxy[64];
@@ -176,51 +176,51 @@ static void test_nobody_there(void **state)
     (void)state;
     snprintf(proxy, sizeof proxy, "http://127.0.0.1:%u", port);
     setenv("http_proxy", proxy, 1);
-    assert_int_equal(webhook_deliver(&w, NULL, &notice, error), DELIVERY_AGAIN);
+    assert_int_equal(webhook_deliver(&w, NULL, &notice, error), DELIVERY_RETRY);
     unsetenv("http_proxy");
     assert_non_null(strstr(error, "Failed to connect"));
 }
 
-static void test_one_that_hangs_is_left_in_time(void **state)
+static void test_hanging_receiver_times_out(void **state)
 {
     char error[WEBHOOK_ERROR_MAX + 1];
     uint64_t start = now_ns();
 
     (void)state;
-    assert_int_equal(deliver("/hang", 300 * MS, NULL, error), DELIVERY_AGAIN);
+    assert_int_equal(deliver("/hang", 300 * MS, NULL, error), DELIVERY_RETRY);
     assert_true(now_ns() - start >= 250 * MS && now_ns() - start < 3000 * MS);
     assert_non_null(strstr(error, "timed out"));
 }
 
-static uint64_t given_up_ns;
+static uint64_t cancel_at_ns;
 
-static bool give_up(void *userdata)
+static bool is_cancelled(void *userdata)
 {
     (void)userdata;
-    return now_ns() >= given_up_ns;
+    return now_ns() >= cancel_at_ns;
 }
 
-static void test_one_that_hangs_is_left_when_nobody_waits(void **state)
+static void test_hanging_delivery_can_be_cancelled(void **state)
 {
     char error[WEBHOOK_ERROR_MAX + 1];
 
     (void)state;
-    given_up_ns = now_ns() + 200 * MS;
-    assert_int_equal(deliver("/hang", 3600000 * MS, give_up, error), DELIVERY_AGAIN);
-    assert_true(now_ns() - given_up_ns < 2000 * MS);
+    cancel_at_ns = now_ns() + 200 * MS;
+    assert_int_equal(deliver("/hang", 3600000 * MS, is_cancelled, error), DELIVERY_RETRY);
+    assert_true(now_ns() - cancel_at_ns < 2000 * MS);
     assert_string_equal(error, "the sidecar ended meanwhile");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_body),
-        cmocka_unit_test(test_signature),
-        cmocka_unit_test(test_addresses),
-        cmocka_unit_test(test_answers),
-        cmocka_unit_test(test_nobody_there),
-        cmocka_unit_test(test_one_that_hangs_is_left_in_time),
-        cmocka_unit_test(test_one_that_hangs_is_left_when_nobody_waits),
+        cmocka_unit_test(test_body_has_all_fields),
+        cmocka_unit_test(test_signature_matches_rfc_4231),
+        cmocka_unit_test(test_only_http_urls_without_credentials_are_accepted),
+        cmocka_unit_test(test_status_decides_the_retry),
+        cmocka_unit_test(test_refused_connection_is_retried),
+        cmocka_unit_test(test_hanging_receiver_times_out),
+        cmocka_unit_test(test_hanging_delivery_can_be_cancelled),
     };
 
     return cmocka_run_group_tests(tests, start_receiver, end_receiver);

@@ -9,7 +9,7 @@
  * Returns 0 and the fd of the lock (close it to unlock), or logs the reason and returns an exit code. Waits
  * while a guardian or sidecar with the same state_dir is alive.
  */
-int folders_take(const struct config *config, int *ret_lock_fd);
+int directories_acquire(const struct config *config, int *ret_lock_fd);
 
 /* Logs that the sidecar cannot start because a resource is missing. Returns the exit code. */
-int not_started(const struct config *config, const char *path, const char *what, int error);
+int directories_log_start_error(const struct config *config, const char *path, const char *what, int error);

@@ -1,4 +1,4 @@
-#include "http/board.h"
+#include "http/double_buffer.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -12,25 +12,25 @@
 
 struct copy {
     size_t size;
-    char data[BOARD_PART_MAX]; /* only the pages in use cost memory */
+    char data[BUFFER_PART_MAX]; /* only the pages in use cost memory */
 };
 
-struct board {
-    _Atomic uint64_t versions[BOARD_PARTS]; /* copies[part][version % 2] is whole */
-    struct copy copies[BOARD_PARTS][2];
+struct double_buffer {
+    _Atomic uint64_t versions[BUFFER_PARTS]; /* copies[part][version % 2] is whole */
+    struct copy copies[BUFFER_PARTS][2];
 };
 
-int board_create(struct board **ret, int *ret_fd)
+int double_buffer_create(struct double_buffer **ret, int *ret_fd)
 {
     _cleanup_(closep) int fd = memfd_create("galera-lease-board", MFD_CLOEXEC);
 
-    if (fd < 0 || ftruncate(fd, sizeof(struct board)) < 0)
+    if (fd < 0 || ftruncate(fd, sizeof(struct double_buffer)) < 0)
         return -errno;
     _cleanup_(closep) int read_only = fsio_reopen_read_only(fd);
 
     if (read_only < 0)
         return read_only;
-    struct board *b = mmap(NULL, sizeof *b, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    struct double_buffer *b = mmap(NULL, sizeof *b, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 
     if (b == MAP_FAILED)
         return -errno;
@@ -39,15 +39,15 @@ int board_create(struct board **ret, int *ret_fd)
     return 0;
 }
 
-int board_map(int fd, const struct board **ret)
+int double_buffer_map(int fd, const struct double_buffer **ret)
 {
     struct stat st;
 
     if (fstat(fd, &st) < 0)
         return -errno;
-    if (st.st_size != (off_t)sizeof(struct board))
+    if (st.st_size != (off_t)sizeof(struct double_buffer))
         return -EBADMSG;
-    const struct board *b = mmap(NULL, sizeof *b, PROT_READ, MAP_SHARED, fd, 0);
+    const struct double_buffer *b = mmap(NULL, sizeof *b, PROT_READ, MAP_SHARED, fd, 0);
 
     if (b == MAP_FAILED)
         return -errno;
@@ -55,18 +55,19 @@ int board_map(int fd, const struct board **ret)
     return 0;
 }
 
-void board_post(struct board *b, enum board_part part, const void *data, size_t size)
+void double_buffer_write(struct double_buffer *b, enum double_buffer_part part, const void *data, size_t size)
 {
     /* A read-modify-write, so that the copy is not written before the last post is visible. */
     uint64_t next = atomic_fetch_add(&b->versions[part], 0) + 1;
     struct copy *copy = &b->copies[part][next % 2];
 
-    copy->size = size < BOARD_PART_MAX ? size : BOARD_PART_MAX;
+    copy->size = size < BUFFER_PART_MAX ? size : BUFFER_PART_MAX;
     memcpy(copy->data, data, copy->size);
     atomic_store(&b->versions[part], next);
 }
 
-bool board_take(const struct board *b, enum board_part part, uint64_t *version, void *buf, size_t room)
+bool double_buffer_read(const struct double_buffer *b, enum double_buffer_part part, uint64_t *version,
+                        void *buf, size_t room)
 {
     uint64_t newest = atomic_load(&b->versions[part]);
 

@@ -1,4 +1,4 @@
-#include "daemon/folders.h"
+#include "daemon/directories.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,7 +23,7 @@
 static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 
 /* A required resource is not available. */
-int not_started(const struct config *c, const char *path, const char *what, int r)
+int directories_log_start_error(const struct config *c, const char *path, const char *what, int r)
 {
     log_error("start", "The sidecar cannot start", NULL, "lease=%s path=%s error=\"%s\" what=\"%s\"", c->name,
               path, strerror(-r), what);
@@ -33,7 +33,7 @@ int not_started(const struct config *c, const char *path, const char *what, int 
 /* The previous guardian keeps the lock until it has confirmed the stop (R7). */
 static int take_lock(const struct config *c, int *ret_fd)
 {
-    bool said = false;
+    bool logged = false;
     sigset_t stop, reload;
 
     sigemptyset(&reload);
@@ -48,13 +48,13 @@ static int take_lock(const struct config *c, int *ret_fd)
 
         if (r != STATE_LOCKED)
             return r;
-        if (!said)
+        if (!logged)
             log_warning("lock",
                         "Another sidecar or guardian of this lease runs on this host. Waiting for it to end",
                         "A guardian without a sidecar ends when its check hook says stopped, or when it gets "
                         "SIGTERM and no process of the controller is left",
                         "lease=%s folder=%s", c->name, c->state_dir);
-        said = true;
+        logged = true;
         service_retry();
         if (sigtimedwait(&stop, NULL, &pause_20ms) > 0)
             return STATE_LOCKED;
@@ -103,7 +103,7 @@ static int claim_run_dir(const struct config *c)
 
     snprintf(path, sizeof path, "%s/owner", c->run_dir);
     if (!realpath(c->state_dir, own))
-        return not_started(c, c->state_dir, "state_dir cannot be found", -errno);
+        return directories_log_start_error(c, c->state_dir, "state_dir cannot be found", -errno);
     int fd = open_owner(path), r = fd < 0 ? fd : 0; /* open until this process ends */
 
     if (fd >= 0 && pread(fd, other, sizeof other - 1, 0) < 0)
@@ -128,18 +128,18 @@ static int claim_run_dir(const struct config *c)
     return 0;
 }
 
-int folders_take(const struct config *c, int *ret_lock_fd)
+int directories_acquire(const struct config *c, int *ret_lock_fd)
 {
     int r = fsio_mkdir_p(c->state_dir, 0700);
 
     if (r < 0)
-        return not_started(c, c->state_dir, "state_dir cannot be made", r);
+        return directories_log_start_error(c, c->state_dir, "state_dir cannot be made", r);
     r = fsio_mkdir_p(c->run_dir, 0755);
     if (r < 0)
-        return not_started(c, c->run_dir, "run_dir cannot be made", r);
+        return directories_log_start_error(c, c->run_dir, "run_dir cannot be made", r);
     r = take_lock(c, ret_lock_fd);
     if (r < 0)
-        return not_started(c, c->state_dir, "the lock in it cannot be taken", r);
+        return directories_log_start_error(c, c->state_dir, "the lock in it cannot be taken", r);
     if (r != STATE_OK) {
         log_error("lock", "The sidecar was told to end while it waited for the lock", NULL,
                   "lease=%s folder=%s", c->name, c->state_dir);

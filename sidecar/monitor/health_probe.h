@@ -9,15 +9,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct probe {
+struct health_probe {
     const char *url, *ca_file; /* see http/client.h */
     const char *text;          /* "" or NULL: any body will do */
     uint64_t timeout_ns;
-    bool (*give_up)(void *userdata);
+    bool (*is_cancelled)(void *userdata);
     void *userdata;
 };
 
-enum probe_result { PROBE_HEALTHY, PROBE_UNHEALTHY, PROBE_GIVEN_UP };
+enum health_probe_result { HEALTH_PROBE_PASSED, HEALTH_PROBE_FAILED, HEALTH_PROBE_CANCELLED };
 
-/* @ret_why: the error message; "" when healthy. */
-enum probe_result probe_ask(const struct probe *probe, char *ret_why, size_t size);
+/* @ret_error: the error message; "" when healthy. */
+enum health_probe_result health_probe_run(const struct health_probe *health_probe, char *ret_error,
+                                          size_t size);

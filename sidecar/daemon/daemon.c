@@ -14,7 +14,7 @@
 
 #include "daemon/confinement.h"
 #include "daemon/daemon.h"
-#include "daemon/folders.h"
+#include "daemon/directories.h"
 #include "daemon/node.h"
 #include "proc/priority.h"
 #include "state/adoption.h"
@@ -28,12 +28,12 @@
 #define BOOT_ID_LENGTH   (CLOCKS_BOOT_ID_SIZE - 1)
 #define INCARNATION_SIZE (BOOT_ID_LENGTH + LEASE_NONCE_SIZE)
 
-#define LAST_WORDS_NS LEASE_NS_PER_S          /* for the last writes, while connected */
-#define LAST_TRY_NS   (200 * LEASE_NS_PER_MS) /* the same, while not connected */
-#define LAST_PAUSE_NS (100 * LEASE_NS_PER_MS) /* from one try to the next */
-#define LAST_POLL_MS  10
+#define FLUSH_NS             LEASE_NS_PER_S          /* for the last writes, while connected */
+#define FLUSH_UNCONNECTED_NS (200 * LEASE_NS_PER_MS) /* the same, while not connected */
+#define FLUSH_RETRY_NS       (100 * LEASE_NS_PER_MS) /* from one try to the next */
+#define FLUSH_POLL_MS        10
 
-static void load_memory(const struct config *c, struct lease_saved_state *ret, struct clocks_instant *ret_at)
+static void load_state(const struct config *c, struct lease_saved_state *ret, struct clocks_instant *ret_at)
 {
     clocks_instant_now(ret_at);
     int r = state_load(c->state_dir, ret);
@@ -157,12 +157,12 @@ static int prepare(struct node *n, struct lease_saved_state *memory)
     if (!find_helpers(n) || !confinement_fits(c))
         return EXIT_RUN_CONFIG;
     service_tell("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
-    int r = folders_take(c, &n->lock_fd);
+    int r = directories_acquire(c, &n->lock_fd);
 
     if (r != 0)
         return r;
     n->machine = machine_mark(MACHINE_SYS, c->state_dir);
-    load_memory(c, memory, &n->loaded);
+    load_state(c, memory, &n->loaded);
     hand_over_incarnation(n, memory);
     memory->adopt = adoption_take(c->run_dir);
     cgroups_init(&n->cgroups, c);
@@ -171,27 +171,27 @@ static int prepare(struct node *n, struct lease_saved_state *memory)
     if (r != 0)
         return r;
     r = loop_new(&n->loop);
-    return r < 0 ? not_started(c, "-", "no event loop", r) : 0;
+    return r < 0 ? directories_log_start_error(c, "-", "no event loop", r) : 0;
 }
 
 /*
  * Waits briefly for the last writes. After an outage, all history of that time may still be queued here, and
  * would be lost. Does not wait long for an unreachable database.
  */
-static void say_last_words(struct node *n)
+static void flush_writes(struct node *n)
 {
-    uint64_t begun = hook_now_ns(), hurried = 0;
+    uint64_t started = hook_now_ns(), retried = 0;
 
     while (!client_idle(n->client)) {
         uint64_t now = hook_now_ns();
 
-        if (now - begun >= (client_connected(n->client) ? LAST_WORDS_NS : LAST_TRY_NS))
+        if (now - started >= (client_connected(n->client) ? FLUSH_NS : FLUSH_UNCONNECTED_NS))
             break;
-        if (now - hurried >= LAST_PAUSE_NS) {
+        if (now - retried >= FLUSH_RETRY_NS) {
             client_hurry(n->client);
-            hurried = now;
+            retried = now;
         }
-        poll(&(struct pollfd){.fd = client_fd(n->client), .events = POLLIN}, 1, LAST_POLL_MS);
+        poll(&(struct pollfd){.fd = client_fd(n->client), .events = POLLIN}, 1, FLUSH_POLL_MS);
         client_dispatch(n->client);
     }
     if (client_untold(n->client) > 0)
@@ -208,19 +208,19 @@ static void end_run(struct node *n)
     /* Nothing was started, and the check hook cannot confirm it: the guardian would try for ever. */
     if (!n->lease.controller_stopped && !n->lease.owes_stop)
         guardian_process_kill(&n->guardian.process);
-    members_heartbeat(n);
+    members_send_heartbeat(n);
     status_write(n);
     notifications_end(&n->notifications);
     monitors_end(&n->monitors);
     http_child_end(n);
-    say_last_words(n);
+    flush_writes(n);
     tracing_end(&n->tracing);
     saver_free(n->saver);
     client_free(n->client);
     log_info("end", "The sidecar has ended", NULL, "lease=%s member=%s", n->config->name, n->config->member);
 }
 
-static void begin_log(const struct config *c)
+static void init_log(const struct config *c)
 {
     signal(SIGPIPE, SIG_IGN); /* the reader of our log may exit */
     log_unblock();
@@ -228,7 +228,7 @@ static void begin_log(const struct config *c)
     log_set_level_named(c->log_level);
     log_info("start", "The sidecar starts", NULL, "version=%s lease=%s member=%s ttl_ms=%" PRIu64,
              build_version, c->name, c->member, c->timing.ttl_ns / LEASE_NS_PER_MS);
-    warnings_config(c);
+    warnings_check_config(c);
 }
 
 int daemon_run(struct config *c, const char *trace)
@@ -239,7 +239,7 @@ int daemon_run(struct config *c, const char *trace)
     struct lease_saved_state memory = {0};
 
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
-    begin_log(c);
+    init_log(c);
     priority_raise(); /* before there are other threads */
     priority_protect();
     mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */
@@ -251,7 +251,7 @@ int daemon_run(struct config *c, const char *trace)
     n->lock_fd = -1;
     if (getrandom(n->incarnation.bytes, sizeof n->incarnation.bytes, 0) !=
         (ssize_t)sizeof n->incarnation.bytes)
-        return not_started(c, "-", "no random numbers", -errno);
+        return directories_log_start_error(c, "-", "no random numbers", -errno);
     clocks_salt(clocks_boot_ns(), n->incarnation.bytes);
     fill_lease_config(c, &lease_config);
     lease_config.incarnation = n->incarnation;
@@ -261,7 +261,7 @@ int daemon_run(struct config *c, const char *trace)
 
     if (r != 0)
         return r;
-    if (tracing_begin(n, trace) < 0)
+    if (tracing_start(n, trace) < 0)
         return EXIT_RUN_CONFIG;
     r = reload_start(n, c);
     if (r == 0)
