@@ -18,7 +18,7 @@ struct cli_options {
     const char *file;                  /* the argument of a verb that takes one */
     const char *trace;
     const char *reason, *to, *member, *socket, *user, *password_file, *account_host;
-    char units[CONFIG_UNITS_SIZE], excluded[CONFIG_UNITS_SIZE]; /* of enable: util/words.h */
+    char units[CONFIG_UNITS_SIZE], excluded[CONFIG_UNITS_SIZE]; /* of enable: util/wordlist.h */
     const char *command, *endpoint, *tls_ca;                    /* of enable */
     uint64_t timeout_ns;                                        /* the verb's default, unless timeout_given */
     bool timeout_given;

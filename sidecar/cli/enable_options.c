@@ -9,7 +9,7 @@
 #include "db/cluster.h"
 #include "db/login.h"
 #include "util/address.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 int enable_options_check(const struct cli_options *o)
 {
@@ -26,8 +26,8 @@ int enable_options_check(const struct cli_options *o)
                   "On the first host name the controller: galera-lease enable --unit NAME.service\n"
                   "If another host has been enabled, copy its configuration first: scp -rp "
                   "HOST:/etc/galera-lease /etc/";
-    WORDS_FOREACH (unit, o->excluded)
-        if (words_contain(o->units, unit.word))
+    WORDLIST_FOREACH (unit, o->excluded)
+        if (wordlist_has(o->units, unit.word))
             problem = "--unit and --exclude-unit name the same unit";
     if (problem)
         fprintf(stderr, "galera-lease enable: %s\n", problem);
@@ -65,17 +65,17 @@ static bool has_endpoint(const struct config *c, const char *text)
             strcmp(given.socket, listed.socket) == 0 && strcmp(given.host, listed.host) == 0 &&
             given.port == listed.port)
             return true;
-    return c->own_node_first && !given.socket[0] && address_is_this_host(given.host);
+    return c->own_node_first && !given.socket[0] && address_is_local(given.host);
 }
 
 int enable_options_compare(const struct cli_options *o, const struct config *c, const struct units *units)
 {
     if (o->command && strcmp(o->command, c->controller_command) != 0)
         return refuse_given(c, "command", c->controller_command, "command", o->command);
-    WORDS_FOREACH (unit, o->units)
+    WORDLIST_FOREACH (unit, o->units)
         if (!unit_set_find(&units->set, unit.word))
             return refuse_given(c, "unit", c->controller_unit, "unit", unit.word);
-    WORDS_FOREACH (unit, o->excluded)
+    WORDLIST_FOREACH (unit, o->excluded)
         if (!unit_names_contain(c->controller_exclude, unit.word))
             return refuse_given(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
     if (o->accept_risk && !c->controller_accept_risk)

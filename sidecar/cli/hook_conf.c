@@ -92,7 +92,7 @@ static void check_path(struct hook_check *a, const char *path)
     snprintf(pattern, sizeof pattern, S_ISDIR(st.st_mode) ? "%s/*" : "%s", path);
     if (glob(pattern, 0, NULL, &parts) == 0)
         for (size_t i = 0; i < parts.gl_pathc; i++)
-            if (!backup_name(strrchr(parts.gl_pathv[i], '/') + 1, original) &&
+            if (!backup_parse_name(strrchr(parts.gl_pathv[i], '/') + 1, original) &&
                 supports_check(parts.gl_pathv[i]))
                 run_hook(a, parts.gl_pathv[i]);
     globfree(&parts);

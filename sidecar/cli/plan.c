@@ -11,7 +11,7 @@
 #include "cli/exit_codes.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define COMMAND_SIZE  8192 /* enough for all units of a set */
 #define COMMAND_WORDS 128
@@ -193,7 +193,8 @@ int plan_command_now(const char *line)
     int status = -1, error = E2BIG;
     pid_t pid;
 
-    if (snprintf(words, sizeof words, "%s", line) < (int)sizeof words && words_count(line) <= COMMAND_WORDS) {
+    if (snprintf(words, sizeof words, "%s", line) < (int)sizeof words &&
+        wordlist_count(line) <= COMMAND_WORDS) {
         char **next = argv;
 
         for (char *word = strtok_r(words, " ", &rest); word; word = strtok_r(NULL, " ", &rest))

@@ -7,7 +7,7 @@
 #include "config/options.h"
 #include "cli/times.h"
 #include "util/parse.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define VALUE_MAX   ((sizeof(struct config_webhook) + 512) * 2 * CONFIG_WEBHOOKS_MAX)
 #define FORMULA_MAX 192
@@ -88,7 +88,7 @@ static void put_value(FILE *out, const void *c, const struct option_row *o)
         break;
     case OPTION_SWITCH: fputs(*(const bool *)field(c, o) ? "true" : "false", out); break;
     case OPTION_COUNT: fprintf(out, "%" PRIu64, number(c, o)); break;
-    case OPTION_UNITS: fputs(words_quote(field(c, o), text, sizeof text), out); break;
+    case OPTION_UNITS: fputs(wordlist_quote(field(c, o), text, sizeof text), out); break;
     case OPTION_ENDPOINTS: put_endpoints(out, c); break;
     case OPTION_PATHS:
     case OPTION_PATTERNS: put_list(out, field(c, o)); break;
@@ -211,11 +211,11 @@ static json_t *json_list(const struct config_list *all)
 /* One unit is a string, as in the configuration. */
 static json_t *json_units(const char *units)
 {
-    if (words_count(units) <= 1)
+    if (wordlist_count(units) <= 1)
         return json_string(units);
     json_t *list = json_array();
 
-    WORDS_FOREACH (unit, units)
+    WORDLIST_FOREACH (unit, units)
         json_array_append_new(list, json_string(unit.word));
     return list;
 }

@@ -14,7 +14,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define NEEDRESTART        "/etc/needrestart"
 #define EXEMPTION          NEEDRESTART "/conf.d/galera-lease-%s.conf"
@@ -108,7 +108,7 @@ static void plan_exemption(struct plan *plan, const struct config *c, const char
                  PLAN_FILE_HEADER "enable: a restart of these would move the controller to another host.\n"
                                   "$nrconf{override_rc}{qr(^galera-lease\\@%s\\.service$)} = 0;\n",
                  name);
-    WORDS_FOREACH (unit, units) {
+    WORDLIST_FOREACH (unit, units) {
         quote_perl(unit.word, name, sizeof name);
         n += snprintf(text + n, sizeof text - (size_t)n, "$nrconf{override_rc}{qr(^%s$)} = 0;\n", name);
     }

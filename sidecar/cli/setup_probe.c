@@ -167,7 +167,7 @@ static void find_network(struct setup *s)
         return;
     for (size_t i = 0; i < s->endpoint_count; i++) {
         access_endpoint_parse(s->endpoints[i], &e);
-        if (!e.socket[0] && !(address_parse(e.host, &node) && address_in(&node, &network, bits)))
+        if (!e.socket[0] && !(address_parse(e.host, &node) && address_in_network(&node, &network, bits)))
             s->network[0] = '\0';
     }
 }

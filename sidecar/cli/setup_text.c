@@ -4,7 +4,7 @@
 
 #include "cli/setup.h"
 #include "util/cleanup.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 /* In quotes, as libconfig reads them. */
 static void add_quoted(FILE *f, const char *name, const char *value)
@@ -22,9 +22,9 @@ static void add_units(FILE *f, const struct setup *s)
 {
     char text[3 * CONFIG_UNITS_SIZE];
 
-    fprintf(f, "controller_unit = %s;\n", words_quote(s->unit, text, sizeof text));
+    fprintf(f, "controller_unit = %s;\n", wordlist_quote(s->unit, text, sizeof text));
     if (s->excluded[0])
-        fprintf(f, "controller_exclude = %s;\n", words_quote(s->excluded, text, sizeof text));
+        fprintf(f, "controller_exclude = %s;\n", wordlist_quote(s->excluded, text, sizeof text));
     if (s->accept_risk)
         fprintf(f, "controller_accept_risk = true;\n");
 }

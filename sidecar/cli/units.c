@@ -11,7 +11,7 @@
 #include "systemd/inspect.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
 
@@ -45,7 +45,7 @@ int units_read(const struct cli_options *o, const char *names, struct units *ret
 
     if (r < 0 && r != -EINVAL && o->dry_run) {
         printf("%s cannot be examined: %s\n", names, m.error);
-        unit_set_assume(&ret->set, names);
+        unit_set_from_names(&ret->set, names);
         r = 0;
     }
     return update_names(ret, &m, r);
@@ -65,7 +65,7 @@ static void find_problems(struct shape *shape, const char *run_dir, struct shape
 static void warn(const struct shape_problems *problems)
 {
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++)
-        fprintf(stderr, "galera-lease: warning: %s %s.\n  To fix it: %s.\n", p->unit, p->reason, p->recipe);
+        fprintf(stderr, "galera-lease: warning: %s %s.\n  To fix it: %s.\n", p->unit, p->reason, p->remedy);
 }
 
 /* @override says how to accept the risk. */
@@ -76,7 +76,7 @@ static int refuse(const struct shape_problems *problems, bool accept_risk, const
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++) {
         if (p->acceptable && accept_risk)
             continue;
-        fprintf(stderr, "galera-lease: %s %s.\n  To fix it: %s.\n", p->unit, p->reason, p->recipe);
+        fprintf(stderr, "galera-lease: %s %s.\n  To fix it: %s.\n", p->unit, p->reason, p->remedy);
         refused = true;
         acceptable = acceptable && p->acceptable;
     }
@@ -139,7 +139,7 @@ const struct unit_info *units_find_config(const struct units *units, const char 
             continue;
         config_load(found.gl_pathv[i], NULL, &c, &errors);
         UNIT_SET_FOREACH (u, &units->set)
-            WORDS_FOREACH (name, u->names)
+            WORDLIST_FOREACH (name, u->names)
                 if (unit_names_contain(c.controller_unit, name.word)) {
                     snprintf(ret_path, CONFIG_PATH_MAX, "%s", found.gl_pathv[i]);
                     return u;

@@ -3,7 +3,7 @@
 
 #include "cli/units.h"
 #include "systemd/drop_in.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 /* A job starts by its timer, and a static unit by another member. */
 void units_plan_boot(struct plan *plan, const struct units *units)
@@ -13,7 +13,7 @@ void units_plan_boot(struct plan *plan, const struct units *units)
 
         /* systemd calls a SysV script "generated", whether it starts at boot or not. */
         if (role != UNIT_JOB && role != UNIT_SLICE &&
-            words_contain("disabled linked generated enabled-runtime", u->unit_file_state))
+            wordlist_has("disabled linked generated enabled-runtime", u->unit_file_state))
             plan_systemctl(plan, "enable %s", u->id);
     }
 }
@@ -50,8 +50,8 @@ void units_plan_stop(struct plan *plan, const struct config *c, const struct uni
 
     units_list_own(c, units, own);
     UNIT_SET_FOREACH (u, &units->set)
-        if (words_contain(own, u->id) && (!unit_info_inactive(u) || (may_start && unit_info_loaded(u))))
-            words_add(names, sizeof names, u->id);
+        if (wordlist_has(own, u->id) && (!unit_info_inactive(u) || (may_start && unit_info_loaded(u))))
+            wordlist_add(names, sizeof names, u->id);
     if (names[0])
         plan_systemctl(plan, "stop %s", names);
 }

@@ -8,7 +8,7 @@
 #include "systemd/drop_in.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 static bool takes_drop_in(const struct unit_info *u)
 {
@@ -121,7 +121,7 @@ static void report_former_members(const struct config *c, const struct unit_set 
     char names[UNIT_SET_NAMES_SIZE] = "", path[PATH_MAX];
 
     drop_in_list(c->name, names);
-    WORDS_FOREACH (name, names)
+    WORDLIST_FOREACH (name, names)
         if (!unit_set_find(set, name.word)) {
             drop_in_path(name.word, path);
             fprintf(
@@ -185,7 +185,7 @@ void units_list_own(const struct config *c, const struct units *units, char ret[
     ret[0] = '\0';
     UNIT_SET_FOREACH (u, &units->set)
         if (takes_drop_in(u) && drop_in_file(u->id, c->name) != DROP_IN_FILE_OTHER_LEASE)
-            words_add(ret, UNIT_SET_NAMES_SIZE, u->id);
+            wordlist_add(ret, UNIT_SET_NAMES_SIZE, u->id);
     drop_in_list(c->name, ret);
 }
 
@@ -197,7 +197,7 @@ bool units_plan_block(struct plan *plan, const struct config *c, const struct un
 
     units_list_own(c, units, names);
     drop_in_block_text(c->name, units_block_path(units, path), text);
-    WORDS_FOREACH (name, names) {
+    WORDLIST_FOREACH (name, names) {
         const struct unit_info *u = unit_set_find(&units->set, name.word);
 
         drop_in_path(name.word, path);
@@ -212,7 +212,7 @@ bool units_plan_remove_drop_ins(struct plan *plan, const struct config *c, const
     bool reload = false;
 
     units_list_own(c, units, names);
-    WORDS_FOREACH (name, names) {
+    WORDLIST_FOREACH (name, names) {
         const struct unit_info *u = unit_set_find(&units->set, name.word);
 
         drop_in_path(name.word, path);

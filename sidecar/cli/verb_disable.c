@@ -13,7 +13,7 @@
 #include "db/schema.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define PLAN_AGAIN (-1) /* a step has found that the state has changed */
 #define SCHEMA_NS  (60 * LEASE_NS_PER_S)
@@ -53,7 +53,7 @@ static int read_host(struct disable *d)
                                  .gated = units_gated(c, &d->units),
                                  .blocked = units_blocked(c, &d->units),
                                  .detached = unit_is_detached(c->run_dir),
-                                 .leads = words_contain("promoting leader demoting", service_role(c, role)),
+                                 .leads = wordlist_has("promoting leader demoting", service_role(c, role)),
                                  .may_lead = c->priority > 0 && !d->unelectable && units_loaded(&d->units)};
     return service_refuse_other_sidecar(c, &d->service);
 }
@@ -144,7 +144,7 @@ static int forget_units(void *context)
 {
     const struct disable *d = context;
 
-    unit_forget(d->config.run_dir);
+    unit_remove_records(d->config.run_dir);
     return CLI_OK;
 }
 

@@ -15,7 +15,7 @@
 #include "doctor/look.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define POLL_MS  100
 #define PROBE_NS (3 * LEASE_NS_PER_S)
@@ -197,7 +197,7 @@ static int revive_when_controlled(void *context)
     char role[ROWS_WORD_MAX + 1];
 
     for (; clocks_boot_ns() < until; poll(NULL, 0, POLL_MS))
-        if (words_contain("follower promoting leader", service_role(c, role)))
+        if (wordlist_has("follower promoting leader", service_role(c, role)))
             return revive_for_all(context);
     fputs(
         "galera-lease: the sidecar has neither taken over nor stopped the controller, so no other member may "

@@ -7,7 +7,7 @@
 #include "cli/cli.h"
 #include "systemd/unit_info.h"
 #include "util/parse.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 static const struct cli_verb verbs[] = {
     {"list", "cltjLWi", 10, verb_list, "the members of the lease, and who leads"},
@@ -258,7 +258,7 @@ static int take_unit(const struct cli_verb *v, char list[CONFIG_UNITS_SIZE], con
 
     if (!unit_name_complete(text, name))
         return refuse(v, "", text, "is not a valid unit name");
-    if (words_count(list) == CONFIG_UNITS_MAX || !words_add(list, CONFIG_UNITS_SIZE, name))
+    if (wordlist_count(list) == CONFIG_UNITS_MAX || !wordlist_add(list, CONFIG_UNITS_SIZE, name))
         return refuse(v, "", text, "is one unit too many");
     return CLI_OK;
 }

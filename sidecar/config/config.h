@@ -73,7 +73,7 @@ struct config {
     uint64_t restart_window_ns, start_timeout_ns, stop_timeout_ns, stall_timeout_ns;
     uint64_t priority, check_failures, restarts, controller_port, history_days;
     char controller_version[CONFIG_TEXT_MAX];
-    char controller_unit[CONFIG_UNITS_SIZE], controller_exclude[CONFIG_UNITS_SIZE]; /* util/words.h */
+    char controller_unit[CONFIG_UNITS_SIZE], controller_exclude[CONFIG_UNITS_SIZE]; /* util/wordlist.h */
     bool controller_accept_risk;
     char controller_command[CONFIG_URL_MAX];
     char http_listen[CONFIG_TEXT_MAX], http_redirect[CONFIG_TEXT_MAX];

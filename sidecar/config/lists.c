@@ -5,7 +5,7 @@
 
 #include "config/reader.h"
 #include "systemd/unit_info.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 static bool printable(const char *text)
 {
@@ -140,9 +140,9 @@ void config_store_units(struct config_reader *r, const struct option_row *o, con
             continue;
         if (!unit_name_complete(text, name))
             config_error(r, entry, "%s: \"%.200s\" is not a valid unit name", o->name, text);
-        else if (words_contain(units, name))
+        else if (wordlist_has(units, name))
             config_error(r, entry, "%s: \"%.200s\" is given twice", o->name, text);
-        else if (!words_add(units, o->size, name))
+        else if (!wordlist_add(units, o->size, name))
             config_error(r, entry, "%s: the names have more than %zu characters", o->name, o->size - 1);
     }
 }

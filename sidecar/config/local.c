@@ -40,7 +40,7 @@ static void own_node_first(struct config *c)
             strcpy(c->endpoints[c->endpoint_count++], listed[i]);
         if (e.socket[0])
             continue;
-        if (own == CONFIG_ENDPOINTS_MAX && address_is_this_host(e.host))
+        if (own == CONFIG_ENDPOINTS_MAX && address_is_local(e.host))
             own = node_count;
         strcpy(nodes[node_count++], listed[i]);
     }
@@ -67,7 +67,7 @@ static void resolve_address(struct config *c)
     if (!address_parse_network(c->address, &network, &bits))
         return;
     strcpy(c->address_network, c->address);
-    if (!address_here(&network, bits, c->address, sizeof c->address))
+    if (!address_find_local(&network, bits, c->address, sizeof c->address))
         c->address[0] = '\0';
 }
 

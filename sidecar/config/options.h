@@ -14,7 +14,7 @@ enum option_type {
     OPTION_EVENTS,    /* list of events to send: "role", "alarm", or a note's name */
     OPTION_PATHS,     /* list of at most max absolute paths */
     OPTION_PATTERNS,  /* list of at most max extended regular expressions */
-    OPTION_UNITS,     /* a unit's name, or a list of them; stored as util/words.h has it */
+    OPTION_UNITS,     /* a unit's name, or a list of them; stored as util/wordlist.h has it */
     OPTION_WEBHOOKS,  /* list of groups, with rows of their own */
 };
 

@@ -106,7 +106,7 @@ static void check_watchdog_ttl(struct config_reader *r, const config_t *file)
     char left[32], early[32];
 
     /* A renew that is longer than the lease has its own message. */
-    if (valid_ns <= t->renew_ns || feed_least_s(&lease, 1) > 0)
+    if (valid_ns <= t->renew_ns || feed_min_timeout_limit_s(&lease, 1) > 0)
         return;
     format_duration(valid_ns - t->renew_ns, left, sizeof left);
     format_duration(FEED_EARLY_NS, early, sizeof early);
@@ -169,9 +169,9 @@ static void check_hook(struct config_reader *r, const struct option_row *o, cons
     char reason[400];
     int result = r->verify(config_field(r->base, o), reason, sizeof reason);
 
-    if (result == HOOK_SPARE)
+    if (result == HOOK_HAS_BACKUP)
         config_error_nonfatal(r, given, "%s: %s", o->name, reason);
-    else if (result == HOOK_ODD)
+    else if (result == HOOK_SUSPICIOUS)
         config_warn(r, given, "%s: %s", o->name, reason);
     else if (result == HOOK_NO_PROGRAM && strcmp(o->name, "notify") == 0) /* nothing waits for it */
         config_error_nonfatal(r, given, "%s: hook refused: %s", o->name, reason);

@@ -20,10 +20,11 @@ struct feed_lease config_watchdog_lease(const struct lease_timing *t)
  * The shortest margin and ttl for the device. The database may then be silent for as long as before, up to
  * SILENT_NS: otherwise the advice would cost the leader its lease when a node dies. False: there are none.
  */
-static bool times_needed(const struct config *c, uint32_t least_s, uint32_t expiries,
+static bool times_needed(const struct config *c, uint32_t min_timeout_s, uint32_t expiries,
                          struct lease_timing *ret)
 {
-    uint64_t margin_ns = feed_margin_ns(least_s, expiries), silent_ns = lease_timing_silent_ns(&c->timing);
+    uint64_t margin_ns = feed_margin_ns(min_timeout_s, expiries),
+             silent_ns = lease_timing_silent_ns(&c->timing);
 
     if (margin_ns < c->timing.margin_ns)
         margin_ns = c->timing.margin_ns;
@@ -35,7 +36,7 @@ static bool times_needed(const struct config *c, uint32_t least_s, uint32_t expi
         const struct feed_lease lease = config_watchdog_lease(ret);
 
         if (lease_timing_check(ret) == LEASE_TIMING_OK && lease_timing_silent_ns(ret) >= silent_ns &&
-            feed_least_s(&lease, expiries) >= least_s)
+            feed_min_timeout_limit_s(&lease, expiries) >= min_timeout_s)
             return true;
     }
     return false;
@@ -56,7 +57,7 @@ static void advise_driver(const char *verb, enum device_driver driver, char *buf
 }
 
 void config_watchdog_advice(const struct config *c, enum device_state state, enum device_driver driver,
-                            uint32_t least_s, char *buf, size_t size)
+                            uint32_t min_timeout_s, char *buf, size_t size)
 {
     uint32_t expiries = device_driver_expiries(driver);
     const char *module = device_driver_module(driver);
@@ -64,9 +65,9 @@ void config_watchdog_advice(const struct config *c, enum device_state state, enu
     char margin[32], other[192];
 
     buf[0] = '\0';
-    if (state != DEVICE_TOO_LONG && state != DEVICE_UNDESCRIBED && state != DEVICE_STOPS_ALONE)
+    if (state != DEVICE_TOO_SLOW && state != DEVICE_UNDESCRIBED && state != DEVICE_NO_MAGIC_CLOSE)
         return;
-    if (state != DEVICE_TOO_LONG || !times_needed(c, least_s, expiries, &t)) {
+    if (state != DEVICE_TOO_SLOW || !times_needed(c, min_timeout_s, expiries, &t)) {
         advise_driver("Use", driver, other, sizeof other);
         snprintf(buf, size, "%s%s", other,
                  state == DEVICE_UNDESCRIBED && !module ? ". The kernel needs CONFIG_WATCHDOG_SYSFS" : "");
@@ -77,8 +78,8 @@ void config_watchdog_advice(const struct config *c, enum device_state state, enu
     snprintf(buf, size,
              "Set margin = \"%s\" and ttl = \"%" PRIu64 "s\" on all members, and restart their sidecars: %s "
              "may need %" PRIu64 "s for a reset. %s",
-             margin, t.ttl_ns / LEASE_NS_PER_S, module ? module : "the device", (uint64_t)least_s * expiries,
-             other);
+             margin, t.ttl_ns / LEASE_NS_PER_S, module ? module : "the device",
+             (uint64_t)min_timeout_s * expiries, other);
 }
 
 void config_watchdog_probe(const struct config *c, struct config_watchdog *ret)
@@ -89,12 +90,13 @@ void config_watchdog_probe(const struct config *c, struct config_watchdog *ret)
     *ret = (struct config_watchdog){0};
     if (!config_wants_watchdog(c))
         return;
-    enum device_state state = device_look(c->watchdog_device, c->run_dir, &lease, &facts);
+    enum device_state state = device_probe(c->watchdog_device, c->run_dir, &lease, &facts);
 
     if (state == DEVICE_DENIED)
         return;
     snprintf(ret->fault, sizeof ret->fault, "%s", device_state_text(state));
-    config_watchdog_advice(c, state, facts.driver, facts.times.least_s, ret->advice, sizeof ret->advice);
+    config_watchdog_advice(c, state, facts.driver, facts.times.min_timeout_s, ret->advice,
+                           sizeof ret->advice);
 }
 
 void config_watchdog_check(const struct config *c, struct config_errors *e)

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -28,7 +28,7 @@ struct command command_from_environment(void)
         .cgroup = variable("GALERA_LEASE_CGROUP"),
         .lease = variable("GALERA_LEASE_NAME"),
         .member = variable("GALERA_LEASE_MEMBER"),
-        .seek_rogue = command_rogue_possible(getenv("GALERA_LEASE_ROLE"), getenv("GALERA_LEASE_REASON"))};
+        .scan_rogue = command_rogue_possible(getenv("GALERA_LEASE_ROLE"), getenv("GALERA_LEASE_REASON"))};
 }
 
 struct command_start command_read_start(const char *run_dir)
@@ -47,9 +47,9 @@ struct command_start command_read_start(const char *run_dir)
     if (strcmp(rest, " - - none\n") == 0)
         return (struct command_start){.supervised = true, .state = TREE_STOPPED};
     start.supervised = sscanf(rest, " %u %" SCNu64 " %u", &pid, &ticks, &part) == 3;
-    start.first = kill_identity_of((pid_t)pid, ticks);
+    start.first = pidref_make((pid_t)pid, ticks);
     if (start.supervised)
-        start.state = tree_look(run_dir, part, &start.tree);
+        start.state = tree_probe(run_dir, part, &start.tree);
     return start;
 }
 
@@ -81,7 +81,8 @@ int command_record_start(const char *run_dir, uint64_t first, int part, const ch
 
     if (part >= 0)
         snprintf(number, sizeof number, " %d", part);
-    snprintf(fields, sizeof fields, "%d %" PRIu64 "%s", (int)kill_pid(first), kill_start(first), number);
+    snprintf(fields, sizeof fields, "%d %" PRIu64 "%s", (int)pidref_pid(first), pidref_start_time(first),
+             number);
     int r = write_started(run_dir, fields);
 
     write_line(run_dir, COMMAND_LOG, log);
@@ -109,9 +110,9 @@ bool command_take_log(const char *run_dir, char ret_log[PATH_MAX])
  */
 pid_t command_session(const struct command_start *start)
 {
-    uint64_t now = kill_identity(kill_pid(start->first));
+    uint64_t now = pidref_from_pid(pidref_pid(start->first));
 
-    return now == start->first || !kill_alive(now) ? kill_pid(start->first) : 0;
+    return now == start->first || !pidref_alive(now) ? pidref_pid(start->first) : 0;
 }
 
 static bool equals(const char *text, const char *wanted)
@@ -130,8 +131,8 @@ struct scan command_scan(const struct command *c, struct command_marks *m)
     *m = (struct command_marks){.all = {"GALERA_LEASE_CONTROLLER=1", m->lease, m->member}};
     snprintf(m->lease, sizeof m->lease, "GALERA_LEASE_NAME=%s", c->lease);
     snprintf(m->member, sizeof m->member, "GALERA_LEASE_MEMBER=%s", c->member);
-    snprintf(m->home, sizeof m->home, "GALERA_LEASE_STATEDIR=%s", c->state_dir);
-    return (struct scan){.marks = m->all, .home = m->home};
+    snprintf(m->optional_mark, sizeof m->optional_mark, "GALERA_LEASE_STATEDIR=%s", c->state_dir);
+    return (struct scan){.marks = m->all, .optional_mark = m->optional_mark};
 }
 
 bool command_known_running(const struct command *c)
@@ -141,7 +142,7 @@ bool command_known_running(const struct command *c)
     return start.state == TREE_RUNNING && start.tree.exit != TREE_EXIT_MAIN;
 }
 
-static bool end_is_reported(const char *run_dir)
+static bool exit_is_reported(const char *run_dir)
 {
     char path[PATH_MAX];
     struct stat st;
@@ -156,7 +157,7 @@ bool command_known_stopped(const struct command *c)
     struct command_marks marks;
     struct scan rogue = command_scan(c, &marks);
 
-    if (start.state != TREE_STOPPED || kill_alive(start.first) || !end_is_reported(c->run_dir))
+    if (start.state != TREE_STOPPED || pidref_alive(start.first) || !exit_is_reported(c->run_dir))
         return false;
-    return !c->seek_rogue || scan_each(&rogue, NULL, NULL) == 0;
+    return !c->scan_rogue || scan_each(&rogue, NULL, NULL) == 0;
 }

@@ -20,14 +20,14 @@
 struct command {
     const char *run_dir, *state_dir, *lease, *member;
     const char *cgroup; /* only for the hook; empty: none */
-    bool seek_rogue;    /* also search for a command that was started by hand (R13) */
+    bool scan_rogue;    /* also search for a command that was started by hand (R13) */
 };
 
 /* From the variables of the hook contract. A missing variable gives an empty text. */
 struct command command_from_environment(void);
 
 struct command_start {
-    uint64_t first;        /* kill_identity() of the process that promote started; 0: none */
+    uint64_t first;        /* pidref_from_pid() of the process that promote started; 0: none */
     bool supervised;       /* also true after the stop */
     enum tree_state state; /* TREE_NONE, TREE_LOST: only a search can tell what is left */
     struct tree tree;
@@ -51,7 +51,7 @@ pid_t command_session(const struct command_start *start);
 bool command_rogue_possible(const char *role, const char *reason);
 
 struct command_marks {
-    char lease[256], member[256], home[PATH_MAX];
+    char lease[256], member[256], optional_mark[PATH_MAX];
     const char *all[4];
 };
 

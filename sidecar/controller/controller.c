@@ -74,11 +74,11 @@ bool controller_confirm_stop(const struct controller_ref *ref)
     if (probe_tracked(ref) != CONTROLLER_STOPPED)
         return false;
     if (process_lost(ref))
-        tree_forget_all(ref->run_dir);
+        tree_remove_records(ref->run_dir);
     return true;
 }
 
-void controller_note_exit(const char *run_dir, uint64_t epoch, const char *text)
+void controller_record_exit(const char *run_dir, uint64_t epoch, const char *text)
 {
     char path[PATH_MAX], line[256];
 

@@ -50,4 +50,4 @@ enum controller_state controller_kill_wait(const struct controller_ref *ref, uin
 bool controller_confirm_stop(const struct controller_ref *ref);
 
 /* Records why the controller of @epoch ended unasked: "exit status 1", "killed by signal 9". */
-void controller_note_exit(const char *run_dir, uint64_t epoch, const char *text);
+void controller_record_exit(const char *run_dir, uint64_t epoch, const char *text);

@@ -7,13 +7,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/parse.h"
 
 /* Identities and inodes mean nothing in another boot. */
-static const char *notes_path(const char *run_dir, char ret[PATH_MAX])
+static const char *links_path(const char *run_dir, char ret[PATH_MAX])
 {
     char boot[CLOCKS_BOOT_ID_SIZE] = "";
 
@@ -35,8 +35,8 @@ void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct 
     pids_add_cgroup(&pids, unit->cgroup);
     size_t inside = pids.count;
 
-    if (kill_alive(unit->main))
-        pids_add(&pids, kill_pid(unit->main));
+    if (pidref_alive(unit->main))
+        pids_add(&pids, pidref_pid(unit->main));
     add_descendants(&pids, deadline_ns);
     /* A child that was forked inside just now is among them. It belongs to the controller, too. */
     for (size_t i = inside; i < pids.count; i++)
@@ -44,58 +44,58 @@ void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct 
 }
 
 /* Adds the processes of a note to @pids. False: none is left. */
-static bool read_note(DIR *notes, const char *name, struct pids *pids)
+static bool read_link(DIR *links, const char *name, struct pids *pids)
 {
     char scope[CGROUP_PATH_MAX] = "";
     struct stat st;
     uint64_t number;
 
-    if (parse_u64(name, &number) < 0 || readlinkat(dirfd(notes), name, scope, sizeof scope - 1) < 0)
+    if (parse_u64(name, &number) < 0 || readlinkat(dirfd(links), name, scope, sizeof scope - 1) < 0)
         return false;
     if (scope[0] == '/' && stat(scope, &st) == 0 && st.st_ino == number && cgroup_populated(scope))
         pids_add_cgroup(pids, scope);
-    else if (scope[0] != '/' && kill_alive(number))
-        pids_add(pids, kill_pid(number));
+    else if (scope[0] != '/' && pidref_alive(number))
+        pids_add(pids, pidref_pid(number));
     else
         return false;
     return true;
 }
 
 /* Also removes the notes of processes that have ended. False: none is left. */
-static bool read_notes(const char *run_dir, struct pids *pids)
+static bool read_links(const char *run_dir, struct pids *pids)
 {
     char path[PATH_MAX];
-    _cleanup_(closedirp) DIR *notes = opendir(notes_path(run_dir, path));
+    _cleanup_(closedirp) DIR *links = opendir(links_path(run_dir, path));
     bool alive = false;
 
-    for (const struct dirent *e; notes && (e = readdir(notes));)
-        if (read_note(notes, e->d_name, pids))
+    for (const struct dirent *e; links && (e = readdir(links));)
+        if (read_link(links, e->d_name, pids))
             alive = true;
         else
-            unlinkat(dirfd(notes), e->d_name, 0);
+            unlinkat(dirfd(links), e->d_name, 0);
     return alive;
 }
 
-static void write_note(const char *notes, uint64_t number, const char *target)
+static void write_link(const char *links, uint64_t number, const char *target)
 {
     char path[PATH_MAX];
 
-    snprintf(path, sizeof path, "%s/%" PRIu64, notes, number);
+    snprintf(path, sizeof path, "%s/%" PRIu64, links, number);
     if (symlink(target, path) < 0)
         errno = 0; /* it exists. Or run_dir is full: a kill still finds the process through its parent */
 }
 
 /* A scope with an older process is not the controller's: it may be an administrator's session. */
-static bool founded_scope(uint64_t process, char ret_scope[CGROUP_PATH_MAX])
+static bool is_first_in_scope(uint64_t process, char ret_scope[CGROUP_PATH_MAX])
 {
     _cleanup_(pids_free) struct pids pids = {0};
-    const char *type = cgroup_of(kill_pid(process), ret_scope) == 0 ? strrchr(ret_scope, '.') : NULL;
+    const char *type = cgroup_of_pid(pidref_pid(process), ret_scope) == 0 ? strrchr(ret_scope, '.') : NULL;
 
     if (!type || strcmp(type, ".scope") != 0 || strstr(ret_scope, "/init.scope"))
         return false;
     pids_add_cgroup(&pids, ret_scope);
     for (size_t i = 0; i < pids.count; i++) {
-        uint64_t other = kill_identity(pids.list[i]); /* identities sort by start time */
+        uint64_t other = pidref_from_pid(pids.list[i]); /* identities sort by start time */
 
         if (other != 0 && other < process)
             return false;
@@ -105,39 +105,39 @@ static bool founded_scope(uint64_t process, char ret_scope[CGROUP_PATH_MAX])
 
 void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *escaped)
 {
-    char notes[PATH_MAX], scope[CGROUP_PATH_MAX];
+    char links[PATH_MAX], scope[CGROUP_PATH_MAX];
     struct stat st;
 
-    read_notes(run_dir, escaped);
+    read_links(run_dir, escaped);
     if (escaped->count == 0)
         return;
     add_descendants(escaped, deadline_ns);
-    mkdir(notes_path(run_dir, notes), 0755);
+    mkdir(links_path(run_dir, links), 0755);
     for (size_t i = 0; i < escaped->count; i++) {
-        uint64_t process = kill_identity(escaped->list[i]);
+        uint64_t process = pidref_from_pid(escaped->list[i]);
 
-        if (!kill_alive(process))
+        if (!pidref_alive(process))
             continue;
-        write_note(notes, process, "-");
-        if (clocks_boot_ns() < deadline_ns && founded_scope(process, scope) && stat(scope, &st) == 0) {
-            write_note(notes, st.st_ino, scope);
+        write_link(links, process, "-");
+        if (clocks_boot_ns() < deadline_ns && is_first_in_scope(process, scope) && stat(scope, &st) == 0) {
+            write_link(links, st.st_ino, scope);
             pids_add_cgroup(escaped, scope);
         }
     }
 }
 
-void escaped_forget(const char *run_dir)
+void escaped_clear(const char *run_dir)
 {
     char path[PATH_MAX];
-    _cleanup_(closedirp) DIR *notes = opendir(notes_path(run_dir, path));
+    _cleanup_(closedirp) DIR *links = opendir(links_path(run_dir, path));
 
-    for (const struct dirent *e; notes && (e = readdir(notes));)
-        unlinkat(dirfd(notes), e->d_name, 0);
+    for (const struct dirent *e; links && (e = readdir(links));)
+        unlinkat(dirfd(links), e->d_name, 0);
 }
 
 bool escaped_alive(const char *run_dir)
 {
     _cleanup_(pids_free) struct pids pids = {0};
 
-    return read_notes(run_dir, &pids);
+    return read_links(run_dir, &pids);
 }

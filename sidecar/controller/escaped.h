@@ -22,7 +22,7 @@ void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct 
 void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *escaped);
 
 /* Removes all notes. */
-void escaped_forget(const char *run_dir);
+void escaped_clear(const char *run_dir);
 
 /* Is a noted process left? */
 bool escaped_alive(const char *run_dir);

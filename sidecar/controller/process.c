@@ -7,7 +7,7 @@
 #include "controller/command.h"
 #include "controller/record.h"
 #include "controller/scan.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 
 int process_record(const char *run_dir, const char *cgroup, uint64_t main_process)
@@ -54,7 +54,7 @@ bool process_exit_text(const char *run_dir, char *ret, size_t size)
     struct tree tree = command_read_start(run_dir).tree;
 
     for (unsigned i = TREE_MAX; i > 0 && tree.exit == TREE_EXIT_NONE; i--)
-        tree_look(run_dir, i - 1, &tree);
+        tree_probe(run_dir, i - 1, &tree);
     if (WIFSIGNALED(tree.status))
         snprintf(ret, size, "killed by signal %d", WTERMSIG(tree.status));
     else
@@ -71,13 +71,14 @@ bool process_running(const struct controller_ref *ref)
 {
     /* The standby and the supervisor end only when their tree is empty. */
     for (unsigned i = 0; i < TREE_MAX; i++)
-        if (kill_alive(ref->trees[i].supervisor) || kill_alive(ref->trees[i].standby))
+        if (pidref_alive(ref->trees[i].supervisor) || pidref_alive(ref->trees[i].standby))
             return true;
-    if (tree_look_all(ref->run_dir) == TREE_RUNNING || (is_set(ref->cgroup) && cgroup_populated(ref->cgroup)))
+    if (tree_probe_all(ref->run_dir) == TREE_RUNNING ||
+        (is_set(ref->cgroup) && cgroup_populated(ref->cgroup)))
         return true;
     struct record_entry recorded = read_record(ref->run_dir);
 
-    return kill_alive(recorded.main) || (is_set(recorded.cgroup) && cgroup_populated(recorded.cgroup));
+    return pidref_alive(recorded.main) || (is_set(recorded.cgroup) && cgroup_populated(recorded.cgroup));
 }
 
 /* What the caller knows comes first, because that needs no file in run_dir. */
@@ -92,12 +93,12 @@ void process_kill(const struct controller_ref *ref)
 
     if (is_set(recorded.cgroup))
         cgroup_kill(recorded.cgroup);
-    kill_exactly(recorded.main, SIGKILL);
+    pidref_kill(recorded.main, SIGKILL);
 }
 
 bool process_lost(const struct controller_ref *ref)
 {
-    return tree_any_lost(ref->run_dir) || (ref->promoted && tree_look_all(ref->run_dir) == TREE_NONE);
+    return tree_any_lost(ref->run_dir) || (ref->promoted && tree_probe_all(ref->run_dir) == TREE_NONE);
 }
 
 static enum controller_state kill_matches(const struct scan *scan)

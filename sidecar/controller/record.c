@@ -6,7 +6,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
@@ -47,7 +47,7 @@ int record_next(FILE *record, struct record_entry *ret)
         return -EBADMSG;
     if (ret->cgroup[0] != '/')
         ret->cgroup[0] = '\0';
-    ret->main = kill_identity_of((pid_t)pid, start);
+    ret->main = pidref_make((pid_t)pid, start);
     for (unsigned i = 0; i < sizeof kind_names / sizeof kind_names[0]; i++)
         if (strcmp(kind, kind_names[i]) == 0) {
             ret->kind = (enum record_kind)i;
@@ -67,8 +67,8 @@ static int write_entries(const char *path, const struct record_entry *entries, s
     if (dprintf(fd, "%s\n", boot) < 0)
         return -errno;
     for (const struct record_entry *e = entries; e < entries + count; e++)
-        if (dprintf(fd, "%s %s %d %" PRIu64 " %s\n", kind_names[e->kind], e->name, (int)kill_pid(e->main),
-                    kill_start(e->main), e->cgroup[0] ? e->cgroup : "-") < 0)
+        if (dprintf(fd, "%s %s %d %" PRIu64 " %s\n", kind_names[e->kind], e->name, (int)pidref_pid(e->main),
+                    pidref_start_time(e->main), e->cgroup[0] ? e->cgroup : "-") < 0)
             return -errno;
     return 0;
 }

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 
 #define READ_SIZE    16384 /* enough for nearly every environment, and far longer than a mark */
@@ -28,41 +28,42 @@ struct pass {
 };
 
 /* Clears the entry's bit in @missing. False: this process has another home. */
-static bool take_entry(const struct scan *s, const char *entry, unsigned *missing)
+static bool match_entry(const struct scan *s, const char *entry, unsigned *missing)
 {
     for (unsigned i = 0; s->marks[i]; i++)
         if (strcmp(entry, s->marks[i]) == 0)
             *missing &= ~(1u << i);
-    return !s->home || strncmp(entry, s->home, strcspn(s->home, "=") + 1) != 0 || strcmp(entry, s->home) == 0;
+    return !s->optional_mark || strncmp(entry, s->optional_mark, strcspn(s->optional_mark, "=") + 1) != 0 ||
+           strcmp(entry, s->optional_mark) == 0;
 }
 
 /* Returns 1 if the environment has all marks, 0 if not, or a negative errno. -ENODATA: it is empty. */
 static int read_marks(const struct scan *s, int fd)
 {
     char text[READ_SIZE + 1];
-    size_t kept = 0; /* the beginning of an entry */
+    size_t partial = 0; /* the beginning of an entry */
     unsigned missing = 0;
     bool empty = true;
     ssize_t n;
 
     for (unsigned i = 0; s->marks[i]; i++)
         missing |= 1u << i;
-    while ((n = read(fd, text + kept, READ_SIZE - kept)) > 0) {
-        char *entry = text, *end = text + kept + n;
+    while ((n = read(fd, text + partial, READ_SIZE - partial)) > 0) {
+        char *entry = text, *end = text + partial + n;
 
         empty = false;
         for (char *nul; (nul = memchr(entry, '\0', (size_t)(end - entry))); entry = nul + 1)
-            if (!take_entry(s, entry, &missing))
+            if (!match_entry(s, entry, &missing))
                 return 0;
-        kept = (size_t)(end - entry);
-        if (kept > READ_SIZE / 2)
-            kept = READ_SIZE / 2; /* still too long for a mark */
-        memmove(text, entry, kept);
+        partial = (size_t)(end - entry);
+        if (partial > READ_SIZE / 2)
+            partial = READ_SIZE / 2; /* still too long for a mark */
+        memmove(text, entry, partial);
     }
     if (n < 0 || empty)
         return n < 0 ? -errno : -ENODATA;
-    text[kept] = '\0';
-    return take_entry(s, text, &missing) && missing == 0;
+    text[partial] = '\0';
+    return match_entry(s, text, &missing) && missing == 0;
 }
 
 static int match_marks(struct pass *p, pid_t pid)
@@ -75,7 +76,7 @@ static int match_marks(struct pass *p, pid_t pid)
 
     /* Kernel threads (session 0) and zombies never have an environment. */
     if (r == -ENODATA && !p->saw_exec)
-        p->saw_exec = getsid(pid) > 0 && kill_alive(kill_identity(pid));
+        p->saw_exec = getsid(pid) > 0 && pidref_alive(pidref_from_pid(pid));
     return r;
 }
 
@@ -85,13 +86,13 @@ static int match_session(pid_t session, pid_t pid)
 
     if (session <= 1 || getsid(pid) != session)
         return 0;
-    int r = process_stat_read(pid, &stat);
+    int r = pidref_read_stat(pid, &stat);
 
     return r < 0 ? r : !stat.dead;
 }
 
 /* Keeps errors about our own resources. Other errors mean that the process is gone or inaccessible. */
-static int only_ours(int r)
+static int keep_resource_error(int r)
 {
     return r >= 0 || r == -EMFILE || r == -ENFILE || r == -ENOMEM ? r : 0;
 }
@@ -107,7 +108,8 @@ static int match_all(struct pass *p, DIR *proc)
 
         if (pid == self)
             continue;
-        int r = only_ours(p->scan->marks ? match_marks(p, pid) : match_session(p->scan->session, pid));
+        int r =
+            keep_resource_error(p->scan->marks ? match_marks(p, pid) : match_session(p->scan->session, pid));
 
         if (r < 0)
             error = r;

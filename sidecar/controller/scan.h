@@ -9,9 +9,9 @@
 #include <sys/types.h>
 
 struct scan {
-    const char *const *marks; /* "NAME=value", ended by NULL: the environment has all of them */
-    const char *home;         /* optional: this mark may be missing, but must not have another value */
-    pid_t session;            /* without marks: the process is in this session */
+    const char *const *marks;  /* "NAME=value", ended by NULL: the environment has all of them */
+    const char *optional_mark; /* optional: this mark may be missing, but must not have another value */
+    pid_t session;             /* without marks: the process is in this session */
 };
 
 typedef void (*scan_fn)(pid_t pid, void *userdata);

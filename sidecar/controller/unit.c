@@ -13,7 +13,7 @@
 
 #include "controller/escaped.h"
 #include "controller/record.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "proc/pids.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -80,7 +80,7 @@ static bool cursor_next(struct cursor *c)
 
 static bool has_process(const struct record_entry *e)
 {
-    return (e->cgroup[0] && cgroup_populated(e->cgroup)) || kill_alive(e->main);
+    return (e->cgroup[0] && cgroup_populated(e->cgroup)) || pidref_alive(e->main);
 }
 
 enum controller_state unit_probe_processes(const char *run_dir)
@@ -112,7 +112,7 @@ bool unit_known_running(const char *run_dir)
 
     while (cursor_next(&c))
         if (c.entry.kind == RECORD_DAEMON &&
-            !(c.entry.main ? kill_alive(c.entry.main) : has_process(&c.entry)))
+            !(c.entry.main ? pidref_alive(c.entry.main) : has_process(&c.entry)))
             return false;
     return c.record && !c.incomplete && unit_probe(run_dir) == CONTROLLER_RUNNING;
 }
@@ -171,7 +171,7 @@ void unit_follow(const char *run_dir)
     signal_all(run_dir, 0);
 }
 
-void unit_forget(const char *run_dir)
+void unit_remove_records(const char *run_dir)
 {
     char path[PATH_MAX];
 
@@ -180,7 +180,7 @@ void unit_forget(const char *run_dir)
         return;
     unlink(path_of(run_dir, UNIT_OLD_RECORD, path));
     unlink(path_of(run_dir, UNIT_RECORD, path));
-    escaped_forget(run_dir);
+    escaped_clear(run_dir);
     unit_attach(run_dir);
 }
 

@@ -43,7 +43,7 @@ void unit_terminate(const char *run_dir);
 void unit_follow(const char *run_dir);
 
 /* Closes the gate. Removes the records of stopped or detached units, so that no later kill reaches them. */
-void unit_forget(const char *run_dir);
+void unit_remove_records(const char *run_dir);
 
 /*
  * Detached units are no longer the controller: they count as stopped, and no kill reaches them. `disable`

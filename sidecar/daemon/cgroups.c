@@ -20,18 +20,18 @@ void cgroups_init(struct cgroups *g, const struct config *c)
     stat(c->state_dir, &state_dir);
     snprintf(name, sizeof name, "%s@%s.%jx-%jx", c->name, c->member, (uintmax_t)state_dir.st_dev,
              (uintmax_t)state_dir.st_ino);
-    int r = cgroup_base(name, g->base);
+    int r = cgroup_create_base(name, g->base);
 
     if (r == 0)
-        r = cgroup_slot(g->base, "controller", g->controller);
+        r = cgroup_create_slot(g->base, "controller", g->controller);
     if (r == 0)
-        r = cgroup_slot(g->base, "hook", g->hook);
+        r = cgroup_create_slot(g->base, "hook", g->hook);
     if (r == 0)
-        r = cgroup_slot(g->base, "guardian", g->guardian);
+        r = cgroup_create_slot(g->base, "guardian", g->guardian);
     if (r == 0)
-        r = cgroup_slot(g->base, "notify", g->notify);
+        r = cgroup_create_slot(g->base, "notify", g->notify);
     if (r == 0)
-        r = cgroup_slot(g->base, "precheck", g->precheck);
+        r = cgroup_create_slot(g->base, "precheck", g->precheck);
     if (r < 0) {
         *g = (struct cgroups){0};
         log_warning(

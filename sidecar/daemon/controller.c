@@ -7,7 +7,7 @@
 #include "controller/command.h"
 #include "controller/process.h"
 #include "daemon/node.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/log.h"
 
@@ -87,16 +87,16 @@ static void adopt(struct controller *c, unsigned part)
     struct controller_tree *t = &c->trees[part];
     struct tree tree;
 
-    if (tree_look(c->run_dir, part, &tree) != TREE_RUNNING)
+    if (tree_probe(c->run_dir, part, &tree) != TREE_RUNNING)
         return;
-    t->child.pidfd = (int)syscall(SYS_pidfd_open, kill_pid(tree.standby), 0);
+    t->child.pidfd = (int)syscall(SYS_pidfd_open, pidref_pid(tree.standby), 0);
     if (t->child.pidfd < 0)
         return;
     t->child.supervisor = tree.supervisor;
     t->standby = tree.standby;
     watch(t);
     log_info("controller", "The controller of the previous sidecar still runs", NULL,
-             "lease=%s supervisor=%d", c->lease, (int)kill_pid(tree.supervisor));
+             "lease=%s supervisor=%d", c->lease, (int)pidref_pid(tree.supervisor));
 }
 
 static void unwatch_main(struct controller *c)
@@ -114,9 +114,9 @@ static void watch_main(void *userdata)
     uint64_t watched = process_main(c->run_dir);
 
     unwatch_main(c);
-    _cleanup_(closep) int fd = kill_open(watched);
+    _cleanup_(closep) int fd = pidref_open(watched);
 
-    if (fd >= 0 && kill_alive(watched) && loop_watch(c->loop, fd, watch_main, c) >= 0) {
+    if (fd >= 0 && pidref_alive(watched) && loop_watch(c->loop, fd, watch_main, c) >= 0) {
         c->main_fd = steal_fd(&fd);
     } else if (process_main_died(c->run_dir)) {
         loop_timer(c->loop, NODE_TIMER_MAIN_PROCESS, REPEAT_NS, watch_main, c); /* only a leader reacts */
@@ -147,7 +147,7 @@ void controller_forget(struct controller *c)
 {
     for (unsigned i = 0; i < TREE_MAX; i++)
         drop(&c->trees[i]);
-    tree_forget_all(c->run_dir);
+    tree_remove_records(c->run_dir);
     unwatch_main(c);
 }
 
@@ -171,7 +171,7 @@ void controller_take(struct controller *c, struct hook_run *run)
             continue;
         t->child = run->trees[i];
         run->trees[i] = CHILD_NONE;
-        t->standby = kill_identity(t->child.pid);
+        t->standby = pidref_from_pid(t->child.pid);
         watch(t);
     }
     loop_timer(c->loop, NODE_TIMER_MAIN_PROCESS, 0, after_promote, c);

@@ -17,7 +17,7 @@ struct controller;
 struct controller_tree {
     struct controller *owner;
     struct child child; /* the standby; pidfd -1: none; pid 0: a child of the previous sidecar */
-    uint64_t standby;   /* kill_identity() */
+    uint64_t standby;   /* pidref_from_pid() */
     struct hook_output output;
 };
 

@@ -156,7 +156,7 @@ static int prepare(struct node *n, struct lease_saved_state *memory)
 
     if (!find_helpers(n) || !confinement_fits(c))
         return EXIT_RUN_CONFIG;
-    service_tell("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
+    service_notify("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
     int r = directories_acquire(c, &n->lock_fd);
 
     if (r != 0)
@@ -223,9 +223,9 @@ static void end_run(struct node *n)
 static void init_log(const struct config *c)
 {
     signal(SIGPIPE, SIG_IGN); /* the reader of our log may exit */
-    log_unblock();
+    log_set_nonblocking();
     journal_init(c->name, JOURNAL_SOCKET);
-    log_set_level_named(c->log_level);
+    log_set_level_by_name(c->log_level);
     log_info("start", "The sidecar starts", NULL, "version=%s lease=%s member=%s ttl_ms=%" PRIu64,
              build_version, c->name, c->member, c->timing.ttl_ns / LEASE_NS_PER_MS);
     warnings_check_config(c);
@@ -241,7 +241,7 @@ int daemon_run(struct config *c, const char *trace)
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
     init_log(c);
     priority_raise(); /* before there are other threads */
-    priority_protect();
+    priority_oom_protect();
     mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */
     /* libcurl's setup costs 0.3 MB, so do it only if needed. A reload changes neither option. */
     if ((c->health_url[0] || c->webhooks.count > 0) && http_client_init() < 0)

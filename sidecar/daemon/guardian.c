@@ -266,12 +266,12 @@ void guardian_watchdog_advice(const struct node *n, char *buf, size_t size)
     enum device_state state = watchdog_state(n); /* first: the guardian writes it last */
 
     config_watchdog_advice(n->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
-                           atomic_load(&page->watchdog_least_s), buf, size);
+                           atomic_load(&page->watchdog_min_timeout_s), buf, size);
 }
 
 void guardian_on_stop_confirmed(struct node *n)
 {
-    atomic_store(&n->guardian.page->nothing_left, true);
+    atomic_store(&n->guardian.page->stop_confirmed, true);
     if (config_wants_watchdog(n->config))
         guardian_process_wake(&n->guardian.process);
 }

@@ -66,7 +66,7 @@ static const char *path_of(const struct node *n, enum lease_hook hook)
 static void prepare_promote(struct node *n)
 {
     controller_forget(&n->controller);
-    page_promote_over(n->guardian.page);
+    page_clear_promotes(n->guardian.page);
     crash_cleanup_mark_promote(n);
 }
 
@@ -122,7 +122,7 @@ void hooks_note_exit(const struct node *n)
 
     if (n->lease.role == LEASE_LEADER && !page_fencing(n->guardian.page) &&
         process_exit_text(n->config->run_dir, text, sizeof text))
-        controller_note_exit(n->config->run_dir, atomic_load(&n->guardian.page->epoch), text);
+        controller_record_exit(n->config->run_dir, atomic_load(&n->guardian.page->epoch), text);
 }
 
 static void hook_ended(struct node *n, enum hook_outcome outcome)
@@ -188,13 +188,13 @@ static void on_hook_ready(void *userdata)
 
 static const char *start_error_text(const struct hook_run *run, int r, char buf[HOOK_LINE_MAX])
 {
-    if (!run->copy[0])
+    if (!run->backup[0])
         return strerror(-r);
     snprintf(
         buf, HOOK_LINE_MAX,
         "the folder holds %s, which is named like a backup, without its original: rename it if it is the "
         "hook, else move it out of the folder",
-        run->copy);
+        run->backup);
     return buf;
 }
 
@@ -277,12 +277,12 @@ void hooks_start(struct node *n, const struct lease_command *c)
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&n->counters, counted_as(c->hook.hook), hook_now_ns());
     if (is_routine(n, c)) {
-        bool seek_rogue =
+        bool scan_rogue =
             command_rogue_possible(lease_role_name(n->lease.role), lease_reason_name(c->hook.reason));
         enum hook_outcome expected = n->lease.role == LEASE_LEADER ? HOOK_OK : HOOK_STOPPED;
 
         n->hooks.quick_check_running =
-            quick_check_start(&n->hooks.quick_check, c->hook.id, expected, seek_rogue);
+            quick_check_start(&n->hooks.quick_check, c->hook.id, expected, scan_rogue);
     }
     if (!n->hooks.quick_check_running) {
         run_hook_command(n, c);
@@ -323,7 +323,7 @@ void hooks_after_step(struct node *n)
     if (n->hooks.id == 0 || n->hooks.id != n->lease.hook_id ||
         n->lease.hook_until_fast_ns <= n->hooks.until_fast_ns)
         return;
-    hook_prolong(&n->hooks.run, n->lease.hook_until_fast_ns - n->hooks.until_fast_ns);
+    hook_extend_budget(&n->hooks.run, n->lease.hook_until_fast_ns - n->hooks.until_fast_ns);
     n->hooks.until_fast_ns = n->lease.hook_until_fast_ns;
 }
 

@@ -103,7 +103,7 @@ static void detach_from_sidecar(void)
     prctl(PR_SET_NAME, HTTP_PROGRAM);
     setsid(); /* it loses the terminal, and gets no signals for the sidecar's group */
     setpriority(PRIO_PROCESS, 0, NICE);
-    priority_unprotect();
+    priority_oom_unprotect();
     signal(SIGHUP, SIG_IGN); /* pidof galera-lease may list this process, too */
     signal(SIGPIPE, SIG_IGN);
     sigemptyset(&none);

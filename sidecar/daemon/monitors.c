@@ -75,7 +75,7 @@ static bool start_blocked(const struct node *n)
 {
     const struct monitors *m = &n->monitors;
 
-    return (m->start_awaited_ns != 0 || m->obstacle.reason[0]) && n->lease.adopt_until_fast_ns == 0;
+    return (m->start_awaited_ns != 0 || m->start_problem.reason[0]) && n->lease.adopt_until_fast_ns == 0;
 }
 
 static bool is_fit(const struct node *n)
@@ -176,7 +176,7 @@ void monitors_unfit_reason(const struct node *n, char *buf, size_t size)
         snprintf(buf, size, "It leads only with a watchdog, and %s cannot be used: %s",
                  n->config->watchdog_device, guardian_watchdog_fault(n));
     else if (monitors_remedy(n))
-        snprintf(buf, size, ROWS_CANNOT_START "%s.", m->obstacle.reason);
+        snprintf(buf, size, ROWS_CANNOT_START "%s.", m->start_problem.reason);
     else if (start_blocked(n))
         snprintf(buf, size, "It has not checked yet whether its controller can start.");
     else
@@ -190,7 +190,7 @@ void monitors_unfit_reason(const struct node *n, char *buf, size_t size)
 static void run_start_check(void *userdata, struct poller_result *ret)
 {
     struct node *n = userdata;
-    struct obstacle o = {0};
+    struct start_problem o = {0};
 
     ret->good = !start_check_run(&n->monitors.start_check, n->config, &o);
     if (!ret->good)
@@ -199,7 +199,7 @@ static void run_start_check(void *userdata, struct poller_result *ret)
 
 static void log_obstacle(const struct node *n)
 {
-    const struct obstacle *o = &n->monitors.obstacle;
+    const struct start_problem *o = &n->monitors.start_problem;
     char quoted[2 * sizeof o->reason + 3];
 
     if (!o->reason[0])
@@ -220,17 +220,17 @@ static void on_start_check(void *userdata)
     struct node *n = userdata;
     struct monitors *m = &n->monitors;
     struct poller_result result;
-    struct obstacle o = {0};
+    struct start_problem o = {0};
 
     if (!poller_take(m->start, &result))
         return;
-    obstacle_set(&o, "%s", result.text);
+    start_problem_set(&o, "%s", result.text);
     parse_sanitise(o.reason);
     parse_sanitise(o.remedy);
     m->start_awaited_ns = 0;
-    bool changed = strcmp(o.reason, m->obstacle.reason) != 0;
+    bool changed = strcmp(o.reason, m->start_problem.reason) != 0;
 
-    m->obstacle = o;
+    m->start_problem = o;
     if (changed)
         log_obstacle(n);
     if (changed || is_fit(n) != m->reported_fit)
@@ -246,8 +246,8 @@ const char *monitors_remedy(const struct node *n)
 {
     const struct monitors *m = &n->monitors;
 
-    return m->obstacle.reason[0] && !m->watchdog_missing && !client_unreachable(n->client)
-               ? m->obstacle.remedy
+    return m->start_problem.reason[0] && !m->watchdog_missing && !client_unreachable(n->client)
+               ? m->start_problem.remedy
                : NULL;
 }
 

@@ -21,9 +21,9 @@ struct monitors {
     bool reported_fit; /* what the core was told last */
 
     struct poller *start;
-    struct start_check start_check; /* belongs to that poller */
-    uint64_t start_awaited_ns;      /* its first answer is awaited until then; 0: no longer */
-    struct obstacle obstacle;       /* its last answer */
+    struct start_check start_check;     /* belongs to that poller */
+    uint64_t start_awaited_ns;          /* its first answer is awaited until then; 0: no longer */
+    struct start_problem start_problem; /* its last answer */
 
     struct poller *health;        /* NULL: there is no health URL */
     struct poller_result healthy; /* the last answer for the current start; tag: its epoch, 0: none */

@@ -107,7 +107,7 @@ static void notify_stopping(const struct node *n)
 
     snprintf(text, sizeof text, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
              (c->stop_timeout_ns + 2 * c->timing.ttl_ns) / 1000 + STOP_EXTRA_US);
-    service_tell(text);
+    service_notify(text);
 }
 
 static void on_signal(void *userdata, int signal)
@@ -260,8 +260,8 @@ static void on_heartbeat_timer(void *userdata)
     members_read(n);
     status_write(n);
     warnings_check_servers(n);
-    loop_timer_about(n->loop, NODE_TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&n->config->timing),
-                     on_heartbeat_timer, n);
+    loop_timer_inexact(n->loop, NODE_TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&n->config->timing),
+                       on_heartbeat_timer, n);
 }
 
 static void on_tick(void *userdata)
@@ -277,7 +277,7 @@ static void on_tick(void *userdata)
     history_tick(n);
     service_retry();
     crashes_tick(n);
-    loop_timer_about(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
+    loop_timer_inexact(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
 }
 
 static int start_client(struct node *n)

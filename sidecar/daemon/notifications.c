@@ -80,7 +80,7 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
 
     hook.budget_ns = r->budget_ns;
     /* No retry: the hook may have failed after it did its work, and would then alert people twice. */
-    bool ok = hook_run_through(&r->run, &hook, &facts, on_line, r) == HOOK_OK;
+    bool ok = hook_run_to_end(&r->run, &hook, &facts, on_line, r) == HOOK_OK;
 
     set_error(r, ok ? "" : "the hook failed, or was out of time");
     return ok ? DELIVERY_DONE : DELIVERY_REFUSED;

@@ -36,13 +36,13 @@ int quick_check_init(struct quick_check *q, const struct config *c)
     return q->fd < 0 ? -errno : 0;
 }
 
-bool quick_check_start(struct quick_check *q, uint32_t id, enum hook_outcome expected, bool seek_rogue)
+bool quick_check_start(struct quick_check *q, uint32_t id, enum hook_outcome expected, bool scan_rogue)
 {
     if (q->busy || q->driver == CONTROLLER_DRIVER_CUSTOM)
         return false;
     q->id = id;
     q->outcome = expected;
-    q->command.seek_rogue = seek_rogue;
+    q->command.scan_rogue = scan_rogue;
     q->busy = thread_start_detached(check_thread, q, STACK_SIZE) == 0;
     return q->busy;
 }

@@ -32,7 +32,7 @@ int quick_check_init(struct quick_check *quick_check, const struct config *confi
  * False: run the hook instead.
  */
 bool quick_check_start(struct quick_check *quick_check, uint32_t id, enum hook_outcome expected,
-                       bool seek_rogue);
+                       bool scan_rogue);
 
 /* Takes the answer; false if there is none. @ret_id: the id of the check. HOOK_NOT_RUN: run the hook. */
 bool quick_check_take(struct quick_check *quick_check, uint32_t *ret_id, enum hook_outcome *ret_outcome);

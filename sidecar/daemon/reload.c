@@ -148,7 +148,7 @@ static void apply(struct reload *r)
     }
     log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%u waiting=%u",
              c->name, c->file, taken, waiting);
-    log_set_level_named(c->log_level);
+    log_set_level_by_name(c->log_level);
     notifications_set_budget(&n->notifications, c->notify_budget_ns);
     struct lease_event e = {.type = LEASE_EVENT_SETTINGS,
                             .settings = {.priority = (uint32_t)c->priority,

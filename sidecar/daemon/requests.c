@@ -99,7 +99,7 @@ static bool renewals_announce_requests(const struct node *n)
 
 static void poll_in(struct node *n, unsigned polls)
 {
-    loop_timer_about(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, requests_poll, n);
+    loop_timer_inexact(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, requests_poll, n);
 }
 
 void requests_poll(void *userdata)

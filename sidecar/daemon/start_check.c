@@ -33,7 +33,7 @@ static bool seems_writable(const char *directory)
 }
 
 /* Only a write is proof: root has reserved blocks, and some file systems only estimate their free space. */
-static bool test_write_fails(const char *option, const char *directory, struct obstacle *ret)
+static bool test_write_fails(const char *option, const char *directory, struct start_problem *ret)
 {
     static const char text[STATE_TEXT_MAX] = "galera-lease tests whether it can write here\n";
     char path[PATH_MAX];
@@ -45,22 +45,22 @@ static bool test_write_fails(const char *option, const char *directory, struct o
     switch (-r) {
     case ENOSPC:
     case EDQUOT:
-        return obstacle_set(ret, "%s %s is full\nfree some space in %s", option, directory, directory);
+        return start_problem_set(ret, "%s %s is full\nfree some space in %s", option, directory, directory);
     case EROFS:
-        return obstacle_set(ret, "%s %s is read-only\nfind the cause in the kernel log, then remount it",
-                            option, directory);
+        return start_problem_set(ret, "%s %s is read-only\nfind the cause in the kernel log, then remount it",
+                                 option, directory);
     case EACCES:
     case EPERM:
     case ENOENT:
     case EIO:
-        return obstacle_set(ret, "%s %s cannot be written: %s\nrepair that folder", option, directory,
-                            strerror(-r));
+        return start_problem_set(ret, "%s %s cannot be written: %s\nrepair that folder", option, directory,
+                                 strerror(-r));
     default: return false;
     }
 }
 
 /* R8: the epoch is saved before each start. Only a failed save shows a quota or a broken disk. */
-static bool state_dir_fails(struct start_check *s, const struct config *c, struct obstacle *ret)
+static bool state_dir_fails(struct start_check *s, const struct config *c, struct start_problem *ret)
 {
     if (!atomic_exchange(&s->save_failed, false) && seems_writable(c->state_dir))
         return false;
@@ -70,7 +70,7 @@ static bool state_dir_fails(struct start_check *s, const struct config *c, struc
     return true;
 }
 
-static bool run_dir_fails(const struct config *c, struct obstacle *ret)
+static bool run_dir_fails(const struct config *c, struct start_problem *ret)
 {
     return !seems_writable(c->run_dir) && test_write_fails("run_dir", c->run_dir, ret);
 }
@@ -87,20 +87,20 @@ static bool has_process_record(const struct config *c)
 
 /* ---------------------------------------------------------------- programs */
 
-static bool hook_file_fails(const char *path, struct obstacle *ret)
+static bool hook_file_fails(const char *path, struct start_problem *ret)
 {
-    const char *fault = executable_fault(path);
-    char reason[OBSTACLE_TEXT_SIZE];
+    const char *fault = executable_error(path);
+    char reason[START_PROBLEM_TEXT_SIZE];
 
     if (fault)
-        return obstacle_set(ret, "the promote hook %s %s\nrestore %s, and make it executable", path, fault,
-                            path);
+        return start_problem_set(ret, "the promote hook %s %s\nrestore %s, and make it executable", path,
+                                 fault, path);
     return program_check(path, reason, sizeof reason) != 0 &&
-           obstacle_set(ret, "the promote hook %s\ncorrect that file", reason);
+           start_problem_set(ret, "the promote hook %s\ncorrect that file", reason);
 }
 
 /* In a folder of hooks, an earlier part may provide a later one. So only the first part counts. */
-static bool promote_fails(const struct config *c, struct obstacle *ret)
+static bool promote_fails(const struct config *c, struct start_problem *ret)
 {
     char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];
     glob_t parts = {0};
@@ -109,7 +109,8 @@ static bool promote_fails(const struct config *c, struct obstacle *ret)
     if (stat(c->promote, &st) < 0 || !S_ISDIR(st.st_mode))
         return hook_file_fails(c->promote, ret);
     snprintf(pattern, sizeof pattern, "%s/*", c->promote);
-    bool fails = glob(pattern, 0, NULL, &parts) == 0 && !backup_name(basename(parts.gl_pathv[0]), original) &&
+    bool fails = glob(pattern, 0, NULL, &parts) == 0 &&
+                 !backup_parse_name(basename(parts.gl_pathv[0]), original) &&
                  hook_file_fails(parts.gl_pathv[0], ret);
 
     globfree(&parts);
@@ -117,7 +118,7 @@ static bool promote_fails(const struct config *c, struct obstacle *ret)
 }
 
 /* As in hooks/process: process.conf replaces the command, and only a shell understands other characters. */
-static bool command_fails(const struct config *c, struct obstacle *ret)
+static bool command_fails(const struct config *c, struct start_problem *ret)
 {
     const char *line = c->controller_command + strspn(c->controller_command, " \t");
     size_t length = strspn(line, PLAIN);
@@ -127,21 +128,21 @@ static bool command_fails(const struct config *c, struct obstacle *ret)
     if (length == 0 || !strchr(" \t", line[length]) || access(conf, F_OK) == 0)
         return false;
     snprintf(program, sizeof program, "%.*s", (int)length, line);
-    const char *fault = executable_fault(program);
+    const char *fault = executable_error(program);
 
-    return fault && obstacle_set(ret,
-                                 "controller_command runs %s, which %s\n"
-                                 "install %s on this host, and make it executable",
-                                 program, fault, program);
+    return fault && start_problem_set(ret,
+                                      "controller_command runs %s, which %s\n"
+                                      "install %s on this host, and make it executable",
+                                      program, fault, program);
 }
 
 /* A custom hook may mount, install or unmask what it starts. So only shipped hooks are followed further. */
-bool start_check_run(struct start_check *s, const struct config *c, struct obstacle *ret)
+bool start_check_run(struct start_check *s, const struct config *c, struct start_problem *ret)
 {
     if (state_dir_fails(s, c, ret) || promote_fails(c, ret))
         return true;
     if (config_promotes_with(c, "systemd"))
-        return run_dir_fails(c, ret) || start_watch_look(&s->units, c->controller_unit, c->run_dir, ret);
+        return run_dir_fails(c, ret) || start_watch_check(&s->units, c->controller_unit, c->run_dir, ret);
     if (config_promotes_with(c, "process"))
         return (!has_process_record(c) && run_dir_fails(c, ret)) || command_fails(c, ret);
     return false;

@@ -178,7 +178,7 @@ static void notify_service_manager(struct node *n, const char *why)
     if (strcmp(text, n->status.service_text) == 0)
         return;
     strcpy(n->status.service_text, text);
-    service_tell(text);
+    service_notify(text);
 }
 
 static json_t *watchdog_status(const struct node *n)

@@ -118,7 +118,7 @@ static void order_fence(struct node *n)
 {
     struct page_clock clock = {0};
 
-    if (page_look(n->guardian.page, &clock).state != PAGE_STATE_ARMED)
+    if (page_read(n->guardian.page, &clock).state != PAGE_STATE_ARMED)
         return;
     page_order_fence(n->guardian.page, atomic_load(&n->guardian.page->epoch));
     guardian_process_wake(&n->guardian.process);

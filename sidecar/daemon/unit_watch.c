@@ -42,7 +42,7 @@ static void *run_task(void *userdata)
 
         strcpy(m.text, t->health.text);
         if (m.dead)
-            controller_note_exit(t->run_dir, t->epoch, m.text);
+            controller_record_exit(t->run_dir, t->epoch, m.text);
         send(fd, &m, sizeof m, MSG_NOSIGNAL);
         poll(&closed, 1, REPEAT_MS);
     }

@@ -108,7 +108,7 @@ struct doctor_unit {
     bool outdated;              /* enable would write another drop-in */
     bool unloaded;              /* masked, not installed, or with a bad setting */
     enum startable startable;
-    struct obstacle obstacle; /* why not */
+    struct start_problem start_problem; /* why not */
 };
 
 enum doctor_check { DOCTOR_CHECK_NOT_ASKED, DOCTOR_CHECK_RUNS, DOCTOR_CHECK_STOPPED, DOCTOR_CHECK_UNHEALTHY };

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "doctor/judge.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define FIX_SIZE (UNIT_NAME_SIZE + 128)
 
@@ -12,7 +12,7 @@ static void check_active(const struct doctor_host *h, const struct doctor_unit *
 {
     char fix[FIX_SIZE];
 
-    if (!words_contain("active activating reloading", u->active) ||
+    if (!wordlist_has("active activating reloading", u->active) ||
         (h->sidecar && h->answers && strcmp(h->role, "follower") != 0))
         return;
     snprintf(fix, sizeof fix, "systemctl stop %s", u->name);
@@ -50,7 +50,7 @@ static bool needs_gate(const struct doctor_facts *facts)
 /* R11. A custom promote hook may remove the obstacle. */
 static void check_obstacle(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
-    const struct obstacle *o = &u->obstacle;
+    const struct start_problem *o = &u->start_problem;
 
     if (u->startable == STARTABLE_NO && needs_gate(facts))
         findings_add(f, FINDING_FAIL, "unit", u->name, o->remedy,
@@ -77,7 +77,7 @@ static void check_start(const struct doctor_facts *facts, const struct doctor_un
         findings_add(f, FINDING_FAIL, "unit", u->name, "galera-lease enable --lease NAME",
                      "its drop-in is missing: systemd may start the controller's unit on a member that does "
                      "not lead, and this member cannot start it");
-    else if (words_contain("enabled enabled-runtime alias generated", u->state))
+    else if (wordlist_has("enabled enabled-runtime alias generated", u->state))
         findings_add(f, FINDING_FAIL, "unit", u->name, fix,
                      "the controller's unit is %s: it starts at boot, even if another member leads",
                      u->state);
@@ -93,9 +93,9 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
 
     for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
         if (p->acceptable && facts->config->controller_accept_risk)
-            findings_add(f, FINDING_LATER, "unit", p->unit, p->recipe, "accepted risk: it %s", p->reason);
+            findings_add(f, FINDING_LATER, "unit", p->unit, p->remedy, "accepted risk: it %s", p->reason);
         else
-            findings_add(f, h->old_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->recipe, "it %s",
+            findings_add(f, h->old_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy, "it %s",
                          p->reason);
     }
     snprintf(fix, sizeof fix, "systemctl start %s", h->stopped_requirement);

@@ -13,7 +13,7 @@
 #include "systemd/inspect.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define UNIT_LIMIT_MS 3000
 
@@ -92,7 +92,7 @@ static void copy_members(const struct config *c, struct manager *m, const struct
     char gated[UNIT_SET_NAMES_SIZE] = "";
 
     drop_in_list(c->name, gated);
-    WORDS_FOREACH (name, gated)
+    WORDLIST_FOREACH (name, gated)
         if (!unit_set_find(set, name.word))
             strcpy(h->former_member, name.word);
     UNIT_SET_FOREACH (u, set) {
@@ -106,8 +106,8 @@ static void copy_members(const struct config *c, struct manager *m, const struct
         snprintf(d->name, sizeof d->name, "%s", u->id);
         snprintf(d->state, sizeof d->state, "%s", u->unit_file_state[0] ? u->unit_file_state : u->load_state);
         snprintf(d->active, sizeof d->active, "%s", u->active_state);
-        d->unloaded = startable_unloaded(u, &d->obstacle);
-        d->startable = d->unloaded ? STARTABLE_NO : startable_programs(m, set, u, &d->obstacle);
+        d->unloaded = startable_unloaded(u, &d->start_problem);
+        d->startable = d->unloaded ? STARTABLE_NO : startable_programs(m, set, u, &d->start_problem);
     }
 }
 
@@ -122,8 +122,8 @@ void look_units(struct doctor_facts *facts)
     int r = unit_set_read(&set, &m, c->controller_unit);
 
     if (r < 0) {
-        for (struct words_cursor name = {.rest = c->controller_unit};
-             h->unit_count < UNIT_SET_MAX && words_next(&name);) {
+        for (struct wordlist_cursor name = {.rest = c->controller_unit};
+             h->unit_count < UNIT_SET_MAX && wordlist_next(&name);) {
             struct doctor_unit *d = &h->units[h->unit_count++];
 
             if (!unit_name_complete(name.word, d->name))

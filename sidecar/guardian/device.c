@@ -15,11 +15,11 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
-#define MARK       "watchdog"          /* in run_dir: the path of the device that was started */
-#define SETTINGS   "watchdog.settings" /* in run_dir: "TIMEOUT PRETIMEOUT" of that device before its start */
-#define MISC_MAJOR 10                  /* /dev/watchdog is another name of /dev/watchdog0 */
-#define MISC_MINOR 130
-#define MOST_S     60 /* some devices count longer times in minutes */
+#define MARK          "watchdog"          /* in run_dir: the path of the device that was started */
+#define SETTINGS      "watchdog.settings" /* in run_dir: "TIMEOUT PRETIMEOUT" of that device before its start */
+#define MISC_MAJOR    10                  /* /dev/watchdog is another name of /dev/watchdog0 */
+#define MISC_MINOR    130
+#define MAX_TIMEOUT_S 60 /* some devices count longer times in minutes */
 
 /*
  * Intel's TCO timer resets the host at its second expiry, and iTCO_wdt allows for that only on the oldest
@@ -28,7 +28,7 @@
  */
 static const struct {
     const char *module; /* also its identity in sysfs */
-    uint32_t least_s, expiries;
+    uint32_t min_timeout_s, expiries;
 } drivers[DEVICE_DRIVERS] = {
     [DEVICE_OTHER] = {NULL, 1, 1},
     [DEVICE_ITCO] = {"iTCO_wdt", 5, 2},
@@ -95,7 +95,7 @@ static void restore_settings(int fd, const char *run_dir)
 /* ---------------------------------------------------------------- sysfs */
 
 /* Empty: there is no such attribute. */
-static void attribute(unsigned number, const char *name, char *buf, size_t size)
+static void read_attribute(unsigned number, const char *name, char *buf, size_t size)
 {
     char path[128];
 
@@ -105,14 +105,14 @@ static void attribute(unsigned number, const char *name, char *buf, size_t size)
     buf[strcspn(buf, "\n")] = '\0';
 }
 
-static uint32_t count(unsigned number, const char *name, uint32_t otherwise)
+static uint32_t read_number(unsigned number, const char *name, uint32_t fallback)
 {
     char text[32];
 
-    attribute(number, name, text, sizeof text);
+    read_attribute(number, name, text, sizeof text);
     unsigned long value = strtoul(text, NULL, 10);
 
-    return value > 0 && value < UINT32_MAX ? (uint32_t)value : otherwise;
+    return value > 0 && value < UINT32_MAX ? (uint32_t)value : fallback;
 }
 
 static bool exists(const char *path)
@@ -130,31 +130,31 @@ static enum device_driver driver_of(const char *identity)
     return DEVICE_OTHER;
 }
 
-static void describe(unsigned number, struct device_facts *facts)
+static void read_facts(unsigned number, struct device_facts *facts)
 {
     struct feed_device *t = &facts->times;
 
-    attribute(number, "identity", facts->name, sizeof facts->name);
+    read_attribute(number, "identity", facts->name, sizeof facts->name);
     facts->driver = driver_of(facts->name);
-    facts->timeout_s = count(number, "timeout", 0);
-    facts->pretimeout_s = count(number, "pretimeout", 0);
+    facts->timeout_s = read_number(number, "timeout", 0);
+    facts->pretimeout_s = read_number(number, "pretimeout", 0);
     t->expiries = drivers[facts->driver].expiries;
-    t->least_s = count(number, "min_timeout", 1);
-    if (t->least_s < drivers[facts->driver].least_s)
-        t->least_s = drivers[facts->driver].least_s;
-    uint32_t most_s = MOST_S / t->expiries;
+    t->min_timeout_s = read_number(number, "min_timeout", 1);
+    if (t->min_timeout_s < drivers[facts->driver].min_timeout_s)
+        t->min_timeout_s = drivers[facts->driver].min_timeout_s;
+    uint32_t max_timeout_s = MAX_TIMEOUT_S / t->expiries;
 
-    t->most_s = count(number, "max_timeout", most_s);
-    if (t->most_s > most_s)
-        t->most_s = t->least_s > most_s ? t->least_s : most_s;
+    t->max_timeout_s = read_number(number, "max_timeout", max_timeout_s);
+    if (t->max_timeout_s > max_timeout_s)
+        t->max_timeout_s = t->min_timeout_s > max_timeout_s ? t->min_timeout_s : max_timeout_s;
 }
 
 /* An old driver serves /dev/watchdog by itself. A device file may also be left without any driver. */
-static enum device_state judge_undescribed(unsigned number, struct device_facts *facts)
+static enum device_state probe_undescribed(unsigned number, struct device_facts *facts)
 {
     char text[32];
 
-    attribute(number, "dev", text, sizeof text);
+    read_attribute(number, "dev", text, sizeof text);
     if (text[0] != '\0')
         return DEVICE_UNDESCRIBED; /* a kernel without CONFIG_WATCHDOG_SYSFS */
     if (number != 0 || !exists("/sys/class/misc/watchdog/dev"))
@@ -174,32 +174,33 @@ static bool find_number(dev_t device, unsigned *ret)
         return true;
     *ret = minor(device);
     snprintf(wanted, sizeof wanted, "%u:%u", major(device), minor(device));
-    attribute(*ret, "dev", text, sizeof text);
+    read_attribute(*ret, "dev", text, sizeof text);
     return strcmp(text, wanted) == 0;
 }
 
-enum device_state device_look(const char *device, const char *run_dir, const struct feed_lease *lease,
-                              struct device_facts *ret)
+enum device_state device_probe(const char *device, const char *run_dir, const struct feed_lease *lease,
+                               struct device_facts *ret)
 {
     struct stat st;
     unsigned number;
     char text[32];
 
-    *ret = (struct device_facts){.times = {.least_s = 1, .most_s = MOST_S, .expiries = 1}};
+    *ret =
+        (struct device_facts){.times = {.min_timeout_s = 1, .max_timeout_s = MAX_TIMEOUT_S, .expiries = 1}};
     if (stat(device, &st) < 0 || !S_ISCHR(st.st_mode) || !find_number(st.st_rdev, &number))
         return DEVICE_MISSING;
-    attribute(number, "nowayout", text, sizeof text);
+    read_attribute(number, "nowayout", text, sizeof text);
     if (text[0] == '\0')
-        return judge_undescribed(number, ret);
-    describe(number, ret);
+        return probe_undescribed(number, ret);
+    read_facts(number, ret);
     /* The times come first: every user can judge them, also while a sidecar has the device. */
-    if (ret->times.least_s > feed_least_s(lease, ret->times.expiries))
-        return DEVICE_TOO_LONG;
+    if (ret->times.min_timeout_s > feed_min_timeout_limit_s(lease, ret->times.expiries))
+        return DEVICE_TOO_SLOW;
     if (access(device, W_OK) < 0)
         return DEVICE_DENIED;
     if (strcmp(text, "0") != 0)
-        return DEVICE_STAYS_ON;
-    attribute(number, "state", text, sizeof text);
+        return DEVICE_NOWAYOUT;
+    read_attribute(number, "state", text, sizeof text);
     return strcmp(text, "active") == 0 && !is_marked(run_dir, device) ? DEVICE_BUSY : DEVICE_USABLE;
 }
 
@@ -213,13 +214,13 @@ static const struct {
     [DEVICE_BUSY] =
         {"busy",
          "another program uses it, like systemd (RuntimeWatchdogSec), sbd or the sidecar of another lease"},
-    [DEVICE_STAYS_ON] =
+    [DEVICE_NOWAYOUT] =
         {"nowayout",
          "it cannot be stopped again (nowayout), so each stop of galera-lease would reset the host"},
-    [DEVICE_STOPS_ALONE] =
+    [DEVICE_NO_MAGIC_CLOSE] =
         {"no-magic-close",
          "it stops when its program is killed (no magic close), so it protects from nothing"},
-    [DEVICE_TOO_LONG] = {"too-slow", "its shortest time-out is too long for margin and ttl"},
+    [DEVICE_TOO_SLOW] = {"too-slow", "its shortest time-out is too long for margin and ttl"},
     [DEVICE_FAILED] = {"failed", "it does not take its time-out"},
     [DEVICE_DENIED] = {"denied", "this user may not open it"},
     [DEVICE_UNMARKED] = {"run-dir", "its mark cannot be written in run_dir"},
@@ -249,19 +250,19 @@ bool device_feed(int fd, uint32_t timeout_s)
 }
 
 /* Some drivers do not show their shortest time-out in sysfs. Find it now, not when the lease ends. */
-static enum device_state try_out(int fd, uint32_t least_s, struct feed_device *times)
+static enum device_state find_min_timeout(int fd, uint32_t min_timeout_s, struct feed_device *times)
 {
     struct watchdog_info info = {0};
 
     if (ioctl(fd, WDIOC_GETSUPPORT, &info) < 0 || !(info.options & WDIOF_MAGICCLOSE))
-        return DEVICE_STOPS_ALONE;
-    for (; times->least_s <= times->most_s; times->least_s++)
-        if (device_feed(fd, times->least_s))
-            return times->least_s <= least_s ? DEVICE_ARMED : DEVICE_TOO_LONG;
+        return DEVICE_NO_MAGIC_CLOSE;
+    for (; times->min_timeout_s <= times->max_timeout_s; times->min_timeout_s++)
+        if (device_feed(fd, times->min_timeout_s))
+            return times->min_timeout_s <= min_timeout_s ? DEVICE_ARMED : DEVICE_TOO_SLOW;
     return DEVICE_FAILED;
 }
 
-int device_open(const char *device, const char *run_dir, uint32_t least_s, struct device_facts *facts,
+int device_open(const char *device, const char *run_dir, uint32_t min_timeout_s, struct device_facts *facts,
                 enum device_state *ret_state)
 {
     char mark[PATH_MAX];
@@ -282,7 +283,7 @@ int device_open(const char *device, const char *run_dir, uint32_t least_s, struc
     }
     if (!inherited)
         save_settings(run_dir, facts);
-    *ret_state = try_out(fd, least_s, &facts->times);
+    *ret_state = find_min_timeout(fd, min_timeout_s, &facts->times);
     if (*ret_state == DEVICE_ARMED)
         return fd;
     device_stop(fd, run_dir);
@@ -301,7 +302,7 @@ void device_stop(int fd, const char *run_dir)
     unlink(mark);
 }
 
-void device_stop_left(const char *run_dir)
+void device_stop_orphaned(const char *run_dir)
 {
     char mark[PATH_MAX], device[PATH_MAX];
 

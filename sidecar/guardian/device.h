@@ -22,9 +22,9 @@ enum device_state {
     DEVICE_ARMED,
     DEVICE_MISSING,
     DEVICE_BUSY,
-    DEVICE_STAYS_ON,    /* nowayout */
-    DEVICE_STOPS_ALONE, /* no magic close */
-    DEVICE_TOO_LONG,    /* its shortest time-out is too long */
+    DEVICE_NOWAYOUT,       /* nowayout */
+    DEVICE_NO_MAGIC_CLOSE, /* no magic close */
+    DEVICE_TOO_SLOW,       /* its shortest time-out is too long */
     DEVICE_FAILED,
     DEVICE_DENIED,
     DEVICE_UNMARKED,    /* the mark cannot be written in run_dir */
@@ -46,8 +46,8 @@ struct device_facts {
  * Checks whether the device is usable with the times of @lease, without opening it. A running device
  * belongs to another program, unless @run_dir marks it as ours.
  */
-enum device_state device_look(const char *device, const char *run_dir, const struct feed_lease *lease,
-                              struct device_facts *ret);
+enum device_state device_probe(const char *device, const char *run_dir, const struct feed_lease *lease,
+                               struct device_facts *ret);
 
 /* The driver's kernel module; NULL: not known. */
 const char *device_driver_module(enum device_driver driver);
@@ -63,9 +63,9 @@ const char *device_state_name(enum device_state state);
 
 /*
  * Starts the device with its shortest time-out, and stores that time-out in @facts, also if it is above
- * @least_s. Feed the device at once. Returns the file descriptor, or -1 with the reason in @ret_state.
+ * @min_timeout_s. Feed the device at once. Returns the file descriptor, or -1 with the reason in @ret_state.
  */
-int device_open(const char *device, const char *run_dir, uint32_t least_s, struct device_facts *facts,
+int device_open(const char *device, const char *run_dir, uint32_t min_timeout_s, struct device_facts *facts,
                 enum device_state *ret_state);
 
 /* False: the device did not accept this exact time-out. */
@@ -75,4 +75,4 @@ bool device_feed(int fd, uint32_t timeout_s);
 void device_stop(int fd, const char *run_dir);
 
 /* Stops a device that a killed guardian left running. Confirm the controller's stop first. */
-void device_stop_left(const char *run_dir);
+void device_stop_orphaned(const char *run_dir);

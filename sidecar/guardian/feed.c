@@ -1,26 +1,27 @@
 #include "guardian/feed.h"
 
 #define S_NS    UINT64_C(1000000000)
-#define LOOK_NS UINT64_C(50000000)  /* a renewal may come at any time */
+#define POLL_NS UINT64_C(50000000)  /* a renewal may come at any time */
 #define LATE_NS UINT64_C(200000000) /* part of FEED_EARLY_NS: allowed delay of the last feeding */
 
-static uint32_t within(uint64_t value, uint32_t least, uint32_t most)
+static uint32_t clamp(uint64_t value, uint32_t min, uint32_t max)
 {
-    return value < least ? least : value > most ? most : (uint32_t)value;
+    return value < min ? min : value > max ? max : (uint32_t)value;
 }
 
 struct feed feed_plan(uint64_t left_ns, const struct feed_device *d)
 {
     uint64_t left = left_ns > FEED_EARLY_NS ? left_ns - FEED_EARLY_NS : 0;
-    uint64_t second = S_NS * d->expiries;    /* how long a second of the time-out may last */
-    uint64_t last = 2 * second * d->least_s; /* a kill after the last feeding starts the time again */
+    uint64_t second = S_NS * d->expiries;          /* how long a second of the time-out may last */
+    uint64_t last = 2 * second * d->min_timeout_s; /* a kill after the last feeding starts the time again */
 
     if (left + LATE_NS < last)
-        return (struct feed){.next_ns = LOOK_NS};
+        return (struct feed){.next_ns = POLL_NS};
     /* The time-out shrinks with the lease, and is the shortest one at the last feeding. */
-    uint32_t timeout_s = within(d->least_s + (left > last ? left - last : 0) / second, d->least_s, d->most_s);
+    uint32_t timeout_s = clamp(d->min_timeout_s + (left > last ? left - last : 0) / second, d->min_timeout_s,
+                               d->max_timeout_s);
     uint64_t until = timeout_s * second > last ? timeout_s * second : last;
-    uint64_t next = left > until + LOOK_NS ? left - until : LOOK_NS;
+    uint64_t next = left > until + POLL_NS ? left - until : POLL_NS;
 
     /* With a long lease, feed well before the time-out expires. */
     if (next > timeout_s * S_NS / 3)
@@ -29,20 +30,20 @@ struct feed feed_plan(uint64_t left_ns, const struct feed_device *d)
 }
 
 /* From the last feeding to the deadline, less the first expiry: that one may already reset the host. */
-static uint64_t time_outs_in_margin(uint32_t expiries)
+static uint64_t timeouts_in_margin(uint32_t expiries)
 {
     return 2 * (uint64_t)expiries - 1;
 }
 
-uint64_t feed_margin_ns(uint32_t least_s, uint32_t expiries)
+uint64_t feed_margin_ns(uint32_t min_timeout_s, uint32_t expiries)
 {
-    return time_outs_in_margin(expiries) * least_s * S_NS + FEED_EARLY_NS;
+    return timeouts_in_margin(expiries) * min_timeout_s * S_NS + FEED_EARLY_NS;
 }
 
-uint32_t feed_least_s(const struct feed_lease *lease, uint32_t expiries)
+uint32_t feed_min_timeout_limit_s(const struct feed_lease *lease, uint32_t expiries)
 {
     if (lease->margin_ns < FEED_EARLY_NS || lease->healthy_ns < FEED_EARLY_NS)
         return 0;
-    return within((lease->healthy_ns - FEED_EARLY_NS) / (2 * S_NS * expiries), 0,
-                  (uint32_t)((lease->margin_ns - FEED_EARLY_NS) / (S_NS * time_outs_in_margin(expiries))));
+    return clamp((lease->healthy_ns - FEED_EARLY_NS) / (2 * S_NS * expiries), 0,
+                 (uint32_t)((lease->margin_ns - FEED_EARLY_NS) / (S_NS * timeouts_in_margin(expiries))));
 }

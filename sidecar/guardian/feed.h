@@ -25,8 +25,8 @@ struct feed {
 };
 
 struct feed_device {
-    uint32_t least_s, most_s; /* its range of time-outs */
-    uint32_t expiries;        /* the reset comes after so many time-outs at the latest */
+    uint32_t min_timeout_s, max_timeout_s; /* its range of time-outs */
+    uint32_t expiries;                     /* the reset comes after so many time-outs at the latest */
 };
 
 struct feed_lease {
@@ -38,10 +38,10 @@ struct feed_lease {
 struct feed feed_plan(uint64_t left_ns, const struct feed_device *device);
 
 /* The margin M that gives a fence its full K before the host is reset. */
-uint64_t feed_margin_ns(uint32_t least_s, uint32_t expiries);
+uint64_t feed_margin_ns(uint32_t min_timeout_s, uint32_t expiries);
 
 /*
  * The upper limit for a device's shortest time-out. That time-out must fit into the margin. It must also
  * allow a healthy leader to feed the device. 0: no device fits.
  */
-uint32_t feed_least_s(const struct feed_lease *lease, uint32_t expiries);
+uint32_t feed_min_timeout_limit_s(const struct feed_lease *lease, uint32_t expiries);

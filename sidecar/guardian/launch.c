@@ -38,28 +38,28 @@ static _Noreturn void die(int code, const char *what, const char *detail)
     exit(code);
 }
 
-static int enter(const char *folder)
+static int write_own_pid(const char *dir)
 {
     char path[2048];
 
-    snprintf(path, sizeof path, "%s/cgroup.procs", folder);
+    snprintf(path, sizeof path, "%s/cgroup.procs", dir);
     _cleanup_(closep) int fd = open(path, O_WRONLY | O_CLOEXEC);
 
     return fd >= 0 && write(fd, "0", 1) == 1 ? 0 : -1;
 }
 
 /* Creates the parent folder too, because a cleanup removes both. */
-static void make_again(const char *folder)
+static void recreate_cgroup(const char *dir)
 {
     char parent[2048];
 
-    snprintf(parent, sizeof parent, "%s", folder);
+    snprintf(parent, sizeof parent, "%s", dir);
     char *slash = strrchr(parent, '/');
 
     if (slash)
         *slash = '\0';
     mkdir(parent, 0755);
-    mkdir(folder, 0755);
+    mkdir(dir, 0755);
 }
 
 /*
@@ -67,16 +67,16 @@ static void make_again(const char *folder)
  * it would be less reliable. A hook that stops or checks runs anyway. It may then leave processes behind, but
  * that is better than leaving the controller running.
  */
-static void join_cgroup(const char *folder, bool starts)
+static void join_cgroup(const char *dir, bool starts)
 {
-    if (enter(folder) == 0)
+    if (write_own_pid(dir) == 0)
         return;
-    make_again(folder);
-    if (enter(folder) == 0)
+    recreate_cgroup(dir);
+    if (write_own_pid(dir) == 0)
         return;
     if (starts)
-        die(CHILD_EXIT_SETUP, "cannot join", folder);
-    fprintf(stderr, "galera-lease-launch: cannot join %s: %s, going on outside of it\n", folder,
+        die(CHILD_EXIT_SETUP, "cannot join", dir);
+    fprintf(stderr, "galera-lease-launch: cannot join %s: %s, going on outside of it\n", dir,
             strerror(errno));
 }
 
@@ -86,11 +86,11 @@ static void join_cgroup(const char *folder, bool starts)
  */
 static void reset_signals(void)
 {
-    const uint64_t by_default[16] = {0};
+    const uint64_t default_action[16] = {0};
     sigset_t none;
 
     for (int s = 1; s < NSIG; s++)
-        syscall(SYS_rt_sigaction, s, by_default, NULL, NSIG / 8);
+        syscall(SYS_rt_sigaction, s, default_action, NULL, NSIG / 8);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
@@ -105,7 +105,7 @@ static void await_watchdog(const struct page *page)
     unsigned state = DEVICE_UNTRIED;
     bool current = false;
 
-    while (!current && page_look(page, &clock).state == PAGE_STATE_ARMED) {
+    while (!current && page_read(page, &clock).state == PAGE_STATE_ARMED) {
         state = page_watchdog(page, &current);
         if (!current)
             nanosleep(&(struct timespec){.tv_nsec = 2000000}, NULL);
@@ -117,7 +117,7 @@ static void await_watchdog(const struct page *page)
     exit(CHILD_EXIT_SETUP);
 }
 
-static void ask_page(int fd, uint64_t epoch)
+static void check_page(int fd, uint64_t epoch)
 {
     struct page *page;
 
@@ -137,7 +137,7 @@ static void ask_page(int fd, uint64_t epoch)
  * thread that forked us ends: the parent's main thread, or a thread that waits for this hook. The hook's
  * children survive. (For a promote they are the controller, so the supervisor handles hook and children.)
  */
-static void end_with_parent(pid_t parent)
+static void die_with_parent(pid_t parent)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
         die(CHILD_EXIT_SETUP, "cannot be tied to", "its parent");
@@ -150,7 +150,7 @@ static void end_with_parent(pid_t parent)
  * search fails, the variable stays unset and the hook must search itself. An empty value always means that a
  * complete search found nothing.
  */
-static void seek_marked(void)
+static void scan_marked(void)
 {
     struct command command = command_from_environment();
     struct command_marks marks;
@@ -168,10 +168,10 @@ static bool is_fence(void)
     return hook && strcmp(hook, "fence") == 0;
 }
 
-struct order {
+struct options {
     const char *cgroup, *record;
     int page_fd, report_fd, nice;
-    bool urgent, seek_marked;
+    bool urgent, scan_marked;
     uint64_t epoch, parent;
     char **program;
 };
@@ -184,11 +184,11 @@ static int usage(void)
     return CHILD_EXIT_SETUP;
 }
 
-static bool read_order(int argc, char *argv[], struct order *ret)
+static bool parse_options(int argc, char *argv[], struct options *ret)
 {
     int i = 1;
 
-    *ret = (struct order){.page_fd = -1, .report_fd = -1, .nice = getpriority(PRIO_PROCESS, 0)};
+    *ret = (struct options){.page_fd = -1, .report_fd = -1, .nice = getpriority(PRIO_PROCESS, 0)};
     for (; i + 1 < argc && strcmp(argv[i], "--") != 0; i += 2) {
         if (strcmp(argv[i], "--cgroup") == 0)
             ret->cgroup = argv[i + 1];
@@ -203,7 +203,7 @@ static bool read_order(int argc, char *argv[], struct order *ret)
         else if (strcmp(argv[i], "--urgent") == 0)
             ret->urgent = true;
         else if (strcmp(argv[i], "--seek-marked") == 0)
-            ret->seek_marked = true;
+            ret->scan_marked = true;
         else if (strcmp(argv[i], "--epoch") == 0 && parse_u64(argv[i + 1], &ret->epoch) == 0)
             continue;
         else if (strcmp(argv[i], "--with-parent") != 0 || parse_u64(argv[i + 1], &ret->parent) < 0)
@@ -215,9 +215,9 @@ static bool read_order(int argc, char *argv[], struct order *ret)
 
 int main(int argc, char *argv[])
 {
-    struct order o;
+    struct options o;
 
-    if (!read_order(argc, argv, &o))
+    if (!parse_options(argc, argv, &o))
         return usage();
     if (o.record) {
         int r = supervise(o.record, o.report_fd, &o.cgroup);
@@ -231,24 +231,24 @@ int main(int argc, char *argv[])
         if (r < 0)
             die(CHILD_EXIT_SETUP, "cannot supervise", o.program[0]);
     } else if (o.parent != 0) {
-        end_with_parent((pid_t)o.parent);
+        die_with_parent((pid_t)o.parent);
     }
     setsid(); /* fails only for a group leader, which has what we want */
     if (o.urgent)
-        priority_raise_alone();
+        priority_raise_uninherited();
     else
         setpriority(PRIO_PROCESS, 0, o.nice); /* undo the supervisors' raised priority */
     if (!is_fence())
-        priority_unprotect(); /* any other hook may leave a controller running */
+        priority_oom_unprotect(); /* any other hook may leave a controller running */
     if (o.cgroup)
         join_cgroup(o.cgroup, o.page_fd >= 0);
     if (o.page_fd >= 0)
-        ask_page(o.page_fd, o.epoch);
+        check_page(o.page_fd, o.epoch);
     reset_signals();
     if (close_range(3, ~0U, 0) < 0)
         die(CHILD_EXIT_SETUP, "cannot close", "descriptors");
-    if (o.seek_marked)
-        seek_marked();
+    if (o.scan_marked)
+        scan_marked();
     execv(o.program[0], o.program);
     die(CHILD_EXIT_EXEC, "cannot execute", o.program[0]);
 }

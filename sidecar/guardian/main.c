@@ -46,10 +46,10 @@ struct guardian {
     int wake_fd, notify_fd, parent_fd, signal_fd, timer_fd;
     struct page_clock clock;
     struct watchdog *watchdog; /* NULL: none */
-    bool parent_dead, ordered;
+    bool parent_dead, signalled;
 };
 
-static void notify(struct guardian *g)
+static void notify_sidecar(struct guardian *g)
 {
     uint64_t one = 1;
 
@@ -89,7 +89,7 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
                              .page_fd = -1,
                              .budget_ns = budget_ns};
 
-    return hook_run_through(&g->hook, &spec, &facts, on_line, g);
+    return hook_run_to_end(&g->hook, &spec, &facts, on_line, g);
 }
 
 static struct controller_ref controller_of(const struct guardian *g)
@@ -103,7 +103,7 @@ static struct controller_ref controller_of(const struct guardian *g)
 }
 
 /* Kills once more, after the check hook. True: nothing is left that we know of. */
-static bool nothing_left(const struct guardian *g)
+static bool confirm_stop(const struct guardian *g)
 {
     struct controller_ref ref = controller_of(g);
 
@@ -146,11 +146,11 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     enum hook_outcome checked = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
 
     /* The check hook and our own view of the processes must both say "stopped". */
-    return checked == HOOK_STOPPED && !nothing_left(g) ? HOOK_FAILED : checked;
+    return checked == HOOK_STOPPED && !confirm_stop(g) ? HOOK_FAILED : checked;
 }
 
 /* Call only after the first attempt: the log may be a file on a disk that hangs. */
-static void tell_fence(const struct guardian *g, unsigned long long epoch, const char *reason)
+static void log_fence(const struct guardian *g, unsigned long long epoch, const char *reason)
 {
     log_warning("fence", "The controller is stopped by force. This member does not lead", NULL,
                 "lease=%s member=%s epoch=%llu reason=%s", g->page->config.lease, g->page->config.member,
@@ -161,7 +161,8 @@ static void tell_fence(const struct guardian *g, unsigned long long epoch, const
  * A live sidecar writes the fence to the history itself. If it is dead, leave a file for the next sidecar,
  * which waits for our lock.
  */
-static void leave_word(const struct guardian *g, unsigned long long epoch, const char *reason, time_t at)
+static void write_fence_record(const struct guardian *g, unsigned long long epoch, const char *reason,
+                               time_t at)
 {
     struct pollfd parent = {.fd = g->parent_fd, .events = POLLIN};
     char path[PAGE_PATH_MAX + 16], text[96];
@@ -182,14 +183,14 @@ static void leave_word(const struct guardian *g, unsigned long long epoch, const
  * A check hook that exits with 1 instead of 3 would keep the guardian and its flock alive for ever, even
  * after the configuration is fixed. So a signal may end the guardian, but not if the check says "running".
  */
-static bool may_end(struct guardian *g, enum hook_outcome checked)
+static bool may_exit(struct guardian *g, enum hook_outcome checked)
 {
     struct pollfd parent = {.fd = g->parent_fd, .events = POLLIN};
     struct signalfd_siginfo si;
 
-    g->ordered = read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si || g->ordered;
-    return g->ordered && checked == HOOK_FAILED && (g->parent_dead || poll(&parent, 1, 0) > 0) &&
-           nothing_left(g);
+    g->signalled = read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si || g->signalled;
+    return g->signalled && checked == HOOK_FAILED && (g->parent_dead || poll(&parent, 1, 0) > 0) &&
+           confirm_stop(g);
 }
 
 /* False: the guardian was told to exit, and the stop is not confirmed. */
@@ -200,14 +201,14 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
     time_t at = time(NULL);
     enum hook_outcome fenced;
 
-    notify(g);
+    notify_sidecar(g);
     for (unsigned attempt = 1;; attempt++) {
         atomic_fetch_add(&g->page->attempts, 1);
 
         enum hook_outcome checked = fence_once(g, reason, attempt, &fenced);
 
         if (attempt == 1)
-            tell_fence(g, epoch, reason);
+            log_fence(g, epoch, reason);
         if (checked == HOOK_STOPPED)
             break;
         /* Never give up. While the page says fencing, nothing starts here and the lease is not released. */
@@ -219,7 +220,7 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
                 "Stop the controller by hand now",
                 "lease=%s member=%s epoch=%llu attempt=%u fence_outcome=%s check_outcome=%s", c->lease,
                 c->member, epoch, attempt, hook_outcome_name(fenced), hook_outcome_name(checked));
-        if (may_end(g, checked)) {
+        if (may_exit(g, checked)) {
             log_error("unstopped",
                       "The guardian ends as requested. No process of the controller is left, but the check "
                       "hook never confirmed that",
@@ -232,14 +233,14 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
     log_info("stopped", "The controller has stopped", NULL, "lease=%s member=%s epoch=%llu", c->lease,
              c->member, epoch);
     if (page_set_stopped(g->page, view))
-        notify(g);
+        notify_sidecar(g);
     watchdog_wake(g->watchdog);
-    leave_word(g, epoch, reason, at);
+    write_fence_record(g, epoch, reason, at);
     return true;
 }
 
 /* Sleeps until something may be due. At most 90 % of the rest: CLOCK_BOOTTIME may be slewed. */
-static void wait_for_news(struct guardian *g, uint64_t remaining_ns)
+static void wait_for_event(struct guardian *g, uint64_t remaining_ns)
 {
     struct pollfd fds[] = {{.fd = g->wake_fd, .events = POLLIN},
                            {.fd = g->parent_fd, .events = POLLIN},
@@ -265,7 +266,7 @@ static void wait_for_news(struct guardian *g, uint64_t remaining_ns)
     if (fds[1].revents)
         g->parent_dead = true;
     if (fds[2].revents && read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si)
-        g->ordered = true;
+        g->signalled = true;
 }
 
 static const char *fence_reason(const struct guardian *g, const struct page_view *view)
@@ -274,7 +275,7 @@ static const char *fence_reason(const struct guardian *g, const struct page_view
         return NULL;
     if (g->parent_dead)
         return "sidecar-died";
-    if (g->ordered)
+    if (g->signalled)
         return "sigterm";
     return view->remaining_ns == 0 ? "deadline" : NULL;
 }
@@ -282,7 +283,7 @@ static const char *fence_reason(const struct guardian *g, const struct page_view
 static void watch(struct guardian *g)
 {
     for (;;) {
-        struct page_view view = page_look(g->page, &g->clock);
+        struct page_view view = page_read(g->page, &g->clock);
         const char *reason = fence_reason(g, &view);
 
         if (view.state == PAGE_STATE_FENCING) {
@@ -293,15 +294,15 @@ static void watch(struct guardian *g)
         if (reason) {
             if (!page_begin_fence(g->page, &view))
                 continue; /* the sidecar was quicker: look again */
-            g->ordered = false;
+            g->signalled = false;
             if (!fence(g, &view, reason))
                 return;
             continue;
         }
         if (g->parent_dead)
             return; /* nothing runs: the flock may go */
-        g->ordered = g->ordered && view.state == PAGE_STATE_ARMED;
-        wait_for_news(g, view.remaining_ns);
+        g->signalled = g->signalled && view.state == PAGE_STATE_ARMED;
+        wait_for_event(g, view.remaining_ns);
     }
 }
 
@@ -317,7 +318,7 @@ static int open_signals(sigset_t *mask)
 }
 
 /* Closes other inherited descriptors, so that the sidecar's connections do not outlive it. */
-static void close_others(char *const given[5])
+static void close_inherited_fds(char *const given[5])
 {
     unsigned first = ~0u, last = 2;
 
@@ -334,7 +335,7 @@ static void close_others(char *const given[5])
     fcntl(LAUNCHER_PROGRAM_FD, F_SETFD, FD_CLOEXEC);
 }
 
-static int end_orphan(int argc, char *argv[])
+static int run_orphan(int argc, char *argv[])
 {
     const char *lease = argv[2];
     char run_dir[PAGE_PATH_MAX], state_dir[PAGE_PATH_MAX];
@@ -342,7 +343,7 @@ static int end_orphan(int argc, char *argv[])
     snprintf(run_dir, sizeof run_dir, "/run/galera-lease/%s", lease);
     snprintf(state_dir, sizeof state_dir, "/var/lib/galera-lease/%s", lease);
     journal_init(lease, JOURNAL_SOCKET);
-    return orphan_end(lease, argc == 5 ? argv[3] : run_dir, argc == 5 ? argv[4] : state_dir);
+    return orphan_kill(lease, argc == 5 ? argv[3] : run_dir, argc == 5 ? argv[4] : state_dir);
 }
 
 int main(int argc, char *argv[])
@@ -350,15 +351,15 @@ int main(int argc, char *argv[])
     struct guardian g = {0};
     sigset_t mask;
 
-    log_unblock();
+    log_set_nonblocking();
     if ((argc == 3 || argc == 5) && strcmp(argv[1], "--orphan") == 0)
-        return end_orphan(argc, argv);
+        return run_orphan(argc, argv);
     if (argc != 6) {
         log_error("usage", "galera-lease-guardian is started by galera-lease run only", NULL, "arguments=%d",
                   argc - 1);
         return 2;
     }
-    close_others(argv + 1);
+    close_inherited_fds(argv + 1);
     int r = page_map(atoi(argv[1]), &g.page);
 
     if (r < 0) {
@@ -385,7 +386,7 @@ int main(int argc, char *argv[])
     mlockall(MCL_CURRENT); /* best effort: a fence must not wait for a busy disk. 0.3 MB, see its test */
     setsid();              /* a signal to the sidecar's group is not for us */
     priority_raise();
-    notify(&g); /* the previous guardian may have set "stopped" and died before notifying */
+    notify_sidecar(&g); /* the previous guardian may have set "stopped" and died before notifying */
     watch(&g);
     watchdog_end(g.watchdog);
     if (g.page->config.cgroup_base[0])

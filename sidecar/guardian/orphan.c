@@ -25,7 +25,7 @@ static bool lock_is_held(const char *state_dir)
     return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0;
 }
 
-int orphan_end(const char *lease, const char *run_dir, const char *state_dir)
+int orphan_kill(const char *lease, const char *run_dir, const char *state_dir)
 {
     const struct controller_ref ref = {.run_dir = run_dir};
     enum controller_state state = CONTROLLER_RUNNING;
@@ -40,7 +40,7 @@ int orphan_end(const char *lease, const char *run_dir, const char *state_dir)
     for (uint64_t end = clocks_boot_ns() + TIMEOUT_NS; state == CONTROLLER_RUNNING && clocks_boot_ns() < end;)
         state = controller_kill_wait(&ref, ROUND_NS);
     if (state == CONTROLLER_STOPPED) {
-        device_stop_left(run_dir);
+        device_stop_orphaned(run_dir);
         return 0;
     }
     log_error(

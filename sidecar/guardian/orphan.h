@@ -13,4 +13,4 @@
  * Returns the exit code. 0: no process is left, or a sidecar or guardian is in charge. 1: the stop is not
  * proved, and a watchdog keeps running. Gives up after 10 s.
  */
-int orphan_end(const char *lease, const char *run_dir, const char *state_dir);
+int orphan_kill(const char *lease, const char *run_dir, const char *state_dir);

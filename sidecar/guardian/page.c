@@ -6,19 +6,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 
 #define MAGIC        UINT32_C(0x676c7036)
 #define ANCHOR_TRIES 8
 
 /* The word: deadline in us (rounded down; 0: none), 8 bits of turn, stopped, fencing. */
-#define FENCING_BIT    UINT64_C(1)
-#define STOPPED_BIT    UINT64_C(2)
-#define TURN_ONE       UINT64_C(4)
-#define TURN_MASK      UINT64_C(0x3fc)
-#define DEADLINE_SHIFT 10
-#define DEADLINE_MASK  (~UINT64_C(0) << DEADLINE_SHIFT)
+#define FENCING_BIT     UINT64_C(1)
+#define STOPPED_BIT     UINT64_C(2)
+#define GENERATION_ONE  UINT64_C(4)
+#define GENERATION_MASK UINT64_C(0x3fc)
+#define DEADLINE_SHIFT  10
+#define DEADLINE_MASK   (~UINT64_C(0) << DEADLINE_SHIFT)
 
 static int map(int fd, int protection, struct page **ret_page)
 {
@@ -83,9 +83,9 @@ static uint64_t deadline_bits(uint64_t deadline_ns)
     return (us > 0 ? us : 1) << DEADLINE_SHIFT;
 }
 
-static uint64_t next_turn(uint64_t word)
+static uint64_t next_generation(uint64_t word)
 {
-    return (word + TURN_ONE) & TURN_MASK;
+    return (word + GENERATION_ONE) & GENERATION_MASK;
 }
 
 /* Only the sidecar writes. It fills the inactive anchor, then makes that anchor active. */
@@ -109,7 +109,7 @@ int page_arm(struct page *page, uint64_t epoch, uint64_t deadline_ns, const stru
     atomic_store(&page->epoch, epoch);
     do {
         next = word & FENCING_BIT ? (word & DEADLINE_MASK) | FENCING_BIT : deadline_bits(deadline_ns);
-        next |= next_turn(word);
+        next |= next_generation(word);
     } while (!atomic_compare_exchange_weak(&page->word, &word, next));
     return next & FENCING_BIT ? PAGE_FENCING : PAGE_OK;
 }
@@ -128,8 +128,8 @@ int page_extend(struct page *page, uint64_t deadline_ns, const struct clocks *no
             return PAGE_FENCING;
         if (!(word & DEADLINE_MASK))
             return PAGE_DISARMED;
-    } while (
-        !atomic_compare_exchange_weak(&page->word, &word, (word & TURN_MASK) | deadline_bits(deadline_ns)));
+    } while (!atomic_compare_exchange_weak(&page->word, &word,
+                                           (word & GENERATION_MASK) | deadline_bits(deadline_ns)));
     return PAGE_OK;
 }
 
@@ -139,7 +139,7 @@ void page_order_fence(struct page *page, uint64_t epoch)
 
     atomic_store(&page->epoch, epoch);
     while (!atomic_compare_exchange_weak(&page->word, &word,
-                                         (word & DEADLINE_MASK) | next_turn(word) | FENCING_BIT))
+                                         (word & DEADLINE_MASK) | next_generation(word) | FENCING_BIT))
         ;
 }
 
@@ -150,7 +150,7 @@ int page_disarm(struct page *page)
     do {
         if ((word & FENCING_BIT) && !(word & STOPPED_BIT))
             return PAGE_FENCING;
-    } while (!atomic_compare_exchange_weak(&page->word, &word, word & TURN_MASK));
+    } while (!atomic_compare_exchange_weak(&page->word, &word, word & GENERATION_MASK));
     return PAGE_OK;
 }
 
@@ -167,14 +167,14 @@ bool page_stopped(const struct page *page, uint64_t *ret_epoch)
     return true;
 }
 
-void page_promote_over(struct page *page)
+void page_clear_promotes(struct page *page)
 {
     for (unsigned i = 0; i < PAGE_PROMOTES; i++)
         atomic_store(&page->promotes[i], 0);
 }
 
 /* The active anchor is never overwritten. So the copy is consistent if anchor_seq has not changed. */
-static void blocking_clock(const struct page *page, struct page_clock *clock)
+static void load_anchor(const struct page *page, struct page_clock *clock)
 {
     for (unsigned i = 0; i < ANCHOR_TRIES; i++) {
         uint64_t seq = atomic_load(&page->anchor_seq);
@@ -202,13 +202,13 @@ static enum page_state state_of(uint64_t word)
     return word & DEADLINE_MASK ? PAGE_STATE_ARMED : PAGE_STATE_DISARMED;
 }
 
-struct page_view page_look(const struct page *page, struct page_clock *clock)
+struct page_view page_read(const struct page *page, struct page_clock *clock)
 {
     struct page_view view = {.word = atomic_load(&page->word), .remaining_ns = UINT64_MAX};
     uint64_t lead = page->config.kill_budget_ns + page->config.margin_ns;
     uint64_t deadline_ns = (view.word >> DEADLINE_SHIFT) * 1000;
 
-    blocking_clock(page, clock);
+    load_anchor(page, clock);
     clocks_sample(&clock->clocks);
     view.state = state_of(view.word);
     if (view.state != PAGE_STATE_ARMED && view.state != PAGE_STATE_FENCING)
@@ -221,7 +221,7 @@ struct page_view page_look(const struct page *page, struct page_clock *clock)
     return view;
 }
 
-static bool change(struct page *page, struct page_view *view, uint64_t bit)
+static bool set_bit(struct page *page, struct page_view *view, uint64_t bit)
 {
     if (!atomic_compare_exchange_strong(&page->word, &view->word, view->word | bit))
         return false;
@@ -232,25 +232,26 @@ static bool change(struct page *page, struct page_view *view, uint64_t bit)
 
 bool page_begin_fence(struct page *page, struct page_view *view)
 {
-    return change(page, view, FENCING_BIT);
+    return set_bit(page, view, FENCING_BIT);
 }
 
 bool page_set_stopped(struct page *page, struct page_view *view)
 {
-    return change(page, view, STOPPED_BIT);
+    return set_bit(page, view, STOPPED_BIT);
 }
 
 void page_set_watchdog(struct page *page, const struct page_view *view, unsigned state)
 {
-    atomic_store(&page->watchdog, (view->word & TURN_MASK) | (uint64_t)state << DEADLINE_SHIFT);
+    atomic_store(&page->watchdog, (view->word & GENERATION_MASK) | (uint64_t)state << DEADLINE_SHIFT);
 }
 
 unsigned page_watchdog(const struct page *page, bool *ret_current)
 {
-    uint64_t said = atomic_load(&page->watchdog);
+    uint64_t published = atomic_load(&page->watchdog);
 
-    *ret_current = said != 0 && (said & TURN_MASK) == (atomic_load(&page->word) & TURN_MASK);
-    return (unsigned)(said >> DEADLINE_SHIFT);
+    *ret_current =
+        published != 0 && (published & GENERATION_MASK) == (atomic_load(&page->word) & GENERATION_MASK);
+    return (unsigned)(published >> DEADLINE_SHIFT);
 }
 
 /* Keeps the entries of earlier parts: a fence must find their processes too. */
@@ -268,11 +269,11 @@ static bool register_promote(struct page *page, uint64_t supervisor)
 bool page_may_start(struct page *page, pid_t supervisor, uint64_t epoch)
 {
     struct page_clock clock = {0};
-    uint64_t who = kill_identity(supervisor);
+    uint64_t pidref = pidref_from_pid(supervisor);
 
     /* Register, then look; the guardian sets the bit, then looks for us. At least one sees the other. */
-    bool registered = who != 0 && register_promote(page, who);
-    struct page_view view = page_look(page, &clock);
+    bool registered = pidref != 0 && register_promote(page, pidref);
+    struct page_view view = page_read(page, &clock);
 
     return registered && view.state == PAGE_STATE_ARMED && view.remaining_ns > 0 &&
            atomic_load(&page->epoch) == epoch;

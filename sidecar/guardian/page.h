@@ -77,16 +77,16 @@ struct page {
     _Atomic uint64_t epoch;      /* last armed or ordered; changed by the sidecar only */
     _Atomic uint64_t anchor_seq; /* anchors[anchor_seq % 2] is whole; 0: there is none yet */
     struct page_anchor anchors[2];
-    /* kill_identity() of the supervisor above each part of the last promote, in their order; 0: none */
+    /* pidref_from_pid() of the supervisor above each part of the last promote, in their order; 0: none */
     _Atomic uint64_t promotes[PAGE_PROMOTES];
     /* Counts fence attempts, and so shows that a fencing guardian is alive. Only the guardian writes it. */
     _Atomic uint64_t attempts;
     /* enum device_state, and the turn that it is for; changed by the guardian only */
     _Atomic uint64_t watchdog;
     /* enum device_driver and the device's shortest time-out, for advice; changed by the guardian only */
-    _Atomic uint32_t watchdog_driver, watchdog_least_s;
+    _Atomic uint32_t watchdog_driver, watchdog_min_timeout_s;
     /* The sidecar has confirmed that nothing of an earlier start runs. */
-    atomic_bool nothing_left;
+    atomic_bool stop_confirmed;
 };
 
 int page_create(const struct page_config *config, struct page **ret_page, int *ret_fd);
@@ -101,7 +101,7 @@ void page_order_fence(struct page *page, uint64_t epoch);
 int page_disarm(struct page *page); /* PAGE_FENCING: wait for the guardian's "stopped" */
 bool page_fencing(const struct page *page);
 bool page_stopped(const struct page *page, uint64_t *ret_epoch);
-void page_promote_over(struct page *page); /* call when no process is left, before the next promote */
+void page_clear_promotes(struct page *page); /* call when no process is left, before the next promote */
 
 /* A reader's own clock, counted on from the newest anchor it has seen. Begins as zero. */
 struct page_clock {
@@ -117,7 +117,7 @@ struct page_view {
 };
 
 /* Guardian and launcher: what is due now? */
-struct page_view page_look(const struct page *page, struct page_clock *clock);
+struct page_view page_read(const struct page *page, struct page_clock *clock);
 
 /*
  * Guardian. Both functions change the page only if it is unchanged since @view, and then update @view. False:

@@ -18,7 +18,7 @@
 #include "controller/process.h"
 #include "proc/cgroup.h"
 #include "proc/child.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "proc/priority.h"
 #include "proc/tree.h"
 #include "util/compat.h"
@@ -40,36 +40,36 @@ struct supervisor {
 };
 
 /* Supervisor and standby must not keep a folder busy, or wait for a disk when they have to kill. */
-static void settle_down(void)
+static void pin_in_memory(void)
 {
     if (chdir("/") < 0)
         errno = 0;
     mlockall(MCL_CURRENT);
 }
 
-static _Noreturn void stand_by(pid_t supervisor, int record_fd)
+static _Noreturn void run_standby(pid_t supervisor, int record_fd)
 {
     if (record_fd > 0)
         close_range(0, (unsigned)record_fd - 1, 0);
     close_range((unsigned)(record_fd + 1), ~0U, 0);
-    settle_down();
+    pin_in_memory();
     while (waitpid(supervisor, NULL, __WALL) < 0 && errno == EINTR)
         ;
-    tree_kill_below();
+    tree_kill_descendants();
     tree_record_stopped(record_fd);
     _exit(0);
 }
 
-static _Noreturn void leave(const struct supervisor *s)
+static _Noreturn void exit_stopped(const struct supervisor *s)
 {
     tree_record_stopped(s->record_fd);
     _exit(0);
 }
 
-static _Noreturn void end_all(const struct supervisor *s)
+static _Noreturn void kill_tree_and_exit(const struct supervisor *s)
 {
-    tree_kill_below();
-    leave(s);
+    tree_kill_descendants();
+    exit_stopped(s);
 }
 
 static void report(const struct supervisor *s)
@@ -98,7 +98,7 @@ static bool read_output(struct supervisor *s)
  *
  * Returns after @limit bytes, so that continuous output cannot delay a kill.
  */
-static void pass_on(struct supervisor *s, size_t limit)
+static void forward_output(struct supervisor *s, size_t limit)
 {
     size_t taken = 0;
 
@@ -119,28 +119,28 @@ static void pass_on(struct supervisor *s, size_t limit)
     }
 }
 
-static void obey(struct supervisor *s)
+static void handle_signals(struct supervisor *s)
 {
     struct signalfd_siginfo si;
 
     while (read(s->signal_fd, &si, sizeof si) == (ssize_t)sizeof si)
         if (si.ssi_signo == TREE_KILL_SIGNAL)
-            end_all(s);
+            kill_tree_and_exit(s);
 }
 
 static void on_main_exit(struct supervisor *s, pid_t pid, int status)
 {
-    pid_t heir = tree_only_child(pid, s->hook);
+    pid_t successor = tree_only_child(pid, s->hook);
 
     s->main = 0;
-    if (heir == 0 && s->hook == 0)
+    if (successor == 0 && s->hook == 0)
         return; /* the tree ends */
     if (status != 0) {
         s->main_died = true;
         tree_record_exit(s->record_fd, TREE_EXIT_MAIN, status);
         return;
     }
-    s->main = kill_identity(heir);
+    s->main = pidref_from_pid(successor);
     process_set_main(s->run_dir, s->main);
 }
 
@@ -155,7 +155,7 @@ static void on_child_exit(struct supervisor *s, pid_t pid, int status)
         s->report.status = status;
         s->hook = 0;
         s->unread = ioctl(s->hook_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
-    } else if (pid == kill_pid(s->main) && kill_identity(pid) == s->main) {
+    } else if (pid == pidref_pid(s->main) && pidref_from_pid(pid) == s->main) {
         on_main_exit(s, pid, status);
     }
 }
@@ -175,14 +175,14 @@ static bool reap(struct supervisor *s)
             last = status;
         on_child_exit(s, si.si_pid, status);
         waitpid(si.si_pid, NULL, WNOHANG | __WALL);
-        obey(s); /* a stream of orphans must not delay a kill */
+        handle_signals(s); /* a stream of orphans must not delay a kill */
     }
     if (last >= 0 && !s->main_died)
         tree_record_exit(s->record_fd, TREE_EXIT_LAST, last);
     return false;
 }
 
-static void wait_for_news(struct supervisor *s)
+static void wait_for_event(struct supervisor *s)
 {
     bool waits = s->length > 0; /* output waits for the reader */
     struct pollfd fds[] = {{.fd = s->signal_fd, .events = POLLIN},
@@ -193,38 +193,38 @@ static void wait_for_news(struct supervisor *s)
 
     poll(fds, sizeof fds / sizeof fds[0], -1);
     if (fds[1].revents || fds[2].revents)
-        end_all(s);
+        kill_tree_and_exit(s);
 }
 
 /* Forwards all output of the hook before reporting its end. */
-static void report_end(struct supervisor *s, bool left)
+static void report_hook_exit(struct supervisor *s, bool has_children)
 {
-    pass_on(s, s->unread);
+    forward_output(s, s->unread);
     if (s->length > 0)
         return;
-    if (!left)
+    if (!has_children)
         tree_record_stopped(s->record_fd); /* first: the next start may follow the report at once */
-    s->report.state = left ? CHILD_ENDED_AND_LEFT : CHILD_ENDED;
+    s->report.state = has_children ? CHILD_ENDED_WITH_DESCENDANTS : CHILD_ENDED;
     report(s);
     s->reported = true;
 }
 
-static _Noreturn void run(struct supervisor *s)
+static _Noreturn void run_supervisor(struct supervisor *s)
 {
-    settle_down();
+    pin_in_memory();
     fcntl(OUT_FD, F_SETFL, fcntl(OUT_FD, F_GETFL) | O_NONBLOCK);
     report(s);
     for (;;) {
-        wait_for_news(s);
-        obey(s);
+        wait_for_event(s);
+        handle_signals(s);
         if (s->hook != 0 || s->reported)
-            pass_on(s, sizeof s->text);
-        bool left = reap(s);
+            forward_output(s, sizeof s->text);
+        bool has_children = reap(s);
 
         if (s->hook == 0 && !s->reported)
-            report_end(s, left);
-        if (!left && s->reported)
-            leave(s);
+            report_hook_exit(s, has_children);
+        if (!has_children && s->reported)
+            exit_stopped(s);
     }
 }
 
@@ -260,22 +260,23 @@ static pid_t start_hook(struct supervisor *s, const char **cgroup)
     return pid < 0 ? -errno : pid;
 }
 
-static int as_supervisor(const char *record, int record_fd, int report_fd, pid_t standby, const char **cgroup)
+static int become_supervisor(const char *record, int record_fd, int report_fd, pid_t standby,
+                             const char **cgroup)
 {
     struct supervisor s = {.run_dir = getenv("GALERA_LEASE_RUNDIR"),
                            .record_fd = record_fd,
                            .report_fd = report_fd,
-                           .report.supervisor = kill_identity(getpid()),
+                           .report.supervisor = pidref_from_pid(getpid()),
                            .standby_fd = (int)syscall(SYS_pidfd_open, standby, 0),
                            .signal_fd = open_signals()};
-    const struct tree tree = {.supervisor = s.report.supervisor, .standby = kill_identity(standby)};
+    const struct tree tree = {.supervisor = s.report.supervisor, .standby = pidref_from_pid(standby)};
 
     if (s.standby_fd < 0 || s.signal_fd < 0 || getppid() != standby || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
     tree_record_running(record_fd, record, &tree); /* if this fails, the page still knows the tree */
     s.hook = start_hook(&s, cgroup);
     if (s.hook > 0)
-        run(&s);
+        run_supervisor(&s);
     return (int)s.hook;
 }
 
@@ -290,7 +291,7 @@ int supervise(const char *record, int report_fd, const char **cgroup)
     sigprocmask(SIG_SETMASK, &all, NULL);
     setsid();
     priority_raise();
-    if (tree_look_at(record, &last) == TREE_RUNNING)
+    if (tree_probe_path(record, &last) == TREE_RUNNING)
         return -EBUSY;
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
@@ -298,8 +299,8 @@ int supervise(const char *record, int report_fd, const char **cgroup)
     pid_t pid = fork();
 
     if (pid == 0)
-        return as_supervisor(record, record_fd, report_fd, standby, cgroup);
+        return become_supervisor(record, record_fd, report_fd, standby, cgroup);
     if (pid < 0)
         return -errno;
-    stand_by(pid, record_fd);
+    run_standby(pid, record_fd);
 }

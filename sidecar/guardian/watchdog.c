@@ -16,7 +16,7 @@
 #include "util/log.h"
 
 #define STACK_SIZE ((size_t)64 * 1024)   /* locked in memory */
-#define LOOK_NS    UINT64_C(10000000000) /* a device may come and go */
+#define PROBE_NS   UINT64_C(10000000000) /* a device may come and go */
 #define RETRY_NS   UINT64_C(500000000)   /* while it cannot be used */
 
 struct watchdog {
@@ -27,56 +27,58 @@ struct watchdog {
     int wake_fd, notify_fd;
     int device_fd; /* -1: not open */
     struct device_facts facts;
-    enum device_state said;
-    enum device_state flaw; /* a fault that shows only on an open device; DEVICE_UNTRIED: none */
+    enum device_state published;
+    enum device_state trial_error; /* a fault that shows only on an open device; DEVICE_UNTRIED: none */
 };
 
 /* The sidecar writes the log: this thread must not wait for a disk. */
-static void tell(struct watchdog *w, const struct page_view *view, enum device_state state)
+static void publish(struct watchdog *w, const struct page_view *view, enum device_state state)
 {
     atomic_store(&w->page->watchdog_driver, w->facts.driver);
-    atomic_store(&w->page->watchdog_least_s, w->facts.times.least_s);
+    atomic_store(&w->page->watchdog_min_timeout_s, w->facts.times.min_timeout_s);
     page_set_watchdog(w->page, view, state);
-    if (state != w->said)
+    if (state != w->published)
         eventfd_write(w->notify_fd, 1);
-    w->said = state;
+    w->published = state;
 }
 
 /* A flaw is remembered until the device goes away. Else this member would be elected again and again. */
-static enum device_state look(struct watchdog *w)
+static enum device_state probe(struct watchdog *w)
 {
     const struct page_config *c = &w->page->config;
     struct device_facts facts;
-    enum device_state state = device_look(c->watchdog_device, c->run_dir, &c->watchdog_lease, &facts);
+    enum device_state state = device_probe(c->watchdog_device, c->run_dir, &c->watchdog_lease, &facts);
 
     if (state == DEVICE_MISSING || strcmp(facts.name, w->facts.name) != 0)
-        w->flaw = DEVICE_UNTRIED;
-    if (w->flaw == DEVICE_TOO_LONG)
+        w->trial_error = DEVICE_UNTRIED;
+    if (w->trial_error == DEVICE_TOO_SLOW)
         facts.times = w->facts.times; /* only the trial has shown them */
     w->facts = facts;
-    return state == DEVICE_USABLE && w->flaw != DEVICE_UNTRIED ? w->flaw : state;
+    return state == DEVICE_USABLE && w->trial_error != DEVICE_UNTRIED ? w->trial_error : state;
 }
 
 /* For each start of a controller, and after the death of a guardian. Returns the time until the next look. */
 static uint64_t arm(struct watchdog *w, const struct page_view *view)
 {
     const struct page_config *c = &w->page->config;
-    enum device_state state = look(w);
+    enum device_state state = probe(w);
 
     if (state == DEVICE_USABLE) {
         /* Opening the device may feed it for the longest time-out that fits. */
-        uint32_t expiries = w->facts.times.expiries, least_s = feed_least_s(&c->watchdog_lease, expiries);
-        struct feed plan = feed_plan(view->left_ns, &(struct feed_device){least_s, least_s, expiries});
+        uint32_t expiries = w->facts.times.expiries,
+                 min_timeout_s = feed_min_timeout_limit_s(&c->watchdog_lease, expiries);
+        struct feed plan =
+            feed_plan(view->left_ns, &(struct feed_device){min_timeout_s, min_timeout_s, expiries});
 
         if (plan.timeout_s == 0)
             return plan.next_ns;
-        w->device_fd = device_open(c->watchdog_device, c->run_dir, least_s, &w->facts, &state);
+        w->device_fd = device_open(c->watchdog_device, c->run_dir, min_timeout_s, &w->facts, &state);
         if (w->device_fd >= 0)
             return 0; /* opening took time: read the page again before the first feeding */
-        if (state == DEVICE_STOPS_ALONE || state == DEVICE_TOO_LONG || state == DEVICE_FAILED)
-            w->flaw = state;
+        if (state == DEVICE_NO_MAGIC_CLOSE || state == DEVICE_TOO_SLOW || state == DEVICE_FAILED)
+            w->trial_error = state;
     }
-    tell(w, view, state);
+    publish(w, view, state);
     return RETRY_NS;
 }
 
@@ -88,7 +90,7 @@ static uint64_t feed(struct watchdog *w, const struct page_view *view)
     if (plan.timeout_s == 0)
         return plan.next_ns;
     if (device_feed(w->device_fd, plan.timeout_s)) {
-        tell(w, view, DEVICE_ARMED);
+        publish(w, view, DEVICE_ARMED);
         return plan.next_ns;
     }
     /* A broken device must not reset a healthy host. During a fence it is left to run out. */
@@ -96,8 +98,8 @@ static uint64_t feed(struct watchdog *w, const struct page_view *view)
         return plan.next_ns;
     device_stop(w->device_fd, w->page->config.run_dir);
     w->device_fd = -1;
-    w->flaw = DEVICE_FAILED;
-    tell(w, view, look(w));
+    w->trial_error = DEVICE_FAILED;
+    publish(w, view, probe(w));
     return RETRY_NS;
 }
 
@@ -108,12 +110,12 @@ static void stop(struct watchdog *w, const struct page_view *view)
 
     if (w->device_fd >= 0)
         device_stop(w->device_fd, c->run_dir);
-    else if (view->state == PAGE_STATE_STOPPED || atomic_load(&w->page->nothing_left))
-        device_stop_left(c->run_dir);
+    else if (view->state == PAGE_STATE_STOPPED || atomic_load(&w->page->stop_confirmed))
+        device_stop_orphaned(c->run_dir);
     w->device_fd = -1;
 }
 
-static void wait_for_news(struct watchdog *w, uint64_t ns)
+static void wait_for_event(struct watchdog *w, uint64_t ns)
 {
     struct pollfd fd = {.fd = w->wake_fd, .events = POLLIN};
     struct timespec time = {.tv_sec = (time_t)(ns / 1000000000u), .tv_nsec = (long)(ns % 1000000000u)};
@@ -123,28 +125,28 @@ static void wait_for_news(struct watchdog *w, uint64_t ns)
         errno = 0;
 }
 
-static void *keep(void *userdata)
+static void *watchdog_main(void *userdata)
 {
     struct watchdog *w = userdata;
 
     for (;;) {
         bool ending = atomic_load(&w->ending); /* read first, so the view below is at least as new */
-        struct page_view view = page_look(w->page, &w->clock);
+        struct page_view view = page_read(w->page, &w->clock);
         bool needed = !ending && view.left_ns > 0 &&
                       (view.state == PAGE_STATE_ARMED || view.state == PAGE_STATE_FENCING);
 
         if (needed) {
-            wait_for_news(w, w->device_fd < 0 ? arm(w, &view) : feed(w, &view));
+            wait_for_event(w, w->device_fd < 0 ? arm(w, &view) : feed(w, &view));
             continue;
         }
         /* After the deadline, never feed the device. Stop it only after the controller's confirmed stop. */
         if (ending || view.state == PAGE_STATE_DISARMED || view.state == PAGE_STATE_STOPPED) {
             stop(w, &view);
-            tell(w, &view, look(w));
+            publish(w, &view, probe(w));
         }
         if (ending)
             return NULL;
-        wait_for_news(w, w->said == DEVICE_USABLE ? LOOK_NS : RETRY_NS);
+        wait_for_event(w, w->published == DEVICE_USABLE ? PROBE_NS : RETRY_NS);
     }
 }
 
@@ -161,7 +163,7 @@ struct watchdog *watchdog_start(struct page *page, int notify_fd)
     w->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_SIZE);
-    int r = w->wake_fd < 0 ? errno : pthread_create(&w->thread, &attr, keep, w);
+    int r = w->wake_fd < 0 ? errno : pthread_create(&w->thread, &attr, watchdog_main, w);
 
     pthread_attr_destroy(&attr);
     if (r == 0)

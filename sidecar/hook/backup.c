@@ -31,7 +31,7 @@ static const struct form {
 };
 
 /* Turns the name of a copy into that of the original. */
-static bool cut(char *name, const struct form *form)
+static bool strip_suffix(char *name, const struct form *form)
 {
     regmatch_t at[8];
     regex_t compiled;
@@ -53,14 +53,14 @@ static bool cut(char *name, const struct form *form)
     return true;
 }
 
-bool backup_name(const char *name, char *ret_original)
+bool backup_parse_name(const char *name, char *ret_original)
 {
     bool copy = false;
     size_t i = 0;
 
     strcpy(ret_original, name);
     while (i < sizeof forms / sizeof forms[0]) {
-        bool found = cut(ret_original, &forms[i]);
+        bool found = strip_suffix(ret_original, &forms[i]);
 
         copy = copy || found;
         i = found ? 0 : i + 1; /* it may be a copy of a copy */
@@ -68,31 +68,31 @@ bool backup_name(const char *name, char *ret_original)
     return copy;
 }
 
-static const char *name_in(const char *path)
+static const char *file_name(const char *path)
 {
     const char *slash = strrchr(path, '/');
 
     return slash ? slash + 1 : path;
 }
 
-static bool is_there(char *const paths[], unsigned count, const char *name)
+static bool is_listed(char *const paths[], unsigned count, const char *name)
 {
     for (unsigned i = 0; i < count; i++)
-        if (paths[i] && strcmp(name_in(paths[i]), name) == 0)
+        if (paths[i] && strcmp(file_name(paths[i]), name) == 0)
             return true;
     return false;
 }
 
-unsigned backup_leave_out(char *paths[], unsigned count)
+unsigned backup_filter(char *paths[], unsigned count)
 {
     char original[256]; /* NAME_MAX and the NUL */
     unsigned left = 0;
 
     for (unsigned i = 0; i < count; i++) {
-        const char *name = name_in(paths[i]);
+        const char *name = file_name(paths[i]);
 
-        if (strlen(name) < sizeof original && backup_name(name, original) &&
-            is_there(paths, count, original)) {
+        if (strlen(name) < sizeof original && backup_parse_name(name, original) &&
+            is_listed(paths, count, original)) {
             free(paths[i]);
             paths[i] = NULL;
         }
@@ -107,12 +107,12 @@ unsigned backup_leave_out(char *paths[], unsigned count)
     return left;
 }
 
-const char *backup_first(char *const paths[], unsigned count)
+const char *backup_find_first(char *const paths[], unsigned count)
 {
     char original[256];
 
     for (unsigned i = 0; i < count; i++)
-        if (strlen(name_in(paths[i])) < sizeof original && backup_name(name_in(paths[i]), original))
-            return name_in(paths[i]);
+        if (strlen(file_name(paths[i])) < sizeof original && backup_parse_name(file_name(paths[i]), original))
+            return file_name(paths[i]);
     return NULL;
 }

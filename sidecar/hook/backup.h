@@ -9,7 +9,7 @@
  * Is @name the name of a copy, or of a copy of a copy ("hook.bak~")? @ret_original gets the original's name,
  * and must have room for @name.
  */
-bool backup_name(const char *name, char *ret_original);
+bool backup_parse_name(const char *name, char *ret_original);
 
 /*
  * For a folder that is read while the sidecar runs. @paths lists that folder. Removes and frees each copy
@@ -18,7 +18,7 @@ bool backup_name(const char *name, char *ret_original);
  * A copy without its original stays, because it may be the original: vim renames a file before it writes the
  * new version. A check that skipped this part would report a running controller as stopped.
  */
-unsigned backup_leave_out(char *paths[], unsigned count);
+unsigned backup_filter(char *paths[], unsigned count);
 
 /* The first of @paths whose name is that of a copy, or NULL. A promote must not run it. */
-const char *backup_first(char *const paths[], unsigned count);
+const char *backup_find_first(char *const paths[], unsigned count);

@@ -4,8 +4,8 @@
 
 #include "hook/hook.h"
 
-enum hook_outcome hook_run_through(struct hook_run *run, const struct hook_spec *spec,
-                                   const struct hook_facts *facts, hook_line_fn line_fn, void *userdata)
+enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *spec,
+                                  const struct hook_facts *facts, hook_line_fn line_fn, void *userdata)
 {
     enum hook_outcome outcome = HOOK_RUNNING;
 
@@ -31,5 +31,5 @@ enum hook_outcome hook_run_blocking(const struct hook_spec *spec, const struct h
 {
     struct hook_run run;
 
-    return hook_run_through(&run, spec, facts, line_fn, userdata);
+    return hook_run_to_end(&run, spec, facts, line_fn, userdata);
 }

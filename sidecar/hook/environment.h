@@ -6,4 +6,4 @@
 void hook_environment(struct hook_run *run, const struct hook_spec *spec, const struct hook_facts *facts);
 
 /* Sets the budget variable for the next part. */
-void hook_environment_budget(struct hook_run *run, uint64_t budget_ns);
+void hook_environment_set_budget(struct hook_run *run, uint64_t budget_ns);

@@ -25,7 +25,7 @@
 
 #define HOOK_REAP_MS   100
 #define HOOK_STUCK_MAX 8 /* killed hooks that have not ended */
-#define HOOK_SAY_EVERY 50
+#define HOOK_LOG_EVERY 50
 
 static const struct {
     const char *name;
@@ -75,24 +75,24 @@ static int not_hidden(const struct dirent *e)
  * Lists the whole folder or fails: a check that skips a part could report a running controller as stopped.
  * Leaves out backup copies, because an operator may edit a hook at any time.
  */
-static int list_folder(struct hook_run *run, const char *folder)
+static int list_dir(struct hook_run *run, const char *dir)
 {
     struct dirent **files;
-    int count = scandir(folder, &files, not_hidden, NULL), r = 0;
+    int count = scandir(dir, &files, not_hidden, NULL), r = 0;
 
     if (count < 0)
         return -errno;
     char **paths = calloc((size_t)count + 1, sizeof *paths);
 
     for (int i = 0; i < count; i++) {
-        if (paths && asprintf(&paths[i], "%s/%s", folder, files[i]->d_name) < 0)
+        if (paths && asprintf(&paths[i], "%s/%s", dir, files[i]->d_name) < 0)
             paths[i] = NULL;
         if (!paths || !paths[i])
             r = -ENOMEM;
         free(files[i]);
     }
     free(files);
-    unsigned left = r == 0 ? backup_leave_out(paths, (unsigned)count) : (unsigned)count;
+    unsigned left = r == 0 ? backup_filter(paths, (unsigned)count) : (unsigned)count;
 
     if (r == 0 && left > HOOK_STEPS_MAX)
         r = -E2BIG;
@@ -116,7 +116,7 @@ static int list_steps(struct hook_run *run, const char *path)
         run->steps[run->count++] = strdup(path);
         return run->steps[0] ? 0 : -ENOMEM;
     }
-    int r = list_folder(run, path);
+    int r = list_dir(run, path);
 
     if (r < 0)
         return r;
@@ -128,10 +128,10 @@ static int list_steps(struct hook_run *run, const char *path)
             run->steps[run->count - 1 - i] = run->steps[i];
             run->steps[i] = other;
         }
-    const char *copy = run->kind == HOOK_PROMOTE ? backup_first(run->steps, run->count) : NULL;
+    const char *backup = run->kind == HOOK_PROMOTE ? backup_find_first(run->steps, run->count) : NULL;
 
-    if (copy) {
-        snprintf(run->copy, sizeof run->copy, "%s", copy);
+    if (backup) {
+        snprintf(run->backup, sizeof run->backup, "%s", backup);
         return -ETXTBSY;
     }
     return run->count > 0 ? 0 : -ENOENT;
@@ -141,18 +141,18 @@ static int list_steps(struct hook_run *run, const char *path)
  * If killed hooks hang in the kernel, new hooks would hang too, until no process can start. Optional hooks
  * are refused first, to leave room for the hooks that stop the controller.
  */
-static int ask_room(struct hook_run *run)
+static int check_stuck_limit(struct hook_run *run)
 {
     static atomic_uint refused;
     bool stops = !kinds[run->kind].optional;
-    unsigned stuck = reap_left();
+    unsigned stuck = reap_pending();
     char line[160];
 
     if (stuck < (stops ? HOOK_STUCK_MAX : HOOK_STUCK_MAX / 2)) {
         atomic_store(&refused, 0);
         return 0;
     }
-    if (run->output.line_fn && atomic_fetch_add(&refused, 1) % HOOK_SAY_EVERY == 0) {
+    if (run->output.line_fn && atomic_fetch_add(&refused, 1) % HOOK_LOG_EVERY == 0) {
         snprintf(line, sizeof line,
                  "%s not started: %u killed hooks hang in the kernel: is a file system unavailable?",
                  hook_kind_name(run->kind), stuck);
@@ -173,13 +173,13 @@ static void begin_budget(struct hook_run *run)
         left /= run->count - run->next;
         run->step_deadline_ns = now + left;
     }
-    hook_environment_budget(run, left);
+    hook_environment_set_budget(run, left);
 }
 
 static int start_step(struct hook_run *run)
 {
     char record[PATH_MAX];
-    int r = ask_room(run);
+    int r = check_stuck_limit(run);
 
     if (r < 0)
         return r;
@@ -190,7 +190,7 @@ static int start_step(struct hook_run *run)
                               .cgroup = run->cgroup,
                               .record = run->kind == HOOK_PROMOTE ? record : NULL,
                               .urgent = kinds[run->kind].urgent,
-                              .seek_marked = run->seek_marked,
+                              .scan_marked = run->scan_marked,
                               .page_fd = run->page_fd,
                               .epoch = run->epoch};
 
@@ -213,7 +213,7 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
     *run =
         (struct hook_run){.kind = s->kind,
                           .page_fd = s->page_fd,
-                          .seek_marked = s->kind == HOOK_CHECK && command_rogue_possible(f->role, f->reason),
+                          .scan_marked = s->kind == HOOK_CHECK && command_rogue_possible(f->role, f->reason),
                           .epoch = f->epoch,
                           .child = CHILD_NONE,
                           .deadline_ns = hook_now_ns() + s->budget_ns,
@@ -229,16 +229,16 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
     if (r == 0)
         r = start_step(run);
     if (r < 0) {
-        char copy[sizeof run->copy];
+        char backup[sizeof run->backup];
 
-        memcpy(copy, run->copy, sizeof copy);
+        memcpy(backup, run->backup, sizeof backup);
         hook_deinit(run);
-        memcpy(run->copy, copy, sizeof copy);
+        memcpy(run->backup, backup, sizeof backup);
     }
     return r;
 }
 
-static void drop(struct child *c)
+static void close_child(struct child *c)
 {
     const int fds[] = {c->out_fd, c->pidfd, c->report_fd};
 
@@ -249,7 +249,7 @@ static void drop(struct child *c)
 }
 
 /* A part has ended. Starts the next part, or returns the outcome of the whole hook. */
-static enum hook_outcome go_on(struct hook_run *run, int code, bool late)
+static enum hook_outcome advance(struct hook_run *run, int code, bool timed_out)
 {
     if (run->kind == HOOK_CHECK && code == HOOK_CHECK_STOPPED) {
         run->stopped++;
@@ -263,7 +263,7 @@ static enum hook_outcome go_on(struct hook_run *run, int code, bool late)
     if (run->failed == 0) {
         run->failed = code;
         run->failed_step = run->step;
-        run->late = late;
+        run->timed_out = timed_out;
     }
     if (code != 0 && !kinds[run->kind].continues)
         return HOOK_FAILED;
@@ -281,23 +281,23 @@ static enum hook_outcome go_on(struct hook_run *run, int code, bool late)
     if (run->failed == 0)
         return HOOK_OK;
     run->step = run->failed_step;
-    return run->late ? HOOK_TIMED_OUT : HOOK_FAILED;
+    return run->timed_out ? HOOK_TIMED_OUT : HOOK_FAILED;
 }
 
-static enum hook_outcome step_ended(struct hook_run *run, int status)
+static enum hook_outcome on_step_exit(struct hook_run *run, int status)
 {
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 
     hook_output_read(&run->output, &run->child.out_fd);
     hook_output_end(&run->output);
-    if (run->child.left) {
+    if (run->child.has_descendants) {
         run->trees[run->step] = run->child; /* this tree keeps running, or is killed with the others */
         run->child = CHILD_NONE;
     } else if (run->child.report_fd >= 0) {
         reap_later(run->child.pid); /* the standby is about to exit */
     }
-    drop(&run->child);
-    return go_on(run, code, false);
+    close_child(&run->child);
+    return advance(run, code, false);
 }
 
 /*
@@ -311,7 +311,7 @@ static void reap_killed(struct child *child)
     poll(&ended, 1, HOOK_REAP_MS);
     if (waitpid(child->pid, NULL, WNOHANG) == 0)
         reap_later(child->pid);
-    drop(child);
+    close_child(child);
 }
 
 /* The last part may not have reported its supervisor yet. Closing the report pipe kills that tree too. */
@@ -351,7 +351,7 @@ enum hook_outcome hook_dispatch(struct hook_run *run)
 
     hook_output_read(&run->output, &run->child.out_fd);
     if (run->child.pidfd >= 0 && child_ended(&run->child, &status)) {
-        enum hook_outcome outcome = step_ended(run, status);
+        enum hook_outcome outcome = on_step_exit(run, status);
 
         if (run->kind == HOOK_PROMOTE && outcome != HOOK_OK && outcome != HOOK_RUNNING)
             kill_trees(run);
@@ -359,7 +359,7 @@ enum hook_outcome hook_dispatch(struct hook_run *run)
     }
     if (hook_now_ns() >= run->step_deadline_ns) {
         hook_kill(run);
-        return kinds[run->kind].splits ? go_on(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
+        return kinds[run->kind].splits ? advance(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
     }
     return HOOK_RUNNING;
 }
@@ -382,10 +382,10 @@ void hook_kill(struct hook_run *run)
 void hook_deinit(struct hook_run *run)
 {
     hook_kill(run);
-    drop(&run->child);
+    close_child(&run->child);
     for (unsigned i = 0; i < HOOK_STEPS_MAX; i++) {
         if (run->trees[i].pid > 0)
-            drop(&run->trees[i]); /* the caller did not take this tree; it keeps running */
+            close_child(&run->trees[i]); /* the caller did not take this tree; it keeps running */
         free(run->steps[i]);
     }
     for (unsigned i = 0; i < HOOK_ENV_MAX; i++)

@@ -88,18 +88,18 @@ struct hook_run {
     char *env[HOOK_ENV_MAX + 1];
     char *launcher, *cgroup, *run_dir;
     int page_fd;
-    bool seek_marked; /* GALERA_LEASE_MARKED */
+    bool scan_marked; /* GALERA_LEASE_MARKED */
     uint64_t epoch, deadline_ns;
     uint64_t step_deadline_ns;          /* fence, notify: the end of this part's share of the budget */
     struct child child;                 /* pid 0: none */
     struct child trees[HOOK_STEPS_MAX]; /* promote: the parts that succeeded; pid 0: none */
     int code;
     int failed;       /* exit code of the first failed step of a stop; the other steps still ran */
-    bool late;        /* ... because it was killed at the end of its share */
+    bool timed_out;   /* ... because it was killed at the end of its share */
     unsigned stopped; /* steps of a check that said 3 */
     bool mixed;       /* ... and another said that it runs */
     struct hook_output output;
-    char copy[256]; /* after ETXTBSY from hook_start(): the backup file in the promote folder */
+    char backup[256]; /* after ETXTBSY from hook_start(): the backup file in the promote folder */
 };
 
 const char *hook_kind_name(enum hook_kind kind);
@@ -110,8 +110,8 @@ enum hook_verdict {
     HOOK_GOOD,
     HOOK_REFUSED,    /* another user could change what runs, or the path is not a hook */
     HOOK_NO_PROGRAM, /* the kernel can't start it */
-    HOOK_SPARE,      /* good, but something in the folder is a backup, which does not run */
-    HOOK_ODD,        /* it starts, but may not do what it seems to say */
+    HOOK_HAS_BACKUP, /* good, but something in the folder is a backup, which does not run */
+    HOOK_SUSPICIOUS, /* it starts, but may not do what it seems to say */
 };
 
 /* Checks owner, mode and every parent of @path (a file or a folder of files). enum hook_verdict, with a
@@ -137,7 +137,7 @@ static inline uint64_t hook_deadline_ns(const struct hook_run *run)
     return run->step_deadline_ns;
 }
 
-static inline void hook_prolong(struct hook_run *run, uint64_t more_ns)
+static inline void hook_extend_budget(struct hook_run *run, uint64_t more_ns)
 {
     run->deadline_ns += more_ns;
     run->step_deadline_ns += more_ns;
@@ -158,7 +158,7 @@ void hook_kill(struct hook_run *run);
 void hook_deinit(struct hook_run *run);
 
 /* Runs the whole hook, and blocks. The caller provides @run, so that @line_fn can call hook_step(). */
-enum hook_outcome hook_run_through(struct hook_run *run, const struct hook_spec *spec,
-                                   const struct hook_facts *facts, hook_line_fn line_fn, void *userdata);
+enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *spec,
+                                  const struct hook_facts *facts, hook_line_fn line_fn, void *userdata);
 enum hook_outcome hook_run_blocking(const struct hook_spec *spec, const struct hook_facts *facts,
                                     hook_line_fn line_fn, void *userdata);

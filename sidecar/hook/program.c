@@ -60,7 +60,7 @@ int program_check(const char *path, char *reason, unsigned size)
         begin[strcspn(begin, "\n")] = '\0';
         return check_interpreter(path, begin + 2, reason, size);
     }
-    const char *wrong =
+    const char *error =
         length == 0                              ? "is empty"
         : strncmp(begin, "\xef\xbb\xbf", 3) == 0 ? "begins with a byte-order mark: save it without one"
         : strncmp(begin, "\xff\xfe#", 3) == 0 || strncmp(begin, "\xfe\xff", 2) == 0
@@ -68,16 +68,16 @@ int program_check(const char *path, char *reason, unsigned size)
         : is_text(begin, (size_t)length) ? "does not begin with the program that runs it, like #!/bin/sh"
                                          : NULL;
 
-    if (wrong)
-        snprintf(reason, size, "%s cannot be started: it %s", path, wrong);
-    return wrong != NULL;
+    if (error)
+        snprintf(reason, size, "%s cannot be started: it %s", path, error);
+    return error != NULL;
 }
 
-int program_doubt(const char *path, char *reason, unsigned size)
+int program_check_line_ends(const char *path, char *reason, unsigned size)
 {
     FILE *f = fopen(path, "re");
     char first[BEGIN_MAX], *line = NULL;
-    size_t room = 0;
+    size_t capacity = 0;
     unsigned found = 0;
 
     if (!f)
@@ -85,7 +85,7 @@ int program_doubt(const char *path, char *reason, unsigned size)
     bool shell = fgets(first, sizeof first, f) && strncmp(first, "#!", 2) == 0 &&
                  (strstr(first, "sh\n") || strstr(first, "sh "));
 
-    for (unsigned number = 2; shell && !found && getline(&line, &room, f) > 0; number++)
+    for (unsigned number = 2; shell && !found && getline(&line, &capacity, f) > 0; number++)
         if (line[strspn(line, " \t")] != '#' && strstr(line, "\r\n"))
             found = number;
     free(line);

@@ -8,4 +8,4 @@
 int program_check(const char *path, char *ret_reason, unsigned size);
 
 /* Returns 1 with @ret_reason for a shell script that has some Windows line endings. Else 0. */
-int program_doubt(const char *path, char *ret_reason, unsigned size);
+int program_check_line_ends(const char *path, char *ret_reason, unsigned size);

@@ -23,7 +23,7 @@ static bool trusted_owner(const struct stat *st)
  * Other users can replace files in a writable folder. Root's sticky folders are safe: there only a file's
  * owner can replace it.
  */
-static int verify_folder(const char *path, char *reason, unsigned size)
+static int verify_dir(const char *path, char *reason, unsigned size)
 {
     struct stat st;
 
@@ -35,7 +35,7 @@ static int verify_folder(const char *path, char *reason, unsigned size)
 }
 
 /* Prepends the target of the link @path to @todo, the rest of the walk. Returns 0, or 1 with a reason. */
-static int follow(const char *path, char *todo, char *reason, unsigned size)
+static int follow_link(const char *path, char *todo, char *reason, unsigned size)
 {
     char target[PATH_MAX], rest[PATH_MAX];
     struct stat st;
@@ -61,7 +61,7 @@ static int follow(const char *path, char *todo, char *reason, unsigned size)
  * Resolves @path as the kernel does, link by link. No folder on the way may be writable by other users.
  * Checking only the final path would miss a link that another user can redirect.
  */
-static int verify_way(const char *path, char *reason, unsigned size)
+static int verify_parents(const char *path, char *reason, unsigned size)
 {
     char todo[PATH_MAX], at[2 * PATH_MAX] = "/", word[PATH_MAX];
     struct stat st;
@@ -81,10 +81,10 @@ static int verify_way(const char *path, char *reason, unsigned size)
             slash[slash == at] = '\0'; /* above / is / */
             continue;
         }
-        r = verify_folder(at, reason, size);
+        r = verify_dir(at, reason, size);
         snprintf(at + end, sizeof at - end, "%s%s", end > 1 ? "/" : "", word);
         if (r == 0 && lstat(at, &st) == 0 && S_ISLNK(st.st_mode)) {
-            r = follow(at, todo, reason, size);
+            r = follow_link(at, todo, reason, size);
             at[todo[0] == '/' ? 1 : end] = '\0';
         }
     }
@@ -95,7 +95,7 @@ static int verify_file(const char *path, char *reason, unsigned size)
 {
     struct stat st;
 
-    if (stat(path, &st) < 0) { /* also catches link loops, so verify_way() needs no limit */
+    if (stat(path, &st) < 0) { /* also catches link loops, so verify_parents() needs no limit */
         snprintf(reason, size, "%s: %s", path, strerror(errno));
         return 1;
     }
@@ -108,73 +108,74 @@ static int verify_file(const char *path, char *reason, unsigned size)
                  path);
         return 1;
     }
-    if (verify_way(path, reason, size) != 0)
+    if (verify_parents(path, reason, size) != 0)
         return HOOK_REFUSED;
     if (program_check(path, reason, size) != 0)
         return HOOK_NO_PROGRAM;
-    return program_doubt(path, reason, size) == 0 ? HOOK_GOOD : HOOK_ODD;
+    return program_check_line_ends(path, reason, size) == 0 ? HOOK_GOOD : HOOK_SUSPICIOUS;
 }
 
-static int verify_part(const char *folder, const char *name, char *reason, unsigned size)
+static int verify_part(const char *dir, const char *name, char *reason, unsigned size)
 {
     char path[PATH_MAX], original[NAME_MAX + 1];
 
-    snprintf(path, sizeof path, "%s/%s", folder, name);
-    if (!backup_name(name, original))
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    if (!backup_parse_name(name, original))
         return verify_file(path, reason, size);
-    char there[PATH_MAX];
+    char original_path[PATH_MAX];
 
-    snprintf(there, sizeof there, "%s/%s", folder, original);
-    bool spare = access(there, F_OK) == 0;
+    snprintf(original_path, sizeof original_path, "%s/%s", dir, original);
+    bool has_original = access(original_path, F_OK) == 0;
 
     snprintf(
         reason, size,
-        spare ? "%s is named like a backup of %s, so it does not run: delete it or move it out of the folder"
-              : "%s is named like a backup, and there is no %s: rename it if it is the "
-                "hook, else move it out of the folder",
+        has_original
+            ? "%s is named like a backup of %s, so it does not run: delete it or move it out of the folder"
+            : "%s is named like a backup, and there is no %s: rename it if it is the "
+              "hook, else move it out of the folder",
         path, original);
-    return spare ? HOOK_SPARE : HOOK_REFUSED;
+    return has_original ? HOOK_HAS_BACKUP : HOOK_REFUSED;
 }
 
-enum gravity { FINE, ODD, SPARE, UNUSABLE };
+enum severity { SEVERITY_NONE, SEVERITY_SUSPICIOUS, SEVERITY_BACKUP, SEVERITY_UNUSABLE };
 
-static enum gravity gravity_of(int verdict)
+static enum severity severity_of(int verdict)
 {
     switch (verdict) {
-    case HOOK_GOOD: return FINE;
-    case HOOK_ODD: return ODD;
-    case HOOK_SPARE: return SPARE;
-    default: return UNUSABLE;
+    case HOOK_GOOD: return SEVERITY_NONE;
+    case HOOK_SUSPICIOUS: return SEVERITY_SUSPICIOUS;
+    case HOOK_HAS_BACKUP: return SEVERITY_BACKUP;
+    default: return SEVERITY_UNUSABLE;
     }
 }
 
 /* Checks the parts in name order, so the same part is reported every time. */
-static int verify_parts(const char *folder, char *reason, unsigned size)
+static int verify_parts(const char *dir, char *reason, unsigned size)
 {
     struct dirent **parts;
-    int count = scandir(folder, &parts, NULL, alphasort), r = HOOK_GOOD;
+    int count = scandir(dir, &parts, NULL, alphasort), r = HOOK_GOOD;
     unsigned found = 0;
 
     if (count < 0) {
-        snprintf(reason, size, "%s: %s", folder, strerror(errno));
+        snprintf(reason, size, "%s: %s", dir, strerror(errno));
         return 1;
     }
     for (int i = 0; i < count; i++) {
-        if (gravity_of(r) < UNUSABLE && parts[i]->d_name[0] != '.') {
-            char own[REASON_MAX];
-            int one = verify_part(folder, parts[i]->d_name, own, sizeof own);
+        if (severity_of(r) < SEVERITY_UNUSABLE && parts[i]->d_name[0] != '.') {
+            char part_reason[REASON_MAX];
+            int one = verify_part(dir, parts[i]->d_name, part_reason, sizeof part_reason);
 
-            if (gravity_of(one) > gravity_of(r)) {
-                snprintf(reason, size, "%s", own); /* the first part with the worst verdict */
+            if (severity_of(one) > severity_of(r)) {
+                snprintf(reason, size, "%s", part_reason); /* the first part with the worst verdict */
                 r = one;
             }
-            found += one != HOOK_SPARE;
+            found += one != HOOK_HAS_BACKUP;
         }
         free(parts[i]);
     }
     free(parts);
-    if (gravity_of(r) < UNUSABLE && (found == 0 || found > HOOK_STEPS_MAX)) {
-        snprintf(reason, size, "the folder %s holds %s", folder, found == 0 ? "no hook" : "too many hooks");
+    if (severity_of(r) < SEVERITY_UNUSABLE && (found == 0 || found > HOOK_STEPS_MAX)) {
+        snprintf(reason, size, "the folder %s holds %s", dir, found == 0 ? "no hook" : "too many hooks");
         return 1;
     }
     return r;

@@ -3,13 +3,13 @@
 #include "controller/command.h"
 
 /* Starts the shell command @line, with its output appended to @log. Returns the hook's exit code. */
-int process_promote(const struct command *command, const char *line, const char *log);
+int process_hook_promote(const struct command *command, const char *line, const char *log);
 
 /* Is anything of the command left? Searches the host only if no supervisor can tell. */
-enum controller_state process_remains(const struct command *command);
+enum controller_state process_hook_probe(const struct command *command);
 
 /* Sends SIGTERM once to each process, and waits for at most @timeout_ms. True: nothing is left. */
-bool process_terminate(const struct command *command, uint64_t timeout_ms);
+bool process_hook_terminate(const struct command *command, uint64_t timeout_ms);
 
 /* Kills for at most @timeout_ms. True: nothing is left. */
-bool process_fence(const struct command *command, uint64_t timeout_ms);
+bool process_hook_fence(const struct command *command, uint64_t timeout_ms);

@@ -50,7 +50,7 @@ static int check(const struct command *c)
         puts("the controller's main process has died, and has left other processes behind");
         return EXIT_FAILURE;
     }
-    enum controller_state state = process_remains(c);
+    enum controller_state state = process_hook_probe(c);
 
     if (state == CONTROLLER_RUNNING)
         return EXIT_SUCCESS;
@@ -71,9 +71,9 @@ static int demote(const struct command *c, uint64_t budget_ms)
     bool died = command_read_start(c->run_dir).tree.exit == TREE_EXIT_MAIN;
     bool unreported = command_take_log(c->run_dir, log);
 
-    if (!process_terminate(c, budget_ms * 7 / 10)) {
+    if (!process_hook_terminate(c, budget_ms * 7 / 10)) {
         puts("it did not end by itself: killing what is left");
-        if (!process_fence(c, budget_ms * 2 / 10))
+        if (!process_hook_fence(c, budget_ms * 2 / 10))
             return EXIT_FAILURE;
     }
     if (died && unreported)
@@ -85,7 +85,7 @@ static int fence(const struct command *c, uint64_t budget_ms)
 {
     char log[PATH_MAX];
 
-    if (!process_fence(c, budget_ms * 9 / 10))
+    if (!process_hook_fence(c, budget_ms * 9 / 10))
         return EXIT_FAILURE;
     command_take_log(c->run_dir, log);
     return EXIT_SUCCESS;
@@ -104,9 +104,9 @@ int main(int argc, char *argv[])
         return EXIT_FAILURE;
     }
     if (marked && !marked[0])
-        c.seek_rogue = false; /* the launcher has just searched */
+        c.scan_rogue = false; /* the launcher has just searched */
     if (strcmp(hook, "promote") == 0 && argc == 4)
-        return process_promote(&c, argv[2], argv[3]);
+        return process_hook_promote(&c, argv[2], argv[3]);
     if (strcmp(hook, "check") == 0)
         return check(&c);
     if (strcmp(hook, "demote") != 0 && strcmp(hook, "fence") != 0) {

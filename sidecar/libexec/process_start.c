@@ -9,7 +9,7 @@
 #include "controller/process.h"
 #include "libexec/process_hook.h"
 #include "proc/child.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 
 /* The number of the tree that this process is in. -1: none, as in a run by hand. */
@@ -18,10 +18,10 @@ static int find_own_tree(const char *run_dir)
     struct process_stat stat = {.parent = getppid()};
     struct tree tree;
 
-    for (pid_t pid; (pid = stat.parent) > 1 && process_stat_read(pid, &stat) == 0;)
+    for (pid_t pid; (pid = stat.parent) > 1 && pidref_read_stat(pid, &stat) == 0;)
         for (unsigned i = 0; i < TREE_MAX; i++)
-            if (tree_look(run_dir, i, &tree) == TREE_RUNNING &&
-                tree.supervisor == kill_identity_of(pid, stat.start))
+            if (tree_probe(run_dir, i, &tree) == TREE_RUNNING &&
+                tree.supervisor == pidref_make(pid, stat.start))
                 return (int)i;
     return -1;
 }
@@ -62,7 +62,7 @@ static _Noreturn void exec_command(const char *line, int log_fd)
     _exit(CHILD_EXIT_EXEC);
 }
 
-int process_promote(const struct command *c, const char *line, const char *log)
+int process_hook_promote(const struct command *c, const char *line, const char *log)
 {
     int part = find_own_tree(c->run_dir);
     _cleanup_(closep) int log_fd = open(log, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC, 0666);
@@ -82,7 +82,7 @@ int process_promote(const struct command *c, const char *line, const char *log)
         return EXIT_FAILURE;
     }
     /* We never reap the child. So the supervisor sees its end only after these records are written. */
-    uint64_t first = kill_identity(pid);
+    uint64_t first = pidref_from_pid(pid);
     int r = command_record_start(c->run_dir, first, part, log);
 
     if (r < 0) {

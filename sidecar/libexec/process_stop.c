@@ -15,7 +15,7 @@
 
 #include "libexec/process_hook.h"
 #include "proc/cgroup.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 
 #define POLL_MS   20
@@ -106,8 +106,8 @@ static enum controller_state search(const struct command *c, const struct comman
 
     if (c->cgroup[0])
         add_cgroup(&found, c->cgroup);
-    if (kill_alive(start->first))
-        add_pid(kill_pid(start->first), &found); /* it may not have begun its session yet */
+    if (pidref_alive(start->first))
+        add_pid(pidref_pid(start->first), &found); /* it may not have begun its session yet */
     if (start->state != TREE_STOPPED)
         add_matches(&found, (struct scan){.session = command_session(start)});
     add_matches(&found, command_scan(c, &marks));
@@ -116,14 +116,14 @@ static enum controller_state search(const struct command *c, const struct comman
 
 static bool needs_search(const struct command *c, const struct command_start *start)
 {
-    return start->state != TREE_STOPPED || c->seek_rogue || kill_alive(start->first);
+    return start->state != TREE_STOPPED || c->scan_rogue || pidref_alive(start->first);
 }
 
-enum controller_state process_remains(const struct command *c)
+enum controller_state process_hook_probe(const struct command *c)
 {
     struct command_start start = command_read_start(c->run_dir);
 
-    if (start.state == TREE_RUNNING || kill_alive(start.first))
+    if (start.state == TREE_RUNNING || pidref_alive(start.first))
         return CONTROLLER_RUNNING;
     enum controller_state state = needs_search(c, &start) ? search(c, &start, 0) : CONTROLLER_STOPPED;
 
@@ -137,8 +137,8 @@ static void terminate_tree(const struct tree *tree)
 {
     _cleanup_(pid_set_free) struct pid_set below = {0};
 
-    if (kill_alive(tree->supervisor)) /* else the standby is killing the tree */
-        add_children(&below, kill_pid(tree->supervisor));
+    if (pidref_alive(tree->supervisor)) /* else the standby is killing the tree */
+        add_children(&below, pidref_pid(tree->supervisor));
     for (size_t i = 0; i < below.count; i++)
         add_children(&below, below.pids[i]);
     for (size_t i = 0; i < below.count; i++)
@@ -163,11 +163,11 @@ static void signal_all(const struct command *c, int signal)
 static bool stop(const struct command *c, int signal, uint64_t timeout_ms)
 {
     uint64_t end = clocks_boot_ns() + timeout_ms * NS_PER_MS;
-    _cleanup_(closep) int standby = kill_open(command_read_start(c->run_dir).tree.standby);
+    _cleanup_(closep) int standby = pidref_open(command_read_start(c->run_dir).tree.standby);
     struct pollfd ended = {.fd = standby, .events = POLLIN};
 
     signal_all(c, signal);
-    while (process_remains(c) != CONTROLLER_STOPPED) {
+    while (process_hook_probe(c) != CONTROLLER_STOPPED) {
         if (clocks_boot_ns() >= end)
             return false;
         if (poll(&ended, 1, POLL_MS) > 0)
@@ -178,12 +178,12 @@ static bool stop(const struct command *c, int signal, uint64_t timeout_ms)
     return true;
 }
 
-bool process_terminate(const struct command *c, uint64_t timeout_ms)
+bool process_hook_terminate(const struct command *c, uint64_t timeout_ms)
 {
     return stop(c, SIGTERM, timeout_ms);
 }
 
-bool process_fence(const struct command *c, uint64_t timeout_ms)
+bool process_hook_fence(const struct command *c, uint64_t timeout_ms)
 {
     return stop(c, SIGKILL, timeout_ms);
 }

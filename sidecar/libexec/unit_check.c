@@ -8,7 +8,7 @@
 #include "libexec/unit_hook.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define OLD_RECORD_SIZE (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
 #define OLD_REMAINS     "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
@@ -47,7 +47,7 @@ bool unit_hook_has_record(const struct unit_hook *h)
         return false;
     snprintf(path, sizeof path, "%s/" OLD_REMAINS, h->run_dir);
     return record_open(h->run_dir, UNIT_RECORD, &record) == 0 ||
-           (words_count(h->names) == 1 && access(path, F_OK) < 0);
+           (wordlist_count(h->names) == 1 && access(path, F_OK) < 0);
 }
 
 int unit_hook_refresh(struct unit_hook *h)
@@ -117,10 +117,10 @@ static enum controller_state probe_members(const struct unit_hook *h)
 
 int unit_hook_check(struct unit_hook *h)
 {
-    bool leads = words_contain("leader promoting", h->role);
+    bool leads = wordlist_has("leader promoting", h->role);
 
     /* The confirmation of a stop must not wait for systemd. */
-    if (words_contain("demoting fenced", h->role) && unit_hook_has_record(h) &&
+    if (wordlist_has("demoting fenced", h->role) && unit_hook_has_record(h) &&
         unit_probe(h->run_dir) != CONTROLLER_UNKNOWN)
         return report_probe(h, unit_probe(h->run_dir));
     h->manager.deadline_ns = h->begun_ns + h->budget_ns / 2;
@@ -134,6 +134,6 @@ int unit_hook_check(struct unit_hook *h)
         return report_probe(h, state);
     printf("%s%s\n", h->health.text, h->health.stopped_cleanly ? ". " HEALTH_RESTART_HINT : "");
     if (!only_reads(h))
-        controller_note_exit(h->run_dir, h->epoch, h->health.text);
+        controller_record_exit(h->run_dir, h->epoch, h->health.text);
     return state == CONTROLLER_STOPPED ? HOOK_CHECK_STOPPED : 1;
 }

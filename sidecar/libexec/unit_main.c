@@ -7,7 +7,7 @@
 #include "libexec/unit_hook.h"
 #include "util/clocks.h"
 #include "util/parse.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 static const struct {
     const char *name;
@@ -47,13 +47,13 @@ int main(void)
     h.begun_ns = clocks_boot_ns();
     /* A sidecar of 0.1.0 sets only UNIT, and so may a script that wraps the hook. */
     h.names = unit_hook_variable("UNITS");
-    if (!words_contain(h.names, unit_hook_variable("UNIT")))
+    if (!wordlist_has(h.names, unit_hook_variable("UNIT")))
         h.names = unit_hook_variable("UNIT");
     h.run_dir = unit_hook_variable("RUNDIR");
     h.role = unit_hook_variable("ROLE");
     h.reason = unit_hook_variable("REASON");
     parse_u64(unit_hook_variable("EPOCH"), &h.epoch);
-    if (words_count(h.names) == 0) {
+    if (wordlist_count(h.names) == 0) {
         puts("controller_unit is not set");
         return 1;
     }

@@ -11,18 +11,19 @@
 #include "systemd/startable.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define STALL_MAX_NS (UINT64_C(86400) * 1000000000) /* the largest stall_timeout */
 
 static bool may_start(struct unit_hook *h)
 {
     char stopped[UNIT_NAME_SIZE];
-    struct obstacle obstacle = {0};
+    struct start_problem start_problem = {0};
 
     UNIT_SET_FOREACH (u, &h->set)
-        if (startable_refused(&h->set, u, &obstacle)) {
-            printf("the controller cannot be started: %s. Do: %s\n", obstacle.reason, obstacle.remedy);
+        if (startable_refused(&h->set, u, &start_problem)) {
+            printf("the controller cannot be started: %s. Do: %s\n", start_problem.reason,
+                   start_problem.remedy);
             return false;
         }
     if (unit_probe_processes(h->run_dir) != CONTROLLER_STOPPED) {
@@ -100,7 +101,7 @@ static int queue_selectively(struct unit_hook *h, const struct unit_info *u)
 {
     char list[UNIT_SET_NAMES_SIZE], stopped[UNIT_NAME_SIZE];
 
-    WORDS_FOREACH (name, list_dependencies(u, list)) {
+    WORDLIST_FOREACH (name, list_dependencies(u, list)) {
         const struct unit_info *member = unit_set_find(&h->set, name.word);
 
         if (member ? unit_set_role(&h->set, member) != UNIT_JOB
@@ -200,7 +201,7 @@ int unit_hook_promote(struct unit_hook *h)
         printf("%s is not started: %s\n", h->names, h->manager.error);
         return 1;
     }
-    controller_note_exit(h->run_dir, h->epoch, h->health.text);
+    controller_record_exit(h->run_dir, h->epoch, h->health.text);
     printf("the controller did not start: %s. systemctl status and journalctl -u say why\n", h->health.text);
     return 1;
 }

@@ -5,9 +5,9 @@
 
 #include "controller/unit.h"
 #include "libexec/unit_hook.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/clocks.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define KILL_NS     UINT64_C(2000000000) /* the end of a long budget is for SIGKILL ... */
 #define TERM_NS     UINT64_C(5000000000) /* ... and the time before it for SIGTERM to unfinished jobs */
@@ -50,7 +50,7 @@ static bool job_runs(struct unit_hook *h, const struct unit_info *job)
     char state[MANAGER_STATE_SIZE];
 
     return manager_active_state(&h->manager, job->id, state) == 0 &&
-           !words_contain("inactive failed", state) &&
+           !wordlist_has("inactive failed", state) &&
            !(job->remain_after_exit && strcmp(state, "active") == 0);
 }
 
@@ -72,14 +72,14 @@ static void finish_jobs(struct unit_hook *h)
 /* cron and atd use KillMode=process so that their jobs can finish. A daemon that is left is no job. */
 static void finish_children(const struct unit_hook *h, uint64_t deadline_ns)
 {
-    bool spared = false;
+    bool keeps_children = false;
 
     UNIT_SET_FOREACH (u, &h->set)
-        spared = spared || words_contain("process none", u->kill_mode);
-    if (!spared || unit_probe(h->run_dir) != CONTROLLER_RUNNING)
+        keeps_children = keeps_children || wordlist_has("process none", u->kill_mode);
+    if (!keeps_children || unit_probe(h->run_dir) != CONTROLLER_RUNNING)
         return;
     for (size_t i = 0; i < h->health.count; i++)
-        kill_exactly(h->health.entries[i].main, SIGTERM);
+        pidref_kill(h->health.entries[i].main, SIGTERM);
     printf("waiting for the jobs that %s has left running\n", h->names);
     await_empty(h, deadline_ns, unit_follow);
 }
@@ -102,7 +102,7 @@ int unit_hook_demote(struct unit_hook *h)
 {
     uint64_t kill_ns = h->begun_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_NS);
     uint64_t term_ns = kill_ns - min_u64(h->budget_ns / 10, TERM_NS);
-    bool planned = words_contain("shutdown step-down switchover", h->reason);
+    bool planned = wordlist_has("shutdown step-down switchover", h->reason);
 
     if (!planned)
         unit_gate_close(h->run_dir);

@@ -19,7 +19,7 @@
 #include "util/fsio.h"
 
 /* The mount point of the cgroup2 file system: field 5 of the line whose type, after " - ", is cgroup2. */
-int cgroup_mount(char ret[CGROUP_PATH_MAX])
+int cgroup_mount_point(char ret[CGROUP_PATH_MAX])
 {
     _cleanup_(fclosep) FILE *f = fopen("/proc/self/mountinfo", "re");
     char line[4096], point[CGROUP_PATH_MAX];
@@ -37,7 +37,7 @@ int cgroup_mount(char ret[CGROUP_PATH_MAX])
     return -ENOENT;
 }
 
-int cgroup_of(pid_t pid, char ret[CGROUP_PATH_MAX])
+int cgroup_of_pid(pid_t pid, char ret[CGROUP_PATH_MAX])
 {
     char line[CGROUP_PATH_MAX], mount[CGROUP_PATH_MAX] = "";
 
@@ -46,7 +46,7 @@ int cgroup_of(pid_t pid, char ret[CGROUP_PATH_MAX])
 
     if (!f)
         return -errno;
-    int r = cgroup_mount(mount);
+    int r = cgroup_mount_point(mount);
 
     while (r == 0 && fgets(line, sizeof line, f)) {
         if (strncmp(line, "0::", 3) != 0)
@@ -58,7 +58,7 @@ int cgroup_of(pid_t pid, char ret[CGROUP_PATH_MAX])
     return r < 0 ? r : -ENOENT;
 }
 
-static int writable_folder(const char *path)
+static int make_writable_dir(const char *path)
 {
     char procs[CGROUP_PATH_MAX + 16];
     int r = fsio_mkdir_p(path, 0755);
@@ -69,23 +69,23 @@ static int writable_folder(const char *path)
     return access(procs, W_OK) < 0 ? -errno : 0;
 }
 
-int cgroup_base(const char *name, char ret_path[CGROUP_PATH_MAX])
+int cgroup_create_base(const char *name, char ret_path[CGROUP_PATH_MAX])
 {
     char own[CGROUP_PATH_MAX];
-    int r = cgroup_of(0, own);
+    int r = cgroup_of_pid(0, own);
 
     if (r < 0)
         return r;
     if (snprintf(ret_path, CGROUP_PATH_MAX, "%s/galera-lease/%s", own, name) >= CGROUP_PATH_MAX)
         return -ENAMETOOLONG;
-    return writable_folder(ret_path);
+    return make_writable_dir(ret_path);
 }
 
-int cgroup_slot(const char *base, const char *slot, char ret_path[CGROUP_PATH_MAX])
+int cgroup_create_slot(const char *base, const char *slot, char ret_path[CGROUP_PATH_MAX])
 {
     if (snprintf(ret_path, CGROUP_PATH_MAX, "%s/%s", base, slot) >= CGROUP_PATH_MAX)
         return -ENAMETOOLONG;
-    return writable_folder(ret_path);
+    return make_writable_dir(ret_path);
 }
 
 /* Some kernels kill such a child at once if cgroup.kill was ever used there. So it proves that it runs. */

@@ -9,17 +9,17 @@
 #define CGROUP_PATH_MAX 1024
 
 /* Where cgroup v2 is mounted, and the directory of process @pid (0: the caller) there. */
-int cgroup_mount(char ret[CGROUP_PATH_MAX]);
-int cgroup_of(pid_t pid, char ret[CGROUP_PATH_MAX]);
+int cgroup_mount_point(char ret[CGROUP_PATH_MAX]);
+int cgroup_of_pid(pid_t pid, char ret[CGROUP_PATH_MAX]);
 
 /*
  * Makes <v2 mount>/<our own cgroup>/galera-lease/<name> and writes its path. -ENOENT: no v2 here; -EROFS,
  * -EACCES: not writable. The caller falls back to process groups and sessions, and says so.
  */
-int cgroup_base(const char *name, char ret_path[CGROUP_PATH_MAX]);
+int cgroup_create_base(const char *name, char ret_path[CGROUP_PATH_MAX]);
 
 /* Makes @base/@slot and writes its path. */
-int cgroup_slot(const char *base, const char *slot, char ret_path[CGROUP_PATH_MAX]);
+int cgroup_create_slot(const char *base, const char *slot, char ret_path[CGROUP_PATH_MAX]);
 
 /*
  * Like fork(), but the child begins in the cgroup @path. Moving a process there later waits for an RCU grace

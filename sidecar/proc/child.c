@@ -23,7 +23,7 @@ struct pipes {
 };
 
 /* dup2 to the same number would not clear close-on-exec. */
-static void hand_over(int fd, int as)
+static void inherit_fd(int fd, int as)
 {
     if (fd == as)
         fcntl(fd, F_SETFD, 0);
@@ -35,27 +35,27 @@ static void hand_over(int fd, int as)
  * Runs in the child. Use only system calls: another thread may have held any lock during the fork. All
  * signals stay blocked until the launcher resets them.
  */
-static _Noreturn void become_launcher(const struct child_request *q, const struct pipes *ends,
-                                      char *const argv[])
+static _Noreturn void exec_launcher(const struct child_request *q, const struct pipes *ends,
+                                    char *const argv[])
 {
-    static const char sorry[] = "the launcher cannot be executed: see libexec_dir\n";
+    static const char message[] = "the launcher cannot be executed: see libexec_dir\n";
 
     close(0);
     open("/dev/null", O_RDONLY); /* the lowest number that is free */
-    hand_over(ends->out, 1);
-    hand_over(ends->out, 2);
+    inherit_fd(ends->out, 1);
+    inherit_fd(ends->out, 2);
     if (q->record) {
         /* Do not overwrite either descriptor before it is copied. */
         int report = fcntl(ends->report, F_DUPFD_CLOEXEC, REPORT_FD + 1);
 
         if (q->page_fd >= 0)
-            hand_over(q->page_fd, PAGE_FD);
-        hand_over(report, REPORT_FD);
+            inherit_fd(q->page_fd, PAGE_FD);
+        inherit_fd(report, REPORT_FD);
     } else if (q->page_fd >= 0) {
-        hand_over(q->page_fd, PAGE_FD);
+        inherit_fd(q->page_fd, PAGE_FD);
     }
     execve(q->launcher, argv, q->envp);
-    if (write(2, sorry, sizeof sorry - 1) < 0)
+    if (write(2, message, sizeof message - 1) < 0)
         _exit(CHILD_EXIT_SETUP);
     _exit(CHILD_EXIT_EXEC);
 }
@@ -64,7 +64,8 @@ static _Noreturn void become_launcher(const struct child_request *q, const struc
  * posix_spawn() would wait for the child's exec. That blocks the loop if no CPU is free, or if the launcher's
  * file system is unreachable.
  */
-static int run(const struct child_request *q, const struct pipes *ends, char *const argv[], pid_t *ret_pid)
+static int fork_launcher(const struct child_request *q, const struct pipes *ends, char *const argv[],
+                         pid_t *ret_pid)
 {
     sigset_t all, before;
 
@@ -74,7 +75,7 @@ static int run(const struct child_request *q, const struct pipes *ends, char *co
     int r = pid < 0 ? -errno : 0;
 
     if (pid == 0)
-        become_launcher(q, ends, argv);
+        exec_launcher(q, ends, argv);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     *ret_pid = pid;
     return r;
@@ -93,7 +94,7 @@ static int pidfd_of(pid_t pid)
 }
 
 /* Forks and execs; the pid, or a negative errno. */
-static pid_t start(const struct child_request *q, const struct pipes *ends)
+static pid_t start_launcher(const struct child_request *q, const struct pipes *ends)
 {
     char epoch[24], parent[24], page[4], report[4], nice_text[8];
     char *argv[22] = {(char *)"galera-lease-launch"};
@@ -114,7 +115,7 @@ static pid_t start(const struct child_request *q, const struct pipes *ends)
                                       {"--page-fd", q->page_fd >= 0 ? page : NULL},
                                       {"--epoch", q->page_fd >= 0 ? epoch : NULL},
                                       {"--urgent", q->urgent ? "yes" : NULL},
-                                      {"--seek-marked", q->seek_marked ? "yes" : NULL},
+                                      {"--seek-marked", q->scan_marked ? "yes" : NULL},
                                       {"--nice", raised && !q->urgent ? nice_text : NULL}};
 
     for (unsigned i = 0; i < sizeof options / sizeof options[0]; i++)
@@ -124,36 +125,36 @@ static pid_t start(const struct child_request *q, const struct pipes *ends)
         }
     argv[n++] = (char *)"--";
     argv[n] = (char *)q->path;
-    int r = run(q, ends, argv, &pid);
+    int r = fork_launcher(q, ends, argv, &pid);
 
     return r < 0 ? r : pid;
 }
 
 /* Only our end of the pipe is non-blocking. The hook expects its end to block. */
-static int open_pipe(int *ret_ours, int *ret_its)
+static int open_pipe(int *ret_parent_end, int *ret_child_end)
 {
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) < 0)
         return -errno;
-    *ret_ours = ends[0];
-    *ret_its = ends[1];
+    *ret_parent_end = ends[0];
+    *ret_child_end = ends[1];
     return fcntl(ends[0], F_SETFL, O_NONBLOCK) < 0 ? -errno : 0;
 }
 
 int child_start(const struct child_request *q, struct child *ret_child)
 {
     _cleanup_(closep) int out = -1;
-    _cleanup_(closep) int its_out = -1;
+    _cleanup_(closep) int child_out = -1;
     _cleanup_(closep) int report = -1;
-    _cleanup_(closep) int its_report = -1;
-    int r = open_pipe(&out, &its_out);
+    _cleanup_(closep) int child_report_fd = -1;
+    int r = open_pipe(&out, &child_out);
 
     if (r == 0 && q->record)
-        r = open_pipe(&report, &its_report);
+        r = open_pipe(&report, &child_report_fd);
     if (r < 0)
         return r;
-    pid_t pid = start(q, &(struct pipes){.out = its_out, .report = its_report});
+    pid_t pid = start_launcher(q, &(struct pipes){.out = child_out, .report = child_report_fd});
     int pidfd = pid < 0 ? pid : pidfd_of(pid);
 
     if (pidfd < 0)
@@ -168,16 +169,16 @@ int child_end_fd(const struct child *c)
     return c->report_fd >= 0 ? c->report_fd : c->pidfd;
 }
 
-static bool reported(struct child *c, int *ret_status)
+static bool read_reports(struct child *c, int *ret_status)
 {
     struct child_report report;
     ssize_t n;
 
     while ((n = read(c->report_fd, &report, sizeof report)) == (ssize_t)sizeof report) {
         c->supervisor = report.supervisor;
-        c->left = report.state == CHILD_ENDED_AND_LEFT;
+        c->has_descendants = report.state == CHILD_ENDED_WITH_DESCENDANTS;
         *ret_status = report.status;
-        if (report.state != CHILD_RUNS)
+        if (report.state != CHILD_RUNNING)
             return true;
     }
     *ret_status = SIGKILL;
@@ -187,7 +188,7 @@ static bool reported(struct child *c, int *ret_status)
 bool child_ended(struct child *c, int *ret_status)
 {
     if (c->report_fd >= 0)
-        return reported(c, ret_status);
+        return read_reports(c, ret_status);
     if (c->pid <= 0 || waitpid(c->pid, ret_status, WNOHANG) != c->pid)
         return false;
     c->pid = 0;

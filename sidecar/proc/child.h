@@ -23,12 +23,12 @@
 
 /* The supervisor writes this to its pipe: first its identity, later the executable's exit status. */
 struct child_report {
-    uint64_t supervisor; /* kill_identity() */
+    uint64_t supervisor; /* pidref_from_pid() */
     int32_t status;      /* as of waitpid() */
     enum {
-        CHILD_RUNS,
+        CHILD_RUNNING,
         CHILD_ENDED,
-        CHILD_ENDED_AND_LEFT
+        CHILD_ENDED_WITH_DESCENDANTS
     } state; /* LEFT: processes that the executable started still run */
 };
 
@@ -39,7 +39,7 @@ struct child_request {
     const char *cgroup; /* folder to join; NULL: none */
     const char *record; /* of its tree (proc/tree.h); NULL: it is not supervised */
     bool urgent;        /* it stops a controller, or says whether one runs: see proc/priority.h */
-    bool seek_marked;   /* sets GALERA_LEASE_MARKED: see hook/hook.h */
+    bool scan_marked;   /* sets GALERA_LEASE_MARKED: see hook/hook.h */
     int page_fd;        /* >= 0: ask this page first ... */
     uint64_t epoch;     /* ... whether this epoch may start */
 };
@@ -47,10 +47,10 @@ struct child_request {
 struct child {
     pid_t pid;
     int pidfd;
-    int out_fd;          /* stdout and stderr, non-blocking */
-    int report_fd;       /* if supervised: reports the executable's end; else -1 */
-    uint64_t supervisor; /* kill_identity(), after the first report */
-    bool left;           /* the executable has ended, but processes that it started still run */
+    int out_fd;           /* stdout and stderr, non-blocking */
+    int report_fd;        /* if supervised: reports the executable's end; else -1 */
+    uint64_t supervisor;  /* pidref_from_pid(), after the first report */
+    bool has_descendants; /* the executable has ended, but processes that it started still run */
 };
 
 #define CHILD_NONE ((struct child){.pidfd = -1, .out_fd = -1, .report_fd = -1})

@@ -31,7 +31,7 @@
 #define ALLOW(call)    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_##call, 0, 1), RETURN(SECCOMP_RET_ALLOW)
 
 /* Other calls fail, and do not kill: a newer library may try one that it can do without. */
-static bool filter_calls(void)
+static bool install_filter(void)
 {
     /* clang-format off */
     static struct sock_filter filter[] = {
@@ -65,7 +65,7 @@ static bool filter_calls(void)
 
 #else
 
-static bool filter_calls(void)
+static bool install_filter(void)
 {
     return false;
 }
@@ -73,7 +73,7 @@ static bool filter_calls(void)
 #endif
 
 /* A container may have no other user, or may not allow a change. */
-static bool leave_root(void)
+static bool drop_root(void)
 {
     const struct passwd *user = getpwnam(CONFINE_USER);
     uid_t uid = user && user->pw_uid != 0 ? user->pw_uid : NOBODY;
@@ -93,7 +93,7 @@ static int drop_capabilities(void)
 
 int confine_self(pid_t parent)
 {
-    int gaps = (getuid() == 0 || geteuid() == 0) && !leave_root() ? CONFINE_STILL_ROOT : 0;
+    int gaps = (getuid() == 0 || geteuid() == 0) && !drop_root() ? CONFINE_STILL_ROOT : 0;
 
     /* A change of the user resets the last two. */
     if (chdir("/") < 0 || drop_capabilities() < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
@@ -101,5 +101,5 @@ int confine_self(pid_t parent)
         return -errno;
     if (getppid() != parent)
         return -ESRCH;
-    return filter_calls() ? gaps : gaps | CONFINE_NO_FILTER;
+    return install_filter() ? gaps : gaps | CONFINE_NO_FILTER;
 }

@@ -40,7 +40,7 @@ void priority_raise(void)
     raise_session();
 }
 
-void priority_raise_alone(void)
+void priority_raise_uninherited(void)
 {
     priority_raise();
     if (raised && sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &(struct sched_param){0}) < 0)
@@ -64,12 +64,12 @@ static void change_oom_score(const char *from, const char *to)
         errno = 0; /* no permission to lower it; raising it needs none */
 }
 
-void priority_protect(void)
+void priority_oom_protect(void)
 {
     change_oom_score("0\n", PRIORITY_OOM_SCORE "\n");
 }
 
-void priority_unprotect(void)
+void priority_oom_unprotect(void)
 {
     change_oom_score(PRIORITY_OOM_SCORE "\n", "0\n");
 }

@@ -15,7 +15,7 @@
 void priority_raise(void);
 
 /* The same, but children do not inherit the priority: a hook may leave a process running. */
-void priority_raise_alone(void);
+void priority_raise_uninherited(void);
 
 /* True if this process has raised itself; @ret_nice is its nice value before. */
 bool priority_raised(int *ret_nice);
@@ -30,7 +30,7 @@ bool priority_raised(int *ret_nice);
  * Protects the caller and its future children. Does nothing if the process lacks the permission, or if an
  * administrator has chosen a score.
  */
-void priority_protect(void);
+void priority_oom_protect(void);
 
 /* Ends that protection. Another score stays. */
-void priority_unprotect(void);
+void priority_oom_unprotect(void);

@@ -16,7 +16,7 @@ void reap_later(pid_t pid)
     pthread_mutex_unlock(&lock);
 }
 
-unsigned reap_left(void)
+unsigned reap_pending(void)
 {
     unsigned left = 0;
 

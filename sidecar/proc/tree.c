@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
@@ -19,8 +19,8 @@
 
 #define PATH_SIZE 4096
 /* Retry delay for children that do not end: they hang in the kernel, or belong to another user. */
-#define AGAIN_NS     1000000
-#define AGAIN_MAX_NS 100000000
+#define RETRY_NS     1000000
+#define RETRY_MAX_NS 100000000
 
 static void path_of(const char *run_dir, unsigned part, char ret[PATH_SIZE])
 {
@@ -42,8 +42,8 @@ static enum tree_state read_record(const char *path, struct tree *ret)
         sscanf(at + 1 + strlen(boot), " %u %" SCNu64 " %u %" SCNu64 "%n", &pids[0], &starts[0], &pids[1],
                &starts[1], &used) != 4)
         return TREE_NONE;
-    *ret = (struct tree){.supervisor = kill_identity_of((pid_t)pids[0], starts[0]),
-                         .standby = kill_identity_of((pid_t)pids[1], starts[1])};
+    *ret = (struct tree){.supervisor = pidref_make((pid_t)pids[0], starts[0]),
+                         .standby = pidref_make((pid_t)pids[1], starts[1])};
     at += 1 + strlen(boot) + used;
     if (sscanf(at, " main %d", &ret->status) == 1)
         ret->exit = TREE_EXIT_MAIN;
@@ -52,23 +52,23 @@ static enum tree_state read_record(const char *path, struct tree *ret)
     return strncmp(text, STOPPED " ", sizeof STOPPED) == 0 ? TREE_STOPPED : TREE_RUNNING;
 }
 
-enum tree_state tree_look_at(const char *path, struct tree *ret)
+enum tree_state tree_probe_path(const char *path, struct tree *ret)
 {
     enum tree_state state = read_record(path, ret);
 
-    if (state != TREE_RUNNING || kill_alive(ret->supervisor) || kill_alive(ret->standby))
+    if (state != TREE_RUNNING || pidref_alive(ret->supervisor) || pidref_alive(ret->standby))
         return state;
     /* The supervisors may have exited normally since we read the record. */
     state = read_record(path, ret);
     return state == TREE_RUNNING ? TREE_LOST : state;
 }
 
-enum tree_state tree_look(const char *run_dir, unsigned part, struct tree *ret)
+enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret)
 {
     char path[PATH_SIZE];
 
     path_of(run_dir, part, path);
-    return tree_look_at(path, ret);
+    return tree_probe_path(path, ret);
 }
 
 static enum tree_state worse(enum tree_state a, enum tree_state b)
@@ -76,13 +76,13 @@ static enum tree_state worse(enum tree_state a, enum tree_state b)
     return a > b ? a : b;
 }
 
-enum tree_state tree_look_all(const char *run_dir)
+enum tree_state tree_probe_all(const char *run_dir)
 {
     enum tree_state worst = TREE_NONE;
     struct tree tree;
 
     for (unsigned i = 0; i < TREE_MAX; i++)
-        worst = worse(worst, tree_look(run_dir, i, &tree));
+        worst = worse(worst, tree_probe(run_dir, i, &tree));
     return worst;
 }
 
@@ -91,7 +91,7 @@ bool tree_any_lost(const char *run_dir)
     struct tree tree;
 
     for (unsigned i = 0; i < TREE_MAX; i++)
-        if (tree_look(run_dir, i, &tree) == TREE_LOST)
+        if (tree_probe(run_dir, i, &tree) == TREE_LOST)
             return true;
     return false;
 }
@@ -103,9 +103,9 @@ bool tree_any_lost(const char *run_dir)
  */
 void tree_kill(const struct tree *tree)
 {
-    kill_exactly(tree->standby, SIGCONT);
-    kill_exactly(tree->supervisor, SIGCONT);
-    kill_exactly(tree->supervisor, TREE_KILL_SIGNAL);
+    pidref_kill(tree->standby, SIGCONT);
+    pidref_kill(tree->supervisor, SIGCONT);
+    pidref_kill(tree->supervisor, TREE_KILL_SIGNAL);
 }
 
 void tree_kill_all(const char *run_dir)
@@ -113,50 +113,50 @@ void tree_kill_all(const char *run_dir)
     struct tree tree;
 
     for (unsigned i = 0; i < TREE_MAX; i++)
-        if (tree_look(run_dir, i, &tree) == TREE_RUNNING)
+        if (tree_probe(run_dir, i, &tree) == TREE_RUNNING)
             tree_kill(&tree);
 }
 
-void tree_forget_all(const char *run_dir)
+void tree_remove_records(const char *run_dir)
 {
     char path[PATH_SIZE];
     struct tree tree;
 
     for (unsigned i = 0; i < TREE_MAX; i++) {
         path_of(run_dir, i, path);
-        if (tree_look_at(path, &tree) != TREE_RUNNING)
+        if (tree_probe_path(path, &tree) != TREE_RUNNING)
             unlink(path);
     }
 }
 
 int tree_record_open(const char *path)
 {
-    char beside[PATH_SIZE];
+    char temporary[PATH_SIZE];
 
-    snprintf(beside, sizeof beside, "%s.tmp", path);
-    int fd = open(beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    snprintf(temporary, sizeof temporary, "%s.tmp", path);
+    int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
 
     return fd < 0 ? -errno : fd;
 }
 
 int tree_record_running(int fd, const char *path, const struct tree *tree)
 {
-    char beside[PATH_SIZE], text[TREE_RECORD_SIZE], boot[CLOCKS_BOOT_ID_SIZE];
+    char temporary[PATH_SIZE], text[TREE_RECORD_SIZE], boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
 
     if (fd < 0 || r < 0)
         return fd < 0 ? fd : r;
-    snprintf(beside, sizeof beside, "%s.tmp", path);
+    snprintf(temporary, sizeof temporary, "%s.tmp", path);
     int length = snprintf(text, sizeof text, RUNNING " %s %d %" PRIu64 " %d %" PRIu64 "\n", boot,
-                          (int)kill_pid(tree->supervisor), kill_start(tree->supervisor),
-                          (int)kill_pid(tree->standby), kill_start(tree->standby));
+                          (int)pidref_pid(tree->supervisor), pidref_start_time(tree->supervisor),
+                          (int)pidref_pid(tree->standby), pidref_start_time(tree->standby));
     ssize_t written = write(fd, text, (size_t)length);
 
     r = written == length ? 0 : written < 0 ? -errno : -ENOSPC;
-    if (r == 0 && rename(beside, path) < 0)
+    if (r == 0 && rename(temporary, path) < 0)
         r = -errno;
     if (r < 0)
-        unlink(beside);
+        unlink(temporary);
     return r;
 }
 
@@ -201,7 +201,7 @@ pid_t tree_only_child(pid_t ended, pid_t hook)
     for (pid_t pid; (pid = next_child(&at)) > 0;) {
         if (pid == ended || pid == hook)
             continue;
-        if (kill_alive(kill_identity(pid)))
+        if (pidref_alive(pidref_from_pid(pid)))
             alive = alive == 0 ? pid : -1;
         else
             zombie = pid;
@@ -209,7 +209,7 @@ pid_t tree_only_child(pid_t ended, pid_t hook)
     return alive != 0 ? alive : zombie; /* a fresh zombie may have left a child that the list lacks */
 }
 
-static void kill_listed(void)
+static void kill_children(void)
 {
     char text[4096], *at = text;
 
@@ -218,21 +218,21 @@ static void kill_listed(void)
         kill(pid, SIGKILL);
 }
 
-void tree_kill_below(void)
+void tree_kill_descendants(void)
 {
-    struct timespec again = {.tv_nsec = AGAIN_NS};
+    struct timespec retry = {.tv_nsec = RETRY_NS};
     sigset_t child;
 
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
-    for (;; again.tv_nsec = again.tv_nsec * 2 < AGAIN_MAX_NS ? again.tv_nsec * 2 : AGAIN_MAX_NS) {
+    for (;; retry.tv_nsec = retry.tv_nsec * 2 < RETRY_MAX_NS ? retry.tv_nsec * 2 : RETRY_MAX_NS) {
         pid_t pid;
 
-        kill_listed();
+        kill_children();
         while ((pid = waitpid(-1, NULL, WNOHANG | __WALL)) > 0)
             ;
         if (pid < 0 && errno == ECHILD)
             return;
-        sigtimedwait(&child, NULL, &again);
+        sigtimedwait(&child, NULL, &retry);
     }
 }

@@ -14,7 +14,7 @@
  * "running" becomes "stopped" only when no process is left in the tree. A new sidecar finds the previous
  * sidecar's trees through these records. hooks/process reads them too.
  *
- * Any process, any thread. Only tree_kill_below() blocks.
+ * Any process, any thread. Only tree_kill_descendants() blocks.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -41,17 +41,17 @@ enum tree_exit {
 };
 
 struct tree {
-    uint64_t supervisor, standby; /* kill_identity() */
+    uint64_t supervisor, standby; /* pidref_from_pid() */
     enum tree_exit exit;
     int status; /* of that exit, as from waitpid() */
 };
 
 /* Fills @ret_tree if there is a record. @path is the tree's record. */
-enum tree_state tree_look(const char *run_dir, unsigned part, struct tree *ret_tree);
-enum tree_state tree_look_at(const char *path, struct tree *ret_tree);
+enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret_tree);
+enum tree_state tree_probe_path(const char *path, struct tree *ret_tree);
 
 /* The worst of all parts. A running part is the worst: it must be waited for. */
-enum tree_state tree_look_all(const char *run_dir);
+enum tree_state tree_probe_all(const char *run_dir);
 bool tree_any_lost(const char *run_dir);
 
 /* Orders one tree, or all of run_dir, to be killed: SIGKILL to everything in it, until nothing is left. */
@@ -59,7 +59,7 @@ void tree_kill(const struct tree *tree);
 void tree_kill_all(const char *run_dir);
 
 /* Call before the next promote. Removes the records, except those of running trees. */
-void tree_forget_all(const char *run_dir);
+void tree_remove_records(const char *run_dir);
 
 /* ------------------------------------------------ for the supervisors, which are single-threaded */
 
@@ -76,4 +76,4 @@ void tree_record_stopped(int fd);
 pid_t tree_only_child(pid_t ended, pid_t hook);
 
 /* Kills every process below the caller, a subreaper, until none is left. */
-void tree_kill_below(void);
+void tree_kill_descendants(void);

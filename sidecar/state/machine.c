@@ -8,11 +8,11 @@
 
 #include "util/fsio.h"
 
-#define TEXT_MAX      4200  /* a file of sysfs is never longer than a page */
-#define PERMANENT     "0\n" /* addr_assign_type: the card's own address */
-#define HASH_BASIS    UINT64_C(14695981039346656037)
-#define HASH_PRIME    UINT64_C(1099511628211)
-#define NOTHING_KNOWN "00:00:00:00:00:00\n"
+#define TEXT_MAX   4200  /* a file of sysfs is never longer than a page */
+#define PERMANENT  "0\n" /* addr_assign_type: the card's own address */
+#define HASH_BASIS UINT64_C(14695981039346656037)
+#define HASH_PRIME UINT64_C(1099511628211)
+#define NO_ADDRESS "00:00:00:00:00:00\n"
 
 static uint64_t hash(uint64_t h, const void *data, size_t length)
 {
@@ -57,38 +57,37 @@ static bool add_firmware(const char *sys, uint64_t *h)
 static bool add_cards(const char *sys, uint64_t *h)
 {
     char path[PATH_MAX], address[TEXT_MAX], type[TEXT_MAX];
-    uint64_t permanent = 0, drawn = 0;
+    uint64_t permanent = 0, generated = 0;
     size_t length, type_length;
 
     if (snprintf(path, sizeof path, "%s/class/net", sys) >= (int)sizeof path)
         return false;
-    DIR *folder = opendir(path);
+    DIR *dir = opendir(path);
 
-    for (struct dirent *e; folder && (e = readdir(folder));) {
+    for (struct dirent *e; dir && (e = readdir(dir));) {
         char name[sizeof e->d_name + 4];
 
         snprintf(name, sizeof name, "net/%s", e->d_name);
         if (e->d_name[0] == '.' || !read_sys(sys, name, "address", address, &length) ||
-            strcmp(address, NOTHING_KNOWN) == 0 ||
-            !read_sys(sys, name, "addr_assign_type", type, &type_length))
+            strcmp(address, NO_ADDRESS) == 0 || !read_sys(sys, name, "addr_assign_type", type, &type_length))
             continue;
-        *(strcmp(type, PERMANENT) == 0 ? &permanent : &drawn) += hash(HASH_BASIS, address, length);
+        *(strcmp(type, PERMANENT) == 0 ? &permanent : &generated) += hash(HASH_BASIS, address, length);
     }
-    if (folder)
-        closedir(folder);
-    uint64_t cards = permanent != 0 ? permanent : drawn;
+    if (dir)
+        closedir(dir);
+    uint64_t cards = permanent != 0 ? permanent : generated;
 
     *h = hash(*h, &cards, sizeof cards);
     return cards != 0;
 }
 
-struct machine_mark machine_mark(const char *sys, const char *folder)
+struct machine_mark machine_mark(const char *sys, const char *dir)
 {
     struct machine_mark mark = {0};
     uint64_t h = HASH_BASIS;
     struct stat st;
 
-    if (stat(folder, &st) < 0 || (!add_firmware(sys, &h) && !add_cards(sys, &h)))
+    if (stat(dir, &st) < 0 || (!add_firmware(sys, &h) && !add_cards(sys, &h)))
         return mark;
     h = hash(h, &st.st_ino, sizeof st.st_ino);
     mark.known = true;

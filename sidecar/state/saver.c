@@ -21,7 +21,7 @@ struct job {
 
 struct saver {
     struct thread thread;
-    char *folder;
+    char *dir;
     int fd;
     bool busy;
     struct job waiting[QUEUE], done[QUEUE];
@@ -31,7 +31,7 @@ struct saver {
     unsigned unsynced; /* saves since the last sync */
 };
 
-static void report(struct saver *s, const struct job *job)
+static void queue_result(struct saver *s, const struct job *job)
 {
     uint64_t one = 1;
 
@@ -46,9 +46,9 @@ static void report(struct saver *s, const struct job *job)
 static int save(struct saver *s, const struct job *job)
 {
     if (s->is_saved && !job->awaited && ++s->unsynced < SYNC_EVERY &&
-        state_save_time(s->folder, &s->saved, &job->record) == 0)
+        state_save_deadline(s->dir, &s->saved, &job->record) == 0)
         return 0;
-    int error = state_save(s->folder, &job->record);
+    int error = state_save(s->dir, &job->record);
 
     s->unsynced = 0;
     s->saved = job->record;
@@ -74,25 +74,25 @@ static void work(void *userdata)
         job.error = save(s, &job);
         thread_lock(&s->thread);
         s->busy = false;
-        report(s, &job);
+        queue_result(s, &job);
     }
     thread_unlock(&s->thread);
 }
 
-int saver_new(const char *folder, struct saver **ret)
+int saver_new(const char *dir, struct saver **ret)
 {
     struct saver *s = calloc(1, sizeof *s);
 
     if (!s)
         return -ENOMEM;
-    s->folder = strdup(folder);
+    s->dir = strdup(dir);
     s->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = s->fd < 0 || !s->folder ? -ENOMEM : thread_start(&s->thread, work, s, THREAD_DEFAULT_STACK);
+    int r = s->fd < 0 || !s->dir ? -ENOMEM : thread_start(&s->thread, work, s, THREAD_DEFAULT_STACK);
 
     if (r < 0) {
         if (s->fd >= 0)
             close(s->fd);
-        free(s->folder);
+        free(s->dir);
         free(s);
         return r;
     }
@@ -106,7 +106,7 @@ struct saver *saver_free(struct saver *s)
         return NULL;
     thread_end(&s->thread, THREAD_FOREVER);
     close(s->fd);
-    free(s->folder);
+    free(s->dir);
     free(s);
     return NULL;
 }

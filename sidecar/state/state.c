@@ -24,9 +24,9 @@
     TITLE "%*c\nboot %36[0-9a-f-]\nepoch_seen %" SCNu64 "\nnonce %32[0-9a-f]\nepoch %" SCNu64                \
           "\nremaining_ns %" SCNu64 "\nat %" SCNu64 " %" SCNu64 " %" SCNu64
 
-static int path_in(const char *folder, const char *name, char ret_path[PATH_MAX])
+static int path_in(const char *dir, const char *name, char ret_path[PATH_MAX])
 {
-    return snprintf(ret_path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX ? 0 : -ENAMETOOLONG;
+    return snprintf(ret_path, PATH_MAX, "%s/%s", dir, name) < PATH_MAX ? 0 : -ENAMETOOLONG;
 }
 
 /* FNV-1a: detects truncation and flipped bits, not attacks. */
@@ -39,13 +39,13 @@ static uint64_t checksum(const char *text, size_t length)
     return h;
 }
 
-int state_lock(const char *folder, int *ret_fd)
+int state_lock(const char *dir, int *ret_fd)
 {
     char path[PATH_MAX];
-    int r = path_in(folder, "lock", path);
+    int r = path_in(dir, "lock", path);
 
     if (r == 0)
-        r = fsio_mkdir_p(folder, 0700);
+        r = fsio_mkdir_p(dir, 0700);
     if (r < 0)
         return r;
     _cleanup_(closep) int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -61,9 +61,9 @@ int state_lock(const char *folder, int *ret_fd)
 size_t state_encode(const struct state_record *r, const char boot[CLOCKS_BOOT_ID_SIZE],
                     char ret_text[STATE_TEXT_MAX])
 {
-    static const struct lease_nonce nobody;
+    static const struct lease_nonce zero_nonce;
     char nonce[2 * LEASE_NONCE_SIZE + 1], next[2 * LEASE_NONCE_SIZE + 1];
-    bool more = memcmp(&r->next, &nobody, sizeof nobody) != 0;
+    bool more = memcmp(&r->next, &zero_nonce, sizeof zero_nonce) != 0;
 
     format_hex(r->nonce.bytes, sizeof r->nonce.bytes, nonce);
     format_hex(r->next.bytes, sizeof r->next.bytes, next);
@@ -118,18 +118,19 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
     return STATE_OK;
 }
 
-int state_load(const char *folder, struct lease_saved_state *ret)
+int state_load(const char *dir, struct lease_saved_state *ret)
 {
-    char path[PATH_MAX], text[2 * STATE_TEXT_MAX], boot[CLOCKS_BOOT_ID_SIZE], ours[CLOCKS_BOOT_ID_SIZE];
+    char path[PATH_MAX], text[2 * STATE_TEXT_MAX], boot[CLOCKS_BOOT_ID_SIZE],
+        current_boot[CLOCKS_BOOT_ID_SIZE];
     struct state_record record;
     struct clocks_instant now;
     size_t length = 0;
 
     memset(ret, 0, sizeof *ret);
-    int r = path_in(folder, "state", path);
+    int r = path_in(dir, "state", path);
 
     if (r == 0)
-        r = clocks_boot_id(ours);
+        r = clocks_boot_id(current_boot);
     if (r == 0)
         r = fsio_read(path, text, sizeof text, &length);
     if (r == -ENOENT)
@@ -142,8 +143,8 @@ int state_load(const char *folder, struct lease_saved_state *ret)
     if (r != STATE_OK)
         return r;
     ret->epoch_seen = record.epoch_seen;
-    if (strcmp(boot, ours) != 0) {
-        struct machine_mark mark = machine_mark(MACHINE_SYS, folder);
+    if (strcmp(boot, current_boot) != 0) {
+        struct machine_mark mark = machine_mark(MACHINE_SYS, dir);
 
         ret->rebooted = machine_signed(&mark, &record.nonce);
         if (ret->rebooted)
@@ -173,10 +174,10 @@ const char *state_result_text(int result)
     return "?";
 }
 
-int state_save(const char *folder, const struct state_record *record)
+int state_save(const char *dir, const struct state_record *record)
 {
     char path[PATH_MAX], text[STATE_TEXT_MAX] = "", boot[CLOCKS_BOOT_ID_SIZE];
-    int r = path_in(folder, "state", path);
+    int r = path_in(dir, "state", path);
 
     if (r == 0)
         r = clocks_boot_id(boot);
@@ -185,13 +186,13 @@ int state_save(const char *folder, const struct state_record *record)
     return fsio_replace(path, text, state_encode(record, boot, text), 0600, true);
 }
 
-int state_save_time(const char *folder, const struct state_record *saved, const struct state_record *r)
+int state_save_deadline(const char *dir, const struct state_record *saved, const struct state_record *r)
 {
     char path[PATH_MAX], text[STATE_TEXT_MAX] = "", boot[CLOCKS_BOOT_ID_SIZE];
     bool more = r->epoch_seen != saved->epoch_seen || r->epoch != saved->epoch ||
                 memcmp(&r->nonce, &saved->nonce, sizeof r->nonce) != 0 ||
                 memcmp(&r->next, &saved->next, sizeof r->next) != 0;
-    int error = more ? -EINVAL : path_in(folder, "state", path);
+    int error = more ? -EINVAL : path_in(dir, "state", path);
 
     if (error == 0)
         error = clocks_boot_id(boot);

@@ -35,7 +35,7 @@ struct state_record {
 };
 
 /* STATE_OK with the fd that holds the lock (close it to let go), STATE_LOCKED, or negative errno. */
-int state_lock(const char *folder, int *ret_fd);
+int state_lock(const char *dir, int *ret_fd);
 
 /* The file's text, always shorter than STATE_TEXT_MAX; returns its length. */
 size_t state_encode(const struct state_record *record, const char boot[CLOCKS_BOOT_ID_SIZE],
@@ -49,26 +49,26 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
  * Fills @ret_memory; unknown fields are zero. remaining_ns is valid now, and the lease keeps running out
  * until the core gets it. Returns enum state_result or a negative errno.
  */
-int state_load(const char *folder, struct lease_saved_state *ret_memory);
+int state_load(const char *dir, struct lease_saved_state *ret_memory);
 
 /* For people: what a result of state_load() means. */
 const char *state_result_text(int result);
 
 /* On disk when this returns. 0 or negative errno. */
-int state_save(const char *folder, const struct state_record *record);
+int state_save(const char *dir, const struct state_record *record);
 
 /*
  * Saves a record that differs only in its deadline from @saved, the last record on disk. A deadline matters
  * only in this boot, so this does not sync. Fails if another field has changed.
  */
-int state_save_time(const char *folder, const struct state_record *saved, const struct state_record *record);
+int state_save_deadline(const char *dir, const struct state_record *saved, const struct state_record *record);
 
 /*
  * The thread that saves, so that a slow disk never blocks the loop. Saves run in order. A newer save replaces
  * a queued save that is not awaited.
  */
 struct saver;
-int saver_new(const char *folder, struct saver **ret);
+int saver_new(const char *dir, struct saver **ret);
 struct saver *saver_free(struct saver *saver); /* finishes what is queued */
 int saver_fd(const struct saver *saver);       /* readable: call saver_take() */
 int saver_submit(struct saver *saver, uint32_t id, const struct state_record *record, bool awaited);

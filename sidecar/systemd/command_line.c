@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "util/fsio.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define SCRIPT_SIZE 65536
 #define LINE_SIZE   4096
@@ -52,10 +52,10 @@ static const char *split_line(const char *text, char ret[LINE_SIZE], bool lower)
 
 static bool matches(const struct pattern *p, const char *program, const char *arguments)
 {
-    if (strcmp(basename(program), p->program) != 0 || (p->without && words_contain(arguments, p->without)))
+    if (strcmp(basename(program), p->program) != 0 || (p->without && wordlist_has(arguments, p->without)))
         return false;
-    WORDS_FOREACH (argument, arguments)
-        if (!p->with || words_contain(p->with, argument.word))
+    WORDLIST_FOREACH (argument, arguments)
+        if (!p->with || wordlist_has(p->with, argument.word))
             return true;
     return false;
 }
@@ -66,7 +66,7 @@ static const char *search(const char *text, const struct pattern *patterns)
 
     while (*text) {
         text = split_line(text, line, true);
-        for (struct words_cursor c = {.rest = line}; words_next(&c) && c.word[0] != '#';)
+        for (struct wordlist_cursor c = {.rest = line}; wordlist_next(&c) && c.word[0] != '#';)
             for (const struct pattern *p = patterns; p->program; p++)
                 if (matches(p, c.word, c.rest))
                     return p->program;
@@ -96,7 +96,7 @@ static const char *search_with_scripts(const char *commands, const struct patter
 
     while (*commands && !found) {
         commands = split_line(commands, line, false);
-        for (struct words_cursor c = {.rest = line}; !found && words_next(&c);)
+        for (struct wordlist_cursor c = {.rest = line}; !found && wordlist_next(&c);)
             found = search_script(c.word, patterns);
     }
     return found;

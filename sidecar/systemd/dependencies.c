@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "util/cleanup.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 /* The first sidecar writes this file, and later ones leave it as it is (daemon/directories.c). */
 static uint64_t first_use_us(const char *run_dir)
@@ -21,10 +21,10 @@ static uint64_t first_use_us(const char *run_dir)
 
 static void add_requirements(char list[UNIT_SET_NAMES_SIZE], const struct unit_info *u)
 {
-    WORDS_FOREACH (name, u->requires_)
-        words_add(list, UNIT_SET_NAMES_SIZE, name.word);
-    WORDS_FOREACH (name, u->binds_to)
-        words_add(list, UNIT_SET_NAMES_SIZE, name.word);
+    WORDLIST_FOREACH (name, u->requires_)
+        wordlist_add(list, UNIT_SET_NAMES_SIZE, name.word);
+    WORDLIST_FOREACH (name, u->binds_to)
+        wordlist_add(list, UNIT_SET_NAMES_SIZE, name.word);
 }
 
 /* Has systemd stopped @u only because another unit stopped? */
@@ -36,7 +36,7 @@ static bool stopped_with_another(struct manager *m, const struct unit_set *set, 
     add_requirements(required, u);
     if (u->stop_when_unneeded || unit_set_find(set, required) || unit_set_find(set, u->part_of))
         return true;
-    WORDS_FOREACH (name, required)
+    WORDLIST_FOREACH (name, required)
         if (unit_name_is(name.word, "service") && unit_info_read(m, name.word, &other) == 0 &&
             other.active_exit_timestamp != 0 && other.active_exit_timestamp >= u->active_exit_timestamp)
             return true;
@@ -46,11 +46,11 @@ static bool stopped_with_another(struct manager *m, const struct unit_set *set, 
 /* systemd does not record why a unit ended. A daemon does not end cleanly by itself; a script may. */
 static bool was_stopped(const struct unit_info *u, uint64_t since_us)
 {
-    bool daemon = words_contain("notify notify-reload forking", u->type) || u->remain_after_exit ||
+    bool daemon = wordlist_has("notify notify-reload forking", u->type) || u->remain_after_exit ||
                   u->exec_main_code == CLD_KILLED || strcmp(u->restart, "always") == 0;
 
     if (u->job != 0)
-        return words_contain("active deactivating", u->active_state);
+        return wordlist_has("active deactivating", u->active_state);
     if (strcmp(u->active_state, "failed") == 0) /* the stop took too long, or ended a JVM */
         daemon = strcmp(u->result, "timeout") == 0 || u->exec_main_status == 128 + SIGTERM;
     return unit_info_inactive(u) && daemon && u->active_exit_timestamp > since_us;
@@ -63,9 +63,9 @@ int dependencies_find_stopped(struct manager *m, const struct unit_set *set, con
     char queue[UNIT_SET_NAMES_SIZE];
 
     snprintf(queue, sizeof queue, "%s", names);
-    WORDS_FOREACH (name, queue) {
+    WORDLIST_FOREACH (name, queue) {
         if (!unit_name_is(name.word, "service target") ||
-            words_contain("sysinit.target basic.target multi-user.target", name.word) ||
+            wordlist_has("sysinit.target basic.target multi-user.target", name.word) ||
             unit_set_find(set, name.word))
             continue;
         int r = unit_info_read(m, name.word, &u);
@@ -77,8 +77,8 @@ int dependencies_find_stopped(struct manager *m, const struct unit_set *set, con
             return 1;
         }
         add_requirements(queue, &u);
-        WORDS_FOREACH (wanted, kind == DEPENDENCIES_ALL ? u.wants : "")
-            words_add(queue, sizeof queue, wanted.word);
+        WORDLIST_FOREACH (wanted, kind == DEPENDENCIES_ALL ? u.wants : "")
+            wordlist_add(queue, sizeof queue, wanted.word);
     }
     return 0;
 }

@@ -10,7 +10,7 @@
 #include "controller/unit.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define DIRECTORY    "/etc/systemd/system/"
 #define GATE_HEADER  "# Written by galera-lease enable: "
@@ -88,7 +88,7 @@ void drop_in_block_text(const char *lease, const char *key, char ret[DROP_IN_SIZ
 /* The first line names the lease, also in the drop-in of 0.1.0. */
 enum drop_in_file drop_in_file(const char *unit, const char *lease)
 {
-    char text[DROP_IN_SIZE], words[128];
+    char text[DROP_IN_SIZE], phrase[128];
 
     if (!read_drop_in(unit, text))
         return DROP_IN_FILE_NONE;
@@ -97,8 +97,8 @@ enum drop_in_file drop_in_file(const char *unit, const char *lease)
     if (!block && strncmp(text, GATE_HEADER, strlen(GATE_HEADER)) != 0)
         return DROP_IN_FILE_NONE;
     text[strcspn(text, "\n")] = '\0';
-    snprintf(words, sizeof words, " the lease %s is held", lease);
-    if (!strstr(text, words))
+    snprintf(phrase, sizeof phrase, " the lease %s is held", lease);
+    if (!strstr(text, phrase))
         return DROP_IN_FILE_OTHER_LEASE;
     return block ? DROP_IN_FILE_BLOCK : DROP_IN_FILE_GATE;
 }
@@ -140,7 +140,7 @@ bool drop_in_accepts_risk(const struct unit_info *u)
 }
 
 /* An empty value resets a list. */
-static const char *undone_setting(const char *path, bool daemon)
+static const char *overriding_setting(const char *path, bool daemon)
 {
     _cleanup_(fclosep) FILE *f = fopen(path, "re");
     char line[1024], key[64], value[16];
@@ -150,7 +150,7 @@ static const char *undone_setting(const char *path, bool daemon)
 
         if (fields == 1 && strncmp(key, "Condition", strlen("Condition")) == 0)
             return "ConditionPathExists";
-        if (fields == 1 && words_contain("LoadCredential LoadCredentialEncrypted", key))
+        if (fields == 1 && wordlist_has("LoadCredential LoadCredentialEncrypted", key))
             return "LoadCredential";
         if (fields == 2 && daemon && strcmp(key, "Restart") == 0 && strcmp(value, "no") != 0)
             return "Restart";
@@ -161,10 +161,10 @@ static const char *undone_setting(const char *path, bool daemon)
 const char *drop_in_overridden(const struct unit_set *set, const struct unit_info *u, char *ret_path,
                                size_t size)
 {
-    WORDS_FOREACH (path, u->drop_in_paths) {
+    WORDLIST_FOREACH (path, u->drop_in_paths) {
         if (strcmp(basename(path.word), DROP_IN_NAME) <= 0)
             continue;
-        const char *setting = undone_setting(path.word, unit_set_role(set, u) == UNIT_DAEMON);
+        const char *setting = overriding_setting(path.word, unit_set_role(set, u) == UNIT_DAEMON);
 
         snprintf(ret_path, size, "%s", path.word);
         if (setting)
@@ -186,7 +186,7 @@ void drop_in_list(const char *lease, char names[UNIT_SET_NAMES_SIZE])
         enum drop_in_file file = drop_in_file(unit, lease);
 
         if (file == DROP_IN_FILE_GATE || file == DROP_IN_FILE_BLOCK)
-            words_add(names, UNIT_SET_NAMES_SIZE, unit);
+            wordlist_add(names, UNIT_SET_NAMES_SIZE, unit);
     }
 }
 

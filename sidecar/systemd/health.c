@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "controller/unit.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "systemd/command_line.h"
 #include "systemd/drop_in.h"
 #include "systemd/main_process.h"
@@ -23,10 +23,10 @@ static bool failed(const struct unit_info *u)
 static enum health_state assess_without_main(const struct unit_set *set, const struct unit_info *u,
                                              struct record_entry *e)
 {
-    bool launcher_done = e->main != 0 && u->exec_main_pid == (uint64_t)kill_pid(e->main) &&
+    bool launcher_done = e->main != 0 && u->exec_main_pid == (uint64_t)pidref_pid(e->main) &&
                          u->exec_main_code == CLD_EXITED && u->exec_main_status == 0;
 
-    if (kill_alive(e->main))
+    if (pidref_alive(e->main))
         return HEALTH_RUNNING;
     /* The process of a oneshot service that needs none may have been a helper. */
     if (launcher_done || (e->kind == RECORD_DAEMON && e->main == 0 && strcmp(u->type, "oneshot") == 0 &&
@@ -58,7 +58,7 @@ static bool skipped(const struct unit_info *u)
 }
 
 /* Is it in order that this worker has no process now? */
-static bool worker_may_rest(const struct unit_set *set, const struct unit_info *u)
+static bool worker_may_idle(const struct unit_set *set, const struct unit_info *u)
 {
     if (failed(u))
         return false;
@@ -76,9 +76,9 @@ static enum health_state assess_service(const struct unit_set *set, const struct
                                         struct record_entry *e)
 {
     if (u->main_pid != 0) {
-        uint64_t main = kill_identity((pid_t)u->main_pid);
+        uint64_t main = pidref_from_pid((pid_t)u->main_pid);
 
-        if (!kill_alive(main))
+        if (!pidref_alive(main))
             return strcmp(u->active_state, "reloading") == 0 ? HEALTH_RUNNING : HEALTH_PENDING;
         e->kind = RECORD_DAEMON;
         e->main = main;
@@ -86,14 +86,14 @@ static enum health_state assess_service(const struct unit_set *set, const struct
     }
     if (unit_info_active(u))
         return assess_without_main(set, u, e);
-    if (unit_set_role(set, u) == UNIT_WORKER && worker_may_rest(set, u)) {
+    if (unit_set_role(set, u) == UNIT_WORKER && worker_may_idle(set, u)) {
         e->kind = e->kind == RECORD_DAEMON ? RECORD_PASSIVE : e->kind;
-        e->main = kill_alive(e->main) ? e->main : 0;
+        e->main = pidref_alive(e->main) ? e->main : 0;
         return HEALTH_RUNNING;
     }
     bool starts = strcmp(u->active_state, "activating") == 0 && !failed(u);
 
-    return starts || (!unit_info_inactive(u) && kill_alive(e->main)) ? HEALTH_RUNNING : HEALTH_DEAD;
+    return starts || (!unit_info_inactive(u) && pidref_alive(e->main)) ? HEALTH_RUNNING : HEALTH_DEAD;
 }
 
 /* An engine may need a while to start its container. From then on the slice must not be empty. */
@@ -135,10 +135,10 @@ static enum health_state assess_member(const struct unit_set *set, const struct 
         return assess_slice(set, e);
     if (unit_info_inactive(u) && !unproven) {
         e->kind = RECORD_PASSIVE;
-        e->main = kill_alive(e->main) ? e->main : 0;
+        e->main = pidref_alive(e->main) ? e->main : 0;
     }
     if (role == UNIT_JOB) {
-        e->main = kill_identity((pid_t)u->main_pid);
+        e->main = pidref_from_pid((pid_t)u->main_pid);
         return HEALTH_RUNNING;
     }
     if (role == UNIT_DAEMON || role == UNIT_WORKER)

@@ -7,7 +7,7 @@
 #include "systemd/command_line.h"
 #include "systemd/drop_in.h"
 #include "util/cleanup.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 static bool is_inside(const char *path, const char *directory)
 {
@@ -36,10 +36,10 @@ static bool is_on_disk(const char *directory)
 
 static bool runs_database(const struct unit_info *u)
 {
-    struct words_cursor program = {.rest = u->exec_start};
+    struct wordlist_cursor program = {.rest = u->exec_start};
 
-    return words_next(&program) &&
-           words_contain("mariadbd mysqld mariadbd-safe mysqld_safe garbd", basename(program.word));
+    return wordlist_next(&program) &&
+           wordlist_has("mariadbd mysqld mariadbd-safe mysqld_safe garbd", basename(program.word));
 }
 
 void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
@@ -57,7 +57,7 @@ void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
 
         s->no_cgroups = unit_info_cgroup(u, cgroup) < 0 || s->no_cgroups;
         f->populated = cgroup[0] && cgroup_populated(cgroup);
-        f->main_elsewhere = u->main_pid != 0 && cgroup_of((pid_t)u->main_pid, main_cgroup) == 0 &&
+        f->main_elsewhere = u->main_pid != 0 && cgroup_of_pid((pid_t)u->main_pid, main_cgroup) == 0 &&
                             !is_inside(main_cgroup, cgroup);
         f->holds_database = runs_database(u) || is_inside(database_cgroup, cgroup);
         /* A job's script waits for its su, which is then followed. A start script may leave it behind. */

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "proc/pids.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -14,7 +14,8 @@
 
 static bool is_new(uint64_t process)
 {
-    return kill_start(process) / (uint64_t)sysconf(_SC_CLK_TCK) + LAUNCH_S > clocks_boot_ns() / NS_PER_S;
+    return pidref_start_time(process) / (uint64_t)sysconf(_SC_CLK_TCK) + LAUNCH_S >
+           clocks_boot_ns() / NS_PER_S;
 }
 
 static void add_roots(struct pids *roots, const char *cgroup)
@@ -50,7 +51,7 @@ uint64_t main_process_guess(const char *cgroup)
     add_roots(&roots, cgroup);
     add_pid_files(&named, 0);
     for (size_t i = 0; i < roots.count; i++) {
-        uint64_t process = kill_identity(roots.list[i]);
+        uint64_t process = pidref_from_pid(roots.list[i]);
         bool fits = pids_contain(&named, roots.list[i]) || (roots.count == 1 && !is_new(process));
 
         if (fits && process != 0 && (oldest == 0 || process < oldest))
@@ -65,7 +66,7 @@ bool main_process_replaced(const char *cgroup, uint64_t ended)
     _cleanup_(pids_free) struct pids named = {0};
 
     add_pid_files(&named, 0);
-    if (pids_contain(&named, kill_pid(ended))) /* a crash leaves the file */
+    if (pids_contain(&named, pidref_pid(ended))) /* a crash leaves the file */
         return false;
     pids_free(&named);
     add_pid_files(&named, time(NULL) - LAUNCH_S);

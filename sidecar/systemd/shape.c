@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "systemd/drop_in.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define DATABASES                                                                                            \
     "mariadb.s* mariadb@* mariadb-extra* mysql.service mysql@* mysqld.service mysqld@* garb.service "        \
@@ -46,13 +46,13 @@ __attribute__((format(printf, 3, 4))) static void report(const struct member *m,
     p->acceptable = severity == RISK;
     snprintf(p->unit, sizeof p->unit, "%s", m->unit->id);
     snprintf(p->reason, sizeof p->reason, "%.*s", (int)length, text);
-    snprintf(p->recipe, sizeof p->recipe, "%s", text[length] ? text + length + 1 : "");
+    snprintf(p->remedy, sizeof p->remedy, "%s", text[length] ? text + length + 1 : "");
 }
 
 static bool any_matches(const char *patterns, const char *names)
 {
-    WORDS_FOREACH (name, names)
-        WORDS_FOREACH (pattern, patterns)
+    WORDLIST_FOREACH (name, names)
+        WORDLIST_FOREACH (pattern, patterns)
             if (fnmatch(pattern.word, name.word, 0) == 0)
                 return true;
     return false;
@@ -102,10 +102,10 @@ static void add_undecided(const struct member *m, char missing[UNIT_SET_NAMES_SI
                                  m->unit->on_success};
 
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-        WORDS_FOREACH (name, lists[i])
+        WORDLIST_FOREACH (name, lists[i])
             if (unit_name_is(name.word, "service") && !unit_set_find(m->shape->set, name.word) &&
                 !unit_names_contain(m->shape->excluded, name.word))
-                words_add(missing, UNIT_SET_NAMES_SIZE, name.word);
+                wordlist_add(missing, UNIT_SET_NAMES_SIZE, name.word);
 }
 
 static void check_relatives(const struct member *m)
@@ -118,7 +118,7 @@ static void check_relatives(const struct member *m)
     if (!u->accept)
         add_undecided(m, missing);
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++)
-        WORDS_FOREACH (name, wanted[i]) {
+        WORDLIST_FOREACH (name, wanted[i]) {
             const struct unit_info *other = unit_set_find(m->shape->set, name.word);
 
             if (other && m->role != UNIT_JOB && unit_set_trigger(m->shape->set, other, "timer"))
@@ -129,7 +129,7 @@ static void check_relatives(const struct member *m)
             if (!other && (m->role == UNIT_GROUP || unit_name_is(u->id, "target")) &&
                 unit_name_is(name.word, "service socket timer path target") &&
                 !any_matches(SYSTEM_TARGETS, name.word) && !unit_names_contain(m->shape->excluded, name.word))
-                words_add(missing, sizeof missing, name.word);
+                wordlist_add(missing, sizeof missing, name.word);
         }
     if (missing[0])
         report(m, REFUSED,
@@ -152,7 +152,7 @@ static void check_job(const struct member *m)
                    unit_set_find(set, u->binds_to);
 
     UNIT_SET_FOREACH (other, set)
-        started = started || words_contain(other->wants, u->id) || words_contain(other->requires_, u->id);
+        started = started || wordlist_has(other->wants, u->id) || wordlist_has(other->requires_, u->id);
     if (timer && strcmp(u->type, "oneshot") != 0 && (strcmp(u->restart, "always") == 0 || !repeats(timer)))
         report(m, RISK,
                "looks like a daemon that a timer only delays, and its death would not be seen\n"

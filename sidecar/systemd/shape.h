@@ -29,7 +29,7 @@ struct shape_problem {
     bool acceptable; /* with controller_accept_risk */
     char unit[UNIT_NAME_SIZE];
     char reason[SHAPE_TEXT_SIZE]; /* follows the unit's name */
-    char recipe[SHAPE_TEXT_SIZE];
+    char remedy[SHAPE_TEXT_SIZE];
 };
 
 /* If there are too many, acceptable ones are left out first. */

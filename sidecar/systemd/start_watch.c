@@ -6,21 +6,21 @@
 #include "util/clocks.h"
 
 #define SECOND_NS       UINT64_C(1000000000)
-#define ANSWER_NS       (5 * SECOND_NS)
-#define JUDGE_NS        (10 * SECOND_NS)  /* a required service may have been stopped or started */
+#define TIMEOUT_NS      (5 * SECOND_NS)
+#define CHECK_NS        (10 * SECOND_NS)  /* a required service may have been stopped or started */
 #define READ_BLOCKED_NS (30 * SECOND_NS)  /* a unit may have been edited in place, without a daemon-reload */
 #define READ_NS         (600 * SECOND_NS) /* the same, while the units can start */
 
 /* Changes when a unit is installed, removed or masked. Each daemon-reload changes /run/systemd. */
 static uint64_t fingerprint_files(void)
 {
-    static const char *const folders[] = {"/run/systemd", "/run/systemd/system", "/etc/systemd/system",
-                                          "/lib/systemd/system", "/usr/local/lib/systemd/system"};
+    static const char *const dirs[] = {"/run/systemd", "/run/systemd/system", "/etc/systemd/system",
+                                       "/lib/systemd/system", "/usr/local/lib/systemd/system"};
     uint64_t sum = 0;
     struct stat st;
 
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
-        if (stat(folders[i], &st) == 0)
+    for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++)
+        if (stat(dirs[i], &st) == 0)
             sum += (uint64_t)st.st_mtim.tv_sec * SECOND_NS + (uint64_t)st.st_mtim.tv_nsec;
     return sum;
 }
@@ -32,18 +32,18 @@ static uint64_t fingerprint_programs(const struct unit_set *set)
     uint64_t bits = 0;
 
     UNIT_SET_FOREACH (u, set)
-        bits = bits << 1 | (startable_program_fault(u, &program) != NULL);
+        bits = bits << 1 | (startable_program_error(u, &program) != NULL);
     return bits;
 }
 
 static void refresh(struct start_watch *w, const char *names, const char *run_dir)
 {
     uint64_t now = clocks_boot_ns(), files = fingerprint_files();
-    _cleanup_(manager_close) struct manager m = {.deadline_ns = now + ANSWER_NS};
-    struct obstacle found = {0};
+    _cleanup_(manager_close) struct manager m = {.deadline_ns = now + TIMEOUT_NS};
+    struct start_problem found = {0};
 
     if (files != w->files || now >= w->read_ns) {
-        w->read_ns = w->judge_ns = 0;
+        w->read_ns = w->check_ns = 0;
         if (unit_set_read(&w->set, &m, names) < 0)
             return;
         w->files = files;
@@ -51,20 +51,21 @@ static void refresh(struct start_watch *w, const char *names, const char *run_di
     }
     uint64_t programs = fingerprint_programs(&w->set);
 
-    if (programs == w->programs && now < w->judge_ns)
+    if (programs == w->programs && now < w->check_ns)
         return;
     w->programs = programs;
-    w->judge_ns = now + JUDGE_NS;
-    if (startable_find_obstacle(&m, &w->set, run_dir, &found) >= 0)
-        w->obstacle = found;
-    if (w->obstacle.reason[0] && w->read_ns > now + READ_BLOCKED_NS)
+    w->check_ns = now + CHECK_NS;
+    if (startable_find_problem(&m, &w->set, run_dir, &found) >= 0)
+        w->start_problem = found;
+    if (w->start_problem.reason[0] && w->read_ns > now + READ_BLOCKED_NS)
         w->read_ns = now + READ_BLOCKED_NS;
 }
 
-bool start_watch_look(struct start_watch *w, const char *names, const char *run_dir, struct obstacle *ret)
+bool start_watch_check(struct start_watch *w, const char *names, const char *run_dir,
+                       struct start_problem *ret)
 {
     refresh(w, names, run_dir);
-    *ret = w->obstacle;
+    *ret = w->start_problem;
     return ret->reason[0] != '\0';
 }
 

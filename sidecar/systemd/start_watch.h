@@ -9,11 +9,11 @@
 struct start_watch {
     struct unit_set set;
     uint64_t files, programs;   /* fingerprints, as last seen */
-    uint64_t read_ns, judge_ns; /* CLOCK_BOOTTIME: when to ask again, even if nothing has changed */
-    struct obstacle obstacle;
+    uint64_t read_ns, check_ns; /* CLOCK_BOOTTIME: when to ask again, even if nothing has changed */
+    struct start_problem start_problem;
 };
 
 /* True if the units in the list @names surely cannot start. Blocks. Without an answer, the last one stays. */
-bool start_watch_look(struct start_watch *watch, const char *names, const char *run_dir,
-                      struct obstacle *ret);
+bool start_watch_check(struct start_watch *watch, const char *names, const char *run_dir,
+                       struct start_problem *ret);
 void start_watch_free(struct start_watch *watch);

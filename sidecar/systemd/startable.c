@@ -8,42 +8,44 @@
 #include "systemd/drop_in.h"
 #include "util/cleanup.h"
 #include "util/executable.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
-bool startable_unloaded(const struct unit_info *u, struct obstacle *ret)
+bool startable_unloaded(const struct unit_info *u, struct start_problem *ret)
 {
     if (unit_info_loaded(u))
         return false;
     if (strcmp(u->load_state, "masked") == 0)
-        return obstacle_set(ret, "%s is masked\nsystemctl unmask %s", u->id, u->id);
+        return start_problem_set(ret, "%s is masked\nsystemctl unmask %s", u->id, u->id);
     if (strcmp(u->load_state, "not-found") == 0)
-        return obstacle_set(ret,
-                            "%s is not installed\n"
-                            "install the unit and run systemctl daemon-reload, or correct controller_unit",
-                            u->id);
-    return obstacle_set(ret,
-                        "%s has a bad setting (systemd says %s)\n"
-                        "correct what systemctl status %s shows, and run systemctl daemon-reload",
-                        u->id, u->load_state, u->id);
+        return start_problem_set(
+            ret,
+            "%s is not installed\n"
+            "install the unit and run systemctl daemon-reload, or correct controller_unit",
+            u->id);
+    return start_problem_set(ret,
+                             "%s has a bad setting (systemd says %s)\n"
+                             "correct what systemctl status %s shows, and run systemctl daemon-reload",
+                             u->id, u->load_state, u->id);
 }
 
-bool startable_refused(const struct unit_set *set, const struct unit_info *u, struct obstacle *ret)
+bool startable_refused(const struct unit_set *set, const struct unit_info *u, struct start_problem *ret)
 {
     if (startable_unloaded(u, ret))
         return true;
     if (unit_set_role(set, u) == UNIT_JOB && set->count == 1)
-        return obstacle_set(
+        return start_problem_set(
             ret, "%s exits right after its start (Type=oneshot, RemainAfterExit=no)\nname its timer", u->id);
     if (unit_set_role(set, u) == UNIT_SLICE)
         return false;
     if (drop_in_state(u) == DROP_IN_NONE)
-        return obstacle_set(ret,
-                            "our drop-in for %s is missing or not loaded, so the unit could also start on a "
-                            "follower\ngalera-lease enable",
-                            u->id);
+        return start_problem_set(
+            ret,
+            "our drop-in for %s is missing or not loaded, so the unit could also start on a "
+            "follower\ngalera-lease enable",
+            u->id);
     if (unit_name_is(u->id, "service") && !drop_in_has_credential(u) &&
         (drop_in_state(u) == DROP_IN_OLD || !drop_in_accepts_risk(u)))
-        return obstacle_set(ret, "another drop-in removes the gate of %s\ngalera-lease check", u->id);
+        return start_problem_set(ret, "another drop-in removes the gate of %s\ngalera-lease check", u->id);
     return false;
 }
 
@@ -58,14 +60,13 @@ static bool would_start(struct manager *m, const char *name)
 /* Does the start of @u wait for a unit that is not active yet? That unit may mount or install anything. */
 static bool is_prepared(struct manager *m, const struct unit_set *set, const struct unit_info *u)
 {
-    WORDS_FOREACH (name, u->after) {
+    WORDLIST_FOREACH (name, u->after) {
         bool pulled_in = unit_set_find(set, name.word);
 
         UNIT_SET_FOREACH (member, set)
-            pulled_in = pulled_in || words_contain(member->requires_, name.word) ||
-                        words_contain(member->wants, name.word) ||
-                        words_contain(member->binds_to, name.word) ||
-                        words_contain(member->upholds, name.word);
+            pulled_in = pulled_in || wordlist_has(member->requires_, name.word) ||
+                        wordlist_has(member->wants, name.word) || wordlist_has(member->binds_to, name.word) ||
+                        wordlist_has(member->upholds, name.word);
         if (pulled_in && unit_name_is(name.word, "service target mount automount") &&
             would_start(m, name.word))
             return true;
@@ -101,41 +102,41 @@ static bool has_own_paths(const struct unit_info *u)
            u->exec_search_path[0];
 }
 
-const char *startable_program_fault(const struct unit_info *u, const char **ret_program)
+const char *startable_program_error(const struct unit_info *u, const char **ret_program)
 {
     const char *const programs[] = {u->condition_program, u->pre_program, u->start_program};
 
     for (size_t i = 0; !has_own_paths(u) && i < sizeof programs / sizeof programs[0]; i++) {
-        const char *fault = programs[i][0] && programs[i][0] != '-' ? executable_fault(programs[i]) : NULL;
+        const char *error = programs[i][0] && programs[i][0] != '-' ? executable_error(programs[i]) : NULL;
 
         *ret_program = programs[i];
-        if (fault)
-            return fault;
+        if (error)
+            return error;
     }
     return NULL;
 }
 
 enum startable startable_programs(struct manager *m, const struct unit_set *set, const struct unit_info *u,
-                                  struct obstacle *ret)
+                                  struct start_problem *ret)
 {
-    const char *program, *fault = startable_program_fault(u, &program);
+    const char *program, *error = startable_program_error(u, &program);
     const char *first = u->condition_program[0] ? u->condition_program
                         : u->pre_program[0]     ? u->pre_program
                                                 : u->start_program;
 
-    if (!fault)
+    if (!error)
         return STARTABLE_YES;
-    obstacle_set(ret, "%s runs %s, which %s\ninstall %s on this host, and make it executable", u->id, program,
-                 fault, program);
+    start_problem_set(ret, "%s runs %s, which %s\ninstall %s on this host, and make it executable", u->id,
+                      program, error, program);
     /* An earlier command may provide the program. A promote does not run a job. */
     if (program != first || unit_set_role(set, u) == UNIT_JOB || is_prepared(m, set, u) ||
         is_unmounted(m, program))
-        return STARTABLE_DOUBTFUL;
+        return STARTABLE_UNCERTAIN;
     return STARTABLE_NO;
 }
 
-int startable_find_obstacle(struct manager *m, const struct unit_set *set, const char *run_dir,
-                            struct obstacle *ret)
+int startable_find_problem(struct manager *m, const struct unit_set *set, const char *run_dir,
+                           struct start_problem *ret)
 {
     char stopped[UNIT_NAME_SIZE];
 
@@ -144,9 +145,9 @@ int startable_find_obstacle(struct manager *m, const struct unit_set *set, const
             return 1;
     int r = dependencies_find_required(m, set, run_dir, stopped);
 
-    *ret = (struct obstacle){0};
+    *ret = (struct start_problem){0};
     if (r > 0)
-        obstacle_set(ret, "it requires %s, which was stopped on this host\nsystemctl start %s", stopped,
-                     stopped);
+        start_problem_set(ret, "it requires %s, which was stopped on this host\nsystemctl start %s", stopped,
+                          stopped);
     return r;
 }

@@ -7,7 +7,7 @@
 #include <systemd/sd-bus.h>
 
 #include "util/cleanup.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define FIELD(name) offsetof(struct unit_info, name)
 #define COUNT(a)    (sizeof(a) / sizeof((a)[0]))
@@ -86,7 +86,7 @@ bool unit_name_is(const char *name, const char *types)
 {
     const char *dot = strrchr(name, '.');
 
-    return dot && words_contain(types, dot + 1);
+    return dot && wordlist_has(types, dot + 1);
 }
 
 bool unit_name_complete(const char *given, char ret[UNIT_NAME_SIZE])
@@ -204,7 +204,7 @@ static int read_mount_sandbox(sd_bus_message *m, FILE *out, struct unit_info *u)
         return -ENOMEM;
     const char *text = u->texts + begin;
 
-    u->mount_sandbox = u->mount_sandbox || number != 0 || (text[0] && !words_contain("no default all", text));
+    u->mount_sandbox = u->mount_sandbox || number != 0 || (text[0] && !wordlist_has("no default all", text));
     return r;
 }
 
@@ -228,7 +228,7 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
             memcpy((char *)u + numbers[i].field, &number, sizeof number);
             return r;
         }
-    return words_contain(MOUNT_SANDBOX, name) ? read_mount_sandbox(m, out, u) : sd_bus_message_skip(m, "v");
+    return wordlist_has(MOUNT_SANDBOX, name) ? read_mount_sandbox(m, out, u) : sd_bus_message_skip(m, "v");
 }
 
 static int read_properties(sd_bus_message *m, struct unit_info *u)
@@ -282,12 +282,12 @@ bool unit_info_loaded(const struct unit_info *u)
 
 bool unit_info_active(const struct unit_info *u)
 {
-    return words_contain("active reloading refreshing", u->active_state);
+    return wordlist_has("active reloading refreshing", u->active_state);
 }
 
 bool unit_info_inactive(const struct unit_info *u)
 {
-    return words_contain("inactive failed", u->active_state);
+    return wordlist_has("inactive failed", u->active_state);
 }
 
 /* systemd puts "_" before a name that the kernel might use for a file. @length: of the name's stem. */
@@ -301,7 +301,7 @@ static void append_cgroup(char path[CGROUP_PATH_MAX], const char *name, size_t l
 
     snprintf(stem, sizeof stem, "%.*s", (int)length, name);
     bool reserved =
-        strchr("_.", stem[0]) || strncmp(stem, "cgroup.", 7) == 0 || words_contain(controllers, stem);
+        strchr("_.", stem[0]) || strncmp(stem, "cgroup.", 7) == 0 || wordlist_has(controllers, stem);
 
     snprintf(path + used, CGROUP_PATH_MAX - used, "/%s%s%s", reserved ? "_" : "", stem, suffix);
 }
@@ -313,7 +313,7 @@ int unit_info_cgroup(const struct unit_info *u, char ret[CGROUP_PATH_MAX])
     ret[0] = '\0';
     if (!unit_name_is(u->id, "service socket slice scope"))
         return 0;
-    int r = u->control_group[0] ? cgroup_mount(mount) : cgroup_of(1, ret);
+    int r = u->control_group[0] ? cgroup_mount_point(mount) : cgroup_of_pid(1, ret);
 
     if (r < 0)
         return r;

@@ -10,7 +10,7 @@
 
 /*
  * The fields are named after systemd's properties. Texts are never NULL, and are empty if the unit's type has
- * no such property. A list has its words (util/words.h), with one line for each command or condition.
+ * no such property. A list has its words (util/wordlist.h), with one line for each command or condition.
  */
 struct unit_info {
     const char *id, *names, *load_state, *active_state, *sub_state, *result, *unit_file_state;

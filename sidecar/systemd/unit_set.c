@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "util/words.h"
+#include "util/wordlist.h"
 
 void unit_set_free(struct unit_set *set)
 {
@@ -16,7 +16,7 @@ static int add_units(struct unit_set *set, struct manager *m, const char *names)
 {
     char name[UNIT_NAME_SIZE];
 
-    WORDS_FOREACH (given, names) {
+    WORDLIST_FOREACH (given, names) {
         if (!unit_name_complete(given.word, name)) {
             snprintf(m->error, sizeof m->error, "\"%s\" is not a valid unit name", given.word);
             return -EINVAL;
@@ -41,18 +41,18 @@ static int add_units(struct unit_set *set, struct manager *m, const char *names)
 int unit_set_read(struct unit_set *set, struct manager *m, const char *names)
 {
     unit_set_free(set);
-    if (words_count(names) > 0)
+    if (wordlist_count(names) > 0)
         return add_units(set, m, names);
     snprintf(m->error, sizeof m->error, "no unit is named");
     return -EINVAL;
 }
 
-void unit_set_assume(struct unit_set *set, const char *names)
+void unit_set_from_names(struct unit_set *set, const char *names)
 {
     char name[UNIT_NAME_SIZE], *id;
 
     unit_set_free(set);
-    WORDS_FOREACH (given, names)
+    WORDLIST_FOREACH (given, names)
         if (set->count < UNIT_SET_MAX && unit_name_complete(given.word, name) && (id = strdup(name))) {
             unit_info_init(&set->units[set->count], id);
             set->units[set->count++].texts = id;
@@ -73,9 +73,9 @@ int unit_set_expand(struct unit_set *set, struct manager *m, const char *exclude
 
 const struct unit_info *unit_set_find(const struct unit_set *set, const char *names)
 {
-    WORDS_FOREACH (name, names)
+    WORDLIST_FOREACH (name, names)
         UNIT_SET_FOREACH (u, set)
-            if (words_contain(u->names, name.word))
+            if (wordlist_has(u->names, name.word))
                 return u;
     return NULL;
 }
@@ -84,7 +84,7 @@ bool unit_names_contain(const char *names, const char *unit)
 {
     char name[UNIT_NAME_SIZE];
 
-    WORDS_FOREACH (given, names)
+    WORDLIST_FOREACH (given, names)
         if (unit_name_complete(given.word, name) && strcmp(name, unit) == 0)
             return true;
     return false;
@@ -97,20 +97,20 @@ void unit_set_missing(const struct unit_set *set, const struct unit_info *u, con
 
     ret[0] = '\0';
     /* What a member triggers does its work, and cannot be excluded. Connections have no lasting name. */
-    WORDS_FOREACH (name, u->accept ? "" : u->triggers)
+    WORDLIST_FOREACH (name, u->accept ? "" : u->triggers)
         if (!unit_set_find(set, name.word))
-            words_add(ret, UNIT_SET_NAMES_SIZE, name.word);
+            wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);
     for (size_t i = 0; i < sizeof relatives / sizeof relatives[0]; i++)
-        WORDS_FOREACH (name, relatives[i])
+        WORDLIST_FOREACH (name, relatives[i])
             if (!unit_set_find(set, name.word) && !unit_names_contain(excluded, name.word))
-                words_add(ret, UNIT_SET_NAMES_SIZE, name.word);
+                wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);
 }
 
 bool unit_set_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE])
 {
     ret[0] = '\0';
     UNIT_SET_FOREACH (u, set)
-        if (!words_add(ret, UNIT_SET_NAMES_SIZE, u->id))
+        if (!wordlist_add(ret, UNIT_SET_NAMES_SIZE, u->id))
             return false;
     return true;
 }
@@ -120,7 +120,7 @@ const struct unit_info *unit_set_trigger(const struct unit_set *set, const struc
                                          const char *types)
 {
     UNIT_SET_FOREACH (u, set)
-        if (unit_name_is(u->id, types) && words_contain(u->triggers, member->id))
+        if (unit_name_is(u->id, types) && wordlist_has(u->triggers, member->id))
             return u;
     return NULL;
 }
@@ -128,11 +128,11 @@ const struct unit_info *unit_set_trigger(const struct unit_set *set, const struc
 /* Like Debian's postgresql.service: it runs true(1), and its parts do the work. */
 static bool only_groups(const struct unit_set *set, const struct unit_info *service)
 {
-    WORDS_FOREACH (argument, service->exec_start)
+    WORDLIST_FOREACH (argument, service->exec_start)
         if (strcmp(basename(argument.word), "true") != 0)
             return false;
     UNIT_SET_FOREACH (u, set)
-        if (words_contain(u->part_of, service->id) || words_contain(u->binds_to, service->id))
+        if (wordlist_has(u->part_of, service->id) || wordlist_has(u->binds_to, service->id))
             return service->remain_after_exit;
     return false;
 }
@@ -165,7 +165,7 @@ bool unit_set_has_role(const struct unit_set *set, enum unit_role role)
 static bool waits(const struct unit_set *set, const struct unit_info *u, size_t first)
 {
     for (size_t i = first; i < set->count; i++)
-        if (words_contain(u->after, set->units[i].id) || words_contain(set->units[i].before, u->id))
+        if (wordlist_has(u->after, set->units[i].id) || wordlist_has(set->units[i].before, u->id))
             return true;
     return false;
 }

@@ -35,7 +35,7 @@ int unit_set_read(struct unit_set *set, struct manager *manager, const char *nam
 int unit_set_expand(struct unit_set *set, struct manager *manager, const char *excluded);
 
 /* Replaces the set by units of which only the names are known. */
-void unit_set_assume(struct unit_set *set, const char *names);
+void unit_set_from_names(struct unit_set *set, const char *names);
 
 void unit_set_free(struct unit_set *set);
 

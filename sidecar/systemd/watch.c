@@ -6,13 +6,13 @@
 #include <sys/syscall.h>
 
 #include "controller/unit.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #define TICK_MS       500
-#define ANSWER_NS     UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
+#define TIMEOUT_NS    UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
 #define REFRESH_TICKS 120
 #define FOLLOW_TICKS  20
 #define GUESS_TICKS   6 /* a daemon may write its pid file after its start */
@@ -27,7 +27,7 @@ struct watch {
     bool current;              /* set and health are from the last attempt to read them */
     bool daemon[UNIT_SET_MAX]; /* by the last answer of systemd */
     unsigned follow_in;        /* ticks */
-    unsigned quiet;            /* ticks since the record changed */
+    unsigned idle_ticks;       /* ticks since the record changed */
 };
 
 static void watch_free(struct watch *w)
@@ -44,7 +44,7 @@ static bool cancelled(int cancel_fd, int wait_ms)
 
 static bool has_ended(const struct record_entry *e)
 {
-    return e->main != 0 ? !kill_alive(e->main) : e->kind == RECORD_DAEMON && !cgroup_populated(e->cgroup);
+    return e->main != 0 ? !pidref_alive(e->main) : e->kind == RECORD_DAEMON && !cgroup_populated(e->cgroup);
 }
 
 /* Far cheaper than health_read(). */
@@ -57,8 +57,8 @@ static bool may_have_changed(struct watch *w, const struct unit_info *u, const s
     if (e->main != 0)
         return false;
     if (e->kind == RECORD_DAEMON && strcmp(u->active_state, "active") == 0)
-        return w->quiet < GUESS_TICKS;
-    if (e->cgroup[0] && cgroup_populated(e->cgroup) && w->quiet < GUESS_TICKS)
+        return w->idle_ticks < GUESS_TICKS;
+    if (e->cgroup[0] && cgroup_populated(e->cgroup) && w->idle_ticks < GUESS_TICKS)
         return true;
     if (unit_set_role(&w->set, u) == UNIT_JOB)
         return false;
@@ -82,14 +82,14 @@ static bool daemon_has_ended(struct watch *w)
 
 static bool is_dead(struct watch *w)
 {
-    bool stale = !w->current || ++w->quiet % REFRESH_TICKS == 0;
+    bool stale = !w->current || ++w->idle_ticks % REFRESH_TICKS == 0;
 
     if (w->set.count > 1 && !unit_gate_is_open(w->run_dir)) { /* jobs and workers could not start */
         w->health->stopped_cleanly = false;
         snprintf(w->health->text, sizeof w->health->text, "%s: its gate was removed", w->set.units[0].id);
         return true;
     }
-    w->manager.deadline_ns = clocks_boot_ns() + ANSWER_NS + words_count(w->names) * ANSWER_NS / 10;
+    w->manager.deadline_ns = clocks_boot_ns() + TIMEOUT_NS + wordlist_count(w->names) * TIMEOUT_NS / 10;
     for (size_t i = 0; !stale && i < w->set.count; i++)
         stale = may_have_changed(w, &w->set.units[i], &w->health->entries[i]);
     if (!stale)
@@ -102,7 +102,7 @@ static bool is_dead(struct watch *w)
     for (size_t i = 0; i < w->set.count; i++)
         w->daemon[i] = unit_set_role(&w->set, &w->set.units[i]) == UNIT_DAEMON;
     if (w->health->changed && !cancelled(w->cancel_fd, 0) && health_save(w->health, w->run_dir) == 0)
-        w->quiet = 0;
+        w->idle_ticks = 0;
     return false;
 }
 
@@ -113,9 +113,9 @@ static void await_event(const struct watch *w)
     nfds_t count = 2;
 
     for (size_t i = 0; i < w->health->count; i++)
-        if (kill_alive(w->health->entries[i].main))
+        if (pidref_alive(w->health->entries[i].main))
             fds[count++] =
-                (struct pollfd){.fd = (int)syscall(SYS_pidfd_open, kill_pid(w->health->entries[i].main), 0),
+                (struct pollfd){.fd = (int)syscall(SYS_pidfd_open, pidref_pid(w->health->entries[i].main), 0),
                                 .events = POLLIN};
     poll(fds, count, TICK_MS);
     while (count > 2)

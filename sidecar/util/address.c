@@ -9,7 +9,7 @@
 
 #include "util/parse.h"
 
-static unsigned width(const struct address *a)
+static unsigned address_bits(const struct address *a)
 {
     return a->family == AF_INET ? 32 : 128;
 }
@@ -27,13 +27,13 @@ bool address_parse_network(const char *text, struct address *ret, unsigned *ret_
     uint64_t bits;
 
     if (!slash || snprintf(number, sizeof number, "%.*s", (int)(slash - text), text) >= (int)sizeof number ||
-        !address_parse(number, ret) || parse_u64(slash + 1, &bits) < 0 || bits > width(ret))
+        !address_parse(number, ret) || parse_u64(slash + 1, &bits) < 0 || bits > address_bits(ret))
         return false;
     *ret_bits = (unsigned)bits;
     return true;
 }
 
-static bool of_socket(const struct sockaddr *a, struct address *ret)
+static bool from_sockaddr(const struct sockaddr *a, struct address *ret)
 {
     *ret = (struct address){.family = a ? a->sa_family : AF_UNSPEC};
     if (ret->family == AF_INET)
@@ -43,7 +43,7 @@ static bool of_socket(const struct sockaddr *a, struct address *ret)
     return ret->family == AF_INET || ret->family == AF_INET6;
 }
 
-bool address_in(const struct address *a, const struct address *b, unsigned bits)
+bool address_in_network(const struct address *a, const struct address *b, unsigned bits)
 {
     size_t whole = bits / 8;
     uint8_t mask = (uint8_t)(0xff00 >> bits % 8);
@@ -52,7 +52,7 @@ bool address_in(const struct address *a, const struct address *b, unsigned bits)
            (mask == 0 || ((a->bytes[whole] ^ b->bytes[whole]) & mask) == 0);
 }
 
-bool address_here(const struct address *network, unsigned bits, char *buf, size_t size)
+bool address_find_local(const struct address *network, unsigned bits, char *buf, size_t size)
 {
     struct ifaddrs *list = NULL;
     struct address own;
@@ -61,19 +61,19 @@ bool address_here(const struct address *network, unsigned bits, char *buf, size_
     if (getifaddrs(&list) < 0)
         return false;
     for (const struct ifaddrs *i = list; i && !found; i = i->ifa_next)
-        if (of_socket(i->ifa_addr, &own) && address_in(&own, network, bits))
+        if (from_sockaddr(i->ifa_addr, &own) && address_in_network(&own, network, bits))
             found = inet_ntop(own.family, own.bytes, buf, (socklen_t)size) != NULL;
     freeifaddrs(list);
     return found;
 }
 
-bool address_is_this_host(const char *host)
+bool address_is_local(const char *host)
 {
     char name[256] = "", found[INET6_ADDRSTRLEN];
     struct address a;
 
     if (address_parse(host, &a))
-        return address_here(&a, width(&a), found, sizeof found);
+        return address_find_local(&a, address_bits(&a), found, sizeof found);
     gethostname(name, sizeof name - 1);
     size_t first_part = strcspn(name, ".");
 
@@ -93,8 +93,8 @@ bool address_network_of(const char *address, char *buf, size_t size)
     for (const struct ifaddrs *i = list; i && !found; i = i->ifa_next) {
         unsigned bits = 0;
 
-        if (!of_socket(i->ifa_addr, &own) || !address_in(&own, &wanted, width(&wanted)) ||
-            !of_socket(i->ifa_netmask, &mask))
+        if (!from_sockaddr(i->ifa_addr, &own) || !address_in_network(&own, &wanted, address_bits(&wanted)) ||
+            !from_sockaddr(i->ifa_netmask, &mask))
             continue;
         for (size_t b = 0; b < sizeof mask.bytes; b++) {
             bits += (unsigned)__builtin_popcount(mask.bytes[b]);

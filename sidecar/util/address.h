@@ -15,13 +15,13 @@ bool address_parse(const char *text, struct address *ret);
 /* "10.0.0.0/24"; false: not a network. */
 bool address_parse_network(const char *text, struct address *ret, unsigned *ret_bits);
 
-bool address_in(const struct address *address, const struct address *network, unsigned bits);
+bool address_in_network(const struct address *address, const struct address *network, unsigned bits);
 
 /* Writes the first address of this host whose first @bits are those of @network; false: it has none. */
-bool address_here(const struct address *network, unsigned bits, char *buf, size_t size);
+bool address_find_local(const struct address *network, unsigned bits, char *buf, size_t size);
 
 /* Does @host, an address or a name, refer to this host? */
-bool address_is_this_host(const char *host);
+bool address_is_local(const char *host);
 
 /* Writes the network of the local @address. False: this host does not have that address. */
 bool address_network_of(const char *address, char *buf, size_t size);

@@ -19,20 +19,20 @@ static const char missing[] = "is missing";
 /* Replaces the link in the first @end bytes of @path by its target. False: that failed. */
 static bool replace_link(char path[PATH_MAX], size_t end, int link_fd)
 {
-    char target[PATH_MAX], whole[PATH_MAX];
+    char target[PATH_MAX], resolved[PATH_MAX];
     ssize_t length = readlinkat(link_fd, "", target, sizeof target);
 
     if (length <= 0)
         return false;
     const char *name = (const char *)memrchr(path, '/', end) + 1;
 
-    return snprintf(whole, sizeof whole, "%.*s%.*s%s", target[0] == '/' ? 0 : (int)(name - path), path,
+    return snprintf(resolved, sizeof resolved, "%.*s%.*s%s", target[0] == '/' ? 0 : (int)(name - path), path,
                     (int)length, target, path + end) < PATH_MAX &&
-           strcpy(path, whole);
+           strcpy(path, resolved);
 }
 
 /* Goes name by name, because a lookup through an automount point would mount it. O_PATH stops before. */
-static const char *path_fault(const char *given)
+static const char *path_error(const char *given)
 {
     char path[PATH_MAX], prefix[PATH_MAX];
     struct stat st = {0};
@@ -56,19 +56,19 @@ static const char *path_fault(const char *given)
     return S_ISREG(st.st_mode) && (st.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) ? NULL : "is not executable";
 }
 
-const char *executable_fault(const char *name)
+const char *executable_error(const char *name)
 {
-    char folders[] = EXECUTABLE_PATH, path[PATH_MAX], *rest = folders;
+    char dirs[] = EXECUTABLE_PATH, path[PATH_MAX], *rest = dirs;
     const char *worst = missing;
 
     if (strchr(name, '/'))
-        return name[0] == '/' ? path_fault(name) : NULL;
-    for (const char *folder; worst && (folder = strsep(&rest, ":"));) {
-        snprintf(path, sizeof path, "%s/%s", folder, name);
-        const char *fault = path_fault(path);
+        return name[0] == '/' ? path_error(name) : NULL;
+    for (const char *dir; worst && (dir = strsep(&rest, ":"));) {
+        snprintf(path, sizeof path, "%s/%s", dir, name);
+        const char *error = path_error(path);
 
-        if (fault != missing)
-            worst = fault;
+        if (error != missing)
+            worst = error;
     }
     return worst;
 }

@@ -8,4 +8,4 @@
  * @name is a path, or a bare name to search in EXECUTABLE_PATH. Returns why it surely cannot be run: "is
  * missing" or "is not executable". NULL: it can be run, or that is not known. Can block on a file system.
  */
-const char *executable_fault(const char *name);
+const char *executable_error(const char *name);

@@ -54,16 +54,16 @@ static int write_all(int fd, const char *text, size_t length)
 /* The folder that @path is in. */
 static int sync_parent(const char *path)
 {
-    char folder[PATH_MAX];
+    char dir[PATH_MAX];
 
-    snprintf(folder, sizeof folder, "%s", path);
-    char *slash = strrchr(folder, '/');
+    snprintf(dir, sizeof dir, "%s", path);
+    char *slash = strrchr(dir, '/');
 
     if (!slash)
-        strcpy(folder, ".");
+        strcpy(dir, ".");
     else
-        slash[slash == folder] = '\0';
-    _cleanup_(closep) int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        slash[slash == dir] = '\0';
+    _cleanup_(closep) int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (fd < 0 || fsync(fd) < 0)
         return -errno;

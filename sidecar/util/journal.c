@@ -17,7 +17,7 @@ static int journal_fd = -1;
 static atomic_uint lost;
 
 /* One field per line; log.c replaces newlines. Each send has the address: the journal may restart. */
-static bool put_entry(int priority, const char *event, const char *message)
+static bool send_entry(int priority, const char *event, const char *message)
 {
     char entry[ENTRY_MAX];
     int n = snprintf(entry, sizeof entry,
@@ -38,9 +38,9 @@ static void to_journal(enum log_level level, const char *event, const char *mess
     char count[96];
 
     snprintf(count, sizeof count, LOG_LOST_FORMAT, missing);
-    if (missing > 0 && !put_entry(priorities[LOG_LEVEL_WARNING], "log-lost", count))
+    if (missing > 0 && !send_entry(priorities[LOG_LEVEL_WARNING], "log-lost", count))
         atomic_fetch_add(&lost, missing + 1);
-    else if (!put_entry(priorities[level], event, message))
+    else if (!send_entry(priorities[level], event, message))
         atomic_fetch_add(&lost, 1);
 }
 

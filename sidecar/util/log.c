@@ -21,7 +21,7 @@
 static const char *const level_names[] = {"error", "warning", "info", "debug"};
 static atomic_int threshold = LOG_LEVEL_INFO;
 static log_backend_fn backend;
-static enum { SINK_PLAIN, SINK_SOCKET, SINK_ASK } sink;
+static enum { SINK_PLAIN, SINK_SOCKET, SINK_POLL } sink;
 static atomic_uint lost;
 
 void log_set_level(enum log_level level)
@@ -29,7 +29,7 @@ void log_set_level(enum log_level level)
     threshold = (int)level;
 }
 
-bool log_set_level_named(const char *name)
+bool log_set_level_by_name(const char *name)
 {
     for (unsigned i = 0; i < sizeof level_names / sizeof level_names[0]; i++)
         if (strcmp(name, level_names[i]) == 0) {
@@ -44,7 +44,7 @@ void log_set_backend(log_backend_fn fn)
     backend = fn;
 }
 
-void log_unblock(void)
+void log_set_nonblocking(void)
 {
     struct stat st;
 
@@ -58,17 +58,17 @@ void log_unblock(void)
         open("/proc/self/fd/2", O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 
     /* Another user's pipe cannot be reopened: then poll before each write. Lines are below PIPE_BUF. */
-    sink = fd >= 0 && dup2(fd, STDERR_FILENO) >= 0 ? SINK_PLAIN : SINK_ASK;
+    sink = fd >= 0 && dup2(fd, STDERR_FILENO) >= 0 ? SINK_PLAIN : SINK_POLL;
 }
 
-static bool put_line(const char *line, size_t length)
+static bool write_line(const char *line, size_t length)
 {
     struct pollfd room = {.fd = STDERR_FILENO, .events = POLLOUT};
     ssize_t n;
 
     if (sink == SINK_SOCKET)
         n = send(STDERR_FILENO, line, length, MSG_DONTWAIT | MSG_NOSIGNAL);
-    else if (sink == SINK_ASK && poll(&room, 1, 0) <= 0)
+    else if (sink == SINK_POLL && poll(&room, 1, 0) <= 0)
         n = -1;
     else
         n = write(STDERR_FILENO, line, length);
@@ -98,12 +98,12 @@ static void to_stderr(enum log_level level, const char *event, const char *messa
 
     if (missing > 0) {
         snprintf(count, sizeof count, LOG_LOST_FORMAT, missing);
-        if (!put_line(line, format_line(line, sizeof line, LOG_LEVEL_WARNING, "log-lost", count))) {
+        if (!write_line(line, format_line(line, sizeof line, LOG_LEVEL_WARNING, "log-lost", count))) {
             atomic_fetch_add(&lost, missing + 1);
             return;
         }
     }
-    if (!put_line(line, format_line(line, sizeof line, level, event, message)))
+    if (!write_line(line, format_line(line, sizeof line, level, event, message)))
         atomic_fetch_add(&lost, 1);
 }
 

@@ -21,7 +21,7 @@ enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_D
 typedef void (*log_backend_fn)(enum log_level level, const char *event, const char *message);
 
 void log_set_level(enum log_level level);     /* any time, any thread */
-bool log_set_level_named(const char *name);   /* "error", "warning", "info" or "debug"; false: none of them */
+bool log_set_level_by_name(const char *name); /* "error", "warning", "info" or "debug"; false: none of them */
 void log_set_backend(log_backend_fn backend); /* NULL: stderr */
 
 /*
@@ -29,7 +29,7 @@ void log_set_backend(log_backend_fn backend); /* NULL: stderr */
  * dropped lines is reported when writing works again. Reopens stderr if possible, because O_NONBLOCK belongs
  * to the open file, which other processes may share.
  */
-void log_unblock(void);
+void log_set_nonblocking(void);
 
 void log_emit(enum log_level level, const char *event, const char *msg, const char *hint, const char *format,
               ...) __attribute__((format(printf, 5, 6)));

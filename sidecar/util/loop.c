@@ -13,9 +13,9 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define LOOP_WATCHES 64
-#define ABOUT_PART   20
-#define ABOUT_MAX_NS UINT64_C(100000000)
+#define LOOP_WATCHES  64
+#define SLACK_DIVISOR 20
+#define SLACK_MAX_NS  UINT64_C(100000000)
 
 struct watch {
     struct loop *loop;
@@ -29,7 +29,7 @@ struct watch {
 
 struct loop {
     sd_event *event;
-    struct watch monitors[LOOP_WATCHES];
+    struct watch watches[LOOP_WATCHES];
     struct watch timers[LOOP_TIMERS];
     uint64_t stall_ns, stall_own_ns;
     int schedstat_fd; /* of the loop's thread; -1: this kernel has none */
@@ -49,7 +49,7 @@ static uint64_t starved_ns(const struct loop *loop)
     return sscanf(text, "%llu %llu", &ran, &waited) == 2 ? waited : 0;
 }
 
-static void measure(struct loop *loop, uint64_t start, uint64_t starved)
+static void record_stall(struct loop *loop, uint64_t start, uint64_t starved)
 {
     uint64_t took = clocks_boot_ns() - start;
 
@@ -57,8 +57,8 @@ static void measure(struct loop *loop, uint64_t start, uint64_t starved)
         loop->stall_ns = took;
     if (took <= loop->stall_own_ns)
         return; /* no new maximum is possible: save the cost of reading schedstat */
-    uint64_t without = starved_ns(loop) - starved;
-    uint64_t own = took > without ? took - without : 0;
+    uint64_t starved_for = starved_ns(loop) - starved;
+    uint64_t own = took > starved_for ? took - starved_for : 0;
 
     if (own > loop->stall_own_ns)
         loop->stall_own_ns = own;
@@ -70,11 +70,11 @@ static void timed_call(struct watch *w)
     uint64_t start = clocks_boot_ns(), starved = starved_ns(loop);
 
     w->fn(w->userdata);
-    measure(loop, start, starved);
+    record_stall(loop, start, starved);
 }
 
 /* Fires inexact timers that are almost due, to save a wake-up. */
-static void call_early_ones(struct loop *loop)
+static void fire_early_timers(struct loop *loop)
 {
     uint64_t now = clocks_boot_ns();
 
@@ -97,7 +97,7 @@ static int on_io(sd_event_source *s, int fd, uint32_t revents, void *userdata)
     struct loop *loop = ((struct watch *)userdata)->loop;
 
     timed_call(userdata);
-    call_early_ones(loop);
+    fire_early_timers(loop);
     return 0;
 }
 
@@ -110,7 +110,7 @@ static int on_timer(sd_event_source *s, uint64_t usec, void *userdata)
     histogram_add(&w->loop->lateness, now > due ? now - due : 0);
     w->early_ns = 0;
     timed_call(w);
-    call_early_ones(w->loop);
+    fire_early_timers(w->loop);
     return 0;
 }
 
@@ -121,7 +121,7 @@ static int on_signal(sd_event_source *s, const struct signalfd_siginfo *si, void
 
     (void)s;
     w->signal_fn(w->userdata, (int)si->ssi_signo);
-    measure(w->loop, start, starved);
+    record_stall(w->loop, start, starved);
     return 0;
 }
 
@@ -132,7 +132,7 @@ int loop_new(struct loop **ret)
     if (!loop)
         return -ENOMEM;
     for (unsigned i = 0; i < LOOP_WATCHES; i++)
-        loop->monitors[i] = (struct watch){.loop = loop, .fd = -1};
+        loop->watches[i] = (struct watch){.loop = loop, .fd = -1};
     for (unsigned i = 0; i < LOOP_TIMERS; i++)
         loop->timers[i] = (struct watch){.loop = loop, .fd = -1};
     int r = sd_event_new(&loop->event);
@@ -151,7 +151,7 @@ struct loop *loop_free(struct loop *loop)
     if (!loop)
         return NULL;
     for (unsigned i = 0; i < LOOP_WATCHES; i++)
-        sd_event_source_unref(loop->monitors[i].source);
+        sd_event_source_unref(loop->watches[i].source);
     for (unsigned i = 0; i < LOOP_TIMERS; i++)
         sd_event_source_unref(loop->timers[i].source);
     sd_event_unref(loop->event);
@@ -171,17 +171,17 @@ void loop_exit(struct loop *loop, int code)
     sd_event_exit(loop->event, code);
 }
 
-static struct watch *free_watch(struct loop *loop)
+static struct watch *find_free_watch(struct loop *loop)
 {
     for (unsigned i = 0; i < LOOP_WATCHES; i++)
-        if (!loop->monitors[i].source)
-            return &loop->monitors[i];
+        if (!loop->watches[i].source)
+            return &loop->watches[i];
     return NULL;
 }
 
 int loop_watch(struct loop *loop, int fd, loop_fn fn, void *userdata)
 {
-    struct watch *w = free_watch(loop);
+    struct watch *w = find_free_watch(loop);
 
     if (!w)
         return -ENOSPC;
@@ -194,7 +194,7 @@ int loop_watch(struct loop *loop, int fd, loop_fn fn, void *userdata)
 void loop_unwatch(struct loop *loop, int fd)
 {
     for (unsigned i = 0; i < LOOP_WATCHES; i++) {
-        struct watch *w = &loop->monitors[i];
+        struct watch *w = &loop->watches[i];
 
         if (w->source && w->fd == fd) {
             sd_event_source_set_enabled(w->source, SD_EVENT_OFF);
@@ -206,7 +206,7 @@ void loop_unwatch(struct loop *loop, int fd)
 
 int loop_signal(struct loop *loop, int signal, loop_signal_fn fn, void *userdata)
 {
-    struct watch *w = free_watch(loop);
+    struct watch *w = find_free_watch(loop);
     sigset_t set;
 
     if (!w)
@@ -241,12 +241,12 @@ int loop_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn,
     return set_timer(loop, index, clocks_boot_ns() + delay_ns, 0, fn, userdata);
 }
 
-int loop_timer_about(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata)
+int loop_timer_inexact(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata)
 {
-    uint64_t now = clocks_boot_ns(), part = delay_ns / ABOUT_PART;
-    uint64_t about = part < ABOUT_MAX_NS ? part : ABOUT_MAX_NS;
+    uint64_t now = clocks_boot_ns(), part = delay_ns / SLACK_DIVISOR;
+    uint64_t slack = part < SLACK_MAX_NS ? part : SLACK_MAX_NS;
 
-    return set_timer(loop, index, now + delay_ns + about, now + delay_ns - about, fn, userdata);
+    return set_timer(loop, index, now + delay_ns + slack, now + delay_ns - slack, fn, userdata);
 }
 
 uint64_t loop_stall_own_ns(struct loop *loop)

@@ -36,7 +36,7 @@ int loop_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn,
  * An inexact timer. It fires up to 5 % (at most 100 ms) before or after @delay_ns, so it can share a wake-up
  * with other work. A wake-up costs more than most callbacks.
  */
-int loop_timer_about(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
+int loop_timer_inexact(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
 
 /* The longest time that one callback took since the last call. */
 uint64_t loop_stall_ns(struct loop *loop);

@@ -21,7 +21,7 @@ static const struct {
     {"s", UINT64_C(1000000000)},     {"ms", UINT64_C(1000000)},
 };
 
-static int digits(const char *text, size_t length, uint64_t *ret)
+static int parse_digits(const char *text, size_t length, uint64_t *ret)
 {
     uint64_t value = 0;
 
@@ -40,7 +40,7 @@ static int digits(const char *text, size_t length, uint64_t *ret)
 
 int parse_u64(const char *text, uint64_t *ret)
 {
-    return digits(text, strlen(text), ret);
+    return parse_digits(text, strlen(text), ret);
 }
 
 #define UNITS (sizeof units / sizeof units[0])
@@ -52,7 +52,7 @@ int parse_duration_ns(const char *text, uint64_t *ret_ns)
 
     do {
         size_t length = strspn(text, "0123456789"), word = strspn(text + length, "dhms");
-        int r = digits(text, length, &value);
+        int r = parse_digits(text, length, &value);
 
         if (r < 0)
             return r;
@@ -75,7 +75,7 @@ const char *parse_duration_advice(const char *text, char *buf, size_t size)
 {
     size_t length = strspn(text, "0123456789");
     const char *word = text + length + strspn(text + length, " ");
-    bool thousandth = strncasecmp(word, "ms", 2) == 0 || strncasecmp(word, "mil", 3) == 0;
+    bool millis = strncasecmp(word, "ms", 2) == 0 || strncasecmp(word, "mil", 3) == 0;
 
     if (length == 0 || length > 18 || strncasecmp(word, "mo", 2) == 0) /* do not read months as minutes */
         return NULL;
@@ -83,7 +83,7 @@ const char *parse_duration_advice(const char *text, char *buf, size_t size)
         snprintf(buf, size, "\"%.*ss\" or \"%.*sm\"", (int)length, text, (int)length, text);
     else if (strchr("dhmsDHMS", *word) && strspn(word, ASCII_LETTERS) == strlen(word))
         snprintf(buf, size, "\"%.*s%s\"", (int)length, text,
-                 thousandth ? "ms" : (char[]){(char)tolower(*word), '\0'});
+                 millis ? "ms" : (char[]){(char)tolower(*word), '\0'});
     else
         return NULL;
     /* No advice if the spelling is already right: the value is just too large. */
@@ -154,8 +154,8 @@ int parse_socket_address(const char *text, struct sockaddr_storage *ret, socklen
 {
     const char *colon = strrchr(text, ':');
     bool brackets = text[0] == '[' && colon && colon > text && colon[-1] == ']';
-    struct sockaddr_in6 six = {.sin6_family = AF_INET6};
-    struct sockaddr_in four = {.sin_family = AF_INET};
+    struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6};
+    struct sockaddr_in ipv4 = {.sin_family = AF_INET};
     char host[INET6_ADDRSTRLEN] = "";
     uint64_t port;
 
@@ -166,11 +166,11 @@ int parse_socket_address(const char *text, struct sockaddr_storage *ret, socklen
     if (length >= sizeof host)
         return -EINVAL;
     memcpy(host, text + brackets, length);
-    four.sin_port = six.sin6_port = htons((uint16_t)port);
+    ipv4.sin_port = ipv6.sin6_port = htons((uint16_t)port);
     if (inet_pton(brackets ? AF_INET6 : AF_INET, host,
-                  brackets ? (void *)&six.sin6_addr : (void *)&four.sin_addr) != 1)
+                  brackets ? (void *)&ipv6.sin6_addr : (void *)&ipv4.sin_addr) != 1)
         return -EINVAL;
-    *ret_size = brackets ? sizeof six : sizeof four;
-    memcpy(ret, brackets ? (void *)&six : (void *)&four, *ret_size);
+    *ret_size = brackets ? sizeof ipv6 : sizeof ipv4;
+    memcpy(ret, brackets ? (void *)&ipv6 : (void *)&ipv4, *ret_size);
     return 0;
 }

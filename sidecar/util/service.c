@@ -37,7 +37,7 @@ void service_retry(void)
         unsent_status[0] = '\0';
 }
 
-void service_tell(const char *variables)
+void service_notify(const char *variables)
 {
     size_t used = strlen(unsent);
 

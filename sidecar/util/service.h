@@ -5,7 +5,7 @@
  */
 
 /* Variables as in sd_notify(3), one a line. Never blocks. For the main thread only. */
-void service_tell(const char *variables);
+void service_notify(const char *variables);
 
 /* Call it regularly. The manager's queue can be full during a boot, which would never end without READY=1. */
 void service_retry(void);

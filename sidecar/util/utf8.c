@@ -13,7 +13,7 @@ static bool invisible(uint32_t c)
 
 size_t utf8_printable(const char *text)
 {
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
+    static const uint32_t min_code_point[] = {0, 0, 0x80, 0x800, 0x10000};
     const unsigned char *at = (const unsigned char *)text;
     size_t length = at[0] < 0x80   ? 1
                     : at[0] < 0xc0 ? 0
@@ -31,7 +31,7 @@ size_t utf8_printable(const char *text)
             return 0;
         c = c << 6 | (at[i] & 0x3f);
     }
-    if (c < least[length] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) || invisible(c))
+    if (c < min_code_point[length] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) || invisible(c))
         return 0;
     return length;
 }

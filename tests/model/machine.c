@@ -11,7 +11,7 @@
 #include "world.h"
 
 void __wrap_clocks_sample(struct clocks *c);
-uint64_t __wrap_kill_identity(pid_t pid);
+uint64_t __wrap_pidref_from_pid(pid_t pid);
 
 static struct page page;
 static uint64_t page_fast_ns;
@@ -21,7 +21,7 @@ void __wrap_clocks_sample(struct clocks *c)
     c->fast_ns = page_fast_ns;
 }
 
-uint64_t __wrap_kill_identity(pid_t pid)
+uint64_t __wrap_pidref_from_pid(pid_t pid)
 {
     return pid > 0;
 }
@@ -56,7 +56,7 @@ static struct page_view look(const struct host *h)
     struct page_clock clock = {0};
 
     load(h);
-    return page_look(&page, &clock);
+    return page_read(&page, &clock);
 }
 
 void page_words_clear(struct world *w, unsigned i)

@@ -3,4 +3,4 @@ exe_model = executable('model',
   'main.c', 'worlds.c', 'world.c', 'member.c', 'database.c', 'cluster.c', 'machine.c', 'check.c',
   'canon.c', 'canon_lease.c', 'canon_value.c', 'pack.c', 'search.c', 'selftest.c', 'tell.c',
   dependencies: [driver_dep, page_dep, util_dep],
-  link_args: ['-Wl,--wrap=clocks_sample,--wrap=kill_identity'])
+  link_args: ['-Wl,--wrap=clocks_sample,--wrap=pidref_from_pid'])

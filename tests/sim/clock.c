@@ -57,14 +57,14 @@ void clock_look_as(const struct host *h, uint64_t now)
 
 /* The linker substitutes these for the real functions (meson.build). */
 void __wrap_clocks_sample(struct clocks *c);
-uint64_t __wrap_kill_identity(pid_t pid);
+uint64_t __wrap_pidref_from_pid(pid_t pid);
 
 void __wrap_clocks_sample(struct clocks *c)
 {
     clock_sample(looking.host, looking.now, c);
 }
 
-uint64_t __wrap_kill_identity(pid_t pid)
+uint64_t __wrap_pidref_from_pid(pid_t pid)
 {
     return pid > 0;
 }

@@ -104,7 +104,7 @@ static void look(struct world *w, struct host *h)
 
     for (;;) {
         clock_look_as(h, w->now);
-        g->view = page_look(&h->page, &g->clock);
+        g->view = page_read(&h->page, &g->clock);
         if (g->view.state == PAGE_STATE_FENCING) {
             fence(w, h, "ordered");
             return;

@@ -39,7 +39,7 @@ void hook_begin(struct world *w, struct host *h, enum slot slot, int kind, uint3
 
     *k = (struct sim_hook){.active = true, .gen = k->gen + 1, .id = id, .kind = kind, .epoch = epoch};
     if (kind == LEASE_HOOK_PROMOTE) {
-        page_promote_over(&h->page); /* any later fence finds what this hook starts */
+        page_clear_promotes(&h->page); /* any later fence finds what this hook starts */
         h->promote = (struct sim_promote){.alive = true, .gen = h->promote.gen + 1, .epoch = epoch};
         trace(w, host_name(h->index), "promote hook, epoch %" PRIu64, epoch);
     } else if (kind != LEASE_HOOK_CHECK) {
@@ -91,7 +91,7 @@ static void run_promote(struct world *w, struct host *h)
     clock_look_as(h, w->now);
     struct page_clock clock = {0};
 
-    if (!watchdog_ready(w, h) && page_look(&h->page, &clock).state == PAGE_STATE_ARMED) {
+    if (!watchdog_ready(w, h) && page_read(&h->page, &clock).state == PAGE_STATE_ARMED) {
         schedule(w, 2 * MS, EV_HOOK_RUN, h->index, SLOT_SIDECAR, p->gen, 0);
         return;
     }

@@ -4,4 +4,4 @@ exe_sim = executable('sim',
   'controller.c', 'faults.c', 'clone.c', 'trouble.c', 'heal.c', 'profile.c', 'check.c', 'selftest.c',
   'enable.c', 'bar.c', 'aim.c', 'probe.c', 'stall.c', 'options.c',
   dependencies: [driver_dep, page_dep, device_dep, util_dep],
-  link_args: ['-Wl,--wrap=clocks_sample,--wrap=kill_identity'])
+  link_args: ['-Wl,--wrap=clocks_sample,--wrap=pidref_from_pid'])

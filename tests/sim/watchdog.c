@@ -40,7 +40,7 @@ void watchdog_look(struct world *w, const struct event *e)
     if (!h->guardian.alive || d->look != e->gen)
         return;
     clock_look_as(h, w->now);
-    struct page_view view = page_look(&h->page, &d->clock);
+    struct page_view view = page_read(&h->page, &d->clock);
 
     if (view.left_ns == 0) {
         if (view.state == PAGE_STATE_STOPPED ||

@@ -14,7 +14,7 @@ TTL = 6.0
 USER = "games"  # Debian has it, and nothing runs as it
 
 
-def cgroup_mount():
+def cgroup_mount_point():
     """Where cgroup v2 is mounted: beside v1 on some hosts."""
     for line in pathlib.Path("/proc/self/mountinfo").read_text().splitlines():
         if " - cgroup2 " in line:
@@ -49,7 +49,7 @@ FORMS = {
 @pytest.fixture
 def session_cgroup(lab):
     """As logind makes one for each login."""
-    folder = cgroup_mount() / f"galera-lease-test-{lab.tag}.scope"
+    folder = cgroup_mount_point() / f"galera-lease-test-{lab.tag}.scope"
     folder.mkdir(exist_ok=True)
     yield folder
     wait_for("an empty session", lambda: "populated 0" in (folder / "cgroup.events").read_text(), 10)

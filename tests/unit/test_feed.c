@@ -37,7 +37,7 @@ static uint64_t reset_after(const struct run *r, uint64_t fed)
 /* The shortest lease that lets a healthy leader feed the chip. */
 static uint64_t shortest_lease(const struct chip *c)
 {
-    return 2 * S_NS * c->device.least_s * c->device.expiries + FEED_EARLY_NS;
+    return 2 * S_NS * c->device.min_timeout_s * c->device.expiries + FEED_EARLY_NS;
 }
 
 /* One look, and the time until the next; the guardian is @late. */
@@ -62,7 +62,7 @@ static void test_left_alone(void **state)
             while (r.fires == 0 || r.now < r.fires)
                 look(&r, 10 * MS_NS);
             assert_true(r.fires < r.deadline);
-            assert_true(r.fires + feed_margin_ns(c->device.least_s, c->device.expiries) >= r.deadline);
+            assert_true(r.fires + feed_margin_ns(c->device.min_timeout_s, c->device.expiries) >= r.deadline);
         }
 }
 
@@ -99,17 +99,19 @@ static void test_renewed_every_half_second(void **state)
 static void test_slow_devices(void **state)
 {
     (void)state;
-    assert_int_equal(feed_least_s(&(struct feed_lease){1300 * MS_NS, 9400 * MS_NS}, 1), 1);
-    assert_int_equal(feed_least_s(&(struct feed_lease){0, 9400 * MS_NS}, 1), 0);
+    assert_int_equal(feed_min_timeout_limit_s(&(struct feed_lease){1300 * MS_NS, 9400 * MS_NS}, 1), 1);
+    assert_int_equal(feed_min_timeout_limit_s(&(struct feed_lease){0, 9400 * MS_NS}, 1), 0);
     for (uint32_t expiries = 1; expiries <= 2; expiries++)
         for (uint64_t healthy = S_NS; healthy < 30 * S_NS; healthy += 70 * MS_NS)
             for (uint64_t margin = 0; margin < healthy; margin += 110 * MS_NS) {
-                uint32_t least_s = feed_least_s(&(struct feed_lease){margin, healthy}, expiries);
+                uint32_t min_timeout_s =
+                    feed_min_timeout_limit_s(&(struct feed_lease){margin, healthy}, expiries);
 
-                if (least_s == 0)
+                if (min_timeout_s == 0)
                     continue;
-                assert_true(feed_margin_ns(least_s, expiries) <= margin);
-                assert_true(feed_plan(healthy, &(struct feed_device){least_s, 60, expiries}).timeout_s > 0);
+                assert_true(feed_margin_ns(min_timeout_s, expiries) <= margin);
+                assert_true(feed_plan(healthy, &(struct feed_device){min_timeout_s, 60, expiries}).timeout_s >
+                            0);
             }
 }
 

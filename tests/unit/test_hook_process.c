@@ -44,7 +44,7 @@ static enum hook_outcome quick_check(void)
                               .state_dir = home,
                               .lease = lease,
                               .member = "node1",
-                              .seek_rogue = command_rogue_possible(role, reason)};
+                              .scan_rogue = command_rogue_possible(role, reason)};
 
     return command_known_running(&c) ? HOOK_OK : command_known_stopped(&c) ? HOOK_STOPPED : HOOK_NOT_RUN;
 }
@@ -269,7 +269,7 @@ static void test_cgroup(void **state)
     char base[CGROUP_PATH_MAX], slot[CGROUP_PATH_MAX];
 
     (void)state;
-    if (cgroup_base(names[0], base) < 0 || cgroup_slot(base, "controller", slot) < 0)
+    if (cgroup_create_base(names[0], base) < 0 || cgroup_create_slot(base, "controller", slot) < 0)
         skip();
     cgroup = slot;
     assert_false(cgroup_populated(slot));
@@ -298,7 +298,7 @@ static void test_cgroup_removed(void **state)
     char base[CGROUP_PATH_MAX], slot[CGROUP_PATH_MAX];
 
     (void)state;
-    if (cgroup_base(names[0], base) < 0 || cgroup_slot(base, "controller", slot) < 0)
+    if (cgroup_create_base(names[0], base) < 0 || cgroup_create_slot(base, "controller", slot) < 0)
         skip();
     cgroup_remove(base);
     assert_int_equal(access(base, F_OK), -1);

@@ -49,7 +49,7 @@ static int tear_down(void **state)
             close(fds[i]);
     fds[0] = fds[1] = -1;
     log_set_backend(NULL);
-    log_unblock();
+    log_set_nonblocking();
     limit(0);
     return 0;
 }
@@ -92,7 +92,7 @@ static void test_full_pipe(void **state)
     (void)state;
     assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
     dup2(fds[1], STDERR_FILENO);
-    log_unblock();
+    log_set_nonblocking();
     flood();
     assert_int_equal(fcntl(fds[1], F_GETFL) & O_NONBLOCK, 0); /* others may share it */
     read_and_count();
@@ -103,7 +103,7 @@ static void test_full_socket(void **state)
     (void)state;
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
     dup2(fds[1], STDERR_FILENO);
-    log_unblock();
+    log_set_nonblocking();
     flood();
     assert_int_equal(fcntl(fds[1], F_GETFL) & O_NONBLOCK, 0);
     read_and_count();
@@ -119,7 +119,7 @@ static void test_full_pipe_of_another_user(void **state)
     dup2(fds[1], STDERR_FILENO);
     assert_int_equal(seteuid(65534), 0);
     assert_int_equal(open("/proc/self/fd/2", O_WRONLY), -1);
-    log_unblock();
+    log_set_nonblocking();
     flood();
     assert_int_equal(seteuid(0), 0);
     read_and_count();
@@ -134,7 +134,7 @@ static void test_file(void **state)
     fds[0] = mkstemp(path);
     assert_true(fds[0] >= 0);
     dup2(fds[0], STDERR_FILENO);
-    log_unblock();
+    log_set_nonblocking();
     log_info("one", "Text", NULL, "a=1");
     assert_int_equal(dprintf(STDERR_FILENO, "between\n"), 8);
     log_info("two", "Text", NULL, "b=2");

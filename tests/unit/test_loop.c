@@ -100,8 +100,8 @@ static void test_timer_about(void **state)
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
     assert_int_equal(loop_watch(b.loop, b.fd, on_next_turn, &b), 0);
-    assert_int_equal(loop_timer_about(b.loop, 4, 3600000000000, count, &never), 0);
-    assert_int_equal(loop_timer_about(b.loop, 1, 100000000, note, NULL), 0);
+    assert_int_equal(loop_timer_inexact(b.loop, 4, 3600000000000, count, &never), 0);
+    assert_int_equal(loop_timer_inexact(b.loop, 1, 100000000, note, NULL), 0);
     assert_int_equal(loop_timer(b.loop, 0, 97000000, wake_next_turn, &b), 0);
     assert_int_equal(loop_run(b.loop), 42);
     /* On a busy machine both may be due when the loop gets its turn: then either comes first. */

@@ -26,7 +26,7 @@
 static char name[64], similar[64],
     bulk[3][60000]; /* the name is only ours: other tests run beside this one */
 static const char *const marks[] = {CONTROLLER, name, NULL};
-static const struct scan scan = {.marks = marks, .home = HOME};
+static const struct scan scan = {.marks = marks, .optional_mark = HOME};
 
 static bool has_environment(pid_t pid)
 {

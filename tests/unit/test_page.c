@@ -19,7 +19,7 @@
 #include <cmocka.h>
 
 #include "guardian/page.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 
 #define MS UINT64_C(1000000)
 #define S  UINT64_C(1000000000)
@@ -58,7 +58,7 @@ static struct page_view look(void)
 {
     struct page_clock fresh = {0};
 
-    return page_look(page, &fresh);
+    return page_read(page, &fresh);
 }
 
 static void test_states(void **state)
@@ -170,12 +170,12 @@ static void test_may_start(void **state)
 
     (void)state;
     assert_false(page_may_start(page, getpid(), 7));
-    assert_true(atomic_load(&page->promotes[0]) == kill_identity(getpid())); /* first register, then look */
+    assert_true(atomic_load(&page->promotes[0]) == pidref_from_pid(getpid())); /* first register, then look */
     assert_false(page_may_start(page, getpid(), 7));
     assert_true(atomic_load(&page->promotes[1]) ==
-                kill_identity(getpid())); /* each part beside those before it */
+                pidref_from_pid(getpid())); /* each part beside those before it */
     assert_true(atomic_load(&page->promotes[2]) == 0);
-    page_promote_over(page);
+    page_clear_promotes(page);
     assert_true(atomic_load(&page->promotes[0]) == 0 && atomic_load(&page->promotes[1]) == 0);
     page_arm(page, 7, in(20 * S), &sidecar_clock);
     assert_true(page_may_start(page, getpid(), 7));
@@ -233,7 +233,7 @@ static void test_killed_while_it_writes(void **state)
         assert_int_equal(waitpid(pid, NULL, 0), pid);
 
         struct page_clock clock = {0};
-        struct page_view view = page_look(page, &clock);
+        struct page_view view = page_read(page, &clock);
 
         assert_true(clock.anchor_seq != 0);
         assert_int_equal(view.state, PAGE_STATE_ARMED);
@@ -244,7 +244,7 @@ static void test_killed_while_it_writes(void **state)
         assert_true(atomic_load(&page->anchors[clock.anchor_seq % 2].boot_ns) == 2 * S + t);
         assert_true(atomic_load(&page->anchors[clock.anchor_seq % 2].raw_ns) == S + t);
         assert_true(page_may_start(page, getpid(), i));
-        page_promote_over(page);
+        page_clear_promotes(page);
     }
 }
 
@@ -265,7 +265,7 @@ static void *guardian_obeys(void *userdata)
 
     (void)userdata;
     while (!atomic_load(&ending)) {
-        struct page_view view = page_look(page, &clock);
+        struct page_view view = page_read(page, &clock);
 
         if (view.state == PAGE_STATE_FENCING && page_set_stopped(page, &view))
             atomic_fetch_add(&fences, 1);
@@ -310,7 +310,7 @@ static void *guardian_begins(void *userdata)
 
     (void)userdata;
     while (!atomic_load(&ending)) {
-        struct page_view view = page_look(page, &clock);
+        struct page_view view = page_read(page, &clock);
 
         if (view.state == PAGE_STATE_ARMED && page_begin_fence(page, &view)) {
             atomic_store(&begun, true);

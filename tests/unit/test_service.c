@@ -32,9 +32,9 @@ static void test_ready_is_sent_again(void **state)
     assert_int_equal(bind(fd, (struct sockaddr *)&address, offsetof(struct sockaddr_un, sun_path) + length),
                      0);
     for (int i = 0; i < 5000; i++) /* more than net.unix.max_dgram_qlen */
-        service_tell("STATUS=old");
-    service_tell("READY=1");
-    service_tell("STATUS=new");
+        service_notify("STATUS=old");
+    service_notify("READY=1");
+    service_notify("STATUS=new");
     while (receive(fd)[0])
         ;
     service_retry();

@@ -84,7 +84,7 @@ static enum hook_outcome known(const char *role)
                               .state_dir = home,
                               .lease = lease,
                               .member = "node1",
-                              .seek_rogue = command_rogue_possible(role, "")};
+                              .scan_rogue = command_rogue_possible(role, "")};
 
     if (strcmp(role, "leader") == 0)
         return command_known_running(&c) ? HOOK_OK : HOOK_NOT_RUN;

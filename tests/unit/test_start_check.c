@@ -64,7 +64,7 @@ static int teardown(void **state)
 /* @says NULL: the controller can start. */
 static void expect(const char *expected)
 {
-    struct obstacle o = {0};
+    struct start_problem o = {0};
     bool found = start_check_run(&check, &config, &o);
 
     if (expected ? !found || !strstr(o.reason, expected) || !o.remedy[0] : found)
@@ -167,12 +167,12 @@ static void test_links_are_followed(void **state)
 {
     (void)state;
     shell("ln -s hooks near && ln -s \"$PWD/near\" far && ln -s ../far/own run/up && ln -s loop loop");
-    assert_null(executable_fault(inside("run/up")));
-    assert_null(executable_fault(inside("loop")));
-    assert_string_equal(executable_fault(inside("far")), "is not executable");
-    assert_string_equal(executable_fault(inside("far/own/below")), "is missing");
+    assert_null(executable_error(inside("run/up")));
+    assert_null(executable_error(inside("loop")));
+    assert_string_equal(executable_error(inside("far")), "is not executable");
+    assert_string_equal(executable_error(inside("far/own/below")), "is missing");
     shell("rm hooks/own");
-    assert_string_equal(executable_fault(inside("run/up")), "is missing");
+    assert_string_equal(executable_error(inside("run/up")), "is missing");
 }
 
 int main(void)

@@ -30,7 +30,7 @@
     }
 
 static struct driver {
-    atomic_int least_s, most_s, timeout_s, feedings, refusals, pretimeout_s;
+    atomic_int min_timeout_s, max_timeout_s, timeout_s, feedings, refusals, pretimeout_s;
     atomic_int told_least_s; /* 0: sysfs does not show it */
     atomic_bool magic, nowayout, active;
     _Atomic(const char *) identity;
@@ -78,7 +78,7 @@ int __wrap_ioctl(int fd, unsigned long request, void *argument)
         return 0;
     int timeout_s = *(int *)argument;
 
-    if (timeout_s < driver.least_s || timeout_s > driver.most_s) {
+    if (timeout_s < driver.min_timeout_s || timeout_s > driver.max_timeout_s) {
         driver.refusals++;
         return -1;
     }
@@ -108,7 +108,7 @@ int __wrap_fsio_read(const char *path, char *buf, size_t size, size_t *ret_lengt
     else if (strcmp(path, SYSFS "state") == 0)
         snprintf(buf, size, "%s\n", driver.active ? "active" : "inactive");
     else if (strcmp(path, SYSFS "max_timeout") == 0)
-        snprintf(buf, size, "%d\n", driver.most_s);
+        snprintf(buf, size, "%d\n", driver.max_timeout_s);
     else if (strcmp(path, SYSFS "dev") == 0)
         snprintf(buf, size, "247:0\n");
     else
@@ -130,8 +130,11 @@ static int set_up(void **state)
 
     (void)state;
     assert_non_null(mkdtemp(dir));
-    driver = (struct driver){
-        .least_s = 1, .most_s = 2046, .magic = true, .identity = "any", .number = makedev(247, 0)};
+    driver = (struct driver){.min_timeout_s = 1,
+                             .max_timeout_s = 2046,
+                             .magic = true,
+                             .identity = "any",
+                             .number = makedev(247, 0)};
     config = (struct page_config){.watchdog = PAGE_WATCHDOG_REQUIRED,
                                   .watchdog_lease = {1300 * MS_NS, 40000 * MS_NS}};
     snprintf(config.run_dir, sizeof config.run_dir, "%s", dir);
@@ -232,7 +235,7 @@ static void test_disarmed_only_after_the_stop(void **state)
     page_order_fence(page, 1);
     settle();
     assert_false(disarmed());
-    struct page_view view = page_look(page, &clock);
+    struct page_view view = page_read(page, &clock);
 
     assert_true(page_set_stopped(page, &view));
     wake();
@@ -247,7 +250,7 @@ static void test_left_running_until_nothing_is_left(void **state)
     SOON(atomic_load(&page->watchdog) != 0);
     assert_false(disarmed());
     assert_int_equal(driver.feedings, 0);
-    atomic_store(&page->nothing_left, true);
+    atomic_store(&page->stop_confirmed, true);
     wake();
     SOON(disarmed());
 }
@@ -282,14 +285,14 @@ static void test_nowayout(void **state)
 {
     (void)state;
     driver.nowayout = true;
-    assert_refused(DEVICE_STAYS_ON);
+    assert_refused(DEVICE_NOWAYOUT);
 }
 
 static void test_no_magic_close(void **state)
 {
     (void)state;
     driver.magic = false;
-    assert_refused(DEVICE_STOPS_ALONE);
+    assert_refused(DEVICE_NO_MAGIC_CLOSE);
 }
 
 static void test_another_kind_of_device(void **state)
@@ -302,15 +305,15 @@ static void test_another_kind_of_device(void **state)
 static void test_untold_least_too_long(void **state)
 {
     (void)state;
-    driver.least_s = 3;
+    driver.min_timeout_s = 3;
     lease_left(30000);
-    SOON(says(DEVICE_TOO_LONG));
+    SOON(says(DEVICE_TOO_SLOW));
     assert_true(disarmed());
     page_disarm(page);
     settle();
-    assert_true(says(DEVICE_TOO_LONG));
+    assert_true(says(DEVICE_TOO_SLOW));
     assert_int_equal(driver.feedings, 1);
-    assert_int_equal(page->watchdog_least_s, 3);
+    assert_int_equal(page->watchdog_min_timeout_s, 3);
     driver.identity = "Software Watchdog"; /* as advised */
     wake();
     SOON(says(DEVICE_USABLE));
@@ -319,7 +322,7 @@ static void test_untold_least_too_long(void **state)
 static void test_untold_least_fits(void **state)
 {
     (void)state;
-    driver.least_s = 3;
+    driver.min_timeout_s = 3;
     page->config.watchdog_lease.margin_ns = 4300 * MS_NS;
     lead();
     lease_left(3000);
@@ -330,7 +333,7 @@ static void test_untold_least_fits(void **state)
 static void test_short_longest_time_out(void **state)
 {
     (void)state;
-    driver.most_s = 15;
+    driver.max_timeout_s = 15;
     lead();
     assert_int_equal(driver.timeout_s, 15);
 }
@@ -339,7 +342,7 @@ static void test_broken_on_a_healthy_host(void **state)
 {
     (void)state;
     lead();
-    driver.least_s = INT_MAX;
+    driver.min_timeout_s = INT_MAX;
     wake();
     SOON(says(DEVICE_FAILED));
     assert_true(disarmed());
@@ -352,7 +355,7 @@ static void test_broken_during_a_fence(void **state)
     page_order_fence(page, 1);
     wake();
     SOON(says(DEVICE_ARMED));
-    driver.least_s = INT_MAX;
+    driver.min_timeout_s = INT_MAX;
     settle();
     SOON(driver.refusals > 0);
     assert_false(disarmed());
@@ -362,8 +365,8 @@ static void test_broken_during_a_fence(void **state)
 
 static enum device_state look_with(uint64_t margin_ms, struct device_facts *ret)
 {
-    return device_look(config.watchdog_device, config.run_dir,
-                       &(struct feed_lease){margin_ms * MS_NS, 40000 * MS_NS}, ret);
+    return device_probe(config.watchdog_device, config.run_dir,
+                        &(struct feed_lease){margin_ms * MS_NS, 40000 * MS_NS}, ret);
 }
 
 /* Without opening the device, so before an election. */
@@ -390,7 +393,7 @@ static void test_margin_of_each_driver(void **state)
         driver.identity = rows[i].identity;
         driver.told_least_s = rows[i].told_least_s;
         assert_int_equal(look_with(rows[i].margin_ms, &facts), DEVICE_USABLE);
-        assert_int_equal(look_with(rows[i].margin_ms - 1, &facts), DEVICE_TOO_LONG);
+        assert_int_equal(look_with(rows[i].margin_ms - 1, &facts), DEVICE_TOO_SLOW);
     }
 }
 
@@ -398,7 +401,7 @@ static void test_second_expiry_is_in_time(void **state)
 {
     (void)state;
     driver.identity = "iTCO_wdt";
-    driver.least_s = 3;
+    driver.min_timeout_s = 3;
     page->config.watchdog_lease.margin_ns = 15300 * MS_NS;
     lead();
     assert_int_equal(driver.timeout_s, 30);

@@ -27,7 +27,7 @@ static void load(const char *times)
 }
 
 static void follow_advice(const char *ttl_text, const char *others, enum device_driver driver,
-                          uint32_t least_s)
+                          uint32_t min_timeout_s)
 {
     char times[256], advice[CONFIG_ADVICE_MAX], margin[32], longer[32];
 
@@ -35,7 +35,7 @@ static void follow_advice(const char *ttl_text, const char *others, enum device_
     load(times);
     const struct lease_timing before = config.timing;
 
-    config_watchdog_advice(&config, DEVICE_TOO_LONG, driver, least_s, advice, sizeof advice);
+    config_watchdog_advice(&config, DEVICE_TOO_SLOW, driver, min_timeout_s, advice, sizeof advice);
     assert_int_equal(sscanf(advice, "Set margin = %31s and ttl = %31s", margin, longer), 2);
     assert_non_null(strstr(advice, "has the commands")); /* it is whole */
     snprintf(times, sizeof times, "ttl = %s; margin = %s; %s", longer, margin, others);
@@ -43,7 +43,7 @@ static void follow_advice(const char *ttl_text, const char *others, enum device_
     const struct feed_lease lease = config_watchdog_lease(&config.timing);
     uint64_t silent_ns = lease_timing_silent_ns(&config.timing);
 
-    assert_true(feed_least_s(&lease, device_driver_expiries(driver)) >= least_s);
+    assert_true(feed_min_timeout_limit_s(&lease, device_driver_expiries(driver)) >= min_timeout_s);
     assert_true(config.timing.ttl_ns >= before.ttl_ns);
     assert_true(silent_ns >= lease_timing_silent_ns(&before) || silent_ns >= 10 * LEASE_NS_PER_S);
 }
@@ -56,9 +56,9 @@ static void test_advised_times_fit(void **state)
     (void)state;
     for (size_t t = 0; t < sizeof ttls / sizeof ttls[0]; t++)
         for (size_t o = 0; o < sizeof others / sizeof others[0]; o++)
-            for (uint32_t least_s = 1; least_s <= 60; least_s++) {
-                follow_advice(ttls[t], others[o], DEVICE_OTHER, least_s);
-                follow_advice(ttls[t], others[o], DEVICE_WDAT, least_s);
+            for (uint32_t min_timeout_s = 1; min_timeout_s <= 60; min_timeout_s++) {
+                follow_advice(ttls[t], others[o], DEVICE_OTHER, min_timeout_s);
+                follow_advice(ttls[t], others[o], DEVICE_WDAT, min_timeout_s);
             }
 }
 
@@ -69,14 +69,14 @@ static void test_advice_for_the_default_times(void **state)
 
     (void)state;
     load("");
-    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_ITCO, 5, advice, sizeof advice);
+    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_ITCO, 5, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"15300ms\" and ttl = \"46s\""));
     assert_non_null(strstr(advice, "Or use softdog: blacklist iTCO_wdt"));
-    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_WDAT, 1, advice, sizeof advice);
+    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"3300ms\" and ttl = \"24s\""));
-    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_WDAT, 2, advice, sizeof advice);
+    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 2, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"6300ms\" and ttl = \"30s\""));
-    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_WDAT, 3, advice, sizeof advice);
+    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 3, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"9300ms\" and ttl = \"35s\""));
 }
 
@@ -86,7 +86,7 @@ static void test_no_times_help(void **state)
 
     (void)state;
     load("");
-    config_watchdog_advice(&config, DEVICE_TOO_LONG, DEVICE_WDAT, 1000, advice, sizeof advice);
+    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1000, advice, sizeof advice);
     assert_ptr_equal(strstr(advice, "Use softdog: blacklist wdat_wdt"), advice);
     config_watchdog_advice(&config, DEVICE_UNDESCRIBED, DEVICE_IPMI, 1, advice, sizeof advice);
     assert_ptr_equal(strstr(advice, "Use softdog: blacklist ipmi_watchdog"), advice);

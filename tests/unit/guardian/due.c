@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "hook/hook.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "kit.h"
 
 static void test_deadline(void **state)

@@ -13,7 +13,7 @@
 
 #include "controller/scan.h"
 #include "hook/hook.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "proc/tree.h"
 #include "controller/unit.h"
 #include "util/cleanup.h"
@@ -48,7 +48,7 @@ static void fence_now(uint64_t promote)
     guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
     assert_int_equal(page_disarm(page), PAGE_OK);
-    page_promote_over(page);
+    page_clear_promotes(page);
 }
 
 static void assert_ends(pid_t pid)
@@ -73,9 +73,9 @@ static void test_reused_number(void **state)
     (void)state;
     begin();
     start();
-    fence_now(kill_identity(innocent) - (UINT64_C(1) << 22)); /* the same number, started a tick earlier */
+    fence_now(pidref_from_pid(innocent) - (UINT64_C(1) << 22)); /* the same number, started a tick earlier */
     assert_true(lives(innocent));
-    fence_now(kill_identity(promote));
+    fence_now(pidref_from_pid(promote));
     assert_ends(promote);
     assert_true(lives(innocent));
     kill(innocent, SIGKILL);
@@ -127,7 +127,7 @@ static void lose_tree(void)
     if (gone == 0)
         for (;;)
             pause();
-    uint64_t who = kill_identity(gone);
+    uint64_t who = pidref_from_pid(gone);
 
     snprintf(record, sizeof record, "%s", in_folder(TREE_RECORD "0"));
     int fd = tree_record_open(record);
@@ -136,7 +136,7 @@ static void lose_tree(void)
     close(fd);
     kill(gone, SIGKILL);
     waitpid(gone, NULL, 0);
-    assert_int_equal(tree_look_all(folder), TREE_LOST);
+    assert_int_equal(tree_probe_all(folder), TREE_LOST);
 }
 
 /* Only processes with the marks of this lease, member and run_dir die. The test reaps the orphans. */
@@ -186,8 +186,8 @@ static void test_earlier_parts_of_a_promote(void **state)
     start();
     pid_t first = start_session(sleeps), second = start_session(sleeps);
 
-    atomic_store(&page->promotes[1], kill_identity(second));
-    fence_now(kill_identity(first));
+    atomic_store(&page->promotes[1], pidref_from_pid(second));
+    fence_now(pidref_from_pid(first));
     assert_ends(first);
     assert_ends(second);
     assert_true(atomic_load(&page->promotes[1]) == 0);

@@ -8,7 +8,7 @@
 
 #include "hook/hook.h"
 #include "proc/cgroup.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "proc/tree.h"
 #include "kit.h"
 
@@ -36,14 +36,14 @@ static uint64_t start_and_lose(const char *cgroup)
     spec.path = in_folder("promote");
     assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_OK);
     wait_until("the controller runs", has_started);
-    assert_int_equal(tree_look(folder, 0, &tree), TREE_RUNNING);
-    kill_exactly(tree.standby, SIGSTOP); /* it would see the other's end */
-    kill_exactly(tree.supervisor, SIGKILL);
-    kill_exactly(tree.standby, SIGKILL);
+    assert_int_equal(tree_probe(folder, 0, &tree), TREE_RUNNING);
+    pidref_kill(tree.standby, SIGSTOP); /* it would see the other's end */
+    pidref_kill(tree.supervisor, SIGKILL);
+    pidref_kill(tree.standby, SIGKILL);
     wait_until("the tree is lost", is_lost);
-    uint64_t controller = kill_identity(atoi(contents("pid")));
+    uint64_t controller = pidref_from_pid(atoi(contents("pid")));
 
-    assert_true(kill_alive(controller));
+    assert_true(pidref_alive(controller));
     return controller;
 }
 
@@ -64,12 +64,12 @@ static void test_orphan_kills_recorded_cgroup(void **state)
     (void)state;
     begin();
     snprintf(name, sizeof name, "orphan-%d", (int)getpid());
-    assert_int_equal(cgroup_base(name, cgroup), 0);
+    assert_int_equal(cgroup_create_base(name, cgroup), 0);
     uint64_t controller = start_and_lose(cgroup);
     int code = run_orphan();
     bool survived = cgroup_populated(cgroup);
 
-    kill_exactly(controller, SIGKILL);
+    pidref_kill(controller, SIGKILL);
     cgroup_remove(cgroup);
     assert_false(survived);
     assert_int_equal(code, 0);
@@ -83,7 +83,7 @@ static void test_orphan_fails_without_proof(void **state)
     uint64_t controller = start_and_lose(NULL);
     int code = run_orphan();
 
-    kill_exactly(controller, SIGKILL);
+    pidref_kill(controller, SIGKILL);
     assert_int_equal(code, 1);
     start();
     arm(7, 0);

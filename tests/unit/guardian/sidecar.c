@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/fsio.h"
 #include "kit.h"
 

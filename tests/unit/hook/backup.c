@@ -64,7 +64,7 @@ static void test_copies(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (!backup_name(rows[i].name, original))
+        if (!backup_parse_name(rows[i].name, original))
             fail_msg("\"%s\" is taken for a hook", rows[i].name);
         assert_string_equal(original, rows[i].original);
     }
@@ -98,7 +98,7 @@ static void test_hooks(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (backup_name(names[i], original))
+        if (backup_parse_name(names[i], original))
             fail_msg("\"%s\" is taken for a copy of \"%s\"", names[i], original);
 }
 
@@ -114,8 +114,8 @@ static void left(const char *names, const char *expected, const char *first)
     snprintf(text, sizeof text, "%s", names);
     for (char *name = strsep(&rest, " "); name; name = strsep(&rest, " "))
         assert_true(asprintf(&paths[count++], "/etc/hooks~/%s", name) > 0);
-    count = backup_leave_out(paths, count);
-    const char *copy = backup_first(paths, count);
+    count = backup_filter(paths, count);
+    const char *copy = backup_find_first(paths, count);
 
     if (first)
         assert_string_equal(copy, first);
@@ -178,11 +178,11 @@ static void test_copy_without_its_original(void **state)
     assert_string_equal(output, "b|a|");
     assert_int_equal(run_kept(HOOK_PROMOTE, "moved"), HOOK_NOT_RUN);
     assert_string_equal(output, "");
-    assert_string_equal(kept.copy, "10-a~");
+    assert_string_equal(kept.backup, "10-a~");
     script("moved/10-a", "echo a");
     assert_int_equal(run_kept(HOOK_PROMOTE, "moved"), HOOK_OK);
     assert_string_equal(output, "10-a:a|20-b:b|");
-    assert_string_equal(kept.copy, "");
+    assert_string_equal(kept.backup, "");
     hook_deinit(&kept);
 }
 

@@ -115,9 +115,9 @@ static void test_exit_0_leaves_alone(void **state)
     assert_int_equal(kill(pid, 0), 0);
     kill(pid, SIGKILL);
     /* The next promote starts nothing before the supervisor has written this down. */
-    for (int i = 0; i < 1000 && tree_look_all(home) == TREE_RUNNING; i++)
+    for (int i = 0; i < 1000 && tree_probe_all(home) == TREE_RUNNING; i++)
         poll(NULL, 0, 10);
-    assert_int_equal(tree_look_all(home), TREE_STOPPED);
+    assert_int_equal(tree_probe_all(home), TREE_STOPPED);
 }
 
 static bool gone(pid_t pid)

@@ -94,7 +94,7 @@ enum hook_outcome run_kept(enum hook_kind kind, const char *name)
 enum tree_state kill_trees(void)
 {
     controller_kill_wait(&(struct controller_ref){.run_dir = home}, 5 * S);
-    return tree_look_all(home);
+    return tree_probe_all(home);
 }
 
 int set_up(void **state)

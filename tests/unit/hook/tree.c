@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "proc/cgroup.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "proc/tree.h"
 #include "util/fsio.h"
 #include "util/parse.h"
@@ -37,7 +37,7 @@ static pid_t start(const char *body)
     script("starts", text);
     snprintf(path, sizeof path, "%s/escaped", home);
     unlink(path);
-    tree_forget_all(home);
+    tree_remove_records(home);
     assert_int_equal(run(HOOK_PROMOTE, "starts", 5 * S), HOOK_OK);
     for (int i = 0; i < 1000; i++, poll(NULL, 0, 5))
         if (fsio_read(path, number, sizeof number, NULL) == 0 && strchr(number, '\n')) {
@@ -51,21 +51,21 @@ static pid_t start(const char *body)
 
 static void assert_stops(void)
 {
-    for (int i = 0; i < 1000 && tree_look_all(home) == TREE_RUNNING; i++)
+    for (int i = 0; i < 1000 && tree_probe_all(home) == TREE_RUNNING; i++)
         poll(NULL, 0, 5);
-    assert_int_equal(tree_look_all(home), TREE_STOPPED);
+    assert_int_equal(tree_probe_all(home), TREE_STOPPED);
 }
 
 static void test_nothing_escapes(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-        uint64_t who = kill_identity(start(forms[i].body));
+        uint64_t who = pidref_from_pid(start(forms[i].body));
 
-        assert_true(kill_alive(who));
-        assert_int_equal(tree_look_all(home), TREE_RUNNING);
+        assert_true(pidref_alive(who));
+        assert_int_equal(tree_probe_all(home), TREE_RUNNING);
         assert_int_equal(kill_trees(), TREE_STOPPED);
-        assert_false(kill_alive(who));
+        assert_false(pidref_alive(who));
     }
 }
 
@@ -75,7 +75,7 @@ static void test_its_own_end(void **state)
     (void)state;
     pid_t pid = start(forms[2].body);
 
-    assert_int_equal(tree_look_all(home), TREE_RUNNING);
+    assert_int_equal(tree_probe_all(home), TREE_RUNNING);
     kill(pid, SIGKILL);
     assert_stops();
 }
@@ -87,12 +87,12 @@ static void test_one_supervisor_killed(void **state)
 
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
-        uint64_t who = kill_identity(start(forms[2].body));
+        uint64_t who = pidref_from_pid(start(forms[2].body));
 
-        assert_int_equal(tree_look(home, 0, &tree), TREE_RUNNING);
-        assert_true(kill_exactly(i == 0 ? tree.supervisor : tree.standby, SIGKILL));
+        assert_int_equal(tree_probe(home, 0, &tree), TREE_RUNNING);
+        assert_true(pidref_kill(i == 0 ? tree.supervisor : tree.standby, SIGKILL));
         assert_stops();
-        assert_false(kill_alive(who));
+        assert_false(pidref_alive(who));
     }
 }
 
@@ -102,12 +102,12 @@ static void test_a_stopped_supervisor(void **state)
     struct tree tree;
 
     (void)state;
-    uint64_t who = kill_identity(start(forms[0].body));
+    uint64_t who = pidref_from_pid(start(forms[0].body));
 
-    assert_int_equal(tree_look(home, 0, &tree), TREE_RUNNING);
-    assert_true(kill_exactly(tree.supervisor, SIGSTOP) && kill_exactly(tree.standby, SIGSTOP));
+    assert_int_equal(tree_probe(home, 0, &tree), TREE_RUNNING);
+    assert_true(pidref_kill(tree.supervisor, SIGSTOP) && pidref_kill(tree.standby, SIGSTOP));
     assert_int_equal(kill_trees(), TREE_STOPPED);
-    assert_false(kill_alive(who));
+    assert_false(pidref_alive(who));
 }
 
 /* With both supervisors killed, only their record is left. It does not say "stopped". */
@@ -118,14 +118,14 @@ static void test_both_killed(void **state)
     (void)state;
     pid_t pid = start(forms[2].body);
 
-    assert_int_equal(tree_look(home, 0, &tree), TREE_RUNNING);
-    kill_exactly(tree.standby, SIGSTOP); /* it would see the other's end */
-    kill_exactly(tree.supervisor, SIGKILL);
-    kill_exactly(tree.standby, SIGKILL);
-    for (int i = 0; i < 1000 && tree_look_all(home) == TREE_RUNNING; i++)
+    assert_int_equal(tree_probe(home, 0, &tree), TREE_RUNNING);
+    pidref_kill(tree.standby, SIGSTOP); /* it would see the other's end */
+    pidref_kill(tree.supervisor, SIGKILL);
+    pidref_kill(tree.standby, SIGKILL);
+    for (int i = 0; i < 1000 && tree_probe_all(home) == TREE_RUNNING; i++)
         poll(NULL, 0, 5);
-    assert_int_equal(tree_look_all(home), TREE_LOST);
-    assert_true(kill_alive(kill_identity(pid)));
+    assert_int_equal(tree_probe_all(home), TREE_LOST);
+    assert_true(pidref_alive(pidref_from_pid(pid)));
     kill(pid, SIGKILL);
 }
 
@@ -134,7 +134,7 @@ static void test_never_two(void **state)
 {
     (void)state;
     start(forms[2].body);
-    tree_forget_all(home); /* keeps a running tree */
+    tree_remove_records(home); /* keeps a running tree */
     assert_int_equal(run(HOOK_PROMOTE, "starts", 5 * S), HOOK_FAILED);
     assert_non_null(strstr(output, "runs already"));
     assert_stops(); /* a failed promote leaves no controller */
@@ -149,7 +149,7 @@ static void test_output(void **state)
     (void)state;
     script("prints",
            "seq 3 | sed 's/^/line /'; (sleep 0.2; seq 20000; echo $? >${0%/*}/printed; exec sleep 600) &");
-    tree_forget_all(home);
+    tree_remove_records(home);
     assert_int_equal(run(HOOK_PROMOTE, "prints", 5 * S), HOOK_OK);
     assert_string_equal(output, "line 1|line 2|line 3|");
     char path[512], text[16] = "";
@@ -159,7 +159,7 @@ static void test_output(void **state)
         if (fsio_read(path, text, sizeof text, NULL) < 0)
             text[0] = '\0';
     assert_string_equal(text, "0\n");
-    assert_int_equal(tree_look_all(home), TREE_RUNNING);
+    assert_int_equal(tree_probe_all(home), TREE_RUNNING);
     assert_int_equal(kill_trees(), TREE_STOPPED);
 }
 
@@ -176,16 +176,16 @@ static void test_output_does_not_delay_kill(void **state)
 
     (void)state;
     script("floods", "sleep 600 & echo $!");
-    tree_forget_all(home);
+    tree_remove_records(home);
     assert_int_equal(go(HOOK_PROMOTE, "floods", 5 * S, &kept, remember), HOOK_RUNNING);
     while (hook_dispatch(&kept) == HOOK_RUNNING)
         poll(NULL, 0, 1);
-    assert_int_equal(tree_look(home, 0, &tree), TREE_RUNNING);
+    assert_int_equal(tree_probe(home, 0, &tree), TREE_RUNNING);
     snprintf(path, sizeof path, "/proc/%d/fd/1", atoi(output));
     int pipe_fd = open(path, O_RDWR | O_CLOEXEC), forwarded = kept.trees[0].out_fd;
 
     assert_int_equal(fcntl(pipe_fd, F_SETPIPE_SZ, sizeof flood), sizeof flood);
-    assert_int_equal(fcntl(forwarded, F_SETOWN, kill_pid(tree.supervisor)), 0);
+    assert_int_equal(fcntl(forwarded, F_SETOWN, pidref_pid(tree.supervisor)), 0);
     assert_int_equal(fcntl(forwarded, F_SETSIG, TREE_KILL_SIGNAL), 0);
     assert_int_equal(fcntl(forwarded, F_SETFL, O_NONBLOCK | O_ASYNC), 0);
     assert_int_equal(write(pipe_fd, flood, sizeof flood), sizeof flood);
@@ -221,7 +221,7 @@ static void test_promote_survives_kill_at_fork(void **state)
     script("where", "grep ^0:: /proc/self/cgroup");
     snprintf(path, sizeof path, "%s/where", home);
     output[0] = '\0';
-    assert_int_equal(cgroup_base(name, cgroup), 0);
+    assert_int_equal(cgroup_create_base(name, cgroup), 0);
     freeze(cgroup, true);
     assert_int_equal(hook_start(&kept, &spec, &(struct hook_facts){.run_dir = home}, remember, NULL), 0);
     for (int i = 0; i < 5000 && !cgroup_populated(cgroup); i++)
@@ -238,7 +238,7 @@ static void test_promote_survives_kill_at_fork(void **state)
 
 static void test_a_lost_part_hides_no_running_one(void **state)
 {
-    const uint64_t gone = kill_identity_of(getpid(), 1); /* this process did not start then */
+    const uint64_t gone = pidref_make(getpid(), 1); /* this process did not start then */
     char path[512];
     struct tree tree;
 
@@ -249,13 +249,13 @@ static void test_a_lost_part_hides_no_running_one(void **state)
 
     assert_int_equal(tree_record_running(fd, path, &(struct tree){gone, gone}), 0);
     close(fd);
-    enum tree_state before = tree_look_all(home);
+    enum tree_state before = tree_probe_all(home);
 
     assert_true(tree_any_lost(home));
     assert_int_equal(kill_trees(), TREE_LOST);
     unlink(path);
     assert_int_equal(before, TREE_RUNNING);
-    assert_int_equal(tree_look(home, 0, &tree), TREE_STOPPED);
+    assert_int_equal(tree_probe(home, 0, &tree), TREE_STOPPED);
 }
 
 int hook_tree(void)

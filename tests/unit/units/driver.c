@@ -5,7 +5,7 @@
 
 #include "controller/unit.h"
 #include "fixture.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "systemd/health.h"
 
 #define LEAVE "echo 0 >$CGROUPS/session-1.scope/cgroup.procs; "
@@ -42,7 +42,7 @@ static void test_every_member_is_killed(void **state)
     kill_until_stopped();
     await_end(a);
     await_end(b);
-    assert_true(kill_alive(other));
+    assert_true(pidref_alive(other));
     await_end(spawn("c.service", "rmdir $CGROUPS/b.service/nested; echo $$"));
 }
 
@@ -90,7 +90,7 @@ static void test_scope_is_followed_after_its_founder_ends(void **state)
     unit_follow(run_dir);
     uint64_t daemon = spawn("session-1.scope", SLEEPER);
 
-    kill_exactly(founder, SIGKILL);
+    pidref_kill(founder, SIGKILL);
     await_end(founder);
     kill_until_stopped();
     await_end(daemon);
@@ -104,8 +104,8 @@ static void test_administrators_session_is_spared(void **state)
 
     record(RECORD_DAEMON, main);
     kill_until_stopped();
-    assert_false(kill_alive(main));
-    assert_true(kill_alive(shell));
+    assert_false(pidref_alive(main));
+    assert_true(pidref_alive(shell));
 }
 
 static void test_unit_without_process_needs_its_stop_command(void **state)
@@ -126,9 +126,9 @@ static void test_only_stopped_units_are_forgotten(void **state)
     (void)state;
     record(RECORD_PASSIVE, 0);
     spawn("a.service", SLEEPER);
-    unit_forget(run_dir);
+    unit_remove_records(run_dir);
     kill_until_stopped();
-    unit_forget(run_dir);
+    unit_remove_records(run_dir);
     spawn("a.service", SLEEPER); /* without a lease, after disable */
     assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
 }
@@ -145,12 +145,12 @@ static void test_detached_units_are_left_alone(void **state)
     unit_kill(run_dir);
     assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
     assert_true(unit_gate_is_open(run_dir)); /* its jobs must start until the drop-ins are gone */
-    unit_forget(run_dir);
+    unit_remove_records(run_dir);
     assert_false(unit_is_detached(run_dir));
     assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
     unit_kill(run_dir);
     poll(NULL, 0, 50);
-    assert_true(kill_alive(inside) && kill_alive(escaped));
+    assert_true(pidref_alive(inside) && pidref_alive(escaped));
 }
 
 static void test_damaged_record_is_unknown(void **state)

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
@@ -17,7 +17,7 @@ int fixture_setup(void **state)
 {
     (void)state;
     strcpy(run_dir, "/run/galera-lease-units-XXXXXX"); /* where pid files are found */
-    return mkdtemp(run_dir) ? cgroup_base(basename(run_dir), base) : -1;
+    return mkdtemp(run_dir) ? cgroup_create_base(basename(run_dir), base) : -1;
 }
 
 int fixture_teardown(void **state)
@@ -39,7 +39,7 @@ const char *cgroup_path(const char *name)
 {
     static char path[CGROUP_PATH_MAX];
 
-    assert_int_equal(cgroup_slot(base, name, path), 0);
+    assert_int_equal(cgroup_create_slot(base, name, path), 0);
     return path;
 }
 
@@ -48,7 +48,7 @@ struct unit_info *add_unit(const char *id)
     struct unit_info *u = &set.units[set.count++];
     char mount[CGROUP_PATH_MAX];
 
-    assert_int_equal(cgroup_mount(mount), 0);
+    assert_int_equal(cgroup_mount_point(mount), 0);
     unit_info_init(u, id);
     u->control_group = u->texts = strdup(cgroup_path(id) + strlen(mount));
     u->load_state = "loaded";
@@ -76,14 +76,14 @@ uint64_t spawn(const char *name, const char *script)
     _cleanup_(fclosep) FILE *f = fdopen(out[0], "r");
 
     assert_int_equal(fscanf(f, "%d", &pid), 1);
-    return kill_identity(pid);
+    return pidref_from_pid(pid);
 }
 
 void await_end(uint64_t process)
 {
-    for (int ms = 0; ms < 5000 && kill_alive(process); ms++)
+    for (int ms = 0; ms < 5000 && pidref_alive(process); ms++)
         poll(NULL, 0, 1);
-    assert_false(kill_alive(process));
+    assert_false(pidref_alive(process));
 }
 
 void write_file(const char *name, const char *text)

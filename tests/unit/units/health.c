@@ -5,7 +5,7 @@
 
 #include "controller/unit.h"
 #include "fixture.h"
-#include "proc/kill.h"
+#include "proc/pidref.h"
 #include "systemd/health.h"
 
 static struct health health;
@@ -19,7 +19,7 @@ static enum health_state assess(void)
 
 static void crash(uint64_t process)
 {
-    kill_exactly(process, SIGKILL);
+    pidref_kill(process, SIGKILL);
     await_end(process);
 }
 
@@ -29,7 +29,7 @@ static void test_children_do_not_hide_a_dead_daemon(void **state)
     struct unit_info *u = add_unit("cron.service");
     uint64_t main = spawn(u->id, "sleep 600 & " SLEEPER);
 
-    u->main_pid = (uint64_t)kill_pid(main);
+    u->main_pid = (uint64_t)pidref_pid(main);
     assert_int_equal(assess(), HEALTH_RUNNING);
     u->active_state = "deactivating"; /* an administrator's stop takes its time */
     assert_int_equal(assess(), HEALTH_RUNNING);
@@ -139,7 +139,7 @@ static void test_set_of_skipped_workers_is_dead(void **state)
     worker->active_state = "inactive";
     worker->condition_timestamp = 1;
     assert_int_equal(assess(), HEALTH_DEAD);
-    add_unit("a.service")->main_pid = (uint64_t)kill_pid(spawn("a.service", SLEEPER));
+    add_unit("a.service")->main_pid = (uint64_t)pidref_pid(spawn("a.service", SLEEPER));
     assert_int_equal(assess(), HEALTH_RUNNING);
 }
 
@@ -162,7 +162,7 @@ static void test_old_oneshot_outlives_its_helper(void **state)
     u->remain_after_exit = true;
     assert_int_equal(assess(), HEALTH_RUNNING);
     crash(helper);
-    assert_int_equal(waitpid(kill_pid(helper), NULL, 0), kill_pid(helper));
+    assert_int_equal(waitpid(pidref_pid(helper), NULL, 0), pidref_pid(helper));
     assert_int_equal(assess(), HEALTH_RUNNING);
 }
 

@@ -20,7 +20,7 @@ static enum verdict verdict_with(const char *named, const char *excluded, const 
     shape.systemd_version = systemd_version;
     shape_check(&shape, &problems);
     for (size_t i = 0; i < problems.count; i++) {
-        assert_true(problems.list[i].recipe[0]);
+        assert_true(problems.list[i].remedy[0]);
         if (!problems.list[i].acceptable)
             return REFUSED;
     }
@@ -136,7 +136,7 @@ static void test_job_needs_its_timer(void **state)
     timer->triggers = "a.service";
     assert_int_equal(verdict_with("b.timer", "", IN_MEMORY), ACCEPTED);
     assert_int_equal(verdict_with("a.service", "", IN_MEMORY), REFUSED);
-    assert_non_null(strstr(problems.list[0].recipe, "--unit b.timer"));
+    assert_non_null(strstr(problems.list[0].remedy, "--unit b.timer"));
     set.units[0].type = "simple"; /* a daemon behind OnBootSec= */
     assert_int_equal(verdict(), RISK);
     timer->timers_calendar = "OnCalendar *-*-* 00:00:00";

@@ -1,12 +1,12 @@
-#include "util/obstacle.h"
+#include "util/start_problem.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-bool obstacle_set(struct obstacle *o, const char *format, ...)
+bool start_problem_set(struct start_problem *o, const char *format, ...)
 {
-    char text[4 * OBSTACLE_TEXT_SIZE];
+    char text[4 * START_PROBLEM_TEXT_SIZE];
     va_list args;
 
     va_start(args, format);

@@ -1,4 +1,4 @@
-#include "proc/kill.h"
+#include "proc/pidref.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -12,7 +12,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
-int process_stat_read(pid_t pid, struct process_stat *ret)
+int pidref_read_stat(pid_t pid, struct process_stat *ret)
 {
     char path[64], text[1024], state;
     int threads;
@@ -35,33 +35,33 @@ int process_stat_read(pid_t pid, struct process_stat *ret)
     return 0;
 }
 
-uint64_t kill_identity(pid_t pid)
+uint64_t pidref_from_pid(pid_t pid)
 {
     struct process_stat stat;
 
-    return process_stat_read(pid, &stat) == 0 ? kill_identity_of(pid, stat.start) : 0;
+    return pidref_read_stat(pid, &stat) == 0 ? pidref_make(pid, stat.start) : 0;
 }
 
-bool kill_alive(uint64_t identity)
+bool pidref_alive(uint64_t identity)
 {
     struct process_stat stat;
 
-    return process_stat_read(kill_pid(identity), &stat) == 0 && stat.start == kill_start(identity) &&
+    return pidref_read_stat(pidref_pid(identity), &stat) == 0 && stat.start == pidref_start_time(identity) &&
            !stat.dead;
 }
 
-int kill_open(uint64_t identity)
+int pidref_open(uint64_t identity)
 {
     _cleanup_(closep) int fd =
-        kill_pid(identity) > 1 ? (int)syscall(SYS_pidfd_open, kill_pid(identity), 0) : -1;
+        pidref_pid(identity) > 1 ? (int)syscall(SYS_pidfd_open, pidref_pid(identity), 0) : -1;
 
     /* Check the identity after opening the pidfd. That proves that the pidfd refers to this process. */
-    return fd >= 0 && kill_identity(kill_pid(identity)) == identity ? steal_fd(&fd) : -1;
+    return fd >= 0 && pidref_from_pid(pidref_pid(identity)) == identity ? steal_fd(&fd) : -1;
 }
 
-bool kill_exactly(uint64_t identity, int signal)
+bool pidref_kill(uint64_t identity, int signal)
 {
-    _cleanup_(closep) int fd = kill_open(identity);
+    _cleanup_(closep) int fd = pidref_open(identity);
 
     return fd >= 0 && syscall(SYS_pidfd_send_signal, fd, signal, NULL, 0) == 0;
 }

@@ -1,9 +1,9 @@
-#include "util/words.h"
+#include "util/wordlist.h"
 
 #include <stdio.h>
 #include <string.h>
 
-bool words_next(struct words_cursor *c)
+bool wordlist_next(struct wordlist_cursor *c)
 {
     const char *begin = c->rest + strspn(c->rest, " \n");
     size_t length = strcspn(begin, " \n");
@@ -13,28 +13,28 @@ bool words_next(struct words_cursor *c)
     return length > 0;
 }
 
-bool words_contain(const char *list, const char *word)
+bool wordlist_has(const char *list, const char *word)
 {
-    WORDS_FOREACH (c, list)
+    WORDLIST_FOREACH (c, list)
         if (strcmp(c.word, word) == 0)
             return true;
     return false;
 }
 
-size_t words_count(const char *list)
+size_t wordlist_count(const char *list)
 {
     size_t count = 0;
 
-    WORDS_FOREACH (c, list)
+    WORDLIST_FOREACH (c, list)
         count++;
     return count;
 }
 
-bool words_add(char *list, size_t size, const char *word)
+bool wordlist_add(char *list, size_t size, const char *word)
 {
     size_t used = strlen(list);
 
-    if (words_contain(list, word))
+    if (wordlist_has(list, word))
         return true;
     if (used + (used > 0) + strlen(word) >= size)
         return false;
@@ -42,9 +42,9 @@ bool words_add(char *list, size_t size, const char *word)
     return true;
 }
 
-const char *words_quote(const char *list, char *buf, size_t size)
+const char *wordlist_quote(const char *list, char *buf, size_t size)
 {
-    bool several = words_count(list) > 1;
+    bool several = wordlist_count(list) > 1;
     size_t used = (size_t)snprintf(buf, size, several ? "(\"" : "\"");
 
     for (; *list && used + sizeof "\", \"\")" < size; list++) {

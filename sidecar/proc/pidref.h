@@ -11,36 +11,36 @@ struct process_stat {
 };
 
 /* 0 or a negative errno. */
-int process_stat_read(pid_t pid, struct process_stat *ret);
+int pidref_read_stat(pid_t pid, struct process_stat *ret);
 
 /* Packs pid and start time into one word. Unlike a pid, it is never reused. 0: no such process. */
-uint64_t kill_identity(pid_t pid);
+uint64_t pidref_from_pid(pid_t pid);
 
-#define KILL_PID_BITS 22 /* the kernel's PID_MAX_LIMIT is 4 million */
+#define PIDREF_PID_BITS 22 /* the kernel's PID_MAX_LIMIT is 4 million */
 
-static inline uint64_t kill_identity_of(pid_t pid, uint64_t start)
+static inline uint64_t pidref_make(pid_t pid, uint64_t start)
 {
-    return start << KILL_PID_BITS | (uint64_t)pid;
+    return start << PIDREF_PID_BITS | (uint64_t)pid;
 }
 
-static inline pid_t kill_pid(uint64_t identity)
+static inline pid_t pidref_pid(uint64_t identity)
 {
-    return (pid_t)(identity & ((UINT64_C(1) << KILL_PID_BITS) - 1));
+    return (pid_t)(identity & ((UINT64_C(1) << PIDREF_PID_BITS) - 1));
 }
 
-static inline uint64_t kill_start(uint64_t identity)
+static inline uint64_t pidref_start_time(uint64_t identity)
 {
-    return identity >> KILL_PID_BITS;
+    return identity >> PIDREF_PID_BITS;
 }
 
 /* Is the process alive? A zombie counts as dead. */
-bool kill_alive(uint64_t identity);
+bool pidref_alive(uint64_t identity);
 
 /*
  * Sends @signal to the process @identity, never to a later process with the same pid. False: the process is
  * gone, or we may not signal it.
  */
-bool kill_exactly(uint64_t identity, int signal);
+bool pidref_kill(uint64_t identity, int signal);
 
 /* A pidfd of the process, which may be a zombie. -1: it is gone, or no descriptor is left. */
-int kill_open(uint64_t identity);
+int pidref_open(uint64_t identity);
