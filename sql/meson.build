@@ -1,5 +1,5 @@
 # The numbered schema files, embedded so that `init --print-sql` shows exactly what would run.
-sql_files = files('000_lock.sql', '001_tables.sql', '002_fencing.sql', '002_repair.sql', '003_people.sql',
+sql_files = files('000_lock.sql', '001_tables.sql', '002_fencing.sql', '002_repair.sql', '003_operator.sql',
   '003_stop.sql', '004_roles.sql', '005_cluster.sql', '006_log.sql')
 schema_files_h = custom_target('schema_files.h',
   input: sql_files,

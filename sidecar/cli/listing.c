@@ -10,27 +10,27 @@
 
 #include "daemon/stall_status.h"
 #include "db/bar.h"
-#include "db/standing.h"
+#include "db/member_status.h"
 
 #define CELL_MAX (2 * ROWS_TEXT_MAX + 128)
 
-static struct standing standing_of(const struct listing *l)
+static struct member_context member_context_of(const struct listing *l)
 {
-    return (struct standing){.row = l->row, .ttl_ms = l->ttl_ms, .freshness = l->freshness};
+    return (struct member_context){.row = l->row, .ttl_ms = l->ttl_ms, .freshness = l->freshness};
 }
 
 static bool holds(const struct listing *l, const struct rows_member *m)
 {
-    const struct standing s = standing_of(l);
+    const struct member_context s = member_context_of(l);
 
-    return standing_holds(&s, m);
+    return member_status_holds(&s, m);
 }
 
 char listing_sign(const struct listing *l, const struct rows_member *m)
 {
-    const struct standing s = standing_of(l);
+    const struct member_context s = member_context_of(l);
 
-    return standing_sign(&s, m);
+    return member_status_sign(&s, m);
 }
 
 bool listing_has_leader(const struct listing *l)
@@ -64,30 +64,30 @@ bool listing_is_active(const struct listing *l, const struct rows_member *m)
 
 uint64_t listing_epoch(const struct listing *l, const struct rows_member *m)
 {
-    const struct standing s = standing_of(l);
+    const struct member_context s = member_context_of(l);
 
-    return standing_epoch(&s, m);
+    return member_status_epoch(&s, m);
 }
 
 void listing_comment(const struct listing *l, const struct rows_member *m, char *buf, size_t size)
 {
-    const struct standing s = standing_of(l);
+    const struct member_context s = member_context_of(l);
 
-    standing_comment(&s, m, buf, size);
+    member_status_comment(&s, m, buf, size);
 }
 
 static bool starts(const struct listing *l, const struct rows_member *m)
 {
-    const struct standing s = standing_of(l);
+    const struct member_context s = member_context_of(l);
 
-    return standing_starts(&s, m);
+    return member_status_starting(&s, m);
 }
 
 static bool mark_blocks(const struct listing *l)
 {
-    const struct standing s = standing_of(l);
+    const struct member_context s = member_context_of(l);
 
-    return standing_mark_blocks(&s, l->members, l->count);
+    return member_status_mark_blocks(&s, l->members, l->count);
 }
 
 void listing_format_age(uint64_t ms, char *buf, size_t size)
@@ -230,7 +230,7 @@ void listing_print_notices(const struct listing *l, FILE *f)
     if (l->bar)
         print_bar(l, f);
     if (mark_blocks(l))
-        fprintf(f, "FAIL  " STANDING_MARK_TEXT "\n      do: " STANDING_MARK_ADVICE "\n");
+        fprintf(f, "FAIL  " MEMBER_STATUS_MARK_TEXT "\n      do: " MEMBER_STATUS_MARK_ADVICE "\n");
     if (l->obstacle)
         fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->obstacle);
     if (l->local_reason && !l->bar)

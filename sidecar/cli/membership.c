@@ -143,7 +143,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
 
         poll(NULL, 0, WATCH_STEP_MS);
         last = clocks_boot_ns() >= until;
-        blocking_prolong(db, o->timeout_ns);
+        blocking_set_timeout(db, o->timeout_ns);
         if (session_require_fresh(db, c, ALIVE_ANYWAY) != CLI_OK ||
             read_members(db, c, &now.list, &now.count) != CLI_OK)
             return LIVENESS_UNKNOWN;
@@ -152,7 +152,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
         if (count_changed(c, filter, &now, silent) == 0) /* they have ended meanwhile */
             return LIVENESS_NONE;
     }
-    int r = blocking_replicates(db, COMMIT_LIMIT_NS, &error);
+    int r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
 
     if (r != BLOCKING_OK) {
         session_failed("a test write failed. " ALIVE_ANYWAY, r, &error);
@@ -193,7 +193,7 @@ int membership_retire(const struct cli_options *o, const struct config *c, bool 
     *ret_retired = r == BLOCKING_OK && retired;
     /* Galera also answers OK to a write that it does not replicate (R3). */
     if (*ret_retired)
-        r = blocking_replicates(db, COMMIT_LIMIT_NS, &error);
+        r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
     return r == BLOCKING_OK ? CLI_OK : session_failed("cannot retire the lease", r, &error);
 }
 

@@ -67,7 +67,7 @@ static bool reconnect(const struct outcome_wait *w, const char *used)
     move_endpoint_last(w->config, used);
     if (session_open(&rest, w->config, false, w->db) != CLI_OK)
         return false;
-    blocking_prolong(*w->db, w->until_ns - now);
+    blocking_set_timeout(*w->db, w->until_ns - now);
     return true;
 }
 
@@ -127,7 +127,7 @@ static bool await_successor(const struct outcome_wait *w, struct blocking_succes
             return false;
         if (leads && history_until == UINT64_MAX)
             history_until = now + HISTORY_NS;
-        if (now >= w->until_ns || (leads && (ret->told || now >= history_until)))
+        if (now >= w->until_ns || (leads && (ret->in_history || now >= history_until)))
             return true;
         pause_between_polls();
     }

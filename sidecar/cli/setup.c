@@ -173,7 +173,7 @@ static void warn_about_single_node(const struct setup *s)
 /* Two hosts were enabled at the same time, and the other one has made the account. */
 static int yield_to_other_host(const struct first_host *f)
 {
-    blocking_prolong(f->db, TRY_NS);
+    blocking_set_timeout(f->db, TRY_NS);
     struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD);
 
     if (logins.other == 0)

@@ -68,7 +68,7 @@ int snapshot_read(const struct cli_options *o, const struct config *c, struct sn
     for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&s->freshness); i++)
         if (strcmp(c->endpoints[i], blocking_endpoint(s->db)) != 0)
             try_endpoint(&share, c, i, s);
-    blocking_prolong(s->db, time_left_ns(end_ns));
+    blocking_set_timeout(s->db, time_left_ns(end_ns));
     if (freshness_leader_unknown(&s->freshness) && leads_here(c, &s->row))
         s->freshness.evidence = EVIDENCE_LOCAL;
     return CLI_OK;

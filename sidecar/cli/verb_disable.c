@@ -93,7 +93,7 @@ static int upgrade_schema(void *context)
     int r = admin_open(d->options, &d->config, &db);
 
     if (r == CLI_OK) {
-        blocking_prolong(db, SCHEMA_NS);
+        blocking_set_timeout(db, SCHEMA_NS);
         if (schema_apply(db, &plan, step, &error) == SCHEMA_OK)
             return CLI_OK;
     }

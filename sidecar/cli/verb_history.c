@@ -137,9 +137,9 @@ static int open_current(const struct cli_options *o, const struct config *c, str
     if (r != CLI_OK || s->freshness.stale_ms > 0 || now_ns >= end_ns)
         return r;
     rest.timeout_ns = (end_ns - now_ns) / 2;
-    blocking_prolong(s->db, rest.timeout_ns);
+    blocking_set_timeout(s->db, rest.timeout_ns);
     if (blocking_lease(s->db, true, c->name, &s->row, &found, &error) == BLOCKING_OK) {
-        blocking_prolong(s->db, rest.timeout_ns);
+        blocking_set_timeout(s->db, rest.timeout_ns);
         return CLI_OK;
     }
     fprintf(stderr, "galera-lease: %s did not catch up in time\n", error.endpoint);

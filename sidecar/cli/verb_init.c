@@ -74,7 +74,7 @@ static int check_server(const struct config *c, struct blocking *db)
                 blocking_endpoint(db));
         return CLI_FAILED;
     }
-    if (version_judge(facts->version, &wanted) != VERSION_OK)
+    if (version_check(facts->version, &wanted) != VERSION_OK)
         fprintf(stderr, "galera-lease: warning: %s has version %s: a lease needs MariaDB %s or later\n",
                 blocking_endpoint(db), facts->version, wanted);
     return CLI_OK;
@@ -106,7 +106,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
                 "--change-password\n",
                 step, password ? "the password in password_file" : "unix_socket (there is no password_file)");
         return CLI_FAILED;
-    case SCHEMA_RIGHTS:
+    case SCHEMA_PRIVILEGES:
         fprintf(stderr,
                 "galera-lease: parts of the schema are missing, and account %s may not create them: it lacks "
                 "%s. Nothing was changed; run init as an administrator (--user)%s\n",
@@ -122,7 +122,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
                 "  GRANT %s TO '%s'@'HOST' WITH ADMIN OPTION\n",
                 step, o->user ? o->user : "root");
         return CLI_FAILED;
-    case SCHEMA_LOCAL:
+    case SCHEMA_NOT_REPLICATED:
         fprintf(stderr, "galera-lease: %s: %s. No lease and no account was changed\n", error->endpoint,
                 error->text);
         return CLI_FAILED;
@@ -155,10 +155,10 @@ static int apply(const struct cli_options *o, struct schema_plan *plan, struct b
     char before[WORKER_CLUSTER_SIZE], now[WORKER_CLUSTER_SIZE], step[128] = "";
     struct blocking_error error = {0};
 
-    plan->mended = report_repair;
+    plan->on_change = report_repair;
     plan->context = mended;
     plan->warn = print_warning;
-    cluster_accepted(db, before);
+    cluster_read_accepted(db, before);
     memcpy(now, blocking_facts(db)->cluster, sizeof now);
     int r = schema_apply(db, plan, step, &error);
     /* A connection that was given up on has no endpoint any more. */

@@ -77,7 +77,7 @@ static int print_list(const struct cli_options *o, const struct config *config)
 
     if (r == CLI_OK)
         r = read_notices(db, config->name, &hold, &alarms);
-    if (r == CLI_OK && bar_set(&snapshot.row))
+    if (r == CLI_OK && bar_is_set(&snapshot.row))
         r = read_bar(db, config->name, &bar);
     if (r != CLI_OK)
         return r;
@@ -94,7 +94,7 @@ static int print_list(const struct cli_options *o, const struct config *config)
     if (r != 0)
         return session_failed("cannot read the history", r, &error);
     /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
-    if (code == CLI_NO_LEADER && blocking_replicates(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
+    if (code == CLI_NO_LEADER && blocking_check_replication(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
         (error.error == WORKER_ERROR_NOT_REPLICATED || error.error == WORKER_ERROR_ENGINE)) {
         listing.obstacle = error.text;
         listing.endpoint = error.endpoint;

@@ -43,7 +43,7 @@ static int watch_row(struct blocking *db, const char *lease, struct lease_row *r
  * A forced release is for a holder that is gone or cannot stop its controller, not for a working leader.
  * Every read is causal: on a lagging node, a leader that renews through another node looks gone.
  */
-static int check_release(struct blocking *db, struct blocking_ask *request, struct lease_row *row,
+static int check_release(struct blocking *db, struct blocking_request_args *request, struct lease_row *row,
                          const struct lease_timing *timing, bool malformed)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
@@ -77,8 +77,8 @@ static int check_release(struct blocking *db, struct blocking_ask *request, stru
 }
 
 /* Reads the lease. For a release, also checks that it is allowed. */
-static int read_lease(struct blocking *db, struct blocking_ask *request, const struct lease_timing *timing,
-                      struct lease_row *row)
+static int read_lease(struct blocking *db, struct blocking_request_args *request,
+                      const struct lease_timing *timing, struct lease_row *row)
 {
     bool release = request->action == ACTION_RELEASE, malformed = false;
     int r = release ? repair_read_lease(db, true, request->lease, row, &malformed)
@@ -95,8 +95,8 @@ static int read_lease(struct blocking *db, struct blocking_ask *request, const s
 }
 
 /* In a stall a live holder neither renews nor sends heartbeats, and causal reads may still answer. */
-static int rule_out_stall(struct blocking *db, struct blocking_ask *request, const struct config *config,
-                          struct lease_row *row)
+static int rule_out_stall(struct blocking *db, struct blocking_request_args *request,
+                          const struct config *config, struct lease_row *row)
 {
     uint64_t counter = row->version.counter;
     int r = session_require_fresh(db, config, "The release is refused. No request was written");
@@ -108,8 +108,8 @@ static int rule_out_stall(struct blocking *db, struct blocking_ask *request, con
 }
 
 /* Writes the request. Having no leader is a result, not a failure. */
-static int send_request(struct blocking *db, struct blocking_ask *request, const struct config *config,
-                        const struct cli_options *o, uint64_t *ret_request)
+static int send_request(struct blocking *db, struct blocking_request_args *request,
+                        const struct config *config, const struct cli_options *o, uint64_t *ret_request)
 {
     struct blocking_error error = {0};
     struct lease_row row;
@@ -179,18 +179,18 @@ static int run_request(const struct cli_options *o, enum action action)
         r = session_open(o, &config, true, &db);
     if (r != CLI_OK)
         return r;
-    struct blocking_ask request = {.action = action,
-                                   .lease = config.name,
-                                   .target = o->to,
-                                   .hold_s = o->hold_ns / LEASE_NS_PER_S,
-                                   .why = o->reason ? o->reason : ""};
+    struct blocking_request_args request = {.action = action,
+                                            .lease = config.name,
+                                            .target = o->to,
+                                            .hold_s = o->hold_ns / LEASE_NS_PER_S,
+                                            .reason = o->reason ? o->reason : ""};
 
     r = send_request(db, &request, &config, o, &wait.request);
     if (r != CLI_OK)
         return r;
     if (wait.successor && !o->timeout_given) { /* the controller may take its own time to end */
         wait.until_ns += config.stop_timeout_ns;
-        blocking_prolong(db, o->timeout_ns + config.stop_timeout_ns);
+        blocking_set_timeout(db, o->timeout_ns + config.stop_timeout_ns);
     }
     return o->wait ? outcome_await(&wait) : outcome_print_pending(o, wait.request);
 }

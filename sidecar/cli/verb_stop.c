@@ -95,7 +95,7 @@ static void read_state(struct job *job)
     s->members = NULL;
     s->count = 0;
     if (s->db)
-        blocking_prolong(s->db, share.timeout_ns);
+        blocking_set_timeout(s->db, share.timeout_ns);
     job->known = s->db && blocking_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 &&
                  found &&
                  blocking_members(s->db, false, job->config->name, &s->members, &s->count, &error) == 0;

@@ -188,18 +188,18 @@ static void flush_writes(struct node *n)
         if (now - started >= (client_connected(n->client) ? FLUSH_NS : FLUSH_UNCONNECTED_NS))
             break;
         if (now - retried >= FLUSH_RETRY_NS) {
-            client_hurry(n->client);
+            client_flush(n->client);
             retried = now;
         }
         poll(&(struct pollfd){.fd = client_fd(n->client), .events = POLLIN}, 1, FLUSH_POLL_MS);
         client_dispatch(n->client);
     }
-    if (client_untold(n->client) > 0)
+    if (client_pending_count(n->client) > 0)
         log_warning("history",
                     "The sidecar ends before the database has stored all history entries, alarms and "
                     "outcomes of requests. The lease is not affected",
                     "Read them in the log above", "lease=%s dropped=%zu", n->config->name,
-                    client_untold(n->client));
+                    client_pending_count(n->client));
 }
 
 /* Cleans up. The lease does not depend on any of this. */

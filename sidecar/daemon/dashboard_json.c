@@ -8,7 +8,7 @@
 #include "daemon/dashboard.h"
 #include "daemon/stall_status.h"
 #include "db/client.h"
-#include "db/standing.h"
+#include "db/member_status.h"
 #include "util/cleanup.h"
 
 #define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_EVENTS_MAX)
@@ -26,7 +26,7 @@ struct context {
     struct rows_member *list; /* as last read, this member as it is now */
     size_t count;
     struct freshness stall;
-    struct standing standing;
+    struct member_context member_context;
 };
 
 /* JSON would leave 8-bit control characters and changes of direction as they are. */
@@ -95,15 +95,15 @@ static void read_members(struct context *s)
             continue;
         newest_ms = m->seen_ms < newest_ms ? m->seen_ms : newest_ms;
         if (strcmp(m->member.name, s->site->member) == 0) {
-            stale = m->seen_ms > rows_silence_ms(s->standing.ttl_ms, s->standing.row) / 2;
+            stale = m->seen_ms > rows_silence_ms(s->member_context.ttl_ms, s->member_context.row) / 2;
             fill_self(s, m);
             self = true;
         }
         s->count++;
     }
     /* This member is alive. If its own row is old, the table is. */
-    if (stale && newest_ms > s->standing.freshness.stale_ms)
-        s->standing.freshness.stale_ms = newest_ms;
+    if (stale && newest_ms > s->member_context.freshness.stale_ms)
+        s->member_context.freshness.stale_ms = newest_ms;
     if (!self) /* the table was never read, or this member has only begun */
         fill_self(s, &s->list[s->count++]);
 }
@@ -119,18 +119,18 @@ static const struct rows_member *find_member(const struct context *s, const char
 static json_t *member_json(const struct context *s, const struct rows_member *m)
 {
     char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "",
-                                           state[2] = {standing_sign(&s->standing, m)};
+                                           state[2] = {member_status_sign(&s->member_context, m)};
     const char *url = s->site->tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
 
-    standing_comment(&s->standing, m, comment, sizeof comment);
+    member_status_comment(&s->member_context, m, comment, sizeof comment);
     if (redirect_url(url, m->address, m->http_port, page, sizeof page) < 0)
         page[0] = '\0';
     return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:I, s:I, s:i, s:s, s:b}", "state", state,
                      "name", m->member.name, "role", m->role, "version", m->version, "address", m->address,
                      "port", (int)m->port, "page", page, "sidecar", m->sidecar, "epoch",
-                     (json_int_t)standing_epoch(&s->standing, m), "seen_ms", (json_int_t)m->seen_ms,
-                     "priority", (int)m->member.priority, "comment", comment, "starting",
-                     standing_starts(&s->standing, m));
+                     (json_int_t)member_status_epoch(&s->member_context, m), "seen_ms",
+                     (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", comment,
+                     "starting", member_status_starting(&s->member_context, m));
 }
 
 static json_t *members_json(const struct context *s)
@@ -359,8 +359,8 @@ char *dashboard_json(const struct dashboard *d, const struct handler_site *site,
     if (!view_is_stale(v, now))
         s.stall = (struct freshness){.stale_ms = v->write_stall_ns / LEASE_NS_PER_MS,
                                      .evidence = v->pulsing ? EVIDENCE_PULSE : EVIDENCE_NONE};
-    s.standing =
-        (struct standing){.row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = s.stall};
+    s.member_context = (struct member_context){
+        .row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = s.stall};
     read_members(&s);
     json_t *root = dashboard_object(&s);
     char *text = json_dumps(root, JSON_COMPACT);

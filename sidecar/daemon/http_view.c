@@ -66,7 +66,7 @@ static void set_place(struct view *v, const char *address, uint64_t port)
 static void fill_holder(const struct node *n, struct view *v)
 {
     const struct lease *l = &n->lease;
-    const struct client_place *place = client_place(n->client, l->row.holder);
+    const struct client_member_info *place = client_member_info(n->client, l->row.holder);
 
     v->row = l->row;
     v->row_held = l->row_known && l->row.state == LEASE_ROW_HELD;

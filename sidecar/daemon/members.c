@@ -48,13 +48,14 @@ void members_on_answer(struct node *n, const struct client_answer *a)
 
     if (a->answer != LEASE_RESULT_OK)
         return;
-    n->members.read_causally = a->stranger;
-    if (a->stranger && !a->causal) {
+    n->members.read_causally = a->foreign_incarnation;
+    if (a->foreign_incarnation && !a->causal) {
         members_read(n);
         return;
     }
-    if (a->namesake)
-        snprintf(n->members.namesake, sizeof n->members.namesake, "%s", a->namesake);
+    if (a->duplicate_address)
+        snprintf(n->members.duplicate_address, sizeof n->members.duplicate_address, "%s",
+                 a->duplicate_address);
     monitors_set_drift(n, a->drift);
     enum lease_heartbeat_mode before = lease_heartbeat_mode(&n->lease);
 

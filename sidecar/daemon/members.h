@@ -9,9 +9,9 @@ struct node;
 
 struct members {
     uint64_t heartbeat;
-    uint32_t priority;                   /* in the last heartbeat */
-    char namesake[ROWS_ADDRESS_MAX + 1]; /* the address of another sidecar with our name (R10) */
-    bool read_causally;                  /* there may be such a sidecar: only a causal read can tell */
+    uint32_t priority;                            /* in the last heartbeat */
+    char duplicate_address[ROWS_ADDRESS_MAX + 1]; /* the address of another sidecar with our name (R10) */
+    bool read_causally; /* there may be such a sidecar: only a causal read can tell */
 };
 
 void members_send_heartbeat(struct node *node);

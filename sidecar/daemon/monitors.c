@@ -100,7 +100,8 @@ static void report_fitness(struct node *n)
 void monitors_check_endpoint(struct node *n)
 {
     struct monitors *m = &n->monitors;
-    const char *reason = client_unreachable(n->client), *endpoint = config_controller_endpoint(n->config);
+    const char *reason = client_unreachable_reason(n->client),
+               *endpoint = config_controller_endpoint(n->config);
     char quoted[2 * CLIENT_TEXT_MAX + 3];
 
     if (reason && !reason[0])
@@ -165,7 +166,7 @@ static void on_precheck(void *userdata)
 void monitors_unfit_reason(const struct node *n, char *buf, size_t size)
 {
     const struct monitors *m = &n->monitors;
-    const char *reason = client_unreachable(n->client);
+    const char *reason = client_unreachable_reason(n->client);
 
     if (reason && !reason[0])
         snprintf(buf, size, "It has not asked the database node that its controller uses yet.");
@@ -246,7 +247,7 @@ const char *monitors_remedy(const struct node *n)
 {
     const struct monitors *m = &n->monitors;
 
-    return m->start_problem.reason[0] && !m->watchdog_missing && !client_unreachable(n->client)
+    return m->start_problem.reason[0] && !m->watchdog_missing && !client_unreachable_reason(n->client)
                ? m->start_problem.remedy
                : NULL;
 }

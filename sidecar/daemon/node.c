@@ -228,14 +228,14 @@ static void on_answer(const struct client_answer *a, void *userdata)
         if (a->answer == LEASE_RESULT_OK)
             requests_on_read(n, a);
         break;
-    case CLIENT_LEFT:
+    case CLIENT_UNFINISHED:
         if (a->answer == LEASE_RESULT_OK)
             requests_on_unfinished(n, a);
         break;
     case CLIENT_CLAIM: requests_on_claim(n, a); break;
     case CLIENT_FINISH:
     case CLIENT_EVENT: history_on_answer(n, a); break;
-    case CLIENT_FORGET: history_on_pruned(n, a); break;
+    case CLIENT_PRUNE: history_on_pruned(n, a); break;
     case CLIENT_HEARTBEAT:
     case CLIENT_ABANDON: break;
     }

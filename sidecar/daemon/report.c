@@ -144,7 +144,8 @@ static void get_host_names(const struct node *n, char *here, size_t size, const 
         snprintf(here, size, "%s", n->config->address);
     else if (gethostname(here, size) < 0)
         snprintf(here, size, "this host");
-    *ret_there = n->members.namesake[0] ? n->members.namesake : "a host whose configuration has no address";
+    *ret_there = n->members.duplicate_address[0] ? n->members.duplicate_address
+                                                 : "a host whose configuration has no address";
 }
 
 /* Why, and who asked for it. */
@@ -156,7 +157,7 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
 
     if (asked)
         snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.current.who,
-                 n->requests.current.why[0] ? ": " : "", n->requests.current.why);
+                 n->requests.current.reason[0] ? ": " : "", n->requests.current.reason);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
         char here[sizeof n->config->address];
         const char *there;
@@ -178,7 +179,7 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
 static void log_double(const struct node *n)
 {
     char here[sizeof n->config->address], quoted_here[2 * sizeof here + 3],
-        quoted_there[2 * sizeof n->members.namesake + 3];
+        quoted_there[2 * sizeof n->members.duplicate_address + 3];
     const char *there;
 
     get_host_names(n, here, sizeof here, &there);

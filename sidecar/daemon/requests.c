@@ -126,7 +126,7 @@ void requests_on_read(struct node *n, const struct client_answer *a)
         members_read(n); /* before the claim, so that has_successor() sees current rows */
     if (!q || client_claim(n->client, q->id) < 0)
         return;
-    char who[2 * sizeof q->who + 3], why[2 * sizeof q->why + 3];
+    char who[2 * sizeof q->who + 3], why[2 * sizeof q->reason + 3];
 
     n->requests.id = q->id;
     n->requests.released = false;
@@ -138,7 +138,7 @@ void requests_on_read(struct node *n, const struct client_answer *a)
     log_info("request", "An operator made a request", NULL,
              "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,
              (unsigned long long)q->id, action_specs[q->action].verb, log_quote(q->who, who, sizeof who),
-             log_quote(q->why, why, sizeof why), (unsigned long long)q->epoch);
+             log_quote(q->reason, why, sizeof why), (unsigned long long)q->epoch);
 }
 
 static const struct lease_peer *find_peer(const struct lease *l, const char *name)
@@ -179,7 +179,7 @@ static void list_candidates(const struct lease *l, char *buf, size_t size)
 static bool refuse_silent(struct node *n, const char *target)
 {
     const struct lease_peer *p = find_peer(&n->lease, target);
-    const struct client_place *place = client_place(n->client, target);
+    const struct client_member_info *place = client_member_info(n->client, target);
     char others[ROWS_TEXT_MAX / 2], outcome[ROWS_TEXT_MAX + 1];
 
     if (!p || !is_surely_silent(&n->lease, p))
@@ -203,7 +203,7 @@ static bool has_successor(const struct node *n)
     const struct lease *l = &n->lease;
 
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
-        const struct client_place *place = client_place(n->client, p->member.name);
+        const struct client_member_info *place = client_member_info(n->client, p->member.name);
         bool recent =
             place && place->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
         bool ended = memcmp(&p->member.incarnation, &no_nonce, sizeof no_nonce) == 0;
@@ -231,7 +231,7 @@ static void execute_request(struct node *n)
         e.request.kind = LEASE_REQUEST_HOLD;
         e.request.hold_ns = q->hold_ms * LEASE_NS_PER_MS;
         n->requests.hold_id = q->id;
-        snprintf(n->requests.hold_reason, sizeof n->requests.hold_reason, "%s: %s", q->who, q->why);
+        snprintf(n->requests.hold_reason, sizeof n->requests.hold_reason, "%s: %s", q->who, q->reason);
         parse_sanitise(n->requests.hold_reason); /* a character may have been cut */
         break;
     case ACTION_UNHOLD:
@@ -308,7 +308,7 @@ void requests_on_note(struct node *n, const struct lease_command *c)
 void requests_query_unfinished(struct node *n)
 {
     if (!n->requests.none_unfinished && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_IF_OURS)
-        client_left(n->client);
+        client_unfinished(n->client);
 }
 
 /*

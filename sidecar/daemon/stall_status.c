@@ -18,7 +18,7 @@ bool stall_status_explains(unsigned error)
 static uint64_t holder_beat_ns(const struct node *n)
 {
     const struct lease *l = &n->lease;
-    const struct client_place *place = client_place(n->client, l->row.holder);
+    const struct client_member_info *place = client_member_info(n->client, l->row.holder);
 
     if (!place || !place->leads || place->seen_ms >= l->now.slow_ns / LEASE_NS_PER_MS)
         return 0;

@@ -49,7 +49,7 @@ static bool holder_seen(const struct node *n)
  */
 const char *status_why_not(const struct node *n, char *buf, size_t size)
 {
-    const char *why = lease_why_not(&n->lease), *kept = n->client ? client_kept(n->client) : NULL;
+    const char *why = lease_why_not(&n->lease), *kept = n->client ? client_unusable_reason(n->client) : NULL;
     uint64_t stood_ns, left_ns;
 
     if (kept && n->lease.role != LEASE_LEADER && strcmp(why, LEASE_WHY_HELD) != 0)
@@ -104,7 +104,7 @@ static const char *suggested_action(const struct node *n, char *buf, size_t size
     const char *advice = n->client ? client_advice(n->client) : NULL, *why = lease_why_not(&n->lease);
 
     if (!advice && (strcmp(why, LEASE_WHY_UNREAD) == 0 || strcmp(why, LEASE_WHY_SILENT) == 0 ||
-                    (strcmp(why, LEASE_WHY_UNFIT) == 0 && n->client && client_unreachable(n->client))))
+                    (strcmp(why, LEASE_WHY_UNFIT) == 0 && n->client && client_unreachable_reason(n->client))))
         advice = advice_for(n->errors.database_code);
 
     if (!advice && waits_long(&n->lease))
@@ -139,7 +139,7 @@ static json_t *endpoints(const struct node *n)
             list,
             json_pack("{s:s, s:b, s:I, s:s}", "endpoint", s->endpoints[i].text, "in_use", in_use, "failures",
                       (json_int_t)s->endpoints[i].failures, "error",
-                      s->endpoints[i].error_text[0] ? s->endpoints[i].error_text : s->endpoints[i].kept));
+                      s->endpoints[i].error_text[0] ? s->endpoints[i].error_text : s->endpoints[i].unusable));
     }
     free(s);
     return list;

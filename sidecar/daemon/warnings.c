@@ -27,7 +27,7 @@ void warnings_check_config(const struct config *c)
 static void check_version(struct node *n, const char *endpoint, const char *version)
 {
     const char *wanted = "";
-    enum version_result r = version_judge(version, &wanted);
+    enum version_result r = version_check(version, &wanted);
     char quoted[2 * sizeof n->warnings.versions[0] + 3], text[96];
 
     log_quote(version, quoted, sizeof quoted);

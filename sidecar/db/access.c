@@ -117,7 +117,7 @@ bool access_endpoint_remote(const struct access_endpoint *endpoint)
 #define BUFFER_MAX (sizeof MARK - 1 + ACCESS_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
 
 /* Text copied from a website may have no-break spaces or zero-width marks. Old editors save Latin-1. */
-static bool has_hidden(const char *text)
+static bool has_invisible(const char *text)
 {
     for (size_t step; *text; text += step) {
         step = utf8_printable(text);
@@ -142,7 +142,7 @@ static bool in_quotes(const char *text, size_t length)
 }
 
 /* Returns a warning if the password is accepted but probably has a mistake. */
-static const char *doubt(const char *password, const char *rest)
+static const char *password_warning(const char *password, const char *rest)
 {
     size_t length = strlen(password);
 
@@ -152,12 +152,12 @@ static const char *doubt(const char *password, const char *rest)
         return "begins or ends with a space: the space counts as part of the password";
     if (in_quotes(password, length))
         return "has quotes around the password: they count as part of it";
-    if (has_hidden(password))
+    if (has_invisible(password))
         return "has a character that is invisible or not UTF-8: it counts as part of the password";
     return NULL;
 }
 
-static int password_check(int fd, char *buffer, char *ret_password, const char **ret_doubt)
+static int read_password(int fd, char *buffer, char *ret_password, const char **ret_warning)
 {
     struct stat st;
 
@@ -184,19 +184,19 @@ static int password_check(int fd, char *buffer, char *ret_password, const char *
             return ACCESS_UNSUITABLE;
     memcpy(ret_password, text, length);
     ret_password[length] = '\0';
-    *ret_doubt = doubt(ret_password, text + end);
+    *ret_warning = password_warning(ret_password, text + end);
     return ACCESS_OK;
 }
 
-int access_password_look(const char *path, char *ret_password, const char **ret_doubt)
+int access_password_check(const char *path, char *ret_password, const char **ret_warning)
 {
     char buffer[BUFFER_MAX];
     /* O_NONBLOCK: do not hang if the path is a FIFO. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    *ret_doubt = NULL;
+    *ret_warning = NULL;
     if (fd < 0)
         return ACCESS_MISSING;
-    int r = password_check(fd, buffer, ret_password, ret_doubt);
+    int r = read_password(fd, buffer, ret_password, ret_warning);
     close(fd);
     explicit_bzero(buffer, sizeof(buffer));
     return r;
@@ -206,7 +206,7 @@ int access_password_read(const char *path, char *ret_password)
 {
     const char *unsaid;
 
-    return access_password_look(path, ret_password, &unsaid);
+    return access_password_check(path, ret_password, &unsaid);
 }
 
 const char *access_result_text(int result)

@@ -55,22 +55,22 @@ static struct lane find_lane(const struct table *threads, const struct worker_co
 static bool read_lane(struct link *link, struct worker_result *result, struct lane *ret)
 {
     _cleanup_(table_freep) struct table *threads = NULL;
-    struct worker_result asked = {.id = result->id, .kind = result->kind};
+    struct worker_result query = {.id = result->id, .kind = result->kind};
 
-    if (link_run(link, ANSWER_STAGE_CONNECT, "SHOW PROCESSLIST", &asked, &threads)) {
+    if (link_run(link, ANSWER_STAGE_CONNECT, "SHOW PROCESSLIST", &query, &threads)) {
         *ret = find_lane(threads, link->config);
         return true;
     }
-    if (answer_disconnected(asked.error)) {
-        *result = asked;
+    if (answer_disconnected(query.error)) {
+        *result = query;
         return false;
     }
-    *ret = (struct lane){.occupied = asked.error == 1213}; /* a conflict can hit any statement: ask again */
+    *ret = (struct lane){.occupied = query.error == 1213}; /* a conflict can hit any statement: ask again */
     return true;
 }
 
 /* The first refusal comes at once if the node has been stalled for long: another node may work. */
-static bool out_of_patience(const struct link *link, const struct lane *lane, uint64_t waited_ns)
+static bool wait_expired(const struct link *link, const struct lane *lane, uint64_t waited_ns)
 {
     uint64_t limit_ns = link->config->admission_wait_ns;
 
@@ -90,7 +90,7 @@ bool admission_wait(struct link *link, bool writes, struct worker_result *result
             link->stalled = false;
             return true;
         }
-        if (out_of_patience(link, &lane, clocks_boot_ns() - begun_ns)) {
+        if (wait_expired(link, &lane, clocks_boot_ns() - begun_ns)) {
             link->stalled = true;
             link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_STALLED,
                       "writes are stalled on this node: an earlier statement still waits for the cluster");
@@ -102,7 +102,7 @@ bool admission_wait(struct link *link, bool writes, struct worker_result *result
     return false;
 }
 
-void admission_written(struct link *link, bool succeeded)
+void admission_on_write(struct link *link, bool succeeded)
 {
     link->admitted_until_ns = succeeded ? clocks_boot_ns() + link->config->admission_valid_ns : 0;
 }

@@ -41,4 +41,4 @@ void admission_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char 
 bool admission_wait(struct link *link, bool writes, struct worker_result *result);
 
 /* Call after each write. */
-void admission_written(struct link *link, bool succeeded);
+void admission_on_write(struct link *link, bool succeeded);

@@ -59,7 +59,7 @@ static const struct {
     {3159,
      "require_secure_transport is on there: give tls_ca instead of tls = false, or use its unix socket"},
     {4151, "ALTER USER ... ACCOUNT UNLOCK"},
-    {WORKER_ERROR_SHAPE, "to repair the lease row, " ADVICE_RELEASE},
+    {WORKER_ERROR_MALFORMED, "to repair the lease row, " ADVICE_RELEASE},
     {WORKER_ERROR_PASSWORD, "password_file must belong to root or the sidecar's user, mode 600"},
     {WORKER_ERROR_MYSQL, "use a Galera cluster of MariaDB " VERSION_OLDEST " or later"},
     {WORKER_ERROR_CLEAR_TCP,

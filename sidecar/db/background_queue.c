@@ -42,7 +42,7 @@ static void insert(struct background_queue *background, const struct background_
 {
     size_t at = background->sent ? 1 : 0;
 
-    while (at < background->count && (!background->queue[at].late || (entry->late && !again)))
+    while (at < background->count && (!background->queue[at].low_priority || (entry->low_priority && !again)))
         at++;
     memmove(background->queue + at + 1, background->queue + at, (background->count++ - at) * sizeof(*entry));
     background->queue[at] = *entry;
@@ -50,7 +50,7 @@ static void insert(struct background_queue *background, const struct background_
 
 static bool kind_reads(enum client_kind kind)
 {
-    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_LEFT ||
+    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED ||
            kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP;
 }
 
@@ -60,7 +60,7 @@ static bool kind_single(enum client_kind kind)
 }
 
 /* Updates an unsent heartbeat. The last heartbeat of a sidecar must say that it has ended. */
-static int say_instead(struct background_queue_entry *entry, const char *sql)
+static int replace_sql(struct background_queue_entry *entry, const char *sql)
 {
     char *now = strdup(sql);
 
@@ -77,9 +77,9 @@ int background_queue_push(struct background_queue *background, enum client_kind 
     struct background_queue_entry entry = {.kind = kind,
                                            .request = request,
                                            .causal = causal,
-                                           .late = kind == CLIENT_EVENT || kind == CLIENT_FORGET ||
-                                                   kind == CLIENT_ABANDON || kind == CLIENT_HISTORY ||
-                                                   kind == CLIENT_CRASH_LOOP};
+                                           .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE ||
+                                                           kind == CLIENT_ABANDON || kind == CLIENT_HISTORY ||
+                                                           kind == CLIENT_CRASH_LOOP};
 
     for (size_t i = 0; kind_single(kind) && i < background->count; i++) {
         if (background->queue[i].kind != kind)
@@ -87,9 +87,9 @@ int background_queue_push(struct background_queue *background, enum client_kind 
         if (kind != CLIENT_HEARTBEAT)
             return -EALREADY;
         if (i > 0 || !background->sent)
-            return say_instead(&background->queue[i], sql);
+            return replace_sql(&background->queue[i], sql);
     }
-    if (background->count >= CLIENT_QUEUE_MAX - (entry.late ? RESERVED : 0)) {
+    if (background->count >= CLIENT_QUEUE_MAX - (entry.low_priority ? RESERVED : 0)) {
         background->dropped++;
         return -ENOBUFS;
     }
@@ -111,7 +111,7 @@ void background_queue_send(struct background_queue *background)
     struct background_queue_entry *first = &background->queue[0];
 
     if (background->count == 0 || background->sent || background->wait ||
-        (first->late && background->late_wait))
+        (first->low_priority && background->low_priority_wait))
         return;
     int r = route_submit(background->route, CLIENT_BACKGROUND, 0,
                          kind_reads(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
@@ -122,15 +122,16 @@ void background_queue_send(struct background_queue *background)
 
 /* ------------------------------------------------------------------ answers and time */
 
-static void keep_place(struct background_queue *background, size_t index, const struct rows_member *member)
+static void store_member_info(struct background_queue *background, size_t index,
+                              const struct rows_member *member)
 {
-    struct client_place *place = &background->places[index];
+    struct client_member_info *info = &background->infos[index];
 
-    memcpy(place->address, member->address, sizeof(place->address));
-    place->port = member->port;
-    place->seen_ms = member->seen_ms;
-    place->leads = strcmp(member->role, "leader") == 0;
-    memcpy(place->seen_at, member->seen_at, sizeof(place->seen_at));
+    memcpy(info->address, member->address, sizeof(info->address));
+    info->port = member->port;
+    info->seen_ms = member->seen_ms;
+    info->leads = strcmp(member->role, "leader") == 0;
+    memcpy(info->seen_at, member->seen_at, sizeof(info->seen_at));
 }
 
 /* The row with our name. We wrote it, or another sidecar with the same name did. */
@@ -138,11 +139,11 @@ static void decode_own(struct background_queue *background, const struct rows_me
 {
     background->drift_known =
         memcmp(&own->member.incarnation, &background->config->incarnation, LEASE_NONCE_SIZE) == 0;
-    background->stranger = !background->drift_known;
+    background->foreign_incarnation = !background->drift_known;
     if (background->drift_known)
         memcpy(background->drift, own->drift, sizeof(background->drift));
     else
-        memcpy(background->namesake, own->address, sizeof(background->namesake));
+        memcpy(background->duplicate_address, own->address, sizeof(background->duplicate_address));
 }
 
 static size_t decode_members(struct background_queue *background, const struct table *table)
@@ -155,7 +156,7 @@ static size_t decode_members(struct background_queue *background, const struct t
             if (strcmp(member.member.name, background->config->member) == 0)
                 decode_own(background, &member);
             background->pulse_column = member.pulse_column;
-            keep_place(background, count, &member);
+            store_member_info(background, count, &member);
             background->members[count++] = member.member;
         }
     background->member_count = count;
@@ -172,7 +173,7 @@ static size_t decode_requests(struct background_queue *background, const struct 
 }
 
 /* Operators will want to read events and outcomes later. */
-static bool worth_keeping(enum client_kind kind)
+static bool must_be_stored(enum client_kind kind)
 {
     return kind == CLIENT_EVENT || kind == CLIENT_FINISH;
 }
@@ -181,9 +182,9 @@ static bool worth_keeping(enum client_kind kind)
  * Events and outcomes are retried until they are stored, because operators need them most after an outage.
  * Both are safe to send twice, so they are also retried after a lost answer.
  */
-static bool worth_again(struct background_queue_entry *entry, const struct worker_result *result)
+static bool should_retry(struct background_queue_entry *entry, const struct worker_result *result)
 {
-    if (!worth_keeping(entry->kind))
+    if (!must_be_stored(entry->kind))
         return false;
     if (result->answer == LEASE_RESULT_UNKNOWN)
         return true;
@@ -199,9 +200,9 @@ static void answer_first(struct background_queue *background, size_t endpoint, s
     struct background_queue_entry entry = take_first(background);
     struct client_answer answer = {.kind = entry.kind, .request = entry.request, .causal = entry.causal};
 
-    if (worth_again(&entry, result)) {
-        entry.late = true;
-        background->late_wait = true;
+    if (should_retry(&entry, result)) {
+        entry.low_priority = true;
+        background->low_priority_wait = true;
         insert(background, &entry, true);
         return;
     }
@@ -210,26 +211,26 @@ static void answer_first(struct background_queue *background, size_t endpoint, s
     answer.table = &result->table;
     if (result->table && entry.kind == CLIENT_MEMBERS) {
         answer.members = background->members;
-        background->namesake[0] = '\0';
-        background->drift_known = background->stranger = false;
+        background->duplicate_address[0] = '\0';
+        background->drift_known = background->foreign_incarnation = false;
         answer.member_count = decode_members(background, result->table);
-        answer.stranger = background->stranger;
-        answer.namesake = background->namesake[0] ? background->namesake : NULL;
+        answer.foreign_incarnation = background->foreign_incarnation;
+        answer.duplicate_address = background->duplicate_address[0] ? background->duplicate_address : NULL;
         answer.drift = background->drift_known ? background->drift : NULL;
-    } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_LEFT)) {
+    } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_UNFINISHED)) {
         answer.requests = background->requests;
         answer.request_count = decode_requests(background, result->table);
     }
     background->callback(&answer, background->userdata);
 }
 
-void background_queue_result(struct background_queue *background, struct worker_result *result)
+void background_queue_on_result(struct background_queue *background, struct worker_result *result)
 {
     size_t endpoint = background->route->connections[CLIENT_BACKGROUND].endpoint;
 
-    bool moves = answer_closes(result->error) && worker_error_blame(result->error) == WORKER_BLAME_ENDPOINT;
+    bool moves = answer_closes(result->error) && worker_error_scope(result->error) == WORKER_SCOPE_ENDPOINT;
 
-    route_note(background->route, endpoint, result);
+    route_record_result(background->route, endpoint, result);
     if (answer_no_column(result->error))
         background->pulse_column = false;
     if (result->answer == LEASE_RESULT_UNKNOWN || moves) {
@@ -248,27 +249,27 @@ void background_queue_result(struct background_queue *background, struct worker_
         answer_first(background, endpoint, result);
 }
 
-const struct client_place *background_queue_place(const struct background_queue *background,
-                                                  const char *member)
+const struct client_member_info *background_queue_member_info(const struct background_queue *background,
+                                                              const char *member)
 {
     for (size_t i = 0; i < background->member_count; i++)
         if (strcmp(background->members[i].name, member) == 0)
-            return &background->places[i];
+            return &background->infos[i];
     return NULL;
 }
 
-void background_queue_hurry(struct background_queue *background)
+void background_queue_flush(struct background_queue *background)
 {
-    background->wait = background->late_wait = false;
+    background->wait = background->low_priority_wait = false;
     background_queue_send(background);
 }
 
-size_t background_queue_untold(const struct background_queue *background)
+size_t background_queue_pending_count(const struct background_queue *background)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < background->count; i++)
-        count += worth_keeping(background->queue[i].kind);
+        count += must_be_stored(background->queue[i].kind);
     return count;
 }
 
@@ -278,13 +279,13 @@ void background_queue_tick(struct background_queue *background)
     struct worker_result result = {.error = 2013};
     uint64_t silent_ns = background->route->now_ns - own->since_ns;
 
-    background->wait = background->late_wait = false;
+    background->wait = background->low_priority_wait = false;
     if (background->sent && silent_ns > background->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
         result.answer = kind_reads(background->queue[0].kind) ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
         snprintf(result.text, sizeof(result.text), "no answer in time");
         background->dropped++;
         route_stall_suspect(background->route, own->endpoint);
-        background_queue_result(background, &result);
+        background_queue_on_result(background, &result);
         background->wait = false;
     }
     background_queue_send(background);

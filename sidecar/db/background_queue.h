@@ -15,8 +15,8 @@ struct background_queue_entry {
     enum client_kind kind;
     uint64_t request;
     unsigned tries;
-    bool causal; /* a read that waits for what was committed before it on any node */
-    bool late;   /* low priority: events, retried outcomes or those of an earlier run, history reads */
+    bool causal;       /* a read that waits for what was committed before it on any node */
+    bool low_priority; /* low priority: events, retried outcomes or those of an earlier run, history reads */
     char *sql;
 };
 
@@ -30,15 +30,15 @@ struct background_queue {
     size_t count;
     bool sent;                                      /* the worker has the first entry */
     bool wait;                                      /* send nothing until the next tick */
-    bool late_wait;                                 /* the same, for late entries only */
+    bool low_priority_wait;                         /* the same, for late entries only */
     uint64_t dropped;                               /* queue full, or timed out */
     struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read */
-    struct client_place places[LEASE_MEMBERS_MAX];
+    struct client_member_info infos[LEASE_MEMBERS_MAX];
     size_t member_count;
-    char namesake[ROWS_ADDRESS_MAX + 1];
+    char duplicate_address[ROWS_ADDRESS_MAX + 1];
     char drift[ROWS_TEXT_MAX + 1]; /* of our own row, if it was there */
     bool drift_known;
-    bool stranger;
+    bool foreign_incarnation;
     bool pulse_column; /* see rows_member; as last read */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };
@@ -58,17 +58,17 @@ int background_queue_push(struct background_queue *background, enum client_kind 
 void background_queue_send(struct background_queue *background);
 
 /* Handles a result from the background connection. */
-void background_queue_result(struct background_queue *background, struct worker_result *result);
+void background_queue_on_result(struct background_queue *background, struct worker_result *result);
 
-/* See client_place(). */
-const struct client_place *background_queue_place(const struct background_queue *background,
-                                                  const char *member);
+/* See client_member_info(). */
+const struct client_member_info *background_queue_member_info(const struct background_queue *background,
+                                                              const char *member);
 
 /* Ends any pause and sends the first entry, if possible. */
-void background_queue_hurry(struct background_queue *background);
+void background_queue_flush(struct background_queue *background);
 
-/* See client_untold(). */
-size_t background_queue_untold(const struct background_queue *background);
+/* See client_pending_count(). */
+size_t background_queue_pending_count(const struct background_queue *background);
 
 /* Handles timeouts and retries. */
 void background_queue_tick(struct background_queue *background);

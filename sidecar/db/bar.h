@@ -7,7 +7,7 @@
 #define BAR_START_ADVICE "when the controller may run again: galera-lease start"
 
 /* Is the lease stopped or retired? */
-static inline bool bar_set(const struct lease_row *row)
+static inline bool bar_is_set(const struct lease_row *row)
 {
     return row->stopped || row->retired;
 }

@@ -64,7 +64,7 @@ static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, 
     if (!ret_result->error)
         return BLOCKING_OK;
     error_fill(ret_error, db->worker, ret_result);
-    r = ret_result->error == WORKER_ERROR_SHAPE ? BLOCKING_MALFORMED : BLOCKING_FAILED;
+    r = ret_result->error == WORKER_ERROR_MALFORMED ? BLOCKING_MALFORMED : BLOCKING_FAILED;
     worker_result_deinit(ret_result);
     return r;
 }
@@ -103,13 +103,13 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
 }
 
 /* For writes, avoid a node that is read-only or has not caught up. */
-static bool fit(const struct blocking_config *config, const struct worker_facts *facts)
+static bool suitable(const struct blocking_config *config, const struct worker_facts *facts)
 {
     return !config->writes || (facts->writable && (facts->synced || !facts->galera));
 }
 
 /* Keeps one unsuitable endpoint as a fallback: the first that is writable, or else the first. */
-static void set_aside(struct blocking *db, struct worker **spare)
+static void keep_fallback(struct blocking *db, struct worker **spare)
 {
     bool better = *spare && worker_facts(db->worker)->writable && !worker_facts(*spare)->writable;
 
@@ -134,12 +134,12 @@ static int connect_first(struct blocking *db, const struct blocking_config *conf
         uint64_t now_ns = monotonic_ns();
         uint64_t left_ns = db->end_ns > now_ns ? db->end_ns - now_ns : 0;
         r = try_endpoint(db, config, i, now_ns + left_ns / shares, ret_error);
-        if (r < 0 || (r == BLOCKING_OK && fit(config, blocking_facts(db)))) {
+        if (r < 0 || (r == BLOCKING_OK && suitable(config, blocking_facts(db)))) {
             worker_abandon(spare);
             return r;
         }
         if (r == BLOCKING_OK)
-            set_aside(db, &spare);
+            keep_fallback(db, &spare);
         else if (config->errors)
             config->errors[i] = *ret_error;
     }
@@ -218,7 +218,7 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
     return r;
 }
 
-int blocking_replicates(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error)
+int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error)
 {
     uint64_t end_ns = monotonic_ns() + limit_ns;
     struct worker_result result = {};
@@ -244,7 +244,7 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
     if (!*ret_found || rows_lease_decode(table, 0, ret_row))
         return BLOCKING_OK;
     *ret_error = (struct blocking_error){
-        .error = WORKER_ERROR_SHAPE, .answer = LEASE_RESULT_REFUSED, .text = ROWS_MALFORMED_TEXT};
+        .error = WORKER_ERROR_MALFORMED, .answer = LEASE_RESULT_REFUSED, .text = ROWS_MALFORMED_TEXT};
     return BLOCKING_MALFORMED;
 }
 
@@ -304,7 +304,7 @@ int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
     return table_u64(table, 0, 0, ret_number) ? BLOCKING_OK : BLOCKING_MALFORMED;
 }
 
-int blocking_request(struct blocking *db, const struct blocking_ask *wanted, uint64_t *ret_request,
+int blocking_request(struct blocking *db, const struct blocking_request_args *wanted, uint64_t *ret_request,
                      struct blocking_error *ret_error)
 {
     const struct action_spec *a = &action_specs[wanted->action];
@@ -323,13 +323,13 @@ int blocking_request(struct blocking *db, const struct blocking_ask *wanted, uin
         statement_add(&s, ", %llu", (unsigned long long)wanted->epoch);
     if (a->reason) {
         statement_add(&s, ", ");
-        statement_quote(&s, wanted->why, ROWS_TEXT_MAX);
+        statement_quote(&s, wanted->reason, ROWS_TEXT_MAX);
     }
     statement_add(&s, ")");
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
 }
 
-int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *why,
+int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
                            struct blocking_error *ret_error)
 {
     struct statement s;
@@ -340,12 +340,12 @@ int blocking_forget_member(struct blocking *db, const char *lease, const char *m
         return -EINVAL;
     statement_init(&s, sql, sizeof(sql));
     statement_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
-    statement_quote(&s, why, ROWS_TEXT_MAX);
+    statement_quote(&s, reason, ROWS_TEXT_MAX);
     statement_add(&s, ")");
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &forgotten, ret_error);
 }
 
-void blocking_prolong(struct blocking *db, uint64_t limit_ns)
+void blocking_set_timeout(struct blocking *db, uint64_t limit_ns)
 {
     db->end_ns = monotonic_ns() + limit_ns;
 }
@@ -406,7 +406,7 @@ int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
     if (!rows_name_ok(member) || !table_u64(table, 0, 1, &ret->epoch))
         return BLOCKING_MALFORMED;
     snprintf(ret->member, sizeof ret->member, "%s", member);
-    ret->told = table_cell(table, 0, 2) != NULL;
+    ret->in_history = table_cell(table, 0, 2) != NULL;
     ret->gap_known = table_u64(table, 0, 2, &ret->gap_ms);
     return BLOCKING_OK;
 }

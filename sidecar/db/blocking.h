@@ -83,7 +83,7 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
  * behind. Needs lease_rules. Waits at most @limit_ns, because commits may hang. If writes are not replicated,
  * returns BLOCKING_FAILED with WORKER_ERROR_NOT_REPLICATED or WORKER_ERROR_ENGINE.
  */
-int blocking_replicates(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
+int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
 
 /* What `list`, `status` and `step-down` need, decoded; @causal as above. Lists are malloc'ed: free(). */
 int blocking_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
@@ -93,21 +93,21 @@ int blocking_members(struct blocking *db, bool causal, const char *lease, struct
 int blocking_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
                         struct crash_loop *ret, struct blocking_error *ret_error);
 /* Writes a request (CALL step_down, switchover, hold…). The leader or the database acts on it. */
-struct blocking_ask {
+struct blocking_request_args {
     enum action action;
     const char *lease;
     const char *target; /* of a switchover */
     uint64_t hold_s;    /* of a hold */
     uint64_t epoch;     /* for a release: the epoch of the stopped controller */
-    const char *why;    /* for all actions except unhold */
+    const char *reason; /* for all actions except unhold */
 };
-int blocking_request(struct blocking *db, const struct blocking_ask *wanted, uint64_t *ret_request,
+int blocking_request(struct blocking *db, const struct blocking_request_args *wanted, uint64_t *ret_request,
                      struct blocking_error *ret_error);
 /* Removes a dead member from the list. The database first checks for some seconds that it is dead. */
-int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *why,
+int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
                            struct blocking_error *ret_error);
 /* Sets a new time limit, counted from now. It replaces the limit of blocking_open(). */
-void blocking_prolong(struct blocking *db, uint64_t limit_ns);
+void blocking_set_timeout(struct blocking *db, uint64_t limit_ns);
 /*
  * Reads the state of a request. @ret_claimed_by and @ret_outcome (ROWS_*_MAX + 1 bytes) are "" until the
  * request is claimed or finished. Returns BLOCKING_TIMEOUT after @limit_ns. Returns BLOCKING_MALFORMED also
@@ -120,7 +120,7 @@ int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t lim
 struct blocking_successor {
     char member[LEASE_NAME_MAX + 1]; /* "": nobody leads yet */
     uint64_t epoch;
-    bool told;       /* the history has the old controller's stop and the new one's start */
+    bool in_history; /* the history has the old controller's stop and the new one's start */
     bool gap_known;  /* ... and they give a valid gap */
     uint64_t gap_ms; /* from stop to start; each host uses its own wall clock */
 };

@@ -71,7 +71,7 @@ static void op_end(struct client *client)
 static void answer_malformed(struct client_answer *answer)
 {
     answer->answer = LEASE_RESULT_REFUSED;
-    answer->error = WORKER_ERROR_SHAPE;
+    answer->error = WORKER_ERROR_MALFORMED;
     answer->text = ROWS_MALFORMED_TEXT;
 }
 
@@ -79,8 +79,8 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
 {
     struct client_answer answer = {.kind = client->op.is_write ? CLIENT_WRITE : CLIENT_READ,
                                    .id = client->op.id,
-                                   .requests_known = result->aside_known,
-                                   .requests_open = result->aside};
+                                   .requests_known = result->extra_condition_known,
+                                   .requests_open = result->extra_condition};
 
     route_answer_fill(&client->route, endpoint, result, &answer);
     if (!client->op.is_write && result->answer == LEASE_RESULT_OK) {
@@ -89,8 +89,8 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
         else if (!rows_lease_decode(result->table, 0, &answer.row))
             answer_malformed(&answer);
     }
-    answer.denied = barred || worker_error_blame(result->error) == WORKER_BLAME_DATABASE;
-    mark_answer(&client->mark, &answer, client->route.now_ns);
+    answer.denied = barred || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
+    mark_on_answer(&client->mark, &answer, client->route.now_ns);
     if (answer.kind == CLIENT_READ && answer.answer == LEASE_RESULT_OK) {
         client->background.pulse_column = answer.row.pulse != 0;
         client->bar_columns = rows_lease_has_bar(result->table);
@@ -117,19 +117,19 @@ static void lease_send(struct client *client)
     if (op->sent)
         hedge_begin(client);
     if (op->failed)
-        client_kick(client);
+        client_wake(client);
 }
 
 static bool moves(const struct client *client, const struct worker_result *result)
 {
     if (result->answer == LEASE_RESULT_UNKNOWN)
         return true;
-    switch (worker_error_blame(result->error)) {
-    case WORKER_BLAME_NOBODY: return false;
-    case WORKER_BLAME_ENDPOINT: return true;
-    case WORKER_BLAME_DATABASE: break;
+    switch (worker_error_scope(result->error)) {
+    case WORKER_SCOPE_NONE: return false;
+    case WORKER_SCOPE_ENDPOINT: return true;
+    case WORKER_SCOPE_DATABASE: break;
     }
-    return route_may_try(&client->route);
+    return route_may_switch(&client->route);
 }
 
 static void on_lease_result(struct client *client, enum client_connection_role role,
@@ -143,13 +143,13 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         result->error = 0;
         result->text[0] = '\0';
     }
-    route_note(&client->route, endpoint, result);
+    route_record_result(&client->route, endpoint, result);
     if (role == CLIENT_CONTROLLER)
-        reach_result(&client->reach, result);
+        reach_on_result(&client->reach, result);
     if (role == CLIENT_LEASE && result->connected) /* error 1213 on a ping is harmless */
         client->route.racing = false;
     if (ours && client->op.sent)
-        client->doubt = result->answer == LEASE_RESULT_UNKNOWN;
+        client->outcome_unknown = result->answer == LEASE_RESULT_UNKNOWN;
     if (ours && !client->op.sent && !result->error) {
         lease_send(client); /* the statement waited for this connect, or a former spare's ping */
         return;
@@ -163,7 +163,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         else if (ours || route_connected(&client->route, CLIENT_SPARE))
             route_switch(&client->route);
         else
-            route_rest(&client->route);
+            route_defer_reconnect(&client->route);
     }
     if (ours)
         op_answer(client, endpoint, result, barred);
@@ -174,7 +174,7 @@ static void on_spare_result(struct client *client, struct worker_result *result)
     if (client->op.hedge == HEDGE_SENT && result->id == client->op.id && !result->error) {
         route_take_spare(&client->route);
         on_lease_result(client, CLIENT_LEASE, result);
-    } else if (route_spare_result(&client->route, result)) {
+    } else if (route_on_spare_result(&client->route, result)) {
         lease_send(client);
     }
 }
@@ -182,7 +182,7 @@ static void on_spare_result(struct client *client, struct worker_result *result)
 /* No lease statement is running or in doubt, and another server would restart no watch (R15). */
 static bool quiet(const struct client *client)
 {
-    return !client->op.active && !client->doubt && !watching(client);
+    return !client->op.active && !client->outcome_unknown && !watching(client);
 }
 
 static void op_failed(struct client *client)
@@ -208,10 +208,10 @@ int client_dispatch(struct client *client)
             continue;
         client->route.connections[role].since_ns = client->route.now_ns;
         if (role == CLIENT_BACKGROUND) {
-            reach_overhear(&client->reach, &client->route, &result);
-            background_queue_result(&client->background, &result);
-        } else if (role == CLIENT_HOME)
-            route_home_result(&client->route, &result, quiet(client));
+            reach_on_background_result(&client->reach, &client->route, &result);
+            background_queue_on_result(&client->background, &result);
+        } else if (role == CLIENT_FAILBACK)
+            route_on_failback_result(&client->route, &result, quiet(client));
         else if (role != CLIENT_SPARE)
             on_lease_result(client, role, &result);
         else
@@ -242,11 +242,11 @@ int client_new(const struct client_config *config, client_callback callback, voi
                struct client **ret_client)
 {
     struct epoll_event event = {.events = EPOLLIN};
-    char asked[WORKER_ASIDE_MAX];
+    char asked[WORKER_CONDITION_MAX];
 
     if (config->endpoint_count == 0 || config->endpoint_count > CLIENT_ENDPOINTS_MAX ||
         config->controller >= config->endpoint_count || !rows_name_ok(config->lease) ||
-        !rows_name_ok(config->member) || statement_asked(asked, sizeof(asked), config->lease) < 0)
+        !rows_name_ok(config->member) || statement_has_requests(asked, sizeof(asked), config->lease) < 0)
         return -EINVAL;
     struct client *client = calloc(1, sizeof(*client));
     if (!client)
@@ -348,7 +348,7 @@ const char *client_cancel(struct client *client, uint32_t id)
         return NULL;
     size_t endpoint = client->route.connections[client->op.role].endpoint;
     op_end(client);
-    client->doubt = true;
+    client->outcome_unknown = true;
     client->mark.admitted_ns = client->route.now_ns;
     client->route.status.endpoints[endpoint].failures++;
     route_stall_suspect(&client->route, endpoint);
@@ -364,16 +364,16 @@ bool client_connected(const struct client *client)
     return route_connected(&client->route, CLIENT_LEASE);
 }
 
-const char *client_unreachable(const struct client *client)
+const char *client_unreachable_reason(const struct client *client)
 {
     if (client->reach.answers)
         return NULL;
-    return client->reach.asked ? client->reach.why : "";
+    return client->reach.tested ? client->reach.reason : "";
 }
 
-const char *client_kept(const struct client *client)
+const char *client_unusable_reason(const struct client *client)
 {
-    return route_kept(&client->route);
+    return route_unusable(&client->route);
 }
 
 const char *client_advice(const struct client *client)
@@ -381,9 +381,9 @@ const char *client_advice(const struct client *client)
     return route_advice(&client->route);
 }
 
-size_t client_untold(const struct client *client)
+size_t client_pending_count(const struct client *client)
 {
-    return background_queue_untold(&client->background);
+    return background_queue_pending_count(&client->background);
 }
 
 void client_status(const struct client *client, struct client_status *ret_status)

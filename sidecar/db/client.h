@@ -66,10 +66,10 @@ enum client_kind {
     CLIENT_REQUESTS,
     CLIENT_CLAIM,
     CLIENT_FINISH,
-    CLIENT_LEFT,
+    CLIENT_UNFINISHED,
     CLIENT_ABANDON,
     CLIENT_EVENT,
-    CLIENT_FORGET,
+    CLIENT_PRUNE,
     CLIENT_HISTORY,
     CLIENT_CRASH_LOOP,
     CLIENT_PROBE,
@@ -99,10 +99,11 @@ struct client_answer {
     uint64_t request;                   /* of a claim or finish: its id */
     const struct lease_member *members; /* during the callback only */
     size_t member_count;
-    bool causal;          /* of members: the read waited for what was committed before it on any node */
-    bool stranger;        /* ... another incarnation wrote the row of our name */
-    const char *namesake; /* address of another sidecar with our name, or NULL; during the callback only */
-    const char *drift;    /* for members: our files that differ (see rows_member); NULL: we have no row */
+    bool causal;              /* of members: the read waited for what was committed before it on any node */
+    bool foreign_incarnation; /* ... another incarnation wrote the row of our name */
+    const char
+        *duplicate_address; /* address of another sidecar with our name, or NULL; during the callback only */
+    const char *drift;      /* for members: our files that differ (see rows_member); NULL: we have no row */
     const struct rows_request *requests; /* unclaimed or unfinished, oldest first; during the callback only */
     size_t request_count;
     struct table **table; /* raw result of members and history. To keep it, take it and store NULL */
@@ -141,7 +142,7 @@ enum client_connection_role {
     CLIENT_SPARE,
     CLIENT_BACKGROUND,
     CLIENT_CONTROLLER,
-    CLIENT_HOME, /* tests the first endpoint before the lease connection returns to it */
+    CLIENT_FAILBACK, /* tests the first endpoint before the lease connection returns to it */
     CLIENT_CONNECTIONS
 };
 
@@ -163,7 +164,7 @@ struct client_status {
         uint64_t failures; /* since the start */
         unsigned error;    /* the last one; 0: it answered last time */
         char error_text[CLIENT_TEXT_MAX + 1];
-        char kept[CLIENT_TEXT_MAX + 1]; /* recent reason why it is unusable for leading, or empty */
+        char unusable[CLIENT_TEXT_MAX + 1]; /* recent reason why it is unusable for leading, or empty */
     } endpoints[CLIENT_ENDPOINTS_MAX];
     uint64_t statements; /* sent since the start, including background statements */
     uint64_t switches;   /* times the lease connection moved */
@@ -220,19 +221,19 @@ int client_claim(struct client *client, uint64_t request); /* before acting on i
 int client_finish(struct client *client, uint64_t request, const char *outcome);
 /* Requests that our name has claimed, still without an outcome. A causal read: the claim may have gone
  * through another node. */
-int client_left(struct client *client);
-/* Sets @outcome for those @requests that still have none. No retry: check with client_left(). */
+int client_unfinished(struct client *client);
+/* Sets @outcome for those @requests that still have none. No retry: check with client_unfinished(). */
 int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome);
 int client_event(struct client *client, const struct client_event *event);
-int client_forget(struct client *client, uint32_t days); /* deletes some older events; leaders only */
-int client_history(struct client *client);               /* for display: see statement_history() */
+int client_prune(struct client *client, uint32_t days); /* deletes some older events; leaders only */
+int client_history(struct client *client);              /* for display: see statement_history() */
 int client_crash_loop(struct client *client, struct crash_loop_window window);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_idle(const struct client *client);
 
 /* Runs pending retries now, because there may be no next tick. */
-void client_hurry(struct client *client);
+void client_flush(struct client *client);
 
 /* The lease connection is open and idle, so the database seems to be available. */
 bool client_connected(const struct client *client);
@@ -241,23 +242,23 @@ bool client_connected(const struct client *client);
  * Why causal reads fail on the controller's endpoint; no controller can start here then (R9). Returns "" if
  * not tested yet, NULL if they work.
  */
-const char *client_unreachable(const struct client *client);
+const char *client_unreachable_reason(const struct client *client);
 
 /*
  * Why this member cannot lead although endpoints answer: they do not replicate writes, are in another
  * cluster, or reject this account. NULL: at least one endpoint may be usable.
  */
-const char *client_kept(const struct client *client);
-/* Advice for that problem; NULL if the text of client_kept() includes it. */
+const char *client_unusable_reason(const struct client *client);
+/* Advice for that problem; NULL if the text of client_unusable_reason() includes it. */
 const char *client_advice(const struct client *client);
 
 /* Entries of the history, and outcomes of requests, that the database does not have yet. */
-size_t client_untold(const struct client *client);
+size_t client_pending_count(const struct client *client);
 
 void client_status(const struct client *client, struct client_status *ret_status);
 
 /* One member, as last read from the member table. */
-struct client_place {
+struct client_member_info {
     uint64_t seen_ms; /* the age of its heartbeat when it was read */
     char address[ROWS_ADDRESS_MAX + 1];
     uint16_t port;
@@ -266,4 +267,4 @@ struct client_place {
 };
 
 /* NULL: no such member. Valid until the next answer to client_members(). */
-const struct client_place *client_place(const struct client *client, const char *member);
+const struct client_member_info *client_member_info(const struct client *client, const char *member);

@@ -7,7 +7,7 @@ static int enqueue_read(struct client *client, enum client_kind kind, bool causa
 {
     int r = background_queue_push(&client->background, kind, 0, causal, sql);
     if (r == 0)
-        client_kick(client);
+        client_wake(client);
     return r;
 }
 
@@ -15,7 +15,7 @@ static int enqueue(struct client *client, enum client_kind kind, uint64_t reques
 {
     int r = background_queue_push(&client->background, kind, request, false, sql);
     if (r == 0)
-        client_kick(client);
+        client_wake(client);
     return r;
 }
 
@@ -59,12 +59,12 @@ int client_finish(struct client *client, uint64_t request, const char *outcome)
     return r < 0 ? r : enqueue(client, CLIENT_FINISH, request, sql);
 }
 
-int client_left(struct client *client)
+int client_unfinished(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_requests(sql, sizeof(sql), client->config.lease, client->config.member,
                                CLIENT_REQUESTS_MAX);
-    return r < 0 ? r : enqueue_read(client, CLIENT_LEFT, true, sql);
+    return r < 0 ? r : enqueue_read(client, CLIENT_UNFINISHED, true, sql);
 }
 
 int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome)
@@ -83,11 +83,11 @@ int client_event(struct client *client, const struct client_event *event)
     return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, sql);
 }
 
-int client_forget(struct client *client, uint32_t days)
+int client_prune(struct client *client, uint32_t days)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_forget(sql, sizeof(sql), client->config.lease, days);
-    return r < 0 ? r : enqueue(client, CLIENT_FORGET, 0, sql);
+    int r = statement_prune(sql, sizeof(sql), client->config.lease, days);
+    return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, sql);
 }
 
 int client_history(struct client *client)
@@ -104,9 +104,9 @@ int client_crash_loop(struct client *client, struct crash_loop_window window)
     return r < 0 ? r : enqueue_read(client, CLIENT_CRASH_LOOP, false, sql);
 }
 
-const struct client_place *client_place(const struct client *client, const char *member)
+const struct client_member_info *client_member_info(const struct client *client, const char *member)
 {
-    return background_queue_place(&client->background, member);
+    return background_queue_member_info(&client->background, member);
 }
 
 bool client_idle(const struct client *client)
@@ -114,7 +114,7 @@ bool client_idle(const struct client *client)
     return client->background.count == 0;
 }
 
-void client_hurry(struct client *client)
+void client_flush(struct client *client)
 {
-    background_queue_hurry(&client->background);
+    background_queue_flush(&client->background);
 }

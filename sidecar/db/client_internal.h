@@ -28,14 +28,14 @@ struct client {
     struct route route;
     struct reach reach;
     struct row_op op;
-    bool doubt; /* the outcome of the last lease statement is unknown */
+    bool outcome_unknown; /* the outcome of the last lease statement is unknown */
     struct background_queue background;
     struct probe probe;
     struct mark_state mark;
     bool bar_columns; /* the last read found them in the schema */
 };
 
-static inline void client_kick(struct client *client)
+static inline void client_wake(struct client *client)
 {
     eventfd_write(client->kick_fd, 1);
 }

@@ -10,7 +10,7 @@ bool cluster_lacks_uuid(const struct worker_facts *facts)
     return facts->primary && strcmp(facts->cluster, "00000000-0000-0000-0000-000000000000") == 0;
 }
 
-void cluster_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE])
+void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE])
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
@@ -27,13 +27,13 @@ bool cluster_is_accepted(struct blocking *db)
 
     if (!facts->galera)
         return true;
-    cluster_accepted(db, accepted);
+    cluster_read_accepted(db, accepted);
     return strcmp(accepted, facts->cluster) == 0;
 }
 
 bool cluster_is_other(struct blocking *db, char ret_accepted[static WORKER_CLUSTER_SIZE])
 {
-    cluster_accepted(db, ret_accepted);
+    cluster_read_accepted(db, ret_accepted);
     const struct worker_facts *facts = blocking_facts(db);
 
     return facts->galera && ret_accepted[0] && strcmp(ret_accepted, facts->cluster) != 0;

@@ -25,7 +25,7 @@ static uint64_t age_ns(uint64_t uptime_s, uint64_t loops)
     return (age_s - 2) * (LEASE_NS_PER_S / 10 * 9);
 }
 
-static bool learn_status(struct link *link, struct worker_result *result)
+static bool read_status(struct link *link, struct worker_result *result)
 {
     struct worker_facts *f = &link->facts;
     struct table *table = NULL;
@@ -63,7 +63,7 @@ bool facts_writable(const char *read_only)
     return strcmp(read_only, "0") == 0 || strcasecmp(read_only, "OFF") == 0;
 }
 
-static bool learn_identity(struct link *link, struct worker_result *result)
+static bool read_identity(struct link *link, struct worker_result *result)
 {
     struct worker_facts *f = &link->facts;
     struct table *table = NULL;
@@ -85,7 +85,7 @@ static bool learn_identity(struct link *link, struct worker_result *result)
 }
 
 /* Fails only if the connection is unusable under the lease rules. */
-static bool learn_schema(struct link *link, struct worker_result *result)
+static bool read_schema_version(struct link *link, struct worker_result *result)
 {
     struct table *table = NULL;
     uint64_t version = WORKER_SCHEMA_NONE;
@@ -99,7 +99,7 @@ static bool learn_schema(struct link *link, struct worker_result *result)
     table_free(table);
     link->facts.schema = version > UINT32_MAX ? UINT32_MAX : (uint32_t)version;
     if (link->config->lease_rules && version == WORKER_SCHEMA_NONE) {
-        link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_HALF_SCHEMA,
+        link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_PARTIAL_SCHEMA,
                   "the database's schema is incomplete: galera-lease init completes it");
         return false;
     }
@@ -114,22 +114,22 @@ static bool learn_schema(struct link *link, struct worker_result *result)
 }
 
 /* Only for reporting: a schema of an earlier revision still works. */
-static bool learn_revision(struct link *link, struct worker_result *result)
+static bool read_revision(struct link *link, struct worker_result *result)
 {
-    struct worker_result asked = {.id = result->id, .kind = result->kind};
+    struct worker_result query = {.id = result->id, .kind = result->kind};
     struct table *table = NULL;
     uint64_t revision = 0;
 
     link->facts.revision = 0;
-    if (link_run(link, ANSWER_STAGE_CONNECT, SCHEMA_REVISION_READ, &asked, &table)) {
+    if (link_run(link, ANSWER_STAGE_CONNECT, SCHEMA_REVISION_READ, &query, &table)) {
         table_u64(table, 0, 0, &revision);
         link->facts.revision = revision > UINT32_MAX ? UINT32_MAX : (uint32_t)revision;
         table_free(table);
         return true;
     }
-    if (!answer_disconnected(asked.error))
+    if (!answer_disconnected(query.error))
         return true;
-    *result = asked;
+    *result = query;
     return false;
 }
 
@@ -139,14 +139,14 @@ static bool learn_revision(struct link *link, struct worker_result *result)
  */
 static bool check_cluster(struct link *link, struct worker_result *result)
 {
-    struct worker_result asked = {.id = result->id, .kind = result->kind};
+    struct worker_result query = {.id = result->id, .kind = result->kind};
     struct table *table = NULL;
     char accepted[WORKER_CLUSTER_SIZE], text[WORKER_TEXT_MAX + 1];
 
-    if (!link_run(link, ANSWER_STAGE_CONNECT, CLUSTER_ACCEPTED, &asked, &table)) {
-        if (answer_permanent(asked.error))
+    if (!link_run(link, ANSWER_STAGE_CONNECT, CLUSTER_ACCEPTED, &query, &table)) {
+        if (answer_permanent(query.error))
             return true;
-        *result = asked;
+        *result = query;
         return false;
     }
     table_sanitise(accepted, sizeof(accepted), table_text(table, 0, 0));
@@ -185,16 +185,16 @@ static bool accept_standalone(struct link *link)
  */
 static bool log_less(struct link *link, struct worker_result *result)
 {
-    struct worker_result asked = {.id = result->id, .kind = result->kind};
+    struct worker_result query = {.id = result->id, .kind = result->kind};
 
     if (!link->config->lease_rules || link->config->standalone ||
         link_run(link, ANSWER_STAGE_CONNECT,
                  link->config->bookkeeping ? "CALL galera_lease.log_less(TRUE)"
                                            : "CALL galera_lease.log_less(FALSE)",
-                 &asked, NULL) ||
-        !answer_disconnected(asked.error))
+                 &query, NULL) ||
+        !answer_disconnected(query.error))
         return true;
-    *result = asked;
+    *result = query;
     return false;
 }
 
@@ -217,16 +217,16 @@ static const char *const settings[] = {
 };
 
 /* MySQL and its derivatives reject the settings: all lack max_statement_time. Replaces that error. */
-static void name_product(struct link *link, struct worker_result *result)
+static void explain_foreign_server(struct link *link, struct worker_result *result)
 {
-    struct worker_result asked = {.id = result->id, .kind = result->kind};
+    struct worker_result query = {.id = result->id, .kind = result->kind};
     struct table *table = NULL;
     char text[WORKER_TEXT_MAX + 1];
 
     if (result->error != ER_UNKNOWN_SYSTEM_VARIABLE ||
-        !link_run(link, ANSWER_STAGE_CONNECT, "SELECT @@version, @@version_comment", &asked, &table))
+        !link_run(link, ANSWER_STAGE_CONNECT, "SELECT @@version, @@version_comment", &query, &table))
         return;
-    if (version_judge(table_text(table, 0, 0), NULL) == VERSION_FOREIGN) {
+    if (version_check(table_text(table, 0, 0), NULL) == VERSION_FOREIGN) {
         snprintf(text, sizeof text, "the server is %s %.40s, which is not supported",
                  version_mysql_product(table_text(table, 0, 1)), table_text(table, 0, 0));
         link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_MYSQL, text);
@@ -237,12 +237,12 @@ static void name_product(struct link *link, struct worker_result *result)
 /* MariaDB 10.5 rejects this setting while wsrep is off. Nothing is streamed then. */
 static bool stop_streaming(struct link *link, struct worker_result *result)
 {
-    struct worker_result asked = {.id = result->id, .kind = result->kind};
+    struct worker_result query = {.id = result->id, .kind = result->kind};
 
-    if (link_run(link, ANSWER_STAGE_CONNECT, "SET SESSION wsrep_trx_fragment_size = 0", &asked, NULL) ||
-        asked.error == ER_WRONG_ARGUMENTS)
+    if (link_run(link, ANSWER_STAGE_CONNECT, "SET SESSION wsrep_trx_fragment_size = 0", &query, NULL) ||
+        query.error == ER_WRONG_ARGUMENTS)
         return true;
-    *result = asked;
+    *result = query;
     return false;
 }
 
@@ -250,18 +250,18 @@ static bool set_session(struct link *link, struct worker_result *result)
 {
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         if (!link_run(link, ANSWER_STAGE_CONNECT, settings[i], result, NULL)) {
-            name_product(link, result);
+            explain_foreign_server(link, result);
             return false;
         }
     return stop_streaming(link, result);
 }
 
-bool facts_learn(struct link *link, struct worker_result *result)
+bool facts_read(struct link *link, struct worker_result *result)
 {
     if (!set_session(link, result) ||
         (link->config->dirty_reads &&
          !link_run(link, ANSWER_STAGE_CONNECT, "SET SESSION wsrep_dirty_reads = 1", result, NULL)) ||
-        !learn_status(link, result) || !learn_identity(link, result))
+        !read_status(link, result) || !read_identity(link, result))
         return false;
     if (link->config->lease_rules && !link->facts.galera && !accept_standalone(link)) {
         if (link->facts.wsrep_off)
@@ -272,7 +272,7 @@ bool facts_learn(struct link *link, struct worker_result *result)
                       "needs standalone = true");
         return false;
     }
-    return learn_schema(link, result) && (!link->config->lease_rules || learn_revision(link, result)) &&
+    return read_schema_version(link, result) && (!link->config->lease_rules || read_revision(link, result)) &&
            (!link->config->lease_rules || link->config->standalone || check_cluster(link, result)) &&
            log_less(link, result);
 }

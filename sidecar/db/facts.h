@@ -9,4 +9,4 @@
 bool facts_writable(const char *read_only);
 
 /* Fills link->facts. Returns false if the connection is unusable; @result says why. */
-bool facts_learn(struct link *link, struct worker_result *result);
+bool facts_read(struct link *link, struct worker_result *result);

@@ -4,7 +4,7 @@
 
 #define QUEUE_LONG 100 /* flow control keeps the queue of a synced node shorter */
 
-bool backlog_persists(struct backlog first, struct backlog second)
+bool freshness_backlog_persists(struct backlog first, struct backlog second)
 {
     return first.waiting > 0 && second.waiting > 0 &&
            (first.committed == second.committed || second.waiting >= QUEUE_LONG);

@@ -41,9 +41,9 @@ struct backlog {
 };
 
 /* Is the node blocked or far behind? A busy node has a short queue too, but it commits. */
-bool backlog_persists(struct backlog first, struct backlog second);
+bool freshness_backlog_persists(struct backlog first, struct backlog second);
 
-/* @ttl_ms: as in rows_member_silent(). @blocked: the result of backlog_persists(). */
+/* @ttl_ms: as in rows_member_silent(). @blocked: the result of freshness_backlog_persists(). */
 struct freshness freshness_classify(const struct lease_row *row, uint64_t ttl_ms, struct freshness_ages ages,
                                     bool blocked);
 

@@ -64,7 +64,7 @@ static bool node_blocked(struct blocking *db)
     if (first.waiting == 0)
         return false;
     poll(NULL, 0, SAMPLE_PAUSE_MS);
-    return backlog_persists(first, read_backlog(db));
+    return freshness_backlog_persists(first, read_backlog(db));
 }
 
 struct freshness freshness_read(struct blocking *db, const char *lease, const struct lease_row *row,

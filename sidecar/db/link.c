@@ -39,7 +39,7 @@ void link_cancel(struct link *link)
     pthread_mutex_unlock(&link->lock);
 }
 
-void link_permit(struct link *link)
+void link_clear_cancel(struct link *link)
 {
     pthread_mutex_lock(&link->lock);
     link->cancelled = false;
@@ -200,7 +200,7 @@ bool link_run(struct link *link, enum answer_stage stage, const char *sql, struc
     }
     if (o.bad || (ret_table && !o.table)) {
         table_free(o.table);
-        link_fail(result, ANSWER_STAGE_READ, WORKER_ERROR_SHAPE, "the answer has an unexpected format");
+        link_fail(result, ANSWER_STAGE_READ, WORKER_ERROR_MALFORMED, "the answer has an unexpected format");
         return false;
     }
     if (ret_table)
@@ -314,9 +314,9 @@ static bool read_password(const struct link *link, char *password, struct worker
  * A server refuses a host before TLS begins. Newer connectors then report error 2002, with the server's error
  * in its text. Anyone on the network could have sent that, so we accept only what a server says this early.
  */
-static bool fail_before_tls(const char *said, struct worker_result *result)
+static bool fail_before_tls(const char *message, struct worker_result *result)
 {
-    const char *words = "cannot be verified:", *found = strstr(said, words);
+    const char *words = "cannot be verified:", *found = strstr(message, words);
     char *text = NULL;
     long error = found ? strtol(found + strlen(words), &text, 10) : 0;
 
@@ -330,14 +330,14 @@ static bool fail_before_tls(const char *said, struct worker_result *result)
 static bool fail_connect(struct link *link, bool secure, struct worker_result *result)
 {
     char text[WORKER_TEXT_MAX + 1];
-    const char *said = mysql_error(link->mysql), *bare = "Validation of SSL server certificate failed";
-    size_t length = strlen(said);
+    const char *message = mysql_error(link->mysql), *bare = "Validation of SSL server certificate failed";
+    size_t length = strlen(message);
 
-    if (fail_before_tls(said, result))
+    if (fail_before_tls(message, result))
         return false;
-    if (!secure || length < strlen(bare) || strcmp(said + length - strlen(bare), bare) != 0)
+    if (!secure || length < strlen(bare) || strcmp(message + length - strlen(bare), bare) != 0)
         return fail_mysql(link, result, ANSWER_STAGE_CONNECT);
-    snprintf(text, sizeof(text), "%s (is it issued for the host %s?)", said, link->config->endpoint.host);
+    snprintf(text, sizeof(text), "%s (is it issued for the host %s?)", message, link->config->endpoint.host);
     link_fail(result, ANSWER_STAGE_CONNECT, mysql_errno(link->mysql), text);
     return false;
 }
@@ -346,7 +346,7 @@ static bool fail_connect(struct link *link, bool secure, struct worker_result *r
  * After a failed login the connector has freed the server's version, but not its capabilities. Only MariaDB
  * clears CLIENT_MYSQL. A proxy in front of MariaDB may set it, so other errors keep their number and text.
  */
-static void name_mysql(const struct link *link, struct worker_result *result)
+static void explain_mysql(const struct link *link, struct worker_result *result)
 {
     char text[WORKER_TEXT_MAX + 1];
 
@@ -363,7 +363,7 @@ static void name_mysql(const struct link *link, struct worker_result *result)
     table_sanitise(result->text, sizeof result->text, text);
 }
 
-static bool shake_hands(struct link *link, const char *password, bool secure, struct worker_result *result)
+static bool handshake(struct link *link, const char *password, bool secure, struct worker_result *result)
 {
     const struct worker_config *c = link->config;
     bool in_socket = c->endpoint.socket[0] != '\0';
@@ -410,11 +410,11 @@ static bool log_in(struct link *link, const char *password, struct worker_result
 
     if (!choose_transport(link, &secure, result) || !backoff_begin(link->config, begun_ns, &attempt, result))
         return false;
-    bool ok = shake_hands(link, password, secure, result);
+    bool ok = handshake(link, password, secure, result);
     uint64_t now_ns = clocks_boot_ns();
 
     if (!ok)
-        name_mysql(link, result);
+        explain_mysql(link, result);
     backoff_end(link->config, now_ns, &attempt, failure_kind(link, result->error, now_ns - begun_ns), result);
     if (ok && !link_socket(link)) {
         link_fail(result, ANSWER_STAGE_CONNECT, 2013, "cancelled");
@@ -441,7 +441,7 @@ bool link_open(struct link *link, struct worker_result *result)
     set_options(link);
     bool ok = log_in(link, password, result);
     explicit_bzero(password, sizeof(password));
-    if (ok && facts_learn(link, result))
+    if (ok && facts_read(link, result))
         return true;
     link_close(link);
     return false;

@@ -4,7 +4,7 @@
  * statements through the connector. It knows nothing about leases and never retries. Only workers own
  * links.
  *
- * Thread: the worker's. Any thread may call link_cancel() and link_permit().
+ * Thread: the worker's. Any thread may call link_cancel() and link_clear_cancel().
  */
 #include <mysql.h>
 #include <pthread.h>
@@ -42,9 +42,9 @@ bool link_run(struct link *link, enum answer_stage stage, const char *sql, struc
 /* Exchanges two new connections to one server. A cancel of @link stays in effect. @other is private. */
 void link_exchange(struct link *link, struct link *other);
 
-/* Aborts the running call, and refuses to connect until link_permit(). */
+/* Aborts the running call, and refuses to connect until link_clear_cancel(). */
 void link_cancel(struct link *link);
-void link_permit(struct link *link);
+void link_clear_cancel(struct link *link);
 
 /* Writes an error into @result, classed for that stage. */
 void link_fail(struct worker_result *result, enum answer_stage stage, unsigned error, const char *text);

@@ -22,7 +22,7 @@ bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE])
     return ok;
 }
 
-enum login login_judge(const char *priv, const char *password)
+enum login login_check(const char *priv, const char *password)
 {
     char wanted[LOGIN_HASH_SIZE] = "unix_socket";
 
@@ -34,7 +34,7 @@ enum login login_judge(const char *priv, const char *password)
     bool known =
         strstr(priv, "mysql_native_password") || strstr(priv, "unix_socket") || !strstr(priv, "\"plugin\"");
 
-    return known ? LOGIN_OTHER : LOGIN_ODD;
+    return known ? LOGIN_OTHER : LOGIN_OTHER_PLUGIN;
 }
 
 enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password)
@@ -49,5 +49,5 @@ enum login login_compare(struct blocking *db, const char *user, const char *host
     statement_quote(&s, host, 255);
     if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->rows != 1)
         return LOGIN_NONE;
-    return login_judge(table_text(t, 0, 0), password);
+    return login_check(table_text(t, 0, 0), password);
 }

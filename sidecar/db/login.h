@@ -3,10 +3,10 @@
 #include "db/blocking.h"
 
 enum login {
-    LOGIN_NONE,  /* no such account, or no privilege to read it */
-    LOGIN_SAME,  /* it can log in with that password, or as that OS user */
-    LOGIN_OTHER, /* it cannot */
-    LOGIN_ODD,   /* unknown: it uses another authentication plugin */
+    LOGIN_NONE,         /* no such account, or no privilege to read it */
+    LOGIN_SAME,         /* it can log in with that password, or as that OS user */
+    LOGIN_OTHER,        /* it cannot */
+    LOGIN_OTHER_PLUGIN, /* unknown: it uses another authentication plugin */
 };
 
 #define LOGIN_HASH_SIZE 42
@@ -15,7 +15,7 @@ enum login {
 bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE]);
 
 /* @priv: that column of mysql.global_priv. @password NULL: unix_socket. */
-enum login login_judge(const char *priv, const char *password);
+enum login login_check(const char *priv, const char *password);
 
 /* The same for an account on the server. Sends neither the password nor its hash. */
 enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password);

@@ -13,7 +13,7 @@ static bool busy(unsigned error)
            error == ER_USER_LIMIT_REACHED || error == CR_SERVER_LOST;
 }
 
-void mark_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)
+void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)
 {
     if (!answer->error || busy(answer->error))
         mark->admitted_ns = now_ns;

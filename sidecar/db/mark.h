@@ -10,7 +10,7 @@ struct mark_state {
     uint64_t admitted_ns; /* when a node last served us, or was only too busy for that */
 };
 
-void mark_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns);
+void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns);
 
 /* A marked row stands still. A change of server would start its watch again. */
 bool mark_watched(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);

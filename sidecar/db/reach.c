@@ -4,25 +4,25 @@
 
 #include "db/route_stall.h"
 
-#define WELL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
-#define TOLD_NS (4 * LEASE_NS_PER_S)  /* the same for told_ns, which may be one tick early */
-#define IDLE_NS (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
+#define HEALTHY_NS   (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
+#define COMMITTED_NS (4 * LEASE_NS_PER_S)  /* the same for committed_ns, which may be one tick early */
+#define IDLE_NS      (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
 
 /*
  * A recent write replaces the test read only if the lease uses the same endpoint. Otherwise the connection
  * must stay open, because a controller start needs it.
  */
-static bool told_lately(const struct reach *reach, const struct route *route)
+static bool committed_recently(const struct reach *reach, const struct route *route)
 {
-    return reach->told_ns != 0 && route->now_ns - reach->told_ns < TOLD_NS &&
+    return reach->committed_ns != 0 && route->now_ns - reach->committed_ns < COMMITTED_NS &&
            route->connections[CLIENT_LEASE].endpoint == route->config->controller;
 }
 
-static void note_silence(struct reach *reach)
+static void record_timeout(struct reach *reach)
 {
-    reach->asked = true;
+    reach->tested = true;
     reach->answers = false;
-    snprintf(reach->why, sizeof(reach->why), "no answer in time");
+    snprintf(reach->reason, sizeof(reach->reason), "no answer in time");
 }
 
 void reach_tick(struct reach *reach, struct route *route, bool in_use)
@@ -31,7 +31,7 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
 
     if (in_use)
         return;
-    if (told_lately(reach, route)) {
+    if (committed_recently(reach, route)) {
         if (route->now_ns - own->since_ns >= IDLE_NS)
             route_drop(route, CLIENT_CONTROLLER);
         return;
@@ -39,42 +39,43 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
     if (own->worker && worker_busy(own->worker)) {
         /* Keep the connection: a late answer then counts at once. */
         if (route->now_ns - own->since_ns > route->config->silence_ns)
-            note_silence(reach);
+            record_timeout(reach);
         return;
     }
     if (!route_stall_has_room(route, CLIENT_CONTROLLER, route->config->controller)) {
         /* The background connection is on that server. Its next commit ends this. */
-        if (route->now_ns - reach->told_ns > TOLD_NS + route->config->silence_ns)
-            note_silence(reach);
+        if (route->now_ns - reach->committed_ns > COMMITTED_NS + route->config->silence_ns)
+            record_timeout(reach);
         return;
     }
-    if (own->worker && reach->answers && route->now_ns - own->since_ns < WELL_NS)
+    if (own->worker && reach->answers && route->now_ns - own->since_ns < HEALTHY_NS)
         return;
     own->endpoint = route->config->controller;
     route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true,
                  "SELECT MAX(version) FROM galera_lease.schema_version");
 }
 
-void reach_result(struct reach *reach, const struct worker_result *result)
+void reach_on_result(struct reach *reach, const struct worker_result *result)
 {
-    bool conflict = result->error && worker_error_blame(result->error) == WORKER_BLAME_NOBODY;
+    bool conflict = result->error && worker_error_scope(result->error) == WORKER_SCOPE_NONE;
 
     if (conflict || (!result->error && result->kind != WORKER_READ))
         return; /* a conflict or a connect says nothing about reads */
-    reach->asked = true;
+    reach->tested = true;
     reach->answers = !result->error;
-    snprintf(reach->why, sizeof(reach->why), "%s", result->text);
+    snprintf(reach->reason, sizeof(reach->reason), "%s", result->text);
 }
 
-void reach_overhear(struct reach *reach, const struct route *route, const struct worker_result *result)
+void reach_on_background_result(struct reach *reach, const struct route *route,
+                                const struct worker_result *result)
 {
     if (route->connections[CLIENT_BACKGROUND].endpoint != route->config->controller)
         return;
     if (answer_closes(result->error))
-        reach->told_ns = 0; /* test at the next tick */
+        reach->committed_ns = 0; /* test at the next tick */
     if (result->kind != WORKER_WRITE || result->error || result->changed == 0)
         return;
-    reach->told_ns = route->now_ns;
-    reach->asked = reach->answers = true;
-    reach->why[0] = '\0';
+    reach->committed_ns = route->now_ns;
+    reach->tested = reach->answers = true;
+    reach->reason[0] = '\0';
 }

@@ -15,17 +15,18 @@
 #include "db/route.h"
 
 struct reach {
-    bool asked;   /* a read was answered or timed out */
+    bool tested;  /* a read was answered or timed out */
     bool answers; /* the endpoint answers causal reads */
-    char why[WORKER_TEXT_MAX + 1];
-    uint64_t told_ns; /* tick time of the last write committed there; 0: never */
+    char reason[WORKER_TEXT_MAX + 1];
+    uint64_t committed_ns; /* tick time of the last write committed there; 0: never */
 };
 
 /* Once a second. @in_use: the connection is needed for a statement of the lease. */
 void reach_tick(struct reach *reach, struct route *route, bool in_use);
 
 /* Handles a result from the connection to the controller's endpoint. */
-void reach_result(struct reach *reach, const struct worker_result *result);
+void reach_on_result(struct reach *reach, const struct worker_result *result);
 
 /* Handles a result from the background connection. */
-void reach_overhear(struct reach *reach, const struct route *route, const struct worker_result *result);
+void reach_on_background_result(struct reach *reach, const struct route *route,
+                                const struct worker_result *result);

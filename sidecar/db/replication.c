@@ -18,37 +18,37 @@
     "AND table_name = 'lease'), (SELECT engine FROM information_schema.tables WHERE table_schema = "         \
     "'galera_lease' AND table_name = 'event')"
 
-static bool matters(const struct link *link)
+static bool proof_needed(const struct link *link)
 {
     return link->config->lease_rules && !link->config->standalone && link->facts.galera;
 }
 
-static void remember(struct link *link, const struct table *table, size_t column)
+static void store_gtid(struct link *link, const struct table *table, size_t column)
 {
     snprintf(link->last_written, sizeof link->last_written, "%s", table_text(table, 0, column));
 }
 
 struct options {
-    bool off;         /* wsrep_on */
-    char engine[32];  /* of the lease's table, if it is not InnoDB */
-    bool odd_history; /* the table that the proof uses is not InnoDB */
+    bool off;              /* wsrep_on */
+    char engine[32];       /* of the lease's table, if it is not InnoDB */
+    bool event_not_innodb; /* the table that the proof uses is not InnoDB */
 };
 
-static bool ask_options(struct link *link, struct worker_result *result, struct options *ret)
+static bool read_options(struct link *link, struct worker_result *result, struct options *ret)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
     if (!link_run(link, ANSWER_STAGE_CONNECT, OPTIONS, result, &t))
         return false;
     *ret = (struct options){.off = strcmp(table_text(t, 0, 0), "1") != 0,
-                            .odd_history = strcasecmp(table_text(t, 0, 2), "InnoDB") != 0};
+                            .event_not_innodb = strcasecmp(table_text(t, 0, 2), "InnoDB") != 0};
     if (table_text(t, 0, 1)[0] && strcasecmp(table_text(t, 0, 1), "InnoDB") != 0)
         table_sanitise(ret->engine, sizeof ret->engine, table_text(t, 0, 1));
     return true;
 }
 
 /* Returns false if no visible option explains the failure. */
-static bool blame_option(const struct options *o, struct worker_result *result)
+static bool explain_by_option(const struct options *o, struct worker_result *result)
 {
     char text[WORKER_TEXT_MAX + 1];
 
@@ -74,7 +74,7 @@ static bool without_proof(struct link *link, struct worker_result *result)
 
     if (!link_run(link, ANSWER_STAGE_CONNECT, LAST_WRITTEN, result, &t))
         return false;
-    remember(link, t, 0);
+    store_gtid(link, t, 0);
     link->proven = true;
     return true;
 }
@@ -90,13 +90,13 @@ static bool prove(struct link *link, struct worker_result *result)
     if (!link_run(link, ANSWER_STAGE_CONNECT, sql, result, &t))
         return answer_permanent(result->error) && without_proof(link, result);
     if (strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0) {
-        remember(link, t, 1);
+        store_gtid(link, t, 1);
         link->proven = true;
         return true;
     }
-    if (!ask_options(link, result, &options) || blame_option(&options, result))
+    if (!read_options(link, result, &options) || explain_by_option(&options, result))
         return false;
-    if (options.odd_history)
+    if (options.event_not_innodb)
         return without_proof(link, result);
     link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTERED);
     return false;
@@ -104,12 +104,12 @@ static bool prove(struct link *link, struct worker_result *result)
 
 bool replication_prove(struct link *link, bool of_lease, struct worker_result *result)
 {
-    struct worker_result asked = {.id = result->id, .kind = result->kind};
+    struct worker_result query = {.id = result->id, .kind = result->kind};
 
     bool known = link->proven && (!of_lease || link->last_written[0]);
 
-    if (matters(link) && !known && !prove(link, &asked)) {
-        *result = asked;
+    if (proof_needed(link) && !known && !prove(link, &query)) {
+        *result = query;
         return false;
     }
     if (!of_lease)
@@ -118,51 +118,51 @@ bool replication_prove(struct link *link, bool of_lease, struct worker_result *r
 }
 
 /* If the extra condition (aside) fails, asks again without it. The proof must not depend on it. */
-static bool ask_last_written(struct link *link, struct worker_result *result, struct worker_result *asked,
-                             struct table **ret_table)
+static bool read_last_written(struct link *link, struct worker_result *result, struct worker_result *query,
+                              struct table **ret_table)
 {
-    char sql[sizeof LAST_WRITTEN + 2 + WORKER_ASIDE_MAX];
+    char sql[sizeof LAST_WRITTEN + 2 + WORKER_CONDITION_MAX];
 
-    if (link->config->aside[0]) {
-        snprintf(sql, sizeof sql, LAST_WRITTEN ", %s", link->config->aside);
-        result->aside_known = link_run(link, ANSWER_STAGE_CONNECT, sql, asked, ret_table);
-        if (result->aside_known)
-            result->aside = strcmp(table_text(*ret_table, 0, 1), "1") == 0;
-        if (result->aside_known || answer_disconnected(asked->error))
-            return result->aside_known;
-        *asked = (struct worker_result){.id = result->id, .kind = result->kind};
+    if (link->config->extra_condition[0]) {
+        snprintf(sql, sizeof sql, LAST_WRITTEN ", %s", link->config->extra_condition);
+        result->extra_condition_known = link_run(link, ANSWER_STAGE_CONNECT, sql, query, ret_table);
+        if (result->extra_condition_known)
+            result->extra_condition = strcmp(table_text(*ret_table, 0, 1), "1") == 0;
+        if (result->extra_condition_known || answer_disconnected(query->error))
+            return result->extra_condition_known;
+        *query = (struct worker_result){.id = result->id, .kind = result->kind};
     }
-    return link_run(link, ANSWER_STAGE_CONNECT, LAST_WRITTEN, asked, ret_table);
+    return link_run(link, ANSWER_STAGE_CONNECT, LAST_WRITTEN, query, ret_table);
 }
 
 bool replication_confirm(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct worker_result asked = {.id = result->id, .kind = result->kind};
+    struct worker_result query = {.id = result->id, .kind = result->kind};
     struct options options = {0};
 
-    if (!matters(link))
+    if (!proof_needed(link))
         return true;
-    bool answered = ask_last_written(link, result, &asked, &t);
+    bool answered = read_last_written(link, result, &query, &t);
 
     bool left_node = answered && strcmp(table_text(t, 0, 0), link->last_written) != 0;
 
     if (answered && answer_written(result->changed > 0, left_node) == LEASE_RESULT_OK) {
-        remember(link, t, 0);
+        store_gtid(link, t, 0);
         return true;
     }
     if (answered)
-        answered = ask_options(link, &asked, &options);
-    bool blamed = answered && blame_option(&options, &asked);
+        answered = read_options(link, &query, &options);
+    bool explained = answered && explain_by_option(&options, &query);
 
-    if (answered && !blamed && result->changed == 0)
+    if (answered && !explained && result->changed == 0)
         return true; /* the row has another version: an ordinary mismatch */
     /* The session's GTID also stays the same if Galera had to replay the write. */
-    if (answered && !blamed)
-        link_fail(&asked, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED,
+    if (answered && !explained)
+        link_fail(&query, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED,
                   "this node does not confirm that the write reached the cluster: it does not count");
-    asked.changed = result->changed;
-    asked.answer = answered && result->changed == 0 ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
-    *result = asked;
+    query.changed = result->changed;
+    query.answer = answered && result->changed == 0 ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
+    *result = query;
     return false;
 }

@@ -9,14 +9,14 @@
 #include "db/advice.h"
 #include "db/route_stall.h"
 
-#define PING_NS            (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
-#define LEASE_IO_TIMEOUT_S 86400 /* route_switch() may keep a connection through a whole stall */
-#define HOME_DOUBLINGS_MAX 4
+#define PING_NS                (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
+#define LEASE_IO_TIMEOUT_S     86400 /* route_switch() may keep a connection through a whole stall */
+#define FAILBACK_DOUBLINGS_MAX 4
 
 /* The pause before a return to the first endpoint: a few ttl, doubled if that endpoint keeps failing. */
-static uint64_t home_pause_ns(const struct route *route)
+static uint64_t failback_pause_ns(const struct route *route)
 {
-    return (route->config->silence_ns * 8) << route->home_doublings;
+    return (route->config->silence_ns * 8) << route->failback_doublings;
 }
 
 size_t route_next(const struct route *route, size_t endpoint)
@@ -53,7 +53,7 @@ static int open_connection(struct route *route, struct route_connection *c, enum
     c->since_ns = route->now_ns;
     strcpy(config.user, route->config->user);
     strcpy(config.password_file, route->config->password_file);
-    strcpy(config.aside, route->aside);
+    strcpy(config.extra_condition, route->extra_condition);
     admission_tag(config.tag, route->config->lease, route->config->member,
                   for_lease ? ADMISSION_LEASE : ADMISSION_OTHER);
     config.admission_wait_ns =
@@ -110,9 +110,10 @@ bool route_connected(const struct route *route, enum client_connection_role role
     return worker && worker_connected(worker) && !worker_busy(worker);
 }
 
-bool route_may_try(const struct route *route)
+bool route_may_switch(const struct route *route)
 {
-    return route_connected(route, CLIENT_SPARE) && route->now_ns - route->moved_ns >= home_pause_ns(route);
+    return route_connected(route, CLIENT_SPARE) &&
+           route->now_ns - route->moved_ns >= failback_pause_ns(route);
 }
 
 static void connect_to(struct route *route, enum client_connection_role role, size_t endpoint)
@@ -134,9 +135,9 @@ static bool established(const struct route *route, enum client_connection_role r
 /* Opens the spare, if possible not on the lease connection's endpoint. */
 static void spare_open(struct route *route, size_t endpoint)
 {
-    bool replaces_kept = route->racing && established(route, CLIENT_LEASE); /* which may be dead */
+    bool replaces_suspect = route->racing && established(route, CLIENT_LEASE); /* which may be dead */
 
-    if (endpoint == route->connections[CLIENT_LEASE].endpoint && !replaces_kept)
+    if (endpoint == route->connections[CLIENT_LEASE].endpoint && !replaces_suspect)
         endpoint = route_next(route, endpoint);
     connect_to(route, CLIENT_SPARE, endpoint);
 }
@@ -179,12 +180,12 @@ static void race(struct route *route, size_t failed)
 }
 
 /* If the first endpoint fails again soon after we returned to it, wait longer next time. */
-static void judge_home(struct route *route)
+static void adjust_failback_pause(struct route *route)
 {
-    if (route->home_ns == 0 || route->now_ns - route->home_ns > 2 * home_pause_ns(route))
-        route->home_doublings = 0;
-    else if (route->home_doublings < HOME_DOUBLINGS_MAX)
-        route->home_doublings++;
+    if (route->failback_ns == 0 || route->now_ns - route->failback_ns > 2 * failback_pause_ns(route))
+        route->failback_doublings = 0;
+    else if (route->failback_doublings < FAILBACK_DOUBLINGS_MAX)
+        route->failback_doublings++;
 }
 
 /* Returns the endpoint that failed. */
@@ -193,9 +194,9 @@ static size_t leave_endpoint(struct route *route)
     size_t failed = route->connections[CLIENT_LEASE].endpoint;
 
     if (failed == 0)
-        judge_home(route);
+        adjust_failback_pause(route);
     route_drop(route, CLIENT_LEASE);
-    route_drop(route, CLIENT_HOME);
+    route_drop(route, CLIENT_FAILBACK);
     route->status.switches++;
     route->moved_ns = route->now_ns; /* delays the return */
     return failed;
@@ -210,7 +211,7 @@ void route_take_spare(struct route *route)
     spare_open(route, route_next(route, failed));
 }
 
-void route_rest(struct route *route)
+void route_defer_reconnect(struct route *route)
 {
     const struct route_connection *spare = &route->connections[CLIENT_SPARE];
     size_t next = route_next(route, leave_endpoint(route));
@@ -243,11 +244,11 @@ void route_switch(struct route *route)
     race(route, failed);
 }
 
-bool route_spare_result(struct route *route, const struct worker_result *result)
+bool route_on_spare_result(struct route *route, const struct worker_result *result)
 {
     size_t endpoint = route->connections[CLIENT_SPARE].endpoint;
 
-    route_note(route, endpoint, result);
+    route_record_result(route, endpoint, result);
     if (result->error) {
         /* The next tick reopens the spare on the next endpoint. */
         route_drop(route, CLIENT_SPARE);
@@ -264,41 +265,41 @@ bool route_spare_result(struct route *route, const struct worker_result *result)
 /* ------------------------------------------------------------------ back to the first one */
 
 /* The old lease connection becomes the spare. */
-static void go_home(struct route *route)
+static void fail_back(struct route *route)
 {
     route_drop(route, CLIENT_SPARE);
     exchange(route, CLIENT_SPARE, CLIENT_LEASE);
-    exchange(route, CLIENT_LEASE, CLIENT_HOME);
-    route->home_ns = route->now_ns;
+    exchange(route, CLIENT_LEASE, CLIENT_FAILBACK);
+    route->failback_ns = route->now_ns;
     route->status.switches++;
 }
 
-void route_home_result(struct route *route, const struct worker_result *result, bool quiet)
+void route_on_failback_result(struct route *route, const struct worker_result *result, bool quiet)
 {
     const struct worker_facts *facts = &result->facts;
 
-    route_note(route, 0, result);
+    route_record_result(route, 0, result);
     route->moved_ns = route->now_ns; /* the pause before the next try starts now */
     if (!result->error && facts->primary && facts->synced && facts->writable && quiet && !route->racing &&
         route->connections[CLIENT_LEASE].endpoint != 0)
-        go_home(route);
+        fail_back(route);
     else
-        route_drop(route, CLIENT_HOME);
+        route_drop(route, CLIENT_FAILBACK);
 }
 
 /* Tests the first endpoint on a separate connection, so that the spare stays available. */
-static void tick_home(struct route *route, bool quiet)
+static void tick_failback(struct route *route, bool quiet)
 {
-    struct route_connection *home = &route->connections[CLIENT_HOME];
+    struct route_connection *failback = &route->connections[CLIENT_FAILBACK];
 
-    if (home->worker) {
-        if (route->now_ns - home->since_ns > route->config->silence_ns) {
-            route_drop(route, CLIENT_HOME);
+    if (failback->worker) {
+        if (route->now_ns - failback->since_ns > route->config->silence_ns) {
+            route_drop(route, CLIENT_FAILBACK);
             route->moved_ns = route->now_ns;
         }
     } else if (route->connections[CLIENT_LEASE].endpoint != 0 && quiet && !route_stall_known(route, 0) &&
-               route->now_ns - route->moved_ns >= home_pause_ns(route)) {
-        connect_to(route, CLIENT_HOME, 0);
+               route->now_ns - route->moved_ns >= failback_pause_ns(route)) {
+        connect_to(route, CLIENT_FAILBACK, 0);
     }
 }
 
@@ -327,7 +328,7 @@ static void tick_background(struct route *route, bool background_queue_busy)
 
     if (background->endpoint != 0 && !background_queue_busy && !route_stall_known(route, 0) &&
         route->connections[CLIENT_LEASE].endpoint == 0 && !route->status.endpoints[0].error &&
-        route->now_ns - route->moved_ns >= home_pause_ns(route)) {
+        route->now_ns - route->moved_ns >= failback_pause_ns(route)) {
         route_drop(route, CLIENT_BACKGROUND);
         background->endpoint = 0;
     }
@@ -342,20 +343,20 @@ void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool backgroun
     }
     route->now_ns = now_ns;
     tick_spare(route);
-    tick_home(route, quiet);
+    tick_failback(route, quiet);
     tick_background(route, background_queue_busy);
 }
 
 /* ------------------------------------------------------------------ answers */
 
-static bool stays_there(unsigned error)
+static bool is_replication_error(unsigned error)
 {
     return error == WORKER_ERROR_NOT_REPLICATED || error == WORKER_ERROR_ENGINE ||
            error == WORKER_ERROR_OTHER_CLUSTER;
 }
 
 /* Excludes lost connections and lost quorum. Those are temporary, and the core sees them. */
-static bool turned_away(const struct worker_result *result)
+static bool is_rejection(const struct worker_result *result)
 {
     return !result->non_primary && !answer_disconnected(result->error) &&
            result->error != WORKER_ERROR_STALLED && advice_for(result->error) != NULL;
@@ -365,73 +366,75 @@ static bool turned_away(const struct worker_result *result)
  * Sets or clears the reason why an endpoint is unusable. Members and history may replicate while the lease
  * table does not. Connecting to another cluster always fails, so any success clears that error.
  */
-static void note_kept(struct route *route, size_t endpoint, const struct worker_result *result)
+static void update_unusable(struct route *route, size_t endpoint, const struct worker_result *result)
 {
-    struct route_kept *kept = &route->kept[endpoint];
+    struct route_unusable *unusable = &route->unusable[endpoint];
     bool writes = result->kind == WORKER_LEASE || result->kind == WORKER_WRITE;
-    bool vouches = result->kind == WORKER_LEASE || !kept->of_write ||
-                   (result->kind == WORKER_WRITE && kept->error != WORKER_ERROR_ENGINE);
+    bool disproves = result->kind == WORKER_LEASE || !unusable->of_write ||
+                     (result->kind == WORKER_WRITE && unusable->error != WORKER_ERROR_ENGINE);
 
-    if (stays_there(result->error) || turned_away(result)) {
-        *kept = (struct route_kept){.error = result->error,
-                                    .at_ns = route->now_ns,
-                                    .of_write = result->error != WORKER_ERROR_OTHER_CLUSTER &&
-                                                (writes || stays_there(result->error))};
-        if (!stays_there(result->error))
-            kept->prefix = (size_t)snprintf(kept->text, sizeof(kept->text),
-                                            "%s: ", route->config->endpoints[endpoint].text);
-        snprintf(kept->text + kept->prefix, sizeof(kept->text) - kept->prefix, "%s", result->text);
-    } else if (!result->error && vouches) {
-        kept->error = 0;
+    if (is_replication_error(result->error) || is_rejection(result)) {
+        *unusable = (struct route_unusable){.error = result->error,
+                                            .at_ns = route->now_ns,
+                                            .of_write = result->error != WORKER_ERROR_OTHER_CLUSTER &&
+                                                        (writes || is_replication_error(result->error))};
+        if (!is_replication_error(result->error))
+            unusable->prefix = (size_t)snprintf(unusable->text, sizeof(unusable->text),
+                                                "%s: ", route->config->endpoints[endpoint].text);
+        snprintf(unusable->text + unusable->prefix, sizeof(unusable->text) - unusable->prefix, "%s",
+                 result->text);
+    } else if (!result->error && disproves) {
+        unusable->error = 0;
     }
 }
 
 /* The reason expires after two ttl, because a follower makes no lease write that could clear it. */
-static const char *kept_lately(const struct route *route, size_t endpoint)
+static const char *recent_unusable(const struct route *route, size_t endpoint)
 {
-    const struct route_kept *kept = &route->kept[endpoint];
+    const struct route_unusable *unusable = &route->unusable[endpoint];
 
-    return kept->error && route->now_ns - kept->at_ns < route->config->silence_ns * 5 ? kept->text : NULL;
+    return unusable->error && route->now_ns - unusable->at_ns < route->config->silence_ns * 5 ? unusable->text
+                                                                                              : NULL;
 }
 
-void route_note(struct route *route, size_t endpoint, const struct worker_result *result)
+void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
 {
-    note_kept(route, endpoint, result);
-    route_stall_note(route, endpoint, result);
+    update_unusable(route, endpoint, result);
+    route_stall_record_result(route, endpoint, result);
     route->status.endpoints[endpoint].error = result->error;
     memcpy(route->status.endpoints[endpoint].error_text, result->text, sizeof(result->text));
     route->status.endpoints[endpoint].failures += result->error != 0;
 }
 
 /* Why this member cannot lead; NULL: at least one endpoint may be usable. */
-static const struct route_kept *first_kept(const struct route *route)
+static const struct route_unusable *first_unusable(const struct route *route)
 {
-    const struct route_kept *first = NULL;
+    const struct route_unusable *first = NULL;
 
     for (size_t i = 0; i < route->config->endpoint_count; i++) {
-        bool kept = kept_lately(route, i) != NULL;
+        bool unusable = recent_unusable(route, i) != NULL;
 
-        if (kept && route->kept[i].error == WORKER_ERROR_ENGINE)
-            return &route->kept[i]; /* the same on every node */
-        if (!kept && !route->status.endpoints[i].error)
+        if (unusable && route->unusable[i].error == WORKER_ERROR_ENGINE)
+            return &route->unusable[i]; /* the same on every node */
+        if (!unusable && !route->status.endpoints[i].error)
             return NULL;
-        first = first || !kept ? first : &route->kept[i];
+        first = first || !unusable ? first : &route->unusable[i];
     }
     return first;
 }
 
-const char *route_kept(const struct route *route)
+const char *route_unusable(const struct route *route)
 {
-    const struct route_kept *kept = first_kept(route);
+    const struct route_unusable *unusable = first_unusable(route);
 
-    return kept ? kept->text : NULL;
+    return unusable ? unusable->text : NULL;
 }
 
 const char *route_advice(const struct route *route)
 {
-    const struct route_kept *kept = first_kept(route);
+    const struct route_unusable *unusable = first_unusable(route);
 
-    return kept ? advice_for(kept->error) : NULL;
+    return unusable ? advice_for(unusable->error) : NULL;
 }
 
 void route_answer_fill(const struct route *route, size_t endpoint, const struct worker_result *result,
@@ -448,10 +451,11 @@ void route_answer_fill(const struct route *route, size_t endpoint, const struct 
 
 /* ------------------------------------------------------------------ begin, end, status */
 
-void route_init(struct route *route, const struct client_config *config, int epoll_fd, const char *aside)
+void route_init(struct route *route, const struct client_config *config, int epoll_fd,
+                const char *extra_condition)
 {
     *route = (struct route){.config = config, .epoll_fd = epoll_fd};
-    snprintf(route->aside, sizeof(route->aside), "%s", aside);
+    snprintf(route->extra_condition, sizeof(route->extra_condition), "%s", extra_condition);
     spare_open(route, route_next(route, 0));
 }
 
@@ -466,11 +470,11 @@ void route_status(const struct route *route, struct client_status *ret_status)
     *ret_status = route->status;
     ret_status->endpoint_count = route->config->endpoint_count;
     for (size_t i = 0; i < route->config->endpoint_count; i++) {
-        const char *kept = kept_lately(route, i);
+        const char *unusable = recent_unusable(route, i);
 
         memcpy(ret_status->endpoints[i].text, route->config->endpoints[i].text, ACCESS_ENDPOINT_MAX + 1);
-        snprintf(ret_status->endpoints[i].kept, sizeof(ret_status->endpoints[i].kept), "%s",
-                 kept ? kept + route->kept[i].prefix : "");
+        snprintf(ret_status->endpoints[i].unusable, sizeof(ret_status->endpoints[i].unusable), "%s",
+                 unusable ? unusable + route->unusable[i].prefix : "");
     }
     for (size_t i = 0; i < CLIENT_CONNECTIONS; i++) {
         const struct route_connection *c = &route->connections[i];

@@ -20,7 +20,7 @@ struct route_connection {
  * Why an endpoint that answers is unusable for leading: it does not replicate writes, is in another cluster,
  * or rejects this account.
  */
-struct route_kept {
+struct route_unusable {
     unsigned error; /* 0: no such problem */
     bool of_write;  /* a write failed; a successful read does not clear this */
     uint64_t at_ns; /* as of the last tick */
@@ -36,23 +36,24 @@ struct route_server {
 };
 
 struct route {
-    const struct client_config *config; /* the client's; outlives the route */
-    int epoll_fd;                       /* the client's: workers are added to it */
-    char aside[WORKER_ASIDE_MAX];       /* SQL condition, evaluated with each lease write */
+    const struct client_config *config;         /* the client's; outlives the route */
+    int epoll_fd;                               /* the client's: workers are added to it */
+    char extra_condition[WORKER_CONDITION_MAX]; /* SQL condition, evaluated with each lease write */
     struct route_connection connections[CLIENT_CONNECTIONS];
     bool racing;                 /* lease connection and spare compete: the first to answer wins */
     uint64_t now_ns;             /* as of the last tick; 0: none yet */
     uint64_t moved_ns;           /* last move of the lease connection, or last try to return */
-    uint64_t home_ns;            /* when it last came back to the first endpoint; 0: never */
-    unsigned home_doublings;     /* how often the pause before a return was doubled */
+    uint64_t failback_ns;        /* when it last came back to the first endpoint; 0: never */
+    unsigned failback_doublings; /* how often the pause before a return was doubled */
     struct client_status status; /* counters and endpoints' errors */
-    struct route_kept kept[CLIENT_ENDPOINTS_MAX];
+    struct route_unusable unusable[CLIENT_ENDPOINTS_MAX];
     struct route_server servers[CLIENT_ENDPOINTS_MAX];
     uint64_t full_ns; /* when a server last had no free connection */
 };
 
 /* Starts to connect the spare. @aside: see struct worker_config. */
-void route_init(struct route *route, const struct client_config *config, int epoll_fd, const char *aside);
+void route_init(struct route *route, const struct client_config *config, int epoll_fd,
+                const char *extra_condition);
 void route_deinit(struct route *route);
 
 size_t route_next(const struct route *route, size_t endpoint);
@@ -74,7 +75,7 @@ bool route_connected(const struct route *route, enum client_connection_role role
  * Is another endpoint worth trying after an error that all nodes probably share? Only if the spare found a
  * valid schema and the lease connection has not moved recently. This avoids constant switching.
  */
-bool route_may_try(const struct route *route);
+bool route_may_switch(const struct route *route);
 
 /*
  * Replaces a suspect lease connection. Pings the spare and opens another connection. The first to answer
@@ -89,16 +90,16 @@ void route_alternate(struct route *route);
  * The lease connection failed while no statement was waiting. The next statement reopens it on the next
  * endpoint. This avoids a reconnect loop when all endpoints refuse.
  */
-void route_rest(struct route *route);
+void route_defer_reconnect(struct route *route);
 
 /* The spare answered a read first, so it becomes the lease connection. */
 void route_take_spare(struct route *route);
 
 /* Remembers what an endpoint answered. */
-void route_note(struct route *route, size_t endpoint, const struct worker_result *result);
+void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
 
-/* As client_kept() and client_advice(). */
-const char *route_kept(const struct route *route);
+/* As client_unusable_reason() and client_advice(). */
+const char *route_unusable(const struct route *route);
 const char *route_advice(const struct route *route);
 
 /* Fills the fields that all answers share, for the callback. @answer points into @result. */
@@ -106,10 +107,10 @@ void route_answer_fill(const struct route *route, size_t endpoint, const struct 
                        struct client_answer *answer);
 
 /* Handles a result from the spare. True: the spare is now the lease connection. */
-bool route_spare_result(struct route *route, const struct worker_result *result);
+bool route_on_spare_result(struct route *route, const struct worker_result *result);
 
 /* Handles the test result of the first endpoint. @quiet: no lease statement is running or in doubt. */
-void route_home_result(struct route *route, const struct worker_result *result, bool quiet);
+void route_on_failback_result(struct route *route, const struct worker_result *result, bool quiet);
 
 /*
  * Call once a second. Keeps a spare connected, and returns to the first endpoint when possible.

@@ -3,7 +3,7 @@
 #define CONNECTIONS_MAX 2
 
 static const enum client_connection_role by_priority[CLIENT_CONNECTIONS] = {
-    CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_HOME};
+    CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_FAILBACK};
 
 /* Longer than the time between two refusals of one connection, which includes a tick. */
 static bool recent(const struct route *route, uint64_t at_ns)
@@ -22,7 +22,7 @@ void route_stall_suspect(struct route *route, size_t endpoint)
     route->servers[endpoint].stalled_ns = route->now_ns;
 }
 
-void route_stall_note(struct route *route, size_t endpoint, const struct worker_result *result)
+void route_stall_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
 {
     bool committed = (result->kind == WORKER_LEASE || result->kind == WORKER_WRITE) && !result->error &&
                      result->changed > 0;

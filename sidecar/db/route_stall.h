@@ -18,7 +18,7 @@
 #include "db/route.h"
 
 /* Learns from each result which server an endpoint leads to, and whether it is stalled or full. */
-void route_stall_note(struct route *route, size_t endpoint, const struct worker_result *result);
+void route_stall_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
 
 /* A statement got no answer in time, so its server thread may stay. */
 void route_stall_suspect(struct route *route, size_t endpoint);

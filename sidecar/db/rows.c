@@ -115,7 +115,7 @@ bool rows_lease_has_bar(const struct table *table)
 
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row)
 {
-    static const struct lease_nonce nobody = {};
+    static const struct lease_nonce zero_nonce = {};
     struct lease_row out = {};
 
     if (!table || table->columns != 11 || !table_u64(table, row, 0, &out.version.epoch) ||
@@ -132,7 +132,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
         out.pulse = 0;
     decode_bar(table_text(table, row, 10), &out);
     /* The nonce identifies the holder. A row with a nonce is held, even if it was edited to "free". */
-    if (memcmp(&out.version.nonce, &nobody, sizeof(nobody)) != 0 && out.state == LEASE_ROW_FREE)
+    if (memcmp(&out.version.nonce, &zero_nonce, sizeof(zero_nonce)) != 0 && out.state == LEASE_ROW_FREE)
         out.state = LEASE_ROW_HELD;
     *ret_row = out;
     return true;
@@ -192,7 +192,7 @@ bool rows_request_decode(const struct table *table, size_t row, struct rows_requ
     if (!decode_action(action, &out))
         return false;
     table_sanitise(out.who, sizeof(out.who), table_text(table, row, 4));
-    table_sanitise(out.why, sizeof(out.why), table_text(table, row, 5));
+    table_sanitise(out.reason, sizeof(out.reason), table_text(table, row, 5));
     *ret_request = out;
     return true;
 }

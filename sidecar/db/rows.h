@@ -46,7 +46,7 @@ struct rows_request {
     char target[LEASE_NAME_MAX + 1]; /* of a switchover */
     uint64_t epoch;                  /* the epoch that the request applies to */
     char who[ROWS_WORD_MAX + 1];
-    char why[ROWS_TEXT_MAX + 1];
+    char reason[ROWS_TEXT_MAX + 1];
     uint32_t hold_ms; /* duration of a hold, counted from the claim */
     uint64_t age_ms;  /* by the answering node's wall clock */
 };

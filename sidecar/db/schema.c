@@ -40,7 +40,7 @@ int sink_statement(struct sink *sink, const char *step, const char *sql)
         return fprintf(sink->file, "%s;\n", sql) < 0 ? -EIO : 0;
     table_sanitise(sink->step, SCHEMA_STEP_SIZE, step);
     for (unsigned attempt = 1;; attempt++) {
-        int r = sink->lock ? schema_lock_keep(sink->lock, sink->error) : BLOCKING_OK;
+        int r = sink->lock ? schema_lock_renew(sink->lock, sink->error) : BLOCKING_OK;
 
         if (r == BLOCKING_OK && sink->lock && !sink->lock->held)
             return SCHEMA_LOCK_LOST;
@@ -199,7 +199,7 @@ int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file
     if (r == 0)
         r = sink_lease_row(&sink, plan);
     if (r == 0)
-        r = schema_pulse_make(&sink, plan);
+        r = schema_pulse_create(&sink, plan);
     if (r == 0)
         r = schema_accounts_run(&sink, plan);
     if (r == 0 && fprintf(file, "\n") < 0)

@@ -36,23 +36,24 @@ struct schema_plan {
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
     bool standalone;     /* a single server: no replication needed */
     /* Called for each part that is added or replaced in an existing schema. May be NULL. */
-    void (*mended)(void *context, const char *what);
+    void (*on_change)(void *context, const char *what);
     void *context;
     void (*warn)(const char *text); /* about passwords; may be NULL */
 };
 
 enum schema_result {
     SCHEMA_OK = 0,
-    SCHEMA_FAILED,   /* see the error and @ret_step */
-    SCHEMA_UNKNOWN,  /* the database has a version that this program does not know: nothing was done */
-    SCHEMA_FOREIGN,  /* the account in @ret_step is used for something else: nothing was done */
-    SCHEMA_LOGIN,    /* the account in @ret_step has other credentials: nothing was done */
-    SCHEMA_RIGHTS,   /* parts are missing, and the account lacks what @ret_step names: nothing was done */
-    SCHEMA_ROLES,    /* the account may not give the role that @ret_step names: nothing was done */
-    SCHEMA_CLUSTER,  /* the leases belong to cluster @ret_step, or this one has no uuid: nothing was done */
-    SCHEMA_LOCAL,    /* rows are not replicated; the error names the option. No lease or account changed */
-    SCHEMA_GUARD,    /* all is installed, but guard() does not work; see the error */
-    SCHEMA_BAD_PLAN, /* a name, user, host or password that may not be used */
+    SCHEMA_FAILED,     /* see the error and @ret_step */
+    SCHEMA_UNKNOWN,    /* the database has a version that this program does not know: nothing was done */
+    SCHEMA_FOREIGN,    /* the account in @ret_step is used for something else: nothing was done */
+    SCHEMA_LOGIN,      /* the account in @ret_step has other credentials: nothing was done */
+    SCHEMA_PRIVILEGES, /* parts are missing, and the account lacks what @ret_step names: nothing was done */
+    SCHEMA_ROLES,      /* the account may not give the role that @ret_step names: nothing was done */
+    SCHEMA_CLUSTER,    /* the leases belong to cluster @ret_step, or this one has no uuid: nothing was done */
+    SCHEMA_NOT_REPLICATED, /* rows are not replicated; the error names the option. No lease or account changed
+                            */
+    SCHEMA_GUARD,          /* all is installed, but guard() does not work; see the error */
+    SCHEMA_BAD_PLAN,       /* a name, user, host or password that may not be used */
 };
 
 /* Text of the numbered file @index (0..), or NULL beyond the last. @ret_name may be NULL. */

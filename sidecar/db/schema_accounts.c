@@ -63,7 +63,7 @@ static bool login_stays(const struct sink *sink, const struct schema_account *ac
         return false;
     enum login login = login_compare(sink->db, account->user, account->host, account->password);
 
-    return login == LOGIN_SAME || login == LOGIN_ODD;
+    return login == LOGIN_SAME || login == LOGIN_OTHER_PLUGIN;
 }
 
 /* True if the account needs no change. False if we may not read the grant tables. */
@@ -118,14 +118,14 @@ static int account(struct sink *sink, const struct schema_account *account, cons
         return 0;
     /* Never change the login of a foreign account, such as that of root or another OS user. */
     bool change = change_logins && !is_foreign(sink, account, role);
-    int r = schema_login_print_begin(sink, account);
+    int r = schema_password_print_begin(sink, account);
 
     snprintf(step, sizeof(step), "account %s", account->user);
     if (r == 0 && (sink->file || login_compare(sink->db, account->user, account->host, NULL) == LOGIN_NONE))
-        r = schema_login_set(sink, "CREATE USER IF NOT EXISTS", account);
+        r = schema_password_set(sink, "CREATE USER IF NOT EXISTS", account);
     /* A new account already has its password. A reuse-check plugin would refuse it again. */
     if (r == 0 && change && !login_stays(sink, account))
-        r = schema_login_set(sink, "ALTER USER", account);
+        r = schema_password_set(sink, "ALTER USER", account);
     if (r == 0 && !has_role(sink, account, role)) {
         statement_init(&s, sql, sizeof(sql));
         statement_add(&s, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
@@ -155,7 +155,7 @@ static void plan_accounts(const struct schema_plan *plan, struct role_account re
 }
 
 /* Never change a login as a side effect: sidecars of other leases may use the account. */
-int schema_accounts_refuse(struct sink *sink, const struct schema_plan *plan)
+int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan)
 {
     struct role_account all[PLAN_ACCOUNTS];
 
@@ -185,11 +185,11 @@ bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *pl
     plan_accounts(plan, all);
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
         ready = ready && account_ready(sink, all[i].account, all[i].role);
-    return ready && schema_login_others_ready(sink, plan);
+    return ready && schema_password_others_ready(sink, plan);
 }
 
 /* A role belongs to the account that first ran init. If it is missing, we create it and may grant it. */
-bool schema_role_may_give(const struct sink *sink, const char *role)
+bool schema_accounts_may_grant(const struct sink *sink, const char *role)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
@@ -207,14 +207,14 @@ bool schema_role_may_give(const struct sink *sink, const char *role)
            !table_u64(t, 0, 0, &not_ours) || not_ours == 0;
 }
 
-int schema_accounts_may_give(struct sink *sink, const struct schema_plan *plan)
+int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan)
 {
     struct role_account all[PLAN_ACCOUNTS];
 
     plan_accounts(plan, all);
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++) {
         if (account_ready(sink, all[i].account, all[i].role) || has_role(sink, all[i].account, all[i].role) ||
-            schema_role_may_give(sink, all[i].role))
+            schema_accounts_may_grant(sink, all[i].role))
             continue;
         snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", all[i].role);
         return SCHEMA_ROLES;
@@ -231,5 +231,5 @@ int schema_accounts_run(struct sink *sink, const struct schema_plan *plan)
     for (size_t i = 0; i < PLAN_ACCOUNTS && r == 0; i++)
         if (sink->file || !account_ready(sink, all[i].account, all[i].role))
             r = account(sink, all[i].account, all[i].role, plan->change_logins);
-    return r == 0 ? schema_login_others_change(sink, plan) : r;
+    return r == 0 ? schema_password_others_change(sink, plan) : r;
 }

@@ -6,7 +6,7 @@
 #include "db/schema_work.h"
 #include "util/cleanup.h"
 
-#define STILL_LOOKS 10 /* an init without the lock counts as finished after this many unchanged polls */
+#define STABLE_POLLS 10 /* an init without the lock counts as finished after this many unchanged polls */
 
 /* Version 0: the schema is missing or incomplete. */
 static int read_version(struct sink *sink, uint64_t *ret_version)
@@ -42,7 +42,7 @@ static void read_progress(struct sink *sink, char ret[static 128])
 }
 
 /* Polls three times to detect an older init. If one is running, waits until it ends. */
-static void let_others_end(struct sink *sink)
+static void wait_for_older_init(struct sink *sink)
 {
     char before[128], now[128];
     unsigned still = 0, wanted = 3;
@@ -52,13 +52,13 @@ static void let_others_end(struct sink *sink)
         struct blocking_error error;
 
         schema_nap();
-        if (sink->lock && schema_lock_keep(sink->lock, &error) != BLOCKING_OK)
+        if (sink->lock && schema_lock_renew(sink->lock, &error) != BLOCKING_OK)
             return;
         read_progress(sink, now);
         still++;
         if (strcmp(before, now) != 0) {
             still = 0;
-            wanted = STILL_LOOKS;
+            wanted = STABLE_POLLS;
             strcpy(before, now);
         }
     }
@@ -71,7 +71,7 @@ static int accept_cluster(struct sink *sink)
 
     if (cluster_is_accepted(sink->db))
         return 0;
-    cluster_accepted(sink->db, accepted);
+    cluster_read_accepted(sink->db, accepted);
     int r = sink_file(sink, SCHEMA_FILE_CLUSTER);
 
     /* An administrator who only manages accounts cannot create the table or row. They are optional. */
@@ -84,12 +84,12 @@ static int accept_cluster(struct sink *sink)
 /* Optional: this part needs a privilege that not every administrator may grant. */
 static int log_less(struct schema_work *w)
 {
-    if (!w->logs)
+    if (!w->needs_log_file)
         return 0;
     int r = schema_work_run(w, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
 
     if (r == 0)
-        r = schema_work_note(w);
+        r = schema_work_record(w);
     return r == SCHEMA_FAILED &&
                    answer_class(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_RESULT_REFUSED
                ? 0
@@ -109,17 +109,17 @@ static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
 /* It comes before the lease row, so that the first leader has it. */
 static int make_pulse(struct schema_work *w)
 {
-    if (w->leave || schema_pulse_ready(w->sink, w->plan))
+    if (w->skip_schema || schema_pulse_ready(w->sink, w->plan))
         return 0;
-    int r = schema_pulse_make(w->sink, w->plan);
+    int r = schema_pulse_create(w->sink, w->plan);
 
-    if (r == 0 && w->plan->mended && lease_ready(w->sink, w->plan) && schema_pulse_ready(w->sink, w->plan))
-        w->plan->mended(w->plan->context, "added the pulse table of this lease, and its privileges");
+    if (r == 0 && w->plan->on_change && lease_ready(w->sink, w->plan) && schema_pulse_ready(w->sink, w->plan))
+        w->plan->on_change(w->plan->context, "added the pulse table of this lease, and its privileges");
     return r;
 }
 
 /* Runs under the lock. The version is written last, so the next init completes a partial schema. */
-static int make(struct schema_work *w)
+static int install(struct schema_work *w)
 {
     unsigned from = SCHEMA_FILE_LOCK;
     int r = 0;
@@ -127,17 +127,17 @@ static int make(struct schema_work *w)
     if (w->version != SCHEMA_VERSION) {
         r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* safe if two inits run them */
         if (r == 0)
-            let_others_end(w->sink);
+            wait_for_older_init(w->sink);
         if (r == 0)
             r = read_version(w->sink, &w->version);
         if (r == 0)
-            r = schema_work_look(w);
+            r = schema_work_survey(w);
         from = SCHEMA_FILE_TABLES + 1;
     }
-    if (r == 0 && !w->leave)
+    if (r == 0 && !w->skip_schema)
         r = schema_work_run(w, from, SCHEMA_FILE_CLUSTER);
-    if (r == 0 && !w->leave)
-        r = schema_work_note(w);
+    if (r == 0 && !w->skip_schema)
+        r = schema_work_record(w);
     if (r == 0)
         r = accept_cluster(w->sink);
     if (r == 0)
@@ -146,20 +146,20 @@ static int make(struct schema_work *w)
         r = sink_lease_row(w->sink, w->plan);
     if (r == 0)
         r = schema_accounts_run(w->sink, w->plan);
-    if (r == 0 && !w->leave)
-        r = schema_work_guard(w);
+    if (r == 0 && !w->skip_schema)
+        r = schema_work_grant_triggers(w);
     return r == 0 ? log_less(w) : r; /* last: a refusal replaces the connection */
 }
 
 static bool ready(const struct schema_work *w)
 {
     bool unguarded = w->survey.unguarded && w->survey.unguarded->rows > 0;
-    bool schema =
-        w->version == SCHEMA_VERSION && (w->leave || (!w->missing && !w->differing && !w->behind &&
-                                                      !unguarded && schema_pulse_ready(w->sink, w->plan)));
+    bool schema = w->version == SCHEMA_VERSION &&
+                  (w->skip_schema || (!w->missing && !w->differing && !w->behind && !unguarded &&
+                                      schema_pulse_ready(w->sink, w->plan)));
 
-    return schema && !w->logs && cluster_is_accepted(w->sink->db) && lease_ready(w->sink, w->plan) &&
-           schema_accounts_ready(w->sink, w->plan);
+    return schema && !w->needs_log_file && cluster_is_accepted(w->sink->db) &&
+           lease_ready(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);
 }
 
 /* Tries once to get the lock. The first init on a cluster creates the lock table. */
@@ -180,7 +180,7 @@ static int try_lock(struct sink *sink, struct schema_lock *lock)
 }
 
 /* Only an operator can know whether the other cluster still runs a controller. */
-static int refuse_cluster(struct schema_work *w)
+static int check_cluster(struct schema_work *w)
 {
     char accepted[WORKER_CLUSTER_SIZE];
 
@@ -191,7 +191,7 @@ static int refuse_cluster(struct schema_work *w)
 }
 
 /* The nodes of a cluster without a uuid may have different data, and no option can vouch for that. */
-static int refuse_no_uuid(const struct schema_work *w)
+static int check_uuid(const struct schema_work *w)
 {
     struct blocking *db = w->sink->db;
     bool refused = !w->plan->standalone && cluster_lacks_uuid(blocking_facts(db)) && !cluster_is_accepted(db);
@@ -200,23 +200,23 @@ static int refuse_no_uuid(const struct schema_work *w)
 }
 
 /* Checks all reasons to refuse before anything is changed. */
-static int look(struct schema_work *w)
+static int check_preconditions(struct schema_work *w)
 {
     int r = read_version(w->sink, &w->version);
 
     if (r == 0 && w->version > SCHEMA_VERSION)
         r = SCHEMA_UNKNOWN;
     if (r == 0)
-        r = refuse_cluster(w);
+        r = check_cluster(w);
     if (r == 0)
-        r = refuse_no_uuid(w);
+        r = check_uuid(w);
     if (r == 0)
-        r = schema_accounts_refuse(w->sink, w->plan);
+        r = schema_accounts_check_logins(w->sink, w->plan);
     if (r == 0)
-        r = schema_work_look(w);
+        r = schema_work_survey(w);
     if (r == 0)
-        r = schema_work_may(w);
-    return r == 0 ? schema_accounts_may_give(w->sink, w->plan) : r;
+        r = schema_work_check_privileges(w);
+    return r == 0 ? schema_accounts_check_roles(w->sink, w->plan) : r;
 }
 
 /* Writes only if something is missing, because DDL blocks all writes in a Galera cluster. */
@@ -225,16 +225,16 @@ static int complete(struct schema_work *w, struct schema_lock *lock)
     bool proven = false;
 
     for (;;) {
-        int r = look(w);
+        int r = check_preconditions(w);
 
         if (r == 0 && !proven)
-            r = schema_prove(w->sink, w->plan);
+            r = schema_proof_replication(w->sink, w->plan);
         proven = true;
         if (r != 0 || ready(w))
             return r;
         if (lock->held) {
             w->sink->lock = lock;
-            r = make(w);
+            r = install(w);
             w->sink->lock = NULL;
             if (r != SCHEMA_LOCK_LOST)
                 return r;
@@ -242,7 +242,7 @@ static int complete(struct schema_work *w, struct schema_lock *lock)
         }
         r = try_lock(w->sink, lock);
         if (r == SCHEMA_FAILED && schema_denied(w->sink->error)) /* this user only manages accounts */
-            return make(w);
+            return install(w);
         if (r != 0)
             return r;
     }
@@ -266,8 +266,8 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
     if (r == 0)
         r = complete(&work, &lock);
     if (r == 0)
-        schema_login_others_report(&sink, plan);
+        schema_password_others_report(&sink, plan);
     schema_survey_deinit(&work.survey);
     schema_lock_release(&lock);
-    return r == 0 ? schema_prove_guard(&sink) : r;
+    return r == 0 ? schema_proof_guard(&sink) : r;
 }

@@ -9,7 +9,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-static const char nobody[SCHEMA_LOCK_NONCE_SIZE] = "00000000000000000000000000000000";
+static const char zero_nonce[SCHEMA_LOCK_NONCE_SIZE] = "00000000000000000000000000000000";
 
 int schema_lock_init(struct schema_lock *lock, struct blocking *db)
 {
@@ -25,8 +25,8 @@ int schema_lock_init(struct schema_lock *lock, struct blocking *db)
 }
 
 /* Updates the row if it is unchanged since we last saw it. */
-static int set(struct schema_lock *lock, const char *nonce, bool *ret_changed,
-               struct blocking_error *ret_error)
+static int compare_and_set(struct schema_lock *lock, const char *nonce, bool *ret_changed,
+                           struct blocking_error *ret_error)
 {
     struct statement s;
     char sql[512];
@@ -53,7 +53,7 @@ static int set(struct schema_lock *lock, const char *nonce, bool *ret_changed,
     return r;
 }
 
-static int look(struct schema_lock *lock, struct blocking_error *ret_error)
+static int read_lock(struct schema_lock *lock, struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     uint64_t counter;
@@ -63,7 +63,7 @@ static int look(struct schema_lock *lock, struct blocking_error *ret_error)
                            ret_error);
     if (r != BLOCKING_OK)
         return r;
-    if (t->rows != 1 || strlen(table_text(t, 0, 0)) != sizeof nobody - 1 || !table_u64(t, 0, 1, &counter))
+    if (t->rows != 1 || strlen(table_text(t, 0, 0)) != sizeof zero_nonce - 1 || !table_u64(t, 0, 1, &counter))
         return BLOCKING_MALFORMED;
     if (lock->since_ns == 0 || counter != lock->counter || strcmp(lock->holder, table_text(t, 0, 0)) != 0) {
         lock->since_ns = clocks_boot_ns();
@@ -76,17 +76,17 @@ static int look(struct schema_lock *lock, struct blocking_error *ret_error)
 
 int schema_lock_try(struct schema_lock *lock, struct blocking_error *ret_error)
 {
-    int r = look(lock, ret_error);
+    int r = read_lock(lock, ret_error);
 
     if (r != BLOCKING_OK ||
-        (strcmp(lock->holder, nobody) != 0 && clocks_boot_ns() - lock->since_ns < SCHEMA_LOCK_PATIENCE_NS))
+        (strcmp(lock->holder, zero_nonce) != 0 && clocks_boot_ns() - lock->since_ns < SCHEMA_LOCK_TIMEOUT_NS))
         return r;
-    return set(lock, lock->nonce, &lock->held, ret_error);
+    return compare_and_set(lock, lock->nonce, &lock->held, ret_error);
 }
 
-int schema_lock_keep(struct schema_lock *lock, struct blocking_error *ret_error)
+int schema_lock_renew(struct schema_lock *lock, struct blocking_error *ret_error)
 {
-    return lock->held ? set(lock, lock->nonce, &lock->held, ret_error) : BLOCKING_OK;
+    return lock->held ? compare_and_set(lock, lock->nonce, &lock->held, ret_error) : BLOCKING_OK;
 }
 
 void schema_lock_release(struct schema_lock *lock)
@@ -95,6 +95,6 @@ void schema_lock_release(struct schema_lock *lock)
     bool changed;
 
     if (lock->held)
-        set(lock, nobody, &changed, &error); /* if this fails, the lock times out */
+        compare_and_set(lock, zero_nonce, &changed, &error); /* if this fails, the lock times out */
     lock->held = false;
 }

@@ -3,14 +3,14 @@
  * Only one `init` in the cluster may change the schema and the accounts at a time.
  *
  * The lock is a row with compare-and-set, like the lease. The holder raises the counter before each
- * statement. A waiting init takes over if the counter is unchanged for SCHEMA_LOCK_PATIENCE_NS on its own
+ * statement. A waiting init takes over if the counter is unchanged for SCHEMA_LOCK_TIMEOUT_NS on its own
  * clock: the holder then counts as dead.
  */
 #include "db/blocking.h"
 
 /* With Galera's defaults, a node failure blocks all writes for 6.5 s, including the holder's. */
-#define SCHEMA_LOCK_PATIENCE_NS (10 * LEASE_NS_PER_S)
-#define SCHEMA_LOCK_NONCE_SIZE  (2 * LEASE_NONCE_SIZE + 1) /* in hexadecimal digits */
+#define SCHEMA_LOCK_TIMEOUT_NS (10 * LEASE_NS_PER_S)
+#define SCHEMA_LOCK_NONCE_SIZE (2 * LEASE_NONCE_SIZE + 1) /* in hexadecimal digits */
 
 struct schema_lock {
     struct blocking *db;
@@ -31,6 +31,6 @@ int schema_lock_init(struct schema_lock *lock, struct blocking *db);
 int schema_lock_try(struct schema_lock *lock, struct blocking_error *ret_error);
 
 /* Renews the lock before each statement. Clears lock->held if it was lost; that is still BLOCKING_OK. */
-int schema_lock_keep(struct schema_lock *lock, struct blocking_error *ret_error);
+int schema_lock_renew(struct schema_lock *lock, struct blocking_error *ret_error);
 
 void schema_lock_release(struct schema_lock *lock);

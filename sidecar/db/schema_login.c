@@ -41,7 +41,7 @@ static void warn(const struct sink *sink, const char *text)
 
 /* ---- printed SQL: the server that runs it makes the hash ---- */
 
-int schema_login_print_begin(struct sink *sink, const struct schema_account *account)
+int schema_password_print_begin(struct sink *sink, const struct schema_account *account)
 {
     char sql[1024];
     struct statement s;
@@ -121,7 +121,7 @@ static int add_password(struct sink *sink, struct statement *s, const char *pass
     return 0;
 }
 
-int schema_login_set(struct sink *sink, const char *verb, const struct schema_account *account)
+int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account)
 {
     char sql[1536], step[SCHEMA_STEP_SIZE];
     struct statement s;
@@ -162,11 +162,11 @@ static struct table *read_accounts(const struct sink *sink, const struct schema_
 enum other { OTHER_FINE, OTHER_OUTDATED, OTHER_NOT_OURS };
 
 /* An account with only unix_socket has no password. Another lease may rely on it. */
-static enum other judge(const struct table *accounts, size_t row, const char *password)
+static enum other classify(const struct table *accounts, size_t row, const char *password)
 {
     const char *plugin = table_text(accounts, row, 1);
 
-    if (login_judge(table_text(accounts, row, 2), password) == LOGIN_SAME ||
+    if (login_check(table_text(accounts, row, 2), password) == LOGIN_SAME ||
         strcmp(plugin, "unix_socket") == 0)
         return OTHER_FINE;
     return strcmp(plugin, "mysql_native_password") == 0 ? OTHER_OUTDATED : OTHER_NOT_OURS;
@@ -177,18 +177,18 @@ static bool changes_others(const struct schema_plan *plan)
     return plan->change_logins && plan->sidecar.user && plan->sidecar.password;
 }
 
-bool schema_login_others_ready(const struct sink *sink, const struct schema_plan *plan)
+bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan)
 {
     _cleanup_(table_freep) struct table *t =
         changes_others(plan) ? read_accounts(sink, &plan->sidecar) : NULL;
 
     for (size_t i = 0; t && i < t->rows; i++)
-        if (judge(t, i, plan->sidecar.password) == OTHER_OUTDATED)
+        if (classify(t, i, plan->sidecar.password) == OTHER_OUTDATED)
             return false;
     return true;
 }
 
-int schema_login_others_change(struct sink *sink, const struct schema_plan *plan)
+int schema_password_others_change(struct sink *sink, const struct schema_plan *plan)
 {
     if (!changes_others(plan))
         return 0;
@@ -200,13 +200,13 @@ int schema_login_others_change(struct sink *sink, const struct schema_plan *plan
 
     for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
         other.host = table_text(t, i, 0);
-        if (judge(t, i, other.password) == OTHER_OUTDATED)
-            r = schema_login_set(sink, "ALTER USER", &other);
+        if (classify(t, i, other.password) == OTHER_OUTDATED)
+            r = schema_password_set(sink, "ALTER USER", &other);
     }
     return r;
 }
 
-void schema_login_others_report(const struct sink *sink, const struct schema_plan *plan)
+void schema_password_others_report(const struct sink *sink, const struct schema_plan *plan)
 {
     const char *user = plan->sidecar.user;
 
@@ -220,7 +220,7 @@ void schema_login_others_report(const struct sink *sink, const struct schema_pla
                    "other hosts, these keep the old password\n"
                    "      do: repeat this with a --user who may read it");
     for (size_t i = 0; t && i < t->rows; i++) {
-        enum other verdict = judge(t, i, plan->sidecar.password);
+        enum other verdict = classify(t, i, plan->sidecar.password);
 
         if (verdict == OTHER_FINE || (verdict == OTHER_NOT_OURS && !plan->change_logins))
             continue;

@@ -190,7 +190,7 @@ static bool line_gives(const char *line, const char *wanted)
     return true;
 }
 
-bool schema_part_granted(const char *sql, const struct table *lines)
+bool schema_grants_include(const char *sql, const struct table *lines)
 {
     char wanted[GRANT_MAX], line[GRANT_MAX];
 
@@ -212,7 +212,7 @@ static bool on_schema(const char *object, const char *schema)
     return after(object + length, "%.* ") || (length == strlen(schema) && after(object + length, ".* "));
 }
 
-bool schema_part_may(const char *right, const char *schema, const struct table *lines)
+bool schema_grants_allow(const char *right, const char *schema, const struct table *lines)
 {
     struct right need = {.name = right, .name_length = strlen(right)}, have;
     char line[GRANT_MAX];

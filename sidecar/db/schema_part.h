@@ -49,10 +49,10 @@ bool schema_part_column(const char **at, char *ret_name, size_t name_size, const
                         size_t *ret_length);
 
 /* Does a line of SHOW GRANTS (first column of @lines) give all that the GRANT statement @sql gives? */
-bool schema_part_granted(const char *sql, const struct table *lines);
+bool schema_grants_include(const char *sql, const struct table *lines);
 
 /* Does a line of SHOW GRANTS give @right on all of @schema (NULL: on *.*)? @right may be "GRANT OPTION". */
-bool schema_part_may(const char *right, const char *schema, const struct table *lines);
+bool schema_grants_allow(const char *right, const char *schema, const struct table *lines);
 
 /* A digest of the statement that makes a part. false: no memory. */
 bool schema_part_digest(const char *sql, char ret[static SCHEMA_DIGEST_MAX]);

@@ -40,27 +40,28 @@ int sink_lease_row(struct sink *sink, const struct schema_plan *plan);
 bool schema_plan_ok(const struct schema_plan *plan);
 void schema_nap(void);
 
-/* schema_proof.c: returns 0, SCHEMA_LOCAL or an error. Creates the lock table if it is missing. */
-int schema_prove(struct sink *sink, const struct schema_plan *plan);
+/* schema_proof.c: returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the lock table if it is missing. */
+int schema_proof_replication(struct sink *sink, const struct schema_plan *plan);
 /* Returns 0, SCHEMA_GUARD or an error. After a failure the connection may be read-only. */
-int schema_prove_guard(struct sink *sink);
+int schema_proof_guard(struct sink *sink);
 
 /* schema_pulse.c */
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
-int schema_pulse_make(struct sink *sink, const struct schema_plan *plan);
+int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
 
-/* schema_login.c. @verb is CREATE USER or ALTER USER. Printed SQL needs schema_login_print_begin() first. */
-int schema_login_print_begin(struct sink *sink, const struct schema_account *account);
-int schema_login_set(struct sink *sink, const char *verb, const struct schema_account *account);
+/* schema_login.c. @verb is CREATE USER or ALTER USER. Printed SQL needs schema_password_print_begin() first.
+ */
+int schema_password_print_begin(struct sink *sink, const struct schema_account *account);
+int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
 /* The sidecars' accounts for all hosts, also those of an earlier init: the server picks one at each login. */
-bool schema_login_others_ready(const struct sink *sink, const struct schema_plan *plan);
-int schema_login_others_change(struct sink *sink, const struct schema_plan *plan);
-void schema_login_others_report(const struct sink *sink, const struct schema_plan *plan);
+bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_password_others_change(struct sink *sink, const struct schema_plan *plan);
+void schema_password_others_report(const struct sink *sink, const struct schema_plan *plan);
 
 /* schema_accounts.c */
-bool schema_role_may_give(const struct sink *sink, const char *role);
-int schema_accounts_may_give(struct sink *sink, const struct schema_plan *plan);
+bool schema_accounts_may_grant(const struct sink *sink, const char *role);
+int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan);
 bool schema_account_ok(const struct schema_account *account);
-int schema_accounts_refuse(struct sink *sink, const struct schema_plan *plan);
+int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan);
 bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_accounts_run(struct sink *sink, const struct schema_plan *plan);

@@ -37,7 +37,7 @@ static int make_table(void *context, const char *step, const char *sql)
 }
 
 /* Runs the test write. Retries after a conflict with another init, and creates the table if needed. */
-static int ask(struct sink *sink, struct table **ret_table)
+static int run_proof(struct sink *sink, struct table **ret_table)
 {
     bool made = false;
 
@@ -60,7 +60,7 @@ static int ask(struct sink *sink, struct table **ret_table)
 }
 
 /* Names the option that prevents replication. */
-static int blame(struct sink *sink)
+static int explain_not_replicated(struct sink *sink)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     int r = blocking_query(sink->db, false, OPTIONS, &t, sink->error);
@@ -79,26 +79,26 @@ static int blame(struct sink *sink)
                  engine);
     else
         strcpy(sink->error->text, REPLICATION_FILTERED);
-    return SCHEMA_LOCAL;
+    return SCHEMA_NOT_REPLICATED;
 }
 
-int schema_prove(struct sink *sink, const struct schema_plan *plan)
+int schema_proof_replication(struct sink *sink, const struct schema_plan *plan)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
     if (plan->standalone || !blocking_facts(sink->db)->galera)
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "the test that rows reach the cluster");
-    int r = ask(sink, &t);
+    int r = run_proof(sink, &t);
 
     if (r == SCHEMA_FAILED && schema_denied(sink->error)) /* this user only manages accounts */
         return 0;
     if (r != 0)
         return r;
-    return strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0 ? 0 : blame(sink);
+    return strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0 ? 0 : explain_not_replicated(sink);
 }
 
-int schema_prove_guard(struct sink *sink)
+int schema_proof_guard(struct sink *sink)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 

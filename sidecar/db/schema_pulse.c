@@ -35,7 +35,7 @@ bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan)
            strcmp(table_text(t, 0, 0), "1") == 0;
 }
 
-int schema_pulse_make(struct sink *sink, const struct schema_plan *plan)
+int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
 {
     char sql[512];
     int r = 0;

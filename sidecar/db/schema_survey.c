@@ -144,7 +144,7 @@ static enum schema_need need_columns(const struct schema_survey *s, const struct
     while (schema_part_column(&at, column, sizeof column, &text, &length))
         if (!schema_survey_has_column(s, part->name + strlen("TABLE "), column))
             return SCHEMA_MISSING;
-    return schema_survey_has(s, part->name) ? SCHEMA_THERE : SCHEMA_MISSING;
+    return schema_survey_has(s, part->name) ? SCHEMA_PRESENT : SCHEMA_MISSING;
 }
 
 /* True if the object differs from our text, according to schema_code, and is not from a later revision. */
@@ -168,7 +168,7 @@ static enum schema_need need_code(const struct schema_survey *s, const struct sc
         return SCHEMA_MISSING;
     return outdated(s->code, part->name, sql, table_text(s->objects, find(s->objects, part->name), 1))
                ? SCHEMA_DIFFERS
-               : SCHEMA_THERE;
+               : SCHEMA_PRESENT;
 }
 
 enum schema_need schema_survey_need(const struct schema_survey *s, const struct schema_part *part,
@@ -178,18 +178,18 @@ enum schema_need schema_survey_need(const struct schema_survey *s, const struct 
     case SCHEMA_PART_TABLE: return need_columns(s, part, sql);
     case SCHEMA_PART_CODE: return need_code(s, part, sql);
     case SCHEMA_PART_INDEX:
-    case SCHEMA_PART_ACCOUNT: return schema_survey_has(s, part->name) ? SCHEMA_THERE : SCHEMA_MISSING;
+    case SCHEMA_PART_ACCOUNT: return schema_survey_has(s, part->name) ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_GRANT:
         for (size_t i = 0; i < SCHEMA_ACCOUNTS; i++)
-            if (schema_part_granted(sql, s->grants[i]))
-                return SCHEMA_THERE;
+            if (schema_grants_include(sql, s->grants[i]))
+                return SCHEMA_PRESENT;
         return SCHEMA_MISSING;
     case SCHEMA_PART_COLUMNS:
     case SCHEMA_PART_SESSION:
     case SCHEMA_PART_DATABASE:
     case SCHEMA_PART_ROWS: break;
     }
-    return SCHEMA_THERE;
+    return SCHEMA_PRESENT;
 }
 
 static uint64_t revision_of(const struct table *code)
@@ -219,7 +219,7 @@ static int claim_one(void *context, const char *step, const char *sql)
     (void)step;
 
     if (!schema_part_read(sql, &part) || part.kind != SCHEMA_PART_CODE ||
-        (g->survey && schema_survey_need(g->survey, &part, sql) == SCHEMA_THERE))
+        (g->survey && schema_survey_need(g->survey, &part, sql) == SCHEMA_PRESENT))
         return 0;
     statement_add(&g->statement, "%s('%s', %u)", g->count++ > 0 ? ", " : "", part.name,
                   (unsigned)SCHEMA_REVISION);

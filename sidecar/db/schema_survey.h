@@ -16,7 +16,7 @@ struct schema_survey {
 };
 
 enum schema_need {
-    SCHEMA_THERE = 0,
+    SCHEMA_PRESENT = 0,
     SCHEMA_MISSING, /* for a table: also if only a column is missing */
     SCHEMA_DIFFERS, /* its text differs, and is not from a later revision */
 };

@@ -11,18 +11,17 @@
  * The facts that decide which privileges init needs. SUPER included SET USER before version 11. Triggers and
  * functions need SUPER, even in Galera without a binary log (measured). Existing tables may lack a column.
  */
-#define CIRCUMSTANCES                                                                                        \
+#define SERVER_FACTS                                                                                         \
     "SELECT VERSION() < '11', (@@GLOBAL.log_bin OR @@wsrep_on) AND NOT "                                     \
     "@@GLOBAL.log_bin_trust_function_creators, EXISTS (SELECT 1 FROM information_schema.tables WHERE "       \
     "table_schema = 'galera_lease' AND table_name = 'lease')"
 
 /* Lists the privileges that sql/ needs and that neither the account nor its active role has. */
-static void list_lacking(const struct table *grants, const struct table *circumstances, char *buf,
-                         size_t size)
+static void list_missing_privileges(const struct table *grants, const struct table *facts, char *buf,
+                                    size_t size)
 {
-    bool old = strcmp(table_text(circumstances, 0, 0), "1") == 0,
-         logs = strcmp(table_text(circumstances, 0, 1), "1") == 0,
-         there = strcmp(table_text(circumstances, 0, 2), "1") == 0;
+    bool old = strcmp(table_text(facts, 0, 0), "1") == 0, logs = strcmp(table_text(facts, 0, 1), "1") == 0,
+         there = strcmp(table_text(facts, 0, 2), "1") == 0;
     static const char ours[] = "galera_lease";
     const struct {
         const char *name, *schema; /* NULL: a right on *.* */
@@ -33,7 +32,7 @@ static void list_lacking(const struct table *grants, const struct table *circums
         {"CREATE USER", NULL, true},  {"CREATE VIEW", ours, true},
         {"DELETE", ours, true},       {"DROP", ours, true},
         {"GRANT OPTION", ours, true}, {"INSERT", ours, true},
-        {"SELECT", ours, true},       {"SET USER", NULL, !old || !schema_part_may("SUPER", NULL, grants)},
+        {"SELECT", ours, true},       {"SET USER", NULL, !old || !schema_grants_allow("SUPER", NULL, grants)},
         {"SUPER", NULL, logs},        {"TRIGGER", ours, true},
         {"UPDATE", "mysql", !there}, /* for the default role of the account */
     };
@@ -41,7 +40,7 @@ static void list_lacking(const struct table *grants, const struct table *circums
 
     buf[0] = '\0';
     for (size_t i = 0; i < sizeof rights / sizeof rights[0] && used < size; i++)
-        if (rights[i].needed && !schema_part_may(rights[i].name, rights[i].schema, grants))
+        if (rights[i].needed && !schema_grants_allow(rights[i].name, rights[i].schema, grants))
             used += (size_t)snprintf(buf + used, size - used, "%s%s%s", used > 0 ? ", " : "", rights[i].name,
                                      rights[i].schema && rights[i].schema != ours ? " ON mysql.*" : "");
 }
@@ -50,7 +49,7 @@ static bool is_needed(struct schema_work *w, const struct schema_part *part, con
 {
     if (part->kind == SCHEMA_PART_ROWS) /* the cluster row is written elsewhere */
         return w->version != SCHEMA_VERSION && strcmp(part->name, "ROWS schema_version") == 0;
-    return schema_survey_need(&w->survey, part, sql) != SCHEMA_THERE;
+    return schema_survey_need(&w->survey, part, sql) != SCHEMA_PRESENT;
 }
 
 static int count_one(void *context, const char *step, const char *sql)
@@ -70,7 +69,7 @@ static int count_one(void *context, const char *step, const char *sql)
     return 0;
 }
 
-int schema_work_look(struct schema_work *w)
+int schema_work_survey(struct schema_work *w)
 {
     int r = BLOCKING_OK;
 
@@ -84,57 +83,57 @@ int schema_work_look(struct schema_work *w)
         return r < 0 ? r : SCHEMA_FAILED;
     w->missing = w->differing = 0;
     w->role[0] = '\0';
-    w->leave = !w->survey.known && w->version == SCHEMA_VERSION;
+    w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
     w->behind = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
     r = schema_file_each(SCHEMA_FILE_LOG, count_one, w);
-    w->logs = !w->leave && w->missing + w->differing > 0;
+    w->needs_log_file = !w->skip_schema && w->missing + w->differing > 0;
     w->missing = w->differing = 0;
     for (unsigned i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
         r = schema_file_each(i, count_one, w);
     return r;
 }
 
-static void tell(const struct schema_work *w, const char *what, const char *name)
+static void report_change(const struct schema_work *w, const char *what, const char *name)
 {
     char line[2 * SCHEMA_PART_MAX];
 
-    if (!w->plan->mended || w->version != SCHEMA_VERSION)
+    if (!w->plan->on_change || w->version != SCHEMA_VERSION)
         return;
     snprintf(line, sizeof line, "%s%s", what, name);
     line[strcspn(line, "\n")] = '\0';
     parse_sanitise(line); /* it may name a user's table */
-    w->plan->mended(w->plan->context, line);
+    w->plan->on_change(w->plan->context, line);
 }
 
-static void tell_once(struct schema_work *w, const char *what, const char *name)
+static void report_once(struct schema_work *w, const char *what, const char *name)
 {
-    if (!w->told)
-        tell(w, what, name);
-    w->told = true;
+    if (!w->skip_reported)
+        report_change(w, what, name);
+    w->skip_reported = true;
 }
 
-int schema_work_may(struct schema_work *w)
+int schema_work_check_privileges(struct schema_work *w)
 {
-    _cleanup_(table_freep) struct table *grants = NULL, *circumstances = NULL;
+    _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
     struct blocking_error error;
 
-    if (!w->survey.known && w->leave)
-        tell_once(w, "not checked: this account may not read ", "the database mysql");
-    if (w->role[0] && !w->leave && !schema_role_may_give(w->sink, w->role)) {
+    if (!w->survey.known && w->skip_schema)
+        report_once(w, "not checked: this account may not read ", "the database mysql");
+    if (w->role[0] && !w->skip_schema && !schema_accounts_may_grant(w->sink, w->role)) {
         snprintf(w->sink->step, SCHEMA_STEP_SIZE, "%s", w->role);
         return SCHEMA_ROLES;
     }
-    if (w->leave || (!w->missing && !w->differing && !w->behind) ||
+    if (w->skip_schema || (!w->missing && !w->differing && !w->behind) ||
         blocking_query(w->sink->db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK ||
-        blocking_query(w->sink->db, false, CIRCUMSTANCES, &circumstances, &error) != BLOCKING_OK)
+        blocking_query(w->sink->db, false, SERVER_FACTS, &facts, &error) != BLOCKING_OK)
         return 0;
-    list_lacking(grants, circumstances, w->sink->step, SCHEMA_STEP_SIZE);
+    list_missing_privileges(grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
     if (w->missing > 0)
-        return SCHEMA_RIGHTS;
-    w->leave = true; /* the schema works without the update */
-    tell_once(w, "left as it is: this account lacks ", w->sink->step);
+        return SCHEMA_PRIVILEGES;
+    w->skip_schema = true; /* the schema works without the update */
+    report_once(w, "left as it is: this account lacks ", w->sink->step);
     return 0;
 }
 
@@ -156,7 +155,7 @@ static int add_columns(struct schema_work *w, const struct schema_part *part, co
         r = sink_statement(w->sink, step, alter);
         snprintf(what, sizeof what, "%s.%s", table, name);
         if (r == 0)
-            tell(w, "added COLUMN ", what);
+            report_change(w, "added COLUMN ", what);
     }
     return r;
 }
@@ -184,7 +183,7 @@ static int run_one(void *context, const char *step, const char *sql)
         schema_note_add(&w->note, &part, sql);
         w->noted = true;
     }
-    tell(w, part.kind == SCHEMA_PART_GRANT ? "granted " : there ? "replaced " : "added ", part.name);
+    report_change(w, part.kind == SCHEMA_PART_GRANT ? "granted " : there ? "replaced " : "added ", part.name);
     return 0;
 }
 
@@ -226,7 +225,7 @@ static void add_name(struct statement *s, const char *name)
     statement_add(s, "`");
 }
 
-int schema_work_guard(struct schema_work *w)
+int schema_work_grant_triggers(struct schema_work *w)
 {
     const struct table *t = w->survey.unguarded;
     char sql[1024];
@@ -242,12 +241,12 @@ int schema_work_guard(struct schema_work *w)
         statement_add(&s, " TO galera_lease_owner@localhost");
         r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(w->sink, sql, sql);
         if (r == 0)
-            tell(w, "granted ", sql + strlen("GRANT "));
+            report_change(w, "granted ", sql + strlen("GRANT "));
     }
     return r;
 }
 
-int schema_work_note(struct schema_work *w)
+int schema_work_record(struct schema_work *w)
 {
     if (!w->noted && !w->behind)
         return 0;

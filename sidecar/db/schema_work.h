@@ -9,13 +9,13 @@ struct schema_work {
     uint64_t version; /* of the tables; set by the caller */
 
     struct schema_survey survey;
-    unsigned missing;   /* parts that are not there ... */
-    unsigned differing; /* ... and that have another text */
-    bool behind;        /* the schema has an earlier revision */
-    bool logs;          /* the optional part is to be made */
-    char role[64];      /* a role to grant to another role; empty: none */
-    bool leave;         /* this account may not look at the schema, or not change it ... */
-    bool told;          /* ... and this was reported */
+    unsigned missing;    /* parts that are not there ... */
+    unsigned differing;  /* ... and that have another text */
+    bool behind;         /* the schema has an earlier revision */
+    bool needs_log_file; /* the optional part is to be made */
+    char role[64];       /* a role to grant to another role; empty: none */
+    bool skip_schema;    /* this account may not look at the schema, or not change it ... */
+    bool skip_reported;  /* ... and this was reported */
 
     struct statement note; /* what code was replaced */
     char note_text[WORKER_SQL_MAX];
@@ -23,16 +23,16 @@ struct schema_work {
 };
 
 /* Fills in all but the version. */
-int schema_work_look(struct schema_work *work);
+int schema_work_survey(struct schema_work *work);
 
-/* Checks the account's privileges. SCHEMA_RIGHTS: it may not make a required change. */
-int schema_work_may(struct schema_work *work);
+/* Checks the account's privileges. SCHEMA_PRIVILEGES: it may not make a required change. */
+int schema_work_check_privileges(struct schema_work *work);
 
 /* Runs the needed statements of the files @from to @to. */
 int schema_work_run(struct schema_work *work, unsigned from, unsigned to);
 
 /* Grants the owner TRIGGER on the protected tables where that is missing. */
-int schema_work_guard(struct schema_work *work);
+int schema_work_grant_triggers(struct schema_work *work);
 
 /* Records the revision of the installed code. Runs last, so that interrupted work is repeated. */
-int schema_work_note(struct schema_work *work);
+int schema_work_record(struct schema_work *work);

@@ -103,28 +103,28 @@ int statement_read(char *buffer, size_t size, const char *lease, bool current)
 
 static bool nonce_is_zero(const struct lease_nonce *nonce)
 {
-    static const struct lease_nonce nobody = {};
-    return memcmp(nonce, &nobody, sizeof(nobody)) == 0;
+    static const struct lease_nonce zero_nonce = {};
+    return memcmp(nonce, &zero_nonce, sizeof(zero_nonce)) == 0;
 }
 
 /* The last safety check: a statement that breaks the protocol is never sent. */
 static bool successor_ok(enum lease_write kind, const struct lease_version *from, const struct lease_row *to)
 {
     bool same = memcmp(&from->nonce, &to->version.nonce, LEASE_NONCE_SIZE) == 0;
-    bool nobody = nonce_is_zero(&to->version.nonce);
+    bool zero_nonce = nonce_is_zero(&to->version.nonce);
 
     if (to->version.counter != from->counter + 1 || to->version.epoch < from->epoch || to->ttl_ms == 0 ||
         !rows_name_ok(to->holder) || (to->target[0] && !rows_name_ok(to->target)))
         return false;
-    if (nobody != (to->state == LEASE_ROW_FREE))
+    if (zero_nonce != (to->state == LEASE_ROW_FREE))
         return false;
     switch (kind) {
-    case LEASE_WRITE_ACQUIRE: return !nobody && !same;
-    case LEASE_WRITE_RESUME: return !nobody && !same && !nonce_is_zero(&from->nonce);
-    case LEASE_WRITE_RENEW: return !nobody && same && to->version.epoch == from->epoch;
-    case LEASE_WRITE_BUMP: return !nobody && same && to->version.epoch > from->epoch;
+    case LEASE_WRITE_ACQUIRE: return !zero_nonce && !same;
+    case LEASE_WRITE_RESUME: return !zero_nonce && !same && !nonce_is_zero(&from->nonce);
+    case LEASE_WRITE_RENEW: return !zero_nonce && same && to->version.epoch == from->epoch;
+    case LEASE_WRITE_BUMP: return !zero_nonce && same && to->version.epoch > from->epoch;
     case LEASE_WRITE_RELEASE:
-        return nobody && !nonce_is_zero(&from->nonce) && to->version.epoch == from->epoch;
+        return zero_nonce && !nonce_is_zero(&from->nonce) && to->version.epoch == from->epoch;
     }
     return false;
 }
@@ -207,7 +207,7 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
     "FROM galera_lease.request WHERE lease = '%s' AND claimed_by = '%s' AND outcome = '' "                   \
     "AND action NOT IN ('ack', 'release')"
 
-int statement_asked(char *buffer, size_t size, const char *lease)
+int statement_has_requests(char *buffer, size_t size, const char *lease)
 {
     struct statement s;
 
@@ -289,7 +289,7 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
     static const char *const columns[] = {"pulses_at", "heartbeat", "epoch_seen", "priority",   "port",
                                           "http_port", "role",      "why_not",    "address",    "version",
                                           "sidecar",   "digest",    "seen_at",    "incarnation"};
-    static const struct lease_nonce nobody = {};
+    static const struct lease_nonce zero_nonce = {};
     struct statement s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
@@ -312,7 +312,7 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
         statement_add(&s, ", ");
     }
     statement_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
-    statement_nonce(&s, h->ended ? &nobody : incarnation);
+    statement_nonce(&s, h->ended ? &zero_nonce : incarnation);
     statement_add(&s, ") ON DUPLICATE KEY UPDATE ");
     for (size_t first = !h->reads_pulse, i = first; i < sizeof(columns) / sizeof(columns[0]); i++) {
         const char *c = columns[i];
@@ -366,7 +366,7 @@ int statement_event(char *buffer, size_t size, const char *lease, const char *me
     return statement_end(&s);
 }
 
-int statement_forget(char *buffer, size_t size, const char *lease, uint32_t days)
+int statement_prune(char *buffer, size_t size, const char *lease, uint32_t days)
 {
     struct statement s;
 

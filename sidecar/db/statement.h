@@ -56,7 +56,7 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
 /* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */
 int statement_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
 /* A condition for a SELECT: is there a request that no member has claimed? */
-int statement_asked(char *buffer, size_t size, const char *lease);
+int statement_has_requests(char *buffer, size_t size, const char *lease);
 int statement_claim(char *buffer, size_t size, const char *lease, uint64_t request, const char *member);
 int statement_finish(char *buffer, size_t size, const char *lease, uint64_t request, const char *member,
                      const char *outcome);
@@ -68,7 +68,7 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
 int statement_event(char *buffer, size_t size, const char *lease, const char *member,
                     const struct lease_nonce *incarnation, const struct client_event *event);
 /* Deletes a limited number of events that are older than @days. */
-int statement_forget(char *buffer, size_t size, const char *lease, uint32_t days);
+int statement_prune(char *buffer, size_t size, const char *lease, uint32_t days);
 /*
  * Selects the history for display, unordered. Columns: kind, at, member, epoch, what, reason, who, alarm,
  * number. The kinds are:

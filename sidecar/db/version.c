@@ -25,7 +25,7 @@ static bool parse(const char *text, struct number *ret)
     return true;
 }
 
-enum version_result version_judge(const char *text, const char **ret_wanted)
+enum version_result version_check(const char *text, const char **ret_wanted)
 {
     struct number server, floor;
 

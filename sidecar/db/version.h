@@ -13,7 +13,7 @@ enum version_result {
  * Judges what `SELECT VERSION()` says, like "10.11.14-MariaDB-0+deb12u2-log". With VERSION_OLD, @ret_wanted
  * is the next version that has no known bug. It may be NULL.
  */
-enum version_result version_judge(const char *text, const char **ret_wanted);
+enum version_result version_check(const char *text, const char **ret_wanted);
 
 /* Names a server that is not MariaDB, by its @@version_comment. */
 const char *version_mysql_product(const char *comment);

@@ -90,7 +90,7 @@ static bool connect_link(struct worker *worker, struct worker_result *result)
 }
 
 /* The server has been up for as long as the connection is open, so add that time. */
-static struct worker_facts facts_by_now(const struct worker *worker)
+static struct worker_facts current_facts(const struct worker *worker)
 {
     struct worker_facts facts = worker->link.facts;
 
@@ -125,7 +125,7 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
          link_run(&worker->link, stage, text, result, writes ? NULL : &result->table) &&
          (kind != WORKER_LEASE || replication_confirm(&worker->link, result));
     if (writes)
-        admission_written(&worker->link, ok);
+        admission_on_write(&worker->link, ok);
     if (ok && writes && result->changed == 0)
         result->answer = LEASE_RESULT_MISMATCH;
     if (!ok && (result->answer == LEASE_RESULT_UNKNOWN || answer_closes(result->error))) {
@@ -163,7 +163,7 @@ static void worker_main(void *userdata)
     mysql_thread_init();
     while (next_op(worker, &result, &causal, sql)) {
         perform(worker, result.kind, causal, sql, &result);
-        result.facts = facts_by_now(worker);
+        result.facts = current_facts(worker);
         result.connected = worker->link.mysql != NULL;
         thread_lock(&worker->thread);
         worker->result = result;
@@ -264,7 +264,7 @@ int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, boo
     worker->op_causal = causal;
     strcpy(worker->op_sql, sql ? sql : "");
     worker->has_op = true;
-    link_permit(&worker->link);
+    link_clear_cancel(&worker->link);
     thread_unlock(&worker->thread);
     thread_wake(&worker->thread); /* after the unlock, or the thread would wait for the lock */
     worker->busy = true;
@@ -303,14 +303,14 @@ void worker_cancel(struct worker *worker)
     thread_unlock(&worker->thread);
 }
 
-enum worker_blame worker_error_blame(unsigned error)
+enum worker_scope worker_error_scope(unsigned error)
 {
     if (error == 0 || error == 1213)
-        return WORKER_BLAME_NOBODY;
-    if (answer_permanent(error) || error == WORKER_ERROR_SCHEMA || error == WORKER_ERROR_HALF_SCHEMA ||
-        error == WORKER_ERROR_SHAPE || error == WORKER_ERROR_ENGINE)
-        return WORKER_BLAME_DATABASE;
-    return WORKER_BLAME_ENDPOINT;
+        return WORKER_SCOPE_NONE;
+    if (answer_permanent(error) || error == WORKER_ERROR_SCHEMA || error == WORKER_ERROR_PARTIAL_SCHEMA ||
+        error == WORKER_ERROR_MALFORMED || error == WORKER_ERROR_ENGINE)
+        return WORKER_SCOPE_DATABASE;
+    return WORKER_SCOPE_ENDPOINT;
 }
 
 bool worker_busy(const struct worker *worker)

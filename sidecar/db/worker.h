@@ -29,17 +29,17 @@
 #include "db/answer.h"
 #include "db/table.h"
 
-#define WORKER_SQL_MAX      8192
-#define WORKER_TEXT_MAX     255
-#define WORKER_CLUSTER_SIZE 37 /* a cluster's uuid, with the NUL */
-#define WORKER_ASIDE_MAX    256
-#define WORKER_TAG_SIZE     24
-#define WORKER_SCHEMA_NONE  0 /* the schema's version could not be read: no schema, or no right to see it */
+#define WORKER_SQL_MAX       8192
+#define WORKER_TEXT_MAX      255
+#define WORKER_CLUSTER_SIZE  37 /* a cluster's uuid, with the NUL */
+#define WORKER_CONDITION_MAX 256
+#define WORKER_TAG_SIZE      24
+#define WORKER_SCHEMA_NONE   0 /* the schema's version could not be read: no schema, or no right to see it */
 
 /* Our own error numbers, unused by the connector. This one: the schema has an unknown version. */
 #define WORKER_ERROR_SCHEMA 65001
 /* The answer has an unexpected format. */
-#define WORKER_ERROR_SHAPE 65002
+#define WORKER_ERROR_MALFORMED 65002
 /* The server is not in a Galera cluster. */
 #define WORKER_ERROR_NOT_GALERA 65003
 /* The server does not use TLS, or its certificate or ours was rejected. */
@@ -47,7 +47,7 @@
 /* The password file cannot be used. */
 #define WORKER_ERROR_PASSWORD 65005
 /* The schema exists but has no version: it is incomplete. */
-#define WORKER_ERROR_HALF_SCHEMA 65006
+#define WORKER_ERROR_PARTIAL_SCHEMA 65006
 /* Writes through this endpoint are not replicated (replication.h). */
 #define WORKER_ERROR_NOT_REPLICATED 65007
 /* The lease table has an engine that Galera does not replicate. */
@@ -70,14 +70,15 @@ struct worker_config {
     struct access_tls tls;
     uint32_t connect_timeout_s; /* only a fallback; at least 1 */
     uint32_t io_timeout_s;
-    bool lease_rules;             /* demand a Galera node and a known schema; false for init and the doctor */
-    bool standalone;              /* ... but accept a single server without Galera */
-    bool dirty_reads;             /* read also where there is no quorum, for the doctor */
-    bool bookkeeping;             /* background connection: never writes the lease */
-    char aside[WORKER_ASIDE_MAX]; /* SQL condition, evaluated with each lease write; empty: none */
-    char tag[WORKER_TAG_SIZE];    /* from admission_tag(); empty: every statement is sent at once */
-    uint64_t admission_wait_ns;   /* then a statement is refused; 0: it waits until it is cancelled */
-    uint64_t admission_valid_ns;  /* a successful write admits the next one for this long */
+    bool lease_rules; /* demand a Galera node and a known schema; false for init and the doctor */
+    bool standalone;  /* ... but accept a single server without Galera */
+    bool dirty_reads; /* read also where there is no quorum, for the doctor */
+    bool bookkeeping; /* background connection: never writes the lease */
+    char extra_condition[WORKER_CONDITION_MAX]; /* SQL condition, evaluated with each lease write; empty: none
+                                                 */
+    char tag[WORKER_TAG_SIZE];         /* from admission_tag(); empty: every statement is sent at once */
+    uint64_t admission_wait_ns;        /* then a statement is refused; 0: it waits until it is cancelled */
+    uint64_t admission_valid_ns;       /* a successful write admits the next one for this long */
     char backoff_dir[ACCESS_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
     bool command;                      /* it belongs to a command, not to the sidecar */
 };
@@ -126,7 +127,8 @@ struct worker_result {
     unsigned error;                 /* 0: none */
     char text[WORKER_TEXT_MAX + 1]; /* of the error, sanitised */
     uint64_t changed;
-    bool aside_known, aside; /* for a lease write: the value of the condition config.aside */
+    bool extra_condition_known,
+        extra_condition; /* for a lease write: the value of the condition config.aside */
     struct worker_facts facts;
     struct table *table; /* of a read; the caller of worker_take() owns it */
 };
@@ -161,13 +163,13 @@ int worker_take(struct worker *worker, struct worker_result *ret_result);
 void worker_cancel(struct worker *worker);
 
 /* Is it the endpoint's fault, so that another one may do better? */
-enum worker_blame {
-    WORKER_BLAME_NOBODY,   /* no error, or a lost conflict (1213) */
-    WORKER_BLAME_DATABASE, /* schema, rights, or the statement: the same everywhere, unless this endpoint
+enum worker_scope {
+    WORKER_SCOPE_NONE,     /* no error, or a lost conflict (1213) */
+    WORKER_SCOPE_DATABASE, /* schema, rights, or the statement: the same everywhere, unless this endpoint
                               belongs to another database than the others */
-    WORKER_BLAME_ENDPOINT,
+    WORKER_SCOPE_ENDPOINT,
 };
-enum worker_blame worker_error_blame(unsigned error);
+enum worker_scope worker_error_scope(unsigned error);
 
 bool worker_busy(const struct worker *worker);
 bool worker_connected(const struct worker *worker); /* as of the last result taken */

@@ -72,7 +72,7 @@ static void judge_unreached(const struct doctor_facts *facts, const struct docto
 static void judge_version(const struct doctor_node *n, struct findings *f)
 {
     const char *wanted = VERSION_OLDEST;
-    enum version_result result = version_judge(n->said.version, &wanted);
+    enum version_result result = version_check(n->said.version, &wanted);
     char action[64];
 
     switch (result) {

@@ -112,7 +112,7 @@ static void judge_lease(const struct doctor_facts *facts, struct findings *f)
                                    "galera_lease_owner@localhost): init creates it again";
 
         findings_add(f, FINDING_FAIL, "lease", NULL,
-                     d->lease_error == WORKER_ERROR_SHAPE ? advice_for(d->lease_error) : dropped,
+                     d->lease_error == WORKER_ERROR_MALFORMED ? advice_for(d->lease_error) : dropped,
                      "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
         return;
     }

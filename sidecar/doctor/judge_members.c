@@ -4,16 +4,16 @@
 #include <string.h>
 
 #include "db/bar.h"
-#include "db/standing.h"
+#include "db/member_status.h"
 #include "doctor/judge.h"
 
 static char sign_of(const struct doctor_facts *facts, const struct rows_member *m)
 {
-    const struct standing standing = {.row = &facts->database.row,
-                                      .ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS,
-                                      .freshness = facts->database.freshness};
+    const struct member_context member_context = {.row = &facts->database.row,
+                                                  .ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS,
+                                                  .freshness = facts->database.freshness};
 
-    return standing_sign(&standing, m);
+    return member_status_sign(&member_context, m);
 }
 
 static bool seen(const struct doctor_facts *facts, const struct rows_member *m)
@@ -189,7 +189,7 @@ void judge_members(const struct doctor_facts *facts, struct findings *f)
         else
             able += seen(facts, m) && m->member.priority > 0;
     }
-    if (bar_set(&d->row)) {
+    if (bar_is_set(&d->row)) {
         judge_bar(&d->row, f);
         return;
     }

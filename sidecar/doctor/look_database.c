@@ -143,7 +143,7 @@ void look_database(const struct look_login *l, struct doctor_facts *facts)
     ask_tables(db, d);
     schema_report(db, &d->schema);
     ask_notices(db, l->config->name, d);
-    cluster_accepted(db, accepted);
+    cluster_read_accepted(db, accepted);
     d->accepted = accepted[0] != '\0';
     ask_lease(db, l->config, d);
     blocking_crash_loop(db, l->config->name,

@@ -174,7 +174,7 @@ static void ask_replication(const struct look_login *l, struct doctor_node *n)
     if (!n->said.galera || !n->said.primary || !n->said.synced || !n->said.writable)
         return;
     if (open_node(l, n, true, &db, &error) == BLOCKING_OK)
-        blocking_replicates(db, l->limit_ns / 4, &error);
+        blocking_check_replication(db, l->limit_ns / 4, &error);
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
         error.error != WORKER_ERROR_OTHER_CLUSTER && !advice_for(error.error))
         return; /* no error, or a temporary error */

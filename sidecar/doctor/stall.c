@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "db/standing.h"
+#include "db/member_status.h"
 #include "doctor/judge.h"
 
 static bool leads_here(const struct doctor_facts *facts)
@@ -17,11 +17,11 @@ static bool leads_here(const struct doctor_facts *facts)
 static void check_mark(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
-    const struct standing standing = {
+    const struct member_context member_context = {
         .row = &d->row, .ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = d->freshness};
 
-    if (standing_mark_blocks(&standing, d->members, d->member_count))
-        findings_add(f, FINDING_FAIL, "stall", NULL, STANDING_MARK_ADVICE, STANDING_MARK_TEXT);
+    if (member_status_mark_blocks(&member_context, d->members, d->member_count))
+        findings_add(f, FINDING_FAIL, "stall", NULL, MEMBER_STATUS_MARK_ADVICE, MEMBER_STATUS_MARK_TEXT);
     if (d->row.marked && d->row.pulse == 0)
         findings_add(
             f, FINDING_FAIL, "stall", d->endpoint,

@@ -64,7 +64,7 @@ static void check_request(const struct table *table)
         return;
     check_name(q.target);
     check_text(q.who, sizeof q.who);
-    check_text(q.why, sizeof q.why);
+    check_text(q.reason, sizeof q.reason);
     FUZZ_MUST(q.id != 0 && (q.action != ACTION_SWITCHOVER || q.target[0] != '\0'));
     FUZZ_MUST(q.action != ACTION_HOLD || q.hold_ms != 0);
 }

@@ -27,10 +27,10 @@ static bool survives_an_hour_of(unsigned error)
         struct worker_result result = {.kind = WORKER_WRITE, .answer = LEASE_RESULT_REFUSED, .error = error};
 
         queue.sent = true;
-        background_queue_result(&queue, &result);
+        background_queue_on_result(&queue, &result);
     }
-    assert_null(route_kept(&route));
-    bool kept = background_queue_untold(&queue) == 1;
+    assert_null(route_unusable(&route));
+    bool kept = background_queue_pending_count(&queue) == 1;
 
     background_queue_deinit(&queue);
     return kept;

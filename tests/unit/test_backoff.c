@@ -93,7 +93,7 @@ static unsigned tries_within(unsigned seconds, unsigned error)
     return count;
 }
 
-static void test_a_day_of_failed_handshakes(void **state)
+static void test_failed_handshakes_stay_below_the_server_limit(void **state)
 {
     (void)state;
     assert_in_range(tries_within(24 * HOUR_S, 2026), 36, 37);
@@ -122,7 +122,7 @@ static void test_interrupted_try_costs_no_whole_pause(void **state)
     assert_int_equal(tries_within(600, 2026), 1);
 }
 
-static void test_logins(void **state)
+static void test_refused_login_pauses_only_the_sidecar(void **state)
 {
     (void)state;
     tries_within(60, 1045);
@@ -134,7 +134,7 @@ static void test_logins(void **state)
     assert_true(tries(&sidecar, 0));
 }
 
-static void test_a_change_allows_one_try(void **state)
+static void test_reload_or_new_file_allows_one_try(void **state)
 {
     (void)state;
     tries_within(HOUR_S, 2026);
@@ -147,7 +147,7 @@ static void test_a_change_allows_one_try(void **state)
     assert_int_equal(tries_within(3, 2026), 3);
 }
 
-static void test_concurrent_connections(void **state)
+static void test_concurrent_failures_count_once(void **state)
 {
     struct worker_result result = {.error = 2026, .text = "the cause"};
     struct backoff_attempt attempts[6];
@@ -163,7 +163,7 @@ static void test_concurrent_connections(void **state)
     assert_false(tries(&sidecar, 2026));
 }
 
-static void test_a_server_that_is_down(void **state)
+static void test_stopped_server_causes_no_pause(void **state)
 {
     (void)state;
     assert_true(tries(&sidecar, 2026));
@@ -171,7 +171,7 @@ static void test_a_server_that_is_down(void **state)
     assert_true(tries(&sidecar, 0));
 }
 
-static void test_unusable_records(void **state)
+static void test_damaged_or_linked_record_is_ignored(void **state)
 {
     char text[8];
     size_t length;
@@ -196,14 +196,14 @@ static void test_unusable_records(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_day_of_failed_handshakes, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_logins, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_failed_handshakes_stay_below_the_server_limit, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_refused_login_pauses_only_the_sidecar, setup, teardown),
         cmocka_unit_test_setup_teardown(test_lost_connection_allows_one_try, setup, teardown),
         cmocka_unit_test_setup_teardown(test_interrupted_try_costs_no_whole_pause, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_change_allows_one_try, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_concurrent_connections, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_server_that_is_down, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_unusable_records, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_reload_or_new_file_allows_one_try, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_concurrent_failures_count_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_stopped_server_causes_no_pause, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_damaged_or_linked_record_is_ignored, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

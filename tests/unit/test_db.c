@@ -24,7 +24,7 @@
 #include "db/table.h"
 #include "db/version.h"
 
-static void test_versions(void **state)
+static void test_versions_below_their_floor_are_old(void **state)
 {
     static const struct {
         const char *text;
@@ -65,7 +65,7 @@ static void test_versions(void **state)
     for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
         const char *wanted = "";
 
-        if (version_judge(versions[i].text, &wanted) != versions[i].result)
+        if (version_check(versions[i].text, &wanted) != versions[i].result)
             fail_msg("%s", versions[i].text);
         assert_string_equal(wanted, versions[i].wanted ? versions[i].wanted : "");
     }
@@ -76,7 +76,7 @@ static void test_versions(void **state)
                         "Percona XtraDB Cluster");
 }
 
-static void test_read_only(void **state)
+static void test_only_zero_and_off_are_writable(void **state)
 {
     static const char *const read_only[] = {"1", "ON", "NO_LOCK", "NO_LOCK_NO_ADMIN", "2", "3", "00", ""};
 
@@ -88,7 +88,7 @@ static void test_read_only(void **state)
             fail_msg("%s", read_only[i]);
 }
 
-static void test_answers(void **state)
+static void test_uncertain_write_errors_are_unknown(void **state)
 {
     static const struct {
         unsigned error;
@@ -150,7 +150,7 @@ static bool decode_lease(const char *const *good, size_t change, const char *wit
     return rows_lease_decode(&table, 0, ret_row);
 }
 
-static void test_lease_row(void **state)
+static void test_malformed_lease_row_is_rejected(void **state)
 {
     static const char *const good[11] = {"4611686018427387903", "7", HEX, "20000", "held", "node1", "", "41"};
     static const char long_name[] =
@@ -212,7 +212,7 @@ static void test_lease_row(void **state)
     assert_int_equal(row.state, LEASE_ROW_FREE);
 }
 
-static void test_member_and_request(void **state)
+static void test_members_and_requests_are_checked_and_sanitised(void **state)
 {
     const char *member[16] = {
         "n1",       HEX, "5",   "42",  "100", "x\x1b differs.", "9501", "0", "12", "10.0.0.1\x1b[2J",
@@ -255,7 +255,7 @@ static void test_member_and_request(void **state)
 }
 
 /* Named one by one, and only those that have no outcome yet: a statement may be applied late. */
-static void test_requests_left(void **state)
+static void test_abandon_names_each_unfinished_request(void **state)
 {
     static const uint64_t ids[] = {3, 18446744073709551615u};
     char sql[600], small[100];
@@ -275,7 +275,7 @@ static void test_requests_left(void **state)
     assert_int_equal(statement_abandon(small, sizeof small, "cmon", ids, 2, "n1", "it's over"), -E2BIG);
 }
 
-static void test_quoting(void **state)
+static void test_quote_escapes_and_truncates(void **state)
 {
     struct statement s;
     char buffer[64];
@@ -293,7 +293,7 @@ static void test_quoting(void **state)
     assert_int_equal(statement_read(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);
 }
 
-static void test_writes(void **state)
+static void test_write_needs_a_valid_successor(void **state)
 {
     struct lease_version free_version = {.epoch = 4, .counter = 9}, ours = {.epoch = 5, .counter = 10};
     struct lease_row wanted = {.ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "n1"};
@@ -349,7 +349,7 @@ static void test_writes(void **state)
                      -EINVAL);
 }
 
-static void test_endpoints(void **state)
+static void test_malformed_endpoints_are_rejected(void **state)
 {
     struct access_endpoint e;
     static const char *const bad[] = {"",           "unix:relative", "unix:", "host:", "host:0",
@@ -382,7 +382,7 @@ static int password_case(const char *content, mode_t mode, char *ret_password)
     return r;
 }
 
-static void test_password(void **state)
+static void test_password_needs_a_private_text_file(void **state)
 {
     static const struct {
         const char *file, *password;
@@ -420,7 +420,7 @@ static void count_answer(const struct client_answer *answer, void *userdata)
 }
 
 /* Every endpoint refuses at once, as when a cluster is down. The client must not retry in a tight loop. */
-static void test_nobody_there(void **state)
+static void test_refusing_endpoints_cause_no_retry_loop(void **state)
 {
     struct client_config config = {
         .lease = "cmon", .member = "n1", .endpoint_count = 3, .user = "x", .silence_ns = 8 * LEASE_NS_PER_S};
@@ -449,7 +449,7 @@ static void test_nobody_there(void **state)
     free(status);
 }
 
-static void test_print(void **state)
+static void test_printed_sql_hides_the_password(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000, .sidecar = {"gl", "10.0.0.%", "it's"}};
     char *text = NULL;
@@ -474,18 +474,18 @@ static void test_print(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_read_only),
-        cmocka_unit_test(test_answers),
-        cmocka_unit_test(test_versions),
-        cmocka_unit_test(test_lease_row),
-        cmocka_unit_test(test_member_and_request),
-        cmocka_unit_test(test_requests_left),
-        cmocka_unit_test(test_quoting),
-        cmocka_unit_test(test_writes),
-        cmocka_unit_test(test_endpoints),
-        cmocka_unit_test(test_password),
-        cmocka_unit_test(test_print),
-        cmocka_unit_test(test_nobody_there),
+        cmocka_unit_test(test_only_zero_and_off_are_writable),
+        cmocka_unit_test(test_uncertain_write_errors_are_unknown),
+        cmocka_unit_test(test_versions_below_their_floor_are_old),
+        cmocka_unit_test(test_malformed_lease_row_is_rejected),
+        cmocka_unit_test(test_members_and_requests_are_checked_and_sanitised),
+        cmocka_unit_test(test_abandon_names_each_unfinished_request),
+        cmocka_unit_test(test_quote_escapes_and_truncates),
+        cmocka_unit_test(test_write_needs_a_valid_successor),
+        cmocka_unit_test(test_malformed_endpoints_are_rejected),
+        cmocka_unit_test(test_password_needs_a_private_text_file),
+        cmocka_unit_test(test_printed_sql_hides_the_password),
+        cmocka_unit_test(test_refusing_endpoints_cause_no_retry_loop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

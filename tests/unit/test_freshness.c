@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "db/standing.h"
+#include "db/member_status.h"
 
 #define NEVER FRESHNESS_NEVER
 
@@ -57,10 +57,10 @@ static void test_handover_is_not_leading(void **state)
 static void test_busy_node_is_not_blocked(void **state)
 {
     (void)state;
-    assert_false(backlog_persists((struct backlog){7, 0}, (struct backlog){7, 0}));
-    assert_false(backlog_persists((struct backlog){7, 3}, (struct backlog){90, 5}));
-    assert_true(backlog_persists((struct backlog){7, 1}, (struct backlog){7, 1}));
-    assert_true(backlog_persists((struct backlog){7, 9000}, (struct backlog){90, 8917}));
+    assert_false(freshness_backlog_persists((struct backlog){7, 0}, (struct backlog){7, 0}));
+    assert_false(freshness_backlog_persists((struct backlog){7, 3}, (struct backlog){90, 5}));
+    assert_true(freshness_backlog_persists((struct backlog){7, 1}, (struct backlog){7, 1}));
+    assert_true(freshness_backlog_persists((struct backlog){7, 9000}, (struct backlog){90, 8917}));
 }
 
 static void test_silence_counts_until_the_stall(void **state)
@@ -84,12 +84,12 @@ static void test_silence_counts_until_the_stall(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        const struct standing standing = {.row = &held, .freshness = cases[i].freshness};
+        const struct member_context member_context = {.row = &held, .freshness = cases[i].freshness};
         struct rows_member m = {.seen_ms = cases[i].seen_ms};
 
         strcpy(m.member.name, cases[i].name);
         strcpy(m.role, cases[i].role);
-        assert_int_equal(standing_sign(&standing, &m), cases[i].sign);
+        assert_int_equal(member_status_sign(&member_context, &m), cases[i].sign);
     }
 }
 

@@ -94,7 +94,7 @@ static void test_columns(void **state)
     assert_false(schema_part_column(&at, name, sizeof name, &text, &length));
 }
 
-static void test_grants(void **state)
+static void test_grant_is_found_in_show_grants(void **state)
 {
     const struct table *lines = TABLE(
         1, CELL("GRANT USAGE ON *.* TO `r`"), CELL("GRANT `reader` TO `r`"),
@@ -122,13 +122,13 @@ static void test_grants(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-        if (schema_part_granted(cases[i].sql, lines) != cases[i].given)
+        if (schema_grants_include(cases[i].sql, lines) != cases[i].given)
             fail_msg("%s", cases[i].sql);
-    assert_false(schema_part_granted(cases[0].sql, NULL));
+    assert_false(schema_grants_include(cases[0].sql, NULL));
 }
 
 /* An administrator's rights, also through a role: on all schemas, on ours, or by a pattern. */
-static void test_rights(void **state)
+static void test_privilege_is_found_through_roles_and_patterns(void **state)
 {
     const struct table *one = TABLE(1, CELL("GRANT `dba` TO `alice`@`%`"),
                                     CELL("GRANT CREATE USER, SET USER ON *.* TO `dba`"),
@@ -144,18 +144,18 @@ static void test_rights(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof given / sizeof given[0]; i++)
-        assert_true(schema_part_may(given[i], "galera_lease", one) &&
-                    schema_part_may(given[i], "galera_lease", all));
+        assert_true(schema_grants_allow(given[i], "galera_lease", one) &&
+                    schema_grants_allow(given[i], "galera_lease", all));
     for (size_t i = 0; i < sizeof lacking / sizeof lacking[0]; i++)
-        assert_true(!schema_part_may(lacking[i], "galera_lease", one) &&
-                    schema_part_may(lacking[i], "galera_lease", schema));
-    assert_true(schema_part_may("SET USER", NULL, one) && schema_part_may("SET USER", NULL, all));
-    assert_false(schema_part_may("SET USER", NULL, schema));
-    assert_false(schema_part_may("GRANT OPTION", "galera_lease", schema));
+        assert_true(!schema_grants_allow(lacking[i], "galera_lease", one) &&
+                    schema_grants_allow(lacking[i], "galera_lease", schema));
+    assert_true(schema_grants_allow("SET USER", NULL, one) && schema_grants_allow("SET USER", NULL, all));
+    assert_false(schema_grants_allow("SET USER", NULL, schema));
+    assert_false(schema_grants_allow("GRANT OPTION", "galera_lease", schema));
 }
 
 /* Code is replaced if its text differs or was edited, but never if a later revision wrote it. */
-static void test_which_code_is_replaced(void **state)
+static void test_differing_code_is_replaced_unless_newer(void **state)
 {
     static const char sql[] =
         "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost VIEW galera_lease.v AS "
@@ -171,9 +171,9 @@ static void test_which_code_is_replaced(void **state)
         const char *revision, *source, *shown;
         enum schema_need need;
     } cases[] = {
-        {now, source, "s", SCHEMA_THERE},    {now, "other", "s", SCHEMA_DIFFERS},
-        {now, source, "t", SCHEMA_DIFFERS},  {later, "other", "s", SCHEMA_THERE},
-        {later, "other", "t", SCHEMA_THERE}, {"0", source, "s", SCHEMA_THERE},
+        {now, source, "s", SCHEMA_PRESENT},    {now, "other", "s", SCHEMA_DIFFERS},
+        {now, source, "t", SCHEMA_DIFFERS},    {later, "other", "s", SCHEMA_PRESENT},
+        {later, "other", "t", SCHEMA_PRESENT}, {"0", source, "s", SCHEMA_PRESENT},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -200,9 +200,9 @@ int main(void)
         cmocka_unit_test(test_every_statement_is_known),
         cmocka_unit_test(test_names),
         cmocka_unit_test(test_columns),
-        cmocka_unit_test(test_grants),
-        cmocka_unit_test(test_rights),
-        cmocka_unit_test(test_which_code_is_replaced),
+        cmocka_unit_test(test_grant_is_found_in_show_grants),
+        cmocka_unit_test(test_privilege_is_found_through_roles_and_patterns),
+        cmocka_unit_test(test_differing_code_is_replaced_unless_newer),
     };
 
     return cmocka_run_group_tests_name("schema", tests, NULL, NULL);

@@ -4,29 +4,29 @@
 #include <signal.h>
 #include <sys/wait.h>
 
-#include "kit.h"
+#include "fixture.h"
 
 /* A missing schema is not the endpoint's fault, so the client does not reconnect for each read. */
-static void test_schema_gone(void **state)
+static void test_missing_table_causes_no_switch(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
     struct client_status status;
     (void)state;
 
     struct blocking *db = open_as("root", NULL, true, &error);
-    struct client *client = client_open(&seen, 2);
+    struct client *client = client_open(&answers, 2);
     client_tick(client, now_ns());
     exec_expect(db, "RENAME TABLE galera_lease.lease TO galera_lease.lease_away", 0);
     for (uint32_t id = 1; id < 10; id++) {
         assert_int_equal(client_read(client, id, false, false), 0);
-        wait_answer(client, &seen);
-        assert_true(seen.last.answer == LEASE_RESULT_REFUSED && seen.last.error == 1146);
+        wait_answer(client, &answers);
+        assert_true(answers.last.answer == LEASE_RESULT_REFUSED && answers.last.error == 1146);
     }
     exec_expect(db, "RENAME TABLE galera_lease.lease_away TO galera_lease.lease", 0);
     assert_int_equal(client_read(client, 10, false, false), 0);
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     client_status(client, &status);
     assert_int_equal(status.switches, 0);
     client_free(client);
@@ -34,7 +34,7 @@ static void test_schema_gone(void **state)
 }
 
 /* An open connection proves that the server has not restarted, so its known uptime grows. */
-static void test_server_grows_old(void **state)
+static void test_uptime_grows_only_while_connected(void **state)
 {
     struct worker_config config = {.endpoint = root_endpoint,
                                    .user = "root",
@@ -54,13 +54,13 @@ static void test_server_grows_old(void **state)
     up_ns = result.facts.up_ns;
     after_ns = now_ns();
     poll(NULL, 0, 500);
-    uint64_t asked_ns = now_ns();
+    uint64_t sent_ns = now_ns();
     assert_int_equal(worker_submit(worker, 2, WORKER_READ, false, "SELECT 1"), 0);
     wait_worker(worker, &result);
     assert_int_equal(result.answer, LEASE_RESULT_OK);
     worker_result_deinit(&result);
     /* Two clocks of one machine: a little room. */
-    assert_true(result.facts.up_ns - up_ns >= (asked_ns - after_ns) / 10 * 9);
+    assert_true(result.facts.up_ns - up_ns >= (sent_ns - after_ns) / 10 * 9);
     assert_true(result.facts.up_ns - up_ns <= (now_ns() - before_ns) / 10 * 11);
     /* A closed connection proves nothing. */
     assert_int_equal(worker_submit(worker, 3, WORKER_CLOSE, false, NULL), 0);
@@ -84,7 +84,7 @@ static void test_server_grows_old(void **state)
     worker_free(worker);
 }
 
-static void test_cancel(void **state)
+static void test_cancel_ends_a_blocked_call(void **state)
 {
     struct worker_config config = {.endpoint = root_endpoint,
                                    .user = "root",
@@ -127,17 +127,17 @@ static void test_cancel(void **state)
 }
 
 /* A cancelled lease statement gets no callback. The next statement uses the spare connection at once. */
-static void test_client_cancel(void **state)
+static void test_cancelled_statement_moves_to_the_spare(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct client_status status;
-    struct client *client = client_open(&seen, 2);
+    struct client *client = client_open(&answers, 2);
     struct lease_version from = {.epoch = 1, .counter = 1};
     struct lease_row wanted = wanted_row(&from, 2, 3);
     (void)state;
 
     assert_int_equal(client_read(client, 1, false, false), 0);
-    wait_answer(client, &seen);
+    wait_answer(client, &answers);
     do { /* without a spare the quicker of two new connections would serve */
         poll(NULL, 0, 5);
         client_dispatch(client);
@@ -148,16 +148,16 @@ static void test_client_cancel(void **state)
     client_cancel(client, 2);
     kill(server, SIGCONT);
     assert_int_equal(client_read(client, 3, false, false), 0);
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.id, 3);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.id, 3);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     client_status(client, &status);
     assert_int_equal(status.connections[CLIENT_LEASE].endpoint, 1);
     assert_int_equal(status.switches, 1);
     client_free(client);
 }
 
-static bool asks(const struct client *client)
+static bool controller_probe_open(const struct client *client)
 {
     struct client_status status;
 
@@ -168,15 +168,15 @@ static bool asks(const struct client *client)
 /*
  * Heartbeats through the controller's node prove that it answers. Without them, the client probes that node.
  */
-static void test_heartbeats_tell(void **state)
+static void test_heartbeats_replace_the_controller_probe(void **state)
 {
     struct client_heartbeat beat = {.role = "follower", .take_over = true};
-    struct seen seen = {};
-    struct client *client = client_open(&seen, 1);
+    struct answers answers = {};
+    struct client *client = client_open(&answers, 1);
     struct client_status status;
     (void)state;
 
-    assert_true(asks(client));
+    assert_true(controller_probe_open(client));
     do { /* a first answer that came late in the test's time would restart the idle time */
         poll(NULL, 0, 5);
         client_dispatch(client);
@@ -188,37 +188,37 @@ static void test_heartbeats_tell(void **state)
         if (second % 2 == 0) {
             beat.heartbeat++;
             assert_int_equal(client_heartbeat(client, &beat), 0);
-            wait_answer(client, &seen);
-            assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
+            wait_answer(client, &answers);
+            assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
         }
         client_tick(client, now);
-        assert_null(client_unreachable(client));
+        assert_null(client_unreachable_reason(client));
     }
-    assert_false(asks(client));
+    assert_false(controller_probe_open(client));
     for (unsigned second = 0; second < 5; second++, now += LEASE_NS_PER_S)
         client_tick(client, now);
-    assert_true(asks(client));
+    assert_true(controller_probe_open(client));
     client_free(client);
 }
 
 /* Last: the server is gone. */
-static void test_unreachable(void **state)
+static void test_reads_are_refused_without_a_server(void **state)
 {
-    struct seen seen = {};
-    struct client *client = client_open(&seen, 2);
+    struct answers answers = {};
+    struct client *client = client_open(&answers, 2);
     (void)state;
 
     assert_int_equal(client_read(client, 1, false, false), 0);
-    wait_answer(client, &seen);
+    wait_answer(client, &answers);
     kill(server, SIGKILL);
     waitpid(server, NULL, 0);
     server = 0;
     for (uint32_t id = 2; id < 6; id++) {
         assert_int_equal(client_read(client, id, false, false), 0);
-        wait_answer(client, &seen);
-        assert_int_equal(seen.last.answer, LEASE_RESULT_REFUSED);
-        assert_int_equal(seen.last.id, id);
-        assert_true(seen.last.error != 0 && seen.text[0]);
+        wait_answer(client, &answers);
+        assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
+        assert_int_equal(answers.last.id, id);
+        assert_true(answers.last.error != 0 && answers.text[0]);
     }
     client_free(client);
 }
@@ -226,9 +226,12 @@ static void test_unreachable(void **state)
 int db_live_connection(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_schema_gone),     cmocka_unit_test(test_server_grows_old),
-        cmocka_unit_test(test_cancel),          cmocka_unit_test(test_client_cancel),
-        cmocka_unit_test(test_heartbeats_tell), cmocka_unit_test(test_unreachable),
+        cmocka_unit_test(test_missing_table_causes_no_switch),
+        cmocka_unit_test(test_uptime_grows_only_while_connected),
+        cmocka_unit_test(test_cancel_ends_a_blocked_call),
+        cmocka_unit_test(test_cancelled_statement_moves_to_the_spare),
+        cmocka_unit_test(test_heartbeats_replace_the_controller_probe),
+        cmocka_unit_test(test_reads_are_refused_without_a_server),
     };
 
     return cmocka_run_group_tests_name("connection", tests, NULL, NULL);

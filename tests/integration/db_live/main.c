@@ -1,10 +1,10 @@
-#include "kit.h"
+#include "fixture.h"
 
 int main(void)
 {
     int failed = 1;
 
-    if (begin_all(NULL) == 0) {
+    if (fixture_setup(NULL) == 0) {
         failed = db_live_schema(); /* in this order: each goes on with the tables that the one before left */
         failed += db_live_rows();
         failed += db_live_replication();
@@ -12,6 +12,6 @@ int main(void)
         failed += db_live_pulse();
         failed += db_live_connection();
     }
-    end_all(NULL); /* also when it began only in part */
+    fixture_teardown(NULL); /* also when it began only in part */
     return failed;
 }

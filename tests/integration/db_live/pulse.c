@@ -2,7 +2,7 @@
 #include "db/pulse.h"
 
 #include "db/schema.h"
-#include "kit.h"
+#include "fixture.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 

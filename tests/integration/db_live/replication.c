@@ -4,64 +4,65 @@
 
 #include "db/cluster.h"
 #include "db/schema.h"
-#include "kit.h"
+#include "fixture.h"
 
 /* A claim must change nothing; says why. */
-static void refuse_claim(struct client *client, struct seen *seen, const char *why)
+static void refuse_claim(struct client *client, struct answers *answers, const char *reason)
 {
-    struct lease_row was = read_row(client, seen),
+    struct lease_row was = read_row(client, answers),
                      wanted = wanted_row(&was.version, was.version.epoch + 1, 9);
 
-    assert_int_equal(write_row(client, seen, LEASE_WRITE_ACQUIRE, &was.version, &wanted),
+    assert_int_equal(write_row(client, answers, LEASE_WRITE_ACQUIRE, &was.version, &wanted),
                      LEASE_RESULT_REFUSED);
-    if (!strstr(seen->text, why))
-        print_error("%u %s\n", seen->last.error, seen->text);
-    assert_non_null(strstr(seen->text, why));
-    struct lease_row is = read_row(client, seen);
+    if (!strstr(answers->text, reason))
+        print_error("%u %s\n", answers->last.error, answers->text);
+    assert_non_null(strstr(answers->text, reason));
+    struct lease_row is = read_row(client, answers);
 
     assert_memory_equal(&is.version, &was.version, sizeof is.version);
 }
 
-static void test_engines(void **state)
+static void test_write_to_unreplicated_engine_does_not_count(void **state)
 {
     static const char *const engines[] = {"MyISAM", "Aria", "MEMORY"};
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
-    struct client *client = client_open(&seen, 2);
+    struct client *client = client_open(&answers, 2);
     struct blocking *root = open_as("root", NULL, false, &error);
     char sql[96];
     (void)state;
 
     for (size_t i = 0; i < sizeof engines / sizeof engines[0]; i++) {
-        struct lease_row held = take(client, &seen),
+        struct lease_row held = take_lease(client, &answers),
                          renewed = wanted_row(&held.version, held.version.epoch, held.version.nonce.bytes[0]);
 
         snprintf(sql, sizeof sql, "ALTER TABLE galera_lease.lease ENGINE = %s", engines[i]);
         exec_expect(root, sql, 0); /* under a leader that renews */
-        assert_int_equal(write_row(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed),
+        assert_int_equal(write_row(client, &answers, LEASE_WRITE_RENEW, &held.version, &renewed),
                          LEASE_RESULT_UNKNOWN);
-        assert_non_null(strstr(seen.text, engines[i]));
-        refuse_claim(client, &seen, engines[i]);
+        assert_non_null(strstr(answers.text, engines[i]));
+        refuse_claim(client, &answers, engines[i]);
         exec_expect(root, "ALTER TABLE galera_lease.lease ENGINE = InnoDB", 0);
     }
-    take(client, &seen);
+    take_lease(client, &answers);
     blocking_close(root);
     client_free(client);
 }
 
 /* Existing sessions keep replicating (measured). New sessions do not. */
-static void test_wsrep_off(void **state)
+static void test_wsrep_off_refuses_new_sessions(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
-    struct client *client = client_open(&seen, 1);
+    struct client *client = client_open(&answers, 1);
     struct blocking *root = open_as("root", NULL, false, &error);
-    struct lease_row held = take(client, &seen),
+    struct lease_row held = take_lease(client, &answers),
                      renewed = wanted_row(&held.version, held.version.epoch, held.version.nonce.bytes[0]);
     (void)state;
 
     exec_expect(root, "SET GLOBAL wsrep_on = OFF", 0);
-    assert_int_equal(write_row(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed), LEASE_RESULT_OK);
+    assert_int_equal(write_row(client, &answers, LEASE_WRITE_RENEW, &held.version, &renewed),
+                     LEASE_RESULT_OK);
     assert_null(open_as("root", NULL, true, &error));
     assert_non_null(strstr(error.text, "wsrep_on is OFF"));
     exec_expect(root, "SET GLOBAL wsrep_on = ON", 0);
@@ -70,14 +71,14 @@ static void test_wsrep_off(void **state)
 }
 
 /* wsrep is switched off in an open session: before a write, and for that write only. */
-static void test_wsrep_off_for_the_session(void **state)
+static void test_write_with_wsrep_off_does_not_count(void **state)
 {
 #define ADD_ONE "UPDATE galera_lease.lease SET counter = counter + 1 WHERE name = 'cmon'"
     static const struct {
         enum worker_kind kind;
         const char *sql;
         enum lease_result answer;
-        const char *why;
+        const char *reason;
     } steps[] = {
         {WORKER_LEASE, ADD_ONE, LEASE_RESULT_OK, ""},
         {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
@@ -105,19 +106,19 @@ static void test_wsrep_off_for_the_session(void **state)
         if (result.answer != steps[i].answer)
             print_error("%s: %u %s\n", steps[i].sql, result.error, result.text);
         assert_int_equal(result.answer, steps[i].answer);
-        assert_int_equal(strncmp(result.text, steps[i].why, strlen(steps[i].why)), 0);
+        assert_int_equal(strncmp(result.text, steps[i].reason, strlen(steps[i].reason)), 0);
     }
     worker_free(worker);
 }
 
 /* The answer to a renewal says whether a request is waiting. The renewal succeeds even if that is unknown. */
-static void test_requests_told(void **state)
+static void test_renewal_reports_open_requests(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
-    struct client *client = client_open(&seen, 1);
+    struct client *client = client_open(&answers, 1);
     struct blocking *root = open_as("root", NULL, false, &error);
-    struct lease_row row = take(client, &seen);
+    struct lease_row row = take_lease(client, &answers);
     (void)state;
 
     static const struct {
@@ -140,10 +141,10 @@ static void test_requests_told(void **state)
         struct lease_row renewed = wanted_row(&row.version, row.version.epoch, row.version.nonce.bytes[0]);
 
         exec_expect(root, steps[i].sql, 0);
-        assert_int_equal(write_row(client, &seen, LEASE_WRITE_RENEW, &row.version, &renewed),
+        assert_int_equal(write_row(client, &answers, LEASE_WRITE_RENEW, &row.version, &renewed),
                          LEASE_RESULT_OK);
-        assert_int_equal(seen.last.requests_known, steps[i].known);
-        assert_int_equal(seen.last.requests_open, steps[i].open);
+        assert_int_equal(answers.last.requests_known, steps[i].known);
+        assert_int_equal(answers.last.requests_open, steps[i].open);
         row = renewed;
     }
     blocking_close(root);
@@ -178,7 +179,7 @@ static void refuse_init(void)
     char step[128];
 
     exec_expect(root, "DROP VIEW galera_lease.alarms", 0);
-    assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_LOCAL);
+    assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_NOT_REPLICATED);
     assert_non_null(strstr(error.text, "binlog_ignore_db or binlog_do_db"));
     exec_expect(root, "SELECT 1 FROM galera_lease.alarms", 1146);
     assert_true(count("lease") == leases && count("schema_lock") == locks);
@@ -189,7 +190,7 @@ static void refuse_init(void)
 }
 
 /* No rows are written: rows that exist on only one node would later evict nodes from the cluster. */
-static void test_binlog_filters(void **state)
+static void test_binlog_filter_refuses_all_writes(void **state)
 {
     static const char *const options[] = {"--binlog-ignore-db=galera_lease", "--binlog-do-db=app"};
     struct client_heartbeat beat = {.heartbeat = 1, .role = "follower", .take_over = true};
@@ -200,62 +201,62 @@ static void test_binlog_filters(void **state)
         uint64_t members = count("member"), events = count("event");
 
         restart_server(options[i]);
-        struct seen seen = {};
-        struct client *client = client_open(&seen, 2);
+        struct answers answers = {};
+        struct client *client = client_open(&answers, 2);
 
-        refuse_claim(client, &seen, "binlog_ignore_db or binlog_do_db");
+        refuse_claim(client, &answers, "binlog_ignore_db or binlog_do_db");
         assert_int_equal(client_heartbeat(client, &beat), 0);
-        wait_answer(client, &seen);
-        assert_int_equal(seen.last.answer, LEASE_RESULT_REFUSED);
+        wait_answer(client, &answers);
+        assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
         assert_int_equal(client_event(client, &event), 0);
-        client_hurry(client);
+        client_flush(client);
         client_free(client);
         assert_true(count("member") == members && count("event") == events);
         refuse_init();
     }
     restart_server("--binlog-do-db=galera_lease --binlog-ignore-db=app --wsrep-gtid-mode=ON");
-    struct seen seen = {};
-    struct client *client = client_open(&seen, 1);
+    struct answers answers = {};
+    struct client *client = client_open(&answers, 1);
 
-    take(client, &seen);
+    take_lease(client, &answers);
     client_free(client);
 }
 
 /* The table for the replication proof may be missing. Then the lease writes must give the proof. */
-static void test_without_history(void **state)
+static void test_lease_works_without_the_proof_table(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
     (void)state;
 
     exec_expect(root, "ALTER TABLE galera_lease.event ENGINE = MyISAM", 0);
-    struct client *client = client_open(&seen, 1);
-    take(client, &seen);
+    struct client *client = client_open(&answers, 1);
+    take_lease(client, &answers);
     client_free(client);
     exec_expect(root, "ALTER TABLE galera_lease.event ENGINE = InnoDB", 0);
     exec_expect(root, "REVOKE DELETE ON galera_lease.event FROM galera_lease_sidecar", 0);
-    client = client_open(&seen, 1);
+    client = client_open(&answers, 1);
     uint64_t events = count("event");
-    struct lease_row held = take(client, &seen);
+    struct lease_row held = take_lease(client, &answers);
     assert_int_equal(count("event"), events);
     client_free(client);
     /* Committed, and not only seen by the connection that wrote it. */
-    client = client_open(&seen, 1);
-    assert_int_equal(read_row(client, &seen).version.counter, held.version.counter);
+    client = client_open(&answers, 1);
+    assert_int_equal(read_row(client, &answers).version.counter, held.version.counter);
     client_free(client);
     exec_expect(root, "GRANT DELETE ON galera_lease.event TO galera_lease_sidecar", 0);
     blocking_close(root);
 }
 
-#define ELSEWHERE "00c0ffee-0000-11f1-8000-000000000000"
+#define OTHER_CLUSTER "00c0ffee-0000-11f1-8000-000000000000"
 
 static void lead_again(void)
 {
-    struct seen seen = {};
-    struct client *client = client_open(&seen, 1);
+    struct answers answers = {};
+    struct client *client = client_open(&answers, 1);
 
-    take(client, &seen);
+    take_lease(client, &answers);
     client_free(client);
 }
 
@@ -265,10 +266,10 @@ static void run_init(struct blocking *root)
     struct blocking_error error;
     char step[128], accepted[WORKER_CLUSTER_SIZE];
 
-    cluster_accepted(root, accepted);
-    if (strcmp(accepted, ELSEWHERE) == 0) { /* only an operator knows if that cluster still runs */
+    cluster_read_accepted(root, accepted);
+    if (strcmp(accepted, OTHER_CLUSTER) == 0) { /* only an operator knows if that cluster still runs */
         assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_CLUSTER);
-        assert_string_equal(step, ELSEWHERE);
+        assert_string_equal(step, OTHER_CLUSTER);
         assert_false(cluster_is_accepted(root));
         plan.accept_cluster = true;
     }
@@ -277,48 +278,49 @@ static void run_init(struct blocking *root)
 }
 
 /* A restored copy: the data name the cluster that they are from. */
-static void test_another_cluster(void **state)
+static void test_other_cluster_is_refused_until_accepted(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
     char uuid[WORKER_CLUSTER_SIZE];
     (void)state;
 
-    cluster_accepted(root, uuid);
+    cluster_read_accepted(root, uuid);
     assert_string_equal(uuid, blocking_facts(root)->cluster);
-    exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" ELSEWHERE "'", 0);
+    exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" OTHER_CLUSTER "'", 0);
     assert_null(open_as("root", NULL, true, &error));
     assert_int_equal(error.error, WORKER_ERROR_OTHER_CLUSTER);
     assert_non_null(strstr(error.text, uuid));
-    assert_non_null(strstr(error.text, "belongs to cluster " ELSEWHERE));
+    assert_non_null(strstr(error.text, "belongs to cluster " OTHER_CLUSTER));
     assert_non_null(strstr(error.text, "galera-lease init"));
-    struct client *client = client_open(&seen, 1);
+    struct client *client = client_open(&answers, 1);
     assert_int_equal(client_read(client, 1, false, false), 0);
-    wait_answer(client, &seen);
-    assert_true(seen.last.answer == LEASE_RESULT_REFUSED && seen.last.error == WORKER_ERROR_OTHER_CLUSTER);
-    assert_non_null(client_kept(client)); /* what status says */
+    wait_answer(client, &answers);
+    assert_true(answers.last.answer == LEASE_RESULT_REFUSED &&
+                answers.last.error == WORKER_ERROR_OTHER_CLUSTER);
+    assert_non_null(client_unusable_reason(client)); /* what status says */
     run_init(root);
-    for (uint32_t id = 2; id < 6 && seen.last.answer != LEASE_RESULT_OK; id++) {
+    for (uint32_t id = 2; id < 6 && answers.last.answer != LEASE_RESULT_OK; id++) {
         assert_int_equal(client_read(client, id, false, false),
                          0); /* one may have been refused before init */
-        wait_answer(client, &seen);
+        wait_answer(client, &answers);
     }
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
-    assert_null(client_kept(client));
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_null(client_unusable_reason(client));
     client_free(client);
     lead_again();
     blocking_close(root);
 }
 
 /* Stands in for a schema of the version before the table: no table, and no right to it. */
-static void test_no_cluster_accepted(void **state)
+static void test_any_cluster_works_without_a_record(void **state)
 {
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
     (void)state;
 
-    exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" ELSEWHERE "'", 0);
+    exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" OTHER_CLUSTER "'", 0);
     exec_expect(root, "REVOKE SELECT ON galera_lease.cluster FROM galera_lease_reader", 0);
     lead_again(); /* an account that may not look */
     exec_expect(root, "DROP TABLE galera_lease.cluster", 0);
@@ -327,7 +329,7 @@ static void test_no_cluster_accepted(void **state)
     exec_expect(root, "DELETE FROM galera_lease.cluster", 0);
     lead_again();
     /* Now the account may look. */
-    exec_expect(root, "INSERT INTO galera_lease.cluster VALUES (1, '" ELSEWHERE "', NOW())", 0);
+    exec_expect(root, "INSERT INTO galera_lease.cluster VALUES (1, '" OTHER_CLUSTER "', NOW())", 0);
     assert_null(open_as("sc", "it's\\secret", true, &error));
     assert_int_equal(error.error, WORKER_ERROR_OTHER_CLUSTER);
     run_init(root);
@@ -338,14 +340,14 @@ static void test_no_cluster_accepted(void **state)
 int db_live_replication(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_engines),
-        cmocka_unit_test(test_wsrep_off),
-        cmocka_unit_test(test_wsrep_off_for_the_session),
-        cmocka_unit_test(test_requests_told),
-        cmocka_unit_test(test_without_history),
-        cmocka_unit_test(test_another_cluster),
-        cmocka_unit_test(test_no_cluster_accepted),
-        cmocka_unit_test(test_binlog_filters),
+        cmocka_unit_test(test_write_to_unreplicated_engine_does_not_count),
+        cmocka_unit_test(test_wsrep_off_refuses_new_sessions),
+        cmocka_unit_test(test_write_with_wsrep_off_does_not_count),
+        cmocka_unit_test(test_renewal_reports_open_requests),
+        cmocka_unit_test(test_lease_works_without_the_proof_table),
+        cmocka_unit_test(test_other_cluster_is_refused_until_accepted),
+        cmocka_unit_test(test_any_cluster_works_without_a_record),
+        cmocka_unit_test(test_binlog_filter_refuses_all_writes),
     };
 
     return cmocka_run_group_tests_name("replication", tests, NULL, NULL);

@@ -3,22 +3,22 @@
 #include <string.h>
 #include <time.h>
 
-#include "kit.h"
+#include "fixture.h"
 
-static void write_expect(struct client *client, struct seen *seen, enum lease_write kind,
+static void write_expect(struct client *client, struct answers *answers, enum lease_write kind,
                          const struct lease_version *expected, const struct lease_row *wanted,
                          enum lease_result answer)
 {
     assert_int_equal(client_write(client, 5, kind, expected, wanted, NULL), 0);
-    wait_answer(client, seen);
-    if (seen->last.answer != answer)
-        print_error("%u %s\n", seen->last.error, seen->text);
-    assert_int_equal(seen->last.answer, answer);
-    assert_int_equal(seen->last.kind, CLIENT_WRITE);
-    assert_int_equal(seen->last.id, 5);
+    wait_answer(client, answers);
+    if (answers->last.answer != answer)
+        print_error("%u %s\n", answers->last.error, answers->text);
+    assert_int_equal(answers->last.answer, answer);
+    assert_int_equal(answers->last.kind, CLIENT_WRITE);
+    assert_int_equal(answers->last.id, 5);
 }
 
-static bool yes(struct blocking *db, const char *question)
+static bool query_true(struct blocking *db, const char *question)
 {
     struct blocking_error error;
     struct table *table = NULL;
@@ -30,11 +30,11 @@ static bool yes(struct blocking *db, const char *question)
     return answer == 1;
 }
 
-static void test_compare_and_set(void **state)
+static void test_write_applies_only_to_the_expected_version(void **state)
 {
-    struct client_event told = {.number = 1, .at_ms = 1764028800123, .epoch = 43, .what = "acquired"};
-    struct seen seen = {};
-    struct client *client = client_open(&seen, 2);
+    struct client_event acquired = {.number = 1, .at_ms = 1764028800123, .epoch = 43, .what = "acquired"};
+    struct answers answers = {};
+    struct client *client = client_open(&answers, 2);
     struct lease_version free_version = {};
     struct lease_row held = wanted_row(&free_version, 42, 1), renewed = wanted_row(&held.version, 42, 1);
     struct lease_row resumed = wanted_row(&renewed.version, 42, 2),
@@ -44,20 +44,20 @@ static void test_compare_and_set(void **state)
 
     assert_int_equal(client_read(client, 1, true, true), 0);
     assert_int_equal(client_read(client, 2, false, false), -EBUSY);
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
-    assert_true(seen.last.id == 1 && seen.last.instance != 0 && seen.last.row.version.counter == 0);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_true(answers.last.id == 1 && answers.last.instance != 0 && answers.last.row.version.counter == 0);
 
-    write_expect(client, &seen, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_RESULT_OK);
-    write_expect(client, &seen, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_RESULT_MISMATCH);
-    write_expect(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_RESULT_OK);
-    write_expect(client, &seen, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_RESULT_MISMATCH);
-    write_expect(client, &seen, LEASE_WRITE_RESUME, &renewed.version, &resumed, LEASE_RESULT_OK);
-    write_expect(client, &seen, LEASE_WRITE_BUMP, &resumed.version, &bumped, LEASE_RESULT_OK);
+    write_expect(client, &answers, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_RESULT_OK);
+    write_expect(client, &answers, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_RESULT_MISMATCH);
+    write_expect(client, &answers, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_RESULT_OK);
+    write_expect(client, &answers, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_RESULT_MISMATCH);
+    write_expect(client, &answers, LEASE_WRITE_RESUME, &renewed.version, &resumed, LEASE_RESULT_OK);
+    write_expect(client, &answers, LEASE_WRITE_BUMP, &resumed.version, &bumped, LEASE_RESULT_OK);
     assert_int_equal(client_read(client, 3, false, false), 0);
-    wait_answer(client, &seen);
-    assert_memory_equal(&seen.last.row.version, &bumped.version, sizeof(bumped.version));
-    assert_true(seen.last.row.epoch_table == 43 && seen.last.row.state == LEASE_ROW_HELD);
+    wait_answer(client, &answers);
+    assert_memory_equal(&answers.last.row.version, &bumped.version, sizeof(bumped.version));
+    assert_true(answers.last.row.epoch_table == 43 && answers.last.row.state == LEASE_ROW_HELD);
 
     /* bookkeeping while held */
     struct client_heartbeat beat = {.heartbeat = 1, .epoch_seen = 43, .priority = 100, .role = "leader"};
@@ -67,84 +67,85 @@ static void test_compare_and_set(void **state)
     client_dispatch(client);                              /* it is under way ... */
     beat.role = "ended";
     assert_int_equal(client_heartbeat(client, &beat), 0); /* ... and this comes after it */
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     struct blocking_error error;
     struct blocking *op = open_as("op", "o", true, &error);
     uint64_t request = 0;
-    assert_true(yes(op, "SELECT role = 'ended' FROM galera_lease.member"));
-    assert_int_equal(
-        blocking_request(
-            op, &(struct blocking_ask){.action = ACTION_STEP_DOWN, .lease = "cmon", .why = "it's time"},
-            &request, &error),
-        BLOCKING_OK);
+    assert_true(query_true(op, "SELECT role = 'ended' FROM galera_lease.member"));
+    assert_int_equal(blocking_request(op,
+                                      &(struct blocking_request_args){
+                                          .action = ACTION_STEP_DOWN, .lease = "cmon", .reason = "it's time"},
+                                      &request, &error),
+                     BLOCKING_OK);
     assert_int_equal(client_requests(client), 0);
-    wait_answer(client, &seen);
-    assert_true(seen.last.request_count == 1 && seen.request.id == request && seen.request.epoch == 43);
-    assert_string_equal(seen.request.why, "it's time");
+    wait_answer(client, &answers);
+    assert_true(answers.last.request_count == 1 && answers.request.id == request &&
+                answers.request.epoch == 43);
+    assert_string_equal(answers.request.reason, "it's time");
     assert_int_equal(client_claim(client, request), 0);
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     assert_int_equal(client_claim(client, request), 0); /* never twice */
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_MISMATCH);
-    assert_int_equal(client_left(client), 0);
-    wait_answer(client, &seen);
-    assert_true(seen.last.request_count == 1 && seen.request.id == request);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
+    assert_int_equal(client_unfinished(client), 0);
+    wait_answer(client, &answers);
+    assert_true(answers.last.request_count == 1 && answers.request.id == request);
     assert_int_equal(client_finish(client, request, "done"), 0);
-    wait_answer(client, &seen);
+    wait_answer(client, &answers);
     assert_int_equal(client_abandon(client, &request, 1, "unknown"), 0); /* it came after all */
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_MISMATCH);
-    assert_int_equal(client_left(client), 0);
-    wait_answer(client, &seen);
-    assert_true(seen.last.answer == LEASE_RESULT_OK && seen.last.request_count == 0);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
+    assert_int_equal(client_unfinished(client), 0);
+    wait_answer(client, &answers);
+    assert_true(answers.last.answer == LEASE_RESULT_OK && answers.last.request_count == 0);
     char claimed[ROWS_WORD_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
     assert_int_equal(blocking_request_outcome(op, request, LEASE_NS_PER_S, claimed, outcome, &error),
                      BLOCKING_OK);
     assert_string_equal(claimed, "n1");
     assert_string_equal(outcome, "done");
     blocking_close(op);
-    assert_int_equal(client_event(client, &told), 0);
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
-    assert_int_equal(client_event(client, &told), 0); /* as after a lost answer: it stands there once */
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_MISMATCH);
+    assert_int_equal(client_event(client, &acquired), 0);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(client_event(client, &acquired), 0); /* as after a lost answer: it stands there once */
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_members(client, false), 0);
-    wait_answer(client, &seen);
-    assert_true(seen.last.member_count == 1 && seen.member.heartbeat == 1 && !seen.member.drifted);
+    wait_answer(client, &answers);
+    assert_true(answers.last.member_count == 1 && answers.member.heartbeat == 1 && !answers.member.drifted);
 
-    write_expect(client, &seen, LEASE_WRITE_RELEASE, &bumped.version, &released, LEASE_RESULT_OK);
+    write_expect(client, &answers, LEASE_WRITE_RELEASE, &bumped.version, &released, LEASE_RESULT_OK);
     assert_true(client_idle(client));
     client_free(client);
 }
 
 /* A foreign incarnation's row is not overwritten unless asked for. */
-static void test_heartbeat_twin(void **state)
+static void test_heartbeat_keeps_the_row_of_a_twin(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
     (void)state;
 
     struct blocking *db = open_as("root", NULL, true, &error);
     exec_expect(db, "UPDATE galera_lease.member SET incarnation = x'11111111111111111111111111111111'", 0);
-    struct client *client = client_open(&seen, 1);
+    struct client *client = client_open(&answers, 1);
     struct client_heartbeat beat = {.heartbeat = 9};
     assert_int_equal(client_heartbeat(client, &beat), 0);
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_MISMATCH);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
     beat.take_over = true;
     assert_int_equal(client_heartbeat(client, &beat), 0);
-    wait_answer(client, &seen);
-    assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
+    wait_answer(client, &answers);
+    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     client_free(client);
     blocking_close(db);
 }
 
-static void test_guard(void **state)
+static void test_guard_refuses_an_old_epoch(void **state)
 {
     struct blocking_error error;
     (void)state;
@@ -175,9 +176,9 @@ static void test_guard(void **state)
 }
 
 /* An event that every node would refuse is dropped at once. History never blocks a heartbeat. */
-static void test_history_refused(void **state)
+static void test_refused_history_blocks_no_heartbeat(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
     struct client_event event = {
         .number = 10, .at_ms = (uint64_t)time(NULL) * 1000, .epoch = 43, .what = "acquired"};
@@ -187,12 +188,12 @@ static void test_history_refused(void **state)
     (void)state;
 
     struct blocking *db = open_as("root", NULL, true, &error);
-    struct client *client = client_open(&seen, 1);
+    struct client *client = client_open(&answers, 1);
     exec_expect(db, "RENAME TABLE galera_lease.event TO galera_lease.event_away", 0);
     assert_int_equal(client_event(client, &event), 0);
-    wait_answer(client, &seen);
-    assert_true(seen.last.kind == CLIENT_EVENT && seen.last.answer == LEASE_RESULT_REFUSED);
-    assert_int_equal(seen.last.error, 1146);
+    wait_answer(client, &answers);
+    assert_true(answers.last.kind == CLIENT_EVENT && answers.last.answer == LEASE_RESULT_REFUSED);
+    assert_int_equal(answers.last.error, 1146);
     exec_expect(db, "RENAME TABLE galera_lease.event_away TO galera_lease.event", 0);
 
     /* A lock is temporary: the event is retried, and the heartbeat does not wait for it. */
@@ -204,15 +205,15 @@ static void test_history_refused(void **state)
     assert_true(pushed > 0 && pushed < CLIENT_QUEUE_MAX);
     assert_int_equal(client_dispatch(client), 0); /* the first is under way */
     assert_int_equal(client_heartbeat(client, &beat), 0);
-    wait_answer(client, &seen);
-    assert_true(seen.last.kind == CLIENT_HEARTBEAT && seen.last.answer == LEASE_RESULT_OK);
+    wait_answer(client, &answers);
+    assert_true(answers.last.kind == CLIENT_HEARTBEAT && answers.last.answer == LEASE_RESULT_OK);
     client_status(client, &status);
     assert_int_equal(status.queued, pushed);
     exec_expect(db, "UNLOCK TABLES", 0);
     client_tick(client, now_ns());
     for (int i = 0; i < pushed; i++) {
-        wait_answer(client, &seen);
-        assert_true(seen.last.kind == CLIENT_EVENT && seen.last.answer == LEASE_RESULT_OK);
+        wait_answer(client, &answers);
+        assert_true(answers.last.kind == CLIENT_EVENT && answers.last.answer == LEASE_RESULT_OK);
     }
     assert_true(client_idle(client));
     exec_expect(db, "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY LIMIT 3", 0);
@@ -223,9 +224,9 @@ static void test_history_refused(void **state)
                 0);
     exec_expect(db, "UPDATE galera_lease.event SET acked_at = at WHERE alarm AND acked_at IS NULL LIMIT 1",
                 0);
-    assert_int_equal(client_forget(client, 7), 0);
-    wait_answer(client, &seen);
-    assert_true(seen.last.kind == CLIENT_FORGET && seen.last.answer == LEASE_RESULT_OK);
+    assert_int_equal(client_prune(client, 7), 0);
+    wait_answer(client, &answers);
+    assert_true(answers.last.kind == CLIENT_PRUNE && answers.last.answer == LEASE_RESULT_OK);
     struct table *table = NULL;
     assert_int_equal(blocking_query(db, false, "SELECT COUNT(*) FROM galera_lease.event", &table, &error), 0);
     uint64_t left = 0;
@@ -239,10 +240,10 @@ static void test_history_refused(void **state)
 int db_live_rows(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_compare_and_set),
-        cmocka_unit_test(test_heartbeat_twin),
-        cmocka_unit_test(test_guard),
-        cmocka_unit_test(test_history_refused),
+        cmocka_unit_test(test_write_applies_only_to_the_expected_version),
+        cmocka_unit_test(test_heartbeat_keeps_the_row_of_a_twin),
+        cmocka_unit_test(test_guard_refuses_an_old_epoch),
+        cmocka_unit_test(test_refused_history_blocks_no_heartbeat),
     };
 
     return cmocka_run_group_tests_name("rows", tests, NULL, NULL);

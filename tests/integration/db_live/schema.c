@@ -2,9 +2,9 @@
  * Tests `init`: it creates a schema that it recognizes later, and users with only the rights that they need.
  */
 #include "db/schema.h"
-#include "kit.h"
+#include "fixture.h"
 
-static void test_init(void **state)
+static void test_init_is_repeatable(void **state)
 {
     struct schema_plan plan = {.lease = "cmon",
                                .ttl_ms = 20000,
@@ -42,7 +42,7 @@ static void test_init(void **state)
     assert_int_equal(error.answer, LEASE_RESULT_REFUSED);
 }
 
-static void test_unknown_schema(void **state)
+static void test_unknown_schema_version_is_refused(void **state)
 {
     struct blocking_error error;
     (void)state;
@@ -57,7 +57,7 @@ static void test_unknown_schema(void **state)
     blocking_close(db);
 }
 
-static void test_rights(void **state)
+static void test_roles_have_no_extra_privileges(void **state)
 {
     struct blocking_error error;
     (void)state;
@@ -84,9 +84,9 @@ static void test_rights(void **state)
 static uint64_t heartbeat_bytes(struct blocking *root)
 {
     struct client_heartbeat beat = {.heartbeat = 1, .role = "follower", .take_over = true};
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
-    struct client *client = client_open(&seen, 1);
+    struct client *client = client_open(&answers, 1);
     uint64_t sent[2];
 
     for (unsigned i = 0; i < 2; i++) { /* the first one also proves that the connection replicates */
@@ -94,8 +94,8 @@ static uint64_t heartbeat_bytes(struct blocking *root)
 
         beat.heartbeat++;
         assert_int_equal(client_heartbeat(client, &beat), 0);
-        wait_answer(client, &seen);
-        assert_int_equal(seen.last.answer, LEASE_RESULT_OK);
+        wait_answer(client, &answers);
+        assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
         assert_int_equal(blocking_query(root, false, "SHOW STATUS LIKE 'wsrep_replicated_bytes'", &t, &error),
                          BLOCKING_OK);
         assert_true(table_u64(t, 0, 1, &sent[i]));
@@ -106,7 +106,7 @@ static uint64_t heartbeat_bytes(struct blocking *root)
 }
 
 /* A schema of an earlier version is without the procedure, until init runs again. */
-static void test_little_is_logged(void **state)
+static void test_log_less_shrinks_write_sets(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
     struct blocking_error error;
@@ -129,7 +129,7 @@ static void test_little_is_logged(void **state)
  * Objects replaced so far have the new revision. An older init leaves them alone, and the next init
  * continues.
  */
-static void test_an_init_that_ends_half_way(void **state)
+static void test_interrupted_init_is_completed(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
     struct blocking_error error;
@@ -156,7 +156,7 @@ static void test_an_init_that_ends_half_way(void **state)
 }
 
 /* A replicating server requires SUPER to create triggers. Without it, init changes nothing. */
-static void test_who_may_not_make_triggers(void **state)
+static void test_init_without_super_changes_nothing(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
     struct blocking_error error;
@@ -172,7 +172,7 @@ static void test_who_may_not_make_triggers(void **state)
     struct blocking *dba = open_as("dba", "d", false, &error);
 
     assert_non_null(dba);
-    assert_int_equal(schema_apply(dba, &plan, step, &error), SCHEMA_RIGHTS);
+    assert_int_equal(schema_apply(dba, &plan, step, &error), SCHEMA_PRIVILEGES);
     assert_string_equal(step, "SUPER");
     exec_expect(root, "SELECT 1 FROM galera_lease.alarms", 1146);
     exec_expect(root, "SET GLOBAL log_bin_trust_function_creators = 1", 0);
@@ -184,7 +184,7 @@ static void test_who_may_not_make_triggers(void **state)
 }
 
 /* The administrator cannot grant the right to reduce logging. init still creates the rest. */
-static void test_who_may_not_log_less(void **state)
+static void test_init_works_without_binlog_admin(void **state)
 {
     struct schema_plan plan = {.lease = "second", .ttl_ms = 20000};
     struct blocking_error error;
@@ -215,13 +215,13 @@ static void test_who_may_not_log_less(void **state)
 int db_live_schema(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_init),
-        cmocka_unit_test(test_unknown_schema),
-        cmocka_unit_test(test_rights),
-        cmocka_unit_test(test_little_is_logged),
-        cmocka_unit_test(test_an_init_that_ends_half_way),
-        cmocka_unit_test(test_who_may_not_make_triggers),
-        cmocka_unit_test(test_who_may_not_log_less),
+        cmocka_unit_test(test_init_is_repeatable),
+        cmocka_unit_test(test_unknown_schema_version_is_refused),
+        cmocka_unit_test(test_roles_have_no_extra_privileges),
+        cmocka_unit_test(test_log_less_shrinks_write_sets),
+        cmocka_unit_test(test_interrupted_init_is_completed),
+        cmocka_unit_test(test_init_without_super_changes_nothing),
+        cmocka_unit_test(test_init_works_without_binlog_admin),
     };
 
     return cmocka_run_group_tests_name("schema", tests, NULL, NULL);

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "kit.h"
+#include "fixture.h"
 
 /* What every new session gets, each alone. */
 static const char *const defaults[] = {
@@ -49,7 +49,7 @@ static void reset(struct blocking *root)
 }
 
 /* The lease can be taken, and what was written is committed: another session sees it. */
-static void test_defaults(void **state)
+static void test_server_defaults_do_not_affect_the_session(void **state)
 {
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
@@ -57,13 +57,13 @@ static void test_defaults(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
-        struct seen seen = {}, other = {};
+        struct answers answers = {}, other = {};
 
         print_message("%s\n", defaults[i]); /* which one it was, should it fail */
         snprintf(sql, sizeof sql, "SET GLOBAL %s", defaults[i]);
         exec_expect(root, sql, 0);
-        struct client *client = client_open(&seen, 1), *second = client_open(&other, 1);
-        struct lease_row held = take(client, &seen), row = read_row(second, &other);
+        struct client *client = client_open(&answers, 1), *second = client_open(&other, 1);
+        struct lease_row held = take_lease(client, &answers), row = read_row(second, &other);
 
         assert_memory_equal(&row.version, &held.version, sizeof row.version);
         client_free(client);
@@ -74,33 +74,33 @@ static void test_defaults(void **state)
 }
 
 /* If the session cannot override a limit, the limit is reported with a hint while it lasts. */
-static void test_limits_of_the_account(void **state)
+static void test_account_limit_is_reported_with_advice(void **state)
 {
-    struct seen seen = {};
+    struct answers answers = {};
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
     (void)state;
 
     exec_expect(root, "ALTER USER sc@localhost WITH MAX_UPDATES_PER_HOUR 1", 0);
-    struct client *client = client_open(&seen, 1);
-    struct lease_row row = read_row(client, &seen);
+    struct client *client = client_open(&answers, 1);
+    struct lease_row row = read_row(client, &answers);
 
-    for (uint64_t i = 0; i < 4 && seen.last.error != 1226; i++) {
+    for (uint64_t i = 0; i < 4 && answers.last.error != 1226; i++) {
         struct lease_row held = wanted_row(&row.version, row.version.epoch + 1, (uint8_t)(10 + i));
 
-        write_row(client, &seen, LEASE_WRITE_ACQUIRE, &row.version, &held);
-        row = seen.last.error ? row : held;
+        write_row(client, &answers, LEASE_WRITE_ACQUIRE, &row.version, &held);
+        row = answers.last.error ? row : held;
     }
-    assert_int_equal(seen.last.answer, LEASE_RESULT_REFUSED);
-    assert_non_null(strstr(client_kept(client), "max_updates_per_hour"));
+    assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
+    assert_non_null(strstr(client_unusable_reason(client), "max_updates_per_hour"));
     assert_non_null(strstr(client_advice(client), "MAX_UPDATES_PER_HOUR 0"));
-    read_row(client, &seen); /* that reads are answered changes nothing */
-    assert_non_null(client_kept(client));
+    read_row(client, &answers); /* that reads are answered changes nothing */
+    assert_non_null(client_unusable_reason(client));
     exec_expect(root, "ALTER USER sc@localhost WITH MAX_UPDATES_PER_HOUR 0", 0);
     client_free(client);
-    client = client_open(&seen, 1);
-    take(client, &seen);
-    assert_null(client_kept(client));
+    client = client_open(&answers, 1);
+    take_lease(client, &answers);
+    assert_null(client_unusable_reason(client));
     client_free(client);
     blocking_close(root);
 }
@@ -108,8 +108,8 @@ static void test_limits_of_the_account(void **state)
 int db_live_session(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_defaults),
-        cmocka_unit_test(test_limits_of_the_account),
+        cmocka_unit_test(test_server_defaults_do_not_affect_the_session),
+        cmocka_unit_test(test_account_limit_is_reported_with_advice),
     };
 
     return cmocka_run_group_tests_name("session", tests, NULL, NULL);

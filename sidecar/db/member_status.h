@@ -3,33 +3,34 @@
 #include "db/freshness.h"
 #include "db/rows.h"
 
-struct standing {
+struct member_context {
     const struct lease_row *row;
     uint64_t ttl_ms; /* as configured: the row's is longer during a hold. 0: the row's */
     struct freshness freshness;
 };
 
 /* Does the lease row name this member? A silent member's own row may be older than its lease. */
-bool standing_holds(const struct standing *standing, const struct rows_member *member);
+bool member_status_holds(const struct member_context *member_context, const struct rows_member *member);
 
 /* l leader, f follower, - not seen lately, ? in transition, or unknown because the rows are old. */
-char standing_sign(const struct standing *standing, const struct rows_member *member);
+char member_status_sign(const struct member_context *member_context, const struct rows_member *member);
 
 /* The member leads, and its controller has given no healthy answer since its start. */
-bool standing_starts(const struct standing *standing, const struct rows_member *member);
+bool member_status_starting(const struct member_context *member_context, const struct rows_member *member);
 
 /* Describes the member in one sentence. */
-void standing_comment(const struct standing *standing, const struct rows_member *member, char *buf,
-                      size_t size);
+void member_status_comment(const struct member_context *member_context, const struct rows_member *member,
+                           char *buf, size_t size);
 
 /* The holder of a marked row is silent, and all candidates are of a version that cannot take it (R15). */
-bool standing_mark_blocks(const struct standing *standing, const struct rows_member *members, size_t count);
+bool member_status_mark_blocks(const struct member_context *member_context, const struct rows_member *members,
+                               size_t count);
 
-#define STANDING_MARK_TEXT                                                                                   \
+#define MEMBER_STATUS_MARK_TEXT                                                                              \
     "the lease is marked for pulses, and all candidates run an earlier version: they cannot take it"
-#define STANDING_MARK_ADVICE                                                                                 \
+#define MEMBER_STATUS_MARK_ADVICE                                                                            \
     "start an upgraded sidecar on any host. Or make sure that the last leader's controller is stopped, and " \
     "run galera-lease release --i-stopped-it --reason TEXT"
 
 /* The epoch it acts under, or the highest it has seen. */
-uint64_t standing_epoch(const struct standing *standing, const struct rows_member *member);
+uint64_t member_status_epoch(const struct member_context *member_context, const struct rows_member *member);

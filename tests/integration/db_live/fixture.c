@@ -14,9 +14,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "kit.h"
+#include "fixture.h"
 
-static char folder[64];
+static char directory[64];
 static const char *server_user;
 pid_t server;
 struct access_endpoint root_endpoint;
@@ -84,8 +84,8 @@ static bool start_server(const char *options)
         "--wsrep-provider=/usr/lib/galera/libgalera_smm.so --wsrep-cluster-address=gcomm:// "
         "--wsrep-node-address=127.0.0.1 --wsrep-new-cluster --wsrep-provider-options='"
         "gmcast.listen_addr=tcp://127.0.0.1:%u;ist.recv_addr=127.0.0.1:%u;gcache.size=8M' %s > %s/out 2>&1",
-        folder, server_user, folder, folder, folder, free_port(), folder, free_port(), free_port(), options,
-        folder);
+        directory, server_user, directory, directory, directory, free_port(), directory, free_port(),
+        free_port(), options, directory);
     server = spawn(command);
     for (int i = 0; i < 300; i++) {
         struct blocking *db = open_as("root", NULL, false, &error);
@@ -97,33 +97,33 @@ static bool start_server(const char *options)
             break;
         poll(NULL, 0, 100);
     }
-    print_error("the database did not start, see %s/err: %u %s\n", folder, error.error, error.text);
+    print_error("the database did not start, see %s/err: %u %s\n", directory, error.error, error.text);
     server = 0;
     return false;
 }
 
-int begin_all(void **state)
+int fixture_setup(void **state)
 {
     char command[2048], text[128];
     int status;
     (void)state;
 
     server_user = getuid() == 0 ? "mysql" : getpwuid(getuid())->pw_name;
-    strcpy(folder, "/tmp/galera-lease-live-XXXXXX");
-    if (!mkdtemp(folder))
+    strcpy(directory, "/tmp/galera-lease-live-XXXXXX");
+    if (!mkdtemp(directory))
         return -1;
     snprintf(command, sizeof(command),
              "chown %s %s; export TMPDIR=%s; exec mariadb-install-db --no-defaults --force --user=%s "
              "--datadir=%s/data "
              "--auth-root-authentication-method=normal --skip-test-db > %s/install.log 2>&1",
-             server_user, folder, folder, server_user, folder, folder);
+             server_user, directory, directory, server_user, directory, directory);
     if (waitpid(spawn(command), &status, 0) < 0 || status != 0) {
         print_error("mariadb-install-db failed: is mariadb-server installed? It said:\n");
-        snprintf(command, sizeof command, "cat %s/install.log >&2", folder);
+        snprintf(command, sizeof command, "cat %s/install.log >&2", directory);
         waitpid(spawn(command), &status, 0);
         return -1;
     }
-    snprintf(text, sizeof(text), "unix:%s/s", folder);
+    snprintf(text, sizeof(text), "unix:%s/s", directory);
     access_endpoint_parse(text, &root_endpoint);
     for (int i = 0; i < 3; i++) /* a port that was free may be taken when the server wants it */
         if (start_server(""))
@@ -142,14 +142,14 @@ void restart_server(const char *options)
     assert_true(started);
 }
 
-int end_all(void **state)
+int fixture_teardown(void **state)
 {
     (void)state;
     if (server > 0) {
         kill(server, SIGKILL);
         waitpid(server, NULL, 0);
     }
-    nftw(folder, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
     return 0;
 }
 
@@ -165,25 +165,25 @@ void exec_expect(struct blocking *db, const char *sql, unsigned expected)
 
 static void on_answer(const struct client_answer *answer, void *userdata)
 {
-    struct seen *seen = userdata;
-    seen->count++;
-    seen->last = *answer;
-    snprintf(seen->text, sizeof(seen->text), "%s", answer->text ? answer->text : "");
+    struct answers *answers = userdata;
+    answers->count++;
+    answers->last = *answer;
+    snprintf(answers->text, sizeof(answers->text), "%s", answer->text ? answer->text : "");
     if (answer->member_count)
-        seen->member = answer->members[0];
+        answers->member = answer->members[0];
     if (answer->request_count)
-        seen->request = answer->requests[0];
+        answers->request = answer->requests[0];
 }
 
-void wait_answer(struct client *client, struct seen *seen)
+void wait_answer(struct client *client, struct answers *answers)
 {
     struct pollfd fd = {.fd = client_fd(client), .events = POLLIN};
-    unsigned before = seen->count;
-    for (int i = 0; i < 200 && seen->count == before; i++) {
+    unsigned before = answers->count;
+    for (int i = 0; i < 200 && answers->count == before; i++) {
         assert_true(poll(&fd, 1, 10000) == 1);
         client_dispatch(client);
     }
-    assert_int_equal(seen->count, before + 1);
+    assert_int_equal(answers->count, before + 1);
 }
 
 void wait_worker(struct worker *worker, struct worker_result *ret_result)
@@ -193,7 +193,7 @@ void wait_worker(struct worker *worker, struct worker_result *ret_result)
     assert_int_equal(worker_take(worker, ret_result), 1);
 }
 
-struct client *client_open(struct seen *seen, size_t endpoints)
+struct client *client_open(struct answers *answers, size_t endpoints)
 {
     struct client_config config = {.lease = "cmon",
                                    .member = "n1",
@@ -204,11 +204,11 @@ struct client *client_open(struct seen *seen, size_t endpoints)
     memset(&config.incarnation, 7, sizeof(config.incarnation));
     for (size_t i = 0; i < endpoints; i++)
         config.endpoints[i] = root_endpoint;
-    snprintf(config.password_file, sizeof(config.password_file), "%s/password", folder);
+    snprintf(config.password_file, sizeof(config.password_file), "%s/password", directory);
     int fd = open(config.password_file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     assert_int_equal(write(fd, "it's\\secret\n", 12), 12);
     close(fd);
-    assert_int_equal(client_new(&config, on_answer, seen, &client), 0);
+    assert_int_equal(client_new(&config, on_answer, answers, &client), 0);
     client_tick(client, now_ns());
     return client;
 }
@@ -222,28 +222,28 @@ struct lease_row wanted_row(const struct lease_version *from, uint64_t epoch, ui
     return row;
 }
 
-struct lease_row read_row(struct client *client, struct seen *seen)
+struct lease_row read_row(struct client *client, struct answers *answers)
 {
     assert_int_equal(client_read(client, 1, false, false), 0);
-    wait_answer(client, seen);
-    assert_int_equal(seen->last.answer, LEASE_RESULT_OK);
-    return seen->last.row;
+    wait_answer(client, answers);
+    assert_int_equal(answers->last.answer, LEASE_RESULT_OK);
+    return answers->last.row;
 }
 
-enum lease_result write_row(struct client *client, struct seen *seen, enum lease_write kind,
+enum lease_result write_row(struct client *client, struct answers *answers, enum lease_write kind,
                             const struct lease_version *from, const struct lease_row *to)
 {
     assert_int_equal(client_write(client, 2, kind, from, to, NULL), 0);
-    wait_answer(client, seen);
-    return seen->last.answer;
+    wait_answer(client, answers);
+    return answers->last.answer;
 }
 
-struct lease_row take(struct client *client, struct seen *seen)
+struct lease_row take_lease(struct client *client, struct answers *answers)
 {
-    struct lease_row was = read_row(client, seen),
+    struct lease_row was = read_row(client, answers),
                      held = wanted_row(&was.version, was.version.epoch + 1,
                                        (uint8_t)(was.version.counter % 100 + 10));
 
-    assert_int_equal(write_row(client, seen, LEASE_WRITE_ACQUIRE, &was.version, &held), LEASE_RESULT_OK);
+    assert_int_equal(write_row(client, answers, LEASE_WRITE_ACQUIRE, &was.version, &held), LEASE_RESULT_OK);
     return held;
 }

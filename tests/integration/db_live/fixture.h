@@ -3,8 +3,8 @@
  * A missing mariadbd or galera library is a failure, not a skip. Needs to be root (the server runs as mysql)
  * or to be a normal user (the server runs as that user).
  */
-#ifndef TEST_DB_LIVE_KIT_H
-#define TEST_DB_LIVE_KIT_H
+#ifndef TEST_DB_LIVE_FIXTURE_H
+#define TEST_DB_LIVE_FIXTURE_H
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -24,8 +24,8 @@ extern struct access_endpoint root_endpoint;
 uint64_t now_ns(void);
 
 /* Once for all tests: the server, with nothing in it. */
-int begin_all(void **state);
-int end_all(void **state);
+int fixture_setup(void **state);
+int fixture_teardown(void **state);
 /* The same data under other options of the command line. */
 void restart_server(const char *options);
 
@@ -36,7 +36,7 @@ struct blocking *open_as(const char *user, const char *password, bool lease_rule
 void exec_expect(struct blocking *db, const char *sql, unsigned expected);
 
 /* The calls of a client's callback: their count, the last answer, and the first member and request. */
-struct seen {
+struct answers {
     unsigned count;
     struct client_answer last;
     char text[256];
@@ -48,18 +48,18 @@ struct seen {
 void wait_worker(struct worker *worker, struct worker_result *ret_result);
 
 /* The sidecar's client, as the member n1; the server stands in its list @endpoints times. */
-struct client *client_open(struct seen *seen, size_t endpoints);
+struct client *client_open(struct answers *answers, size_t endpoints);
 /* Exactly one more answer. */
-void wait_answer(struct client *client, struct seen *seen);
+void wait_answer(struct client *client, struct answers *answers);
 /* The row that follows @from, held by n1; free if @nonce is 0. */
 struct lease_row wanted_row(const struct lease_version *from, uint64_t epoch, uint8_t nonce);
 
 /* The row as it is now. */
-struct lease_row read_row(struct client *client, struct seen *seen);
-enum lease_result write_row(struct client *client, struct seen *seen, enum lease_write kind,
+struct lease_row read_row(struct client *client, struct answers *answers);
+enum lease_result write_row(struct client *client, struct answers *answers, enum lease_write kind,
                             const struct lease_version *from, const struct lease_row *to);
 /* Free or not, the row is taken; returns it. */
-struct lease_row take(struct client *client, struct seen *seen);
+struct lease_row take_lease(struct client *client, struct answers *answers);
 
 /* One function per test file. Each returns the number of failed tests. */
 int db_live_schema(void);

@@ -1,9 +1,9 @@
-#include "db/standing.h"
+#include "db/member_status.h"
 
 #include <stdio.h>
 #include <string.h>
 
-bool standing_holds(const struct standing *s, const struct rows_member *m)
+bool member_status_holds(const struct member_context *s, const struct rows_member *m)
 {
     return s->row->state != LEASE_ROW_FREE && strcmp(s->row->holder, m->member.name) == 0;
 }
@@ -14,9 +14,9 @@ static bool has_role(const struct rows_member *m, const char *role)
 }
 
 /* A stall can begin before the holder's first heartbeat as leader. */
-static bool leads_by_evidence(const struct standing *s, const struct rows_member *m)
+static bool leads_by_evidence(const struct member_context *s, const struct rows_member *m)
 {
-    if (!standing_holds(s, m) || s->freshness.evidence == EVIDENCE_NONE)
+    if (!member_status_holds(s, m) || s->freshness.evidence == EVIDENCE_NONE)
         return false;
     if (s->freshness.evidence == EVIDENCE_RENEWAL)
         return has_role(m, "leader");
@@ -24,13 +24,13 @@ static bool leads_by_evidence(const struct standing *s, const struct rows_member
 }
 
 /* The member seems silent, but it was not when writes stopped arriving. */
-static bool heartbeat_stalled(const struct standing *s, const struct rows_member *m)
+static bool heartbeat_stalled(const struct member_context *s, const struct rows_member *m)
 {
     return !has_role(m, "ended") && rows_member_silent(m, s->ttl_ms, s->row) &&
            m->seen_ms <= s->freshness.stale_ms + rows_silence_ms(s->ttl_ms, s->row);
 }
 
-char standing_sign(const struct standing *s, const struct rows_member *m)
+char member_status_sign(const struct member_context *s, const struct rows_member *m)
 {
     if (leads_by_evidence(s, m))
         return 'l';
@@ -38,26 +38,27 @@ char standing_sign(const struct standing *s, const struct rows_member *m)
         return '?';
     if (rows_member_silent(m, s->ttl_ms, s->row))
         return '-';
-    if (strcmp(m->role, "leader") == 0 && standing_holds(s, m))
+    if (strcmp(m->role, "leader") == 0 && member_status_holds(s, m))
         return 'l';
     return strcmp(m->role, "follower") == 0 ? 'f' : '?';
 }
 
-bool standing_starts(const struct standing *s, const struct rows_member *m)
+bool member_status_starting(const struct member_context *s, const struct rows_member *m)
 {
-    return standing_sign(s, m) == 'l' && strcmp(m->why_not, ROWS_LEADER_STARTS) == 0;
+    return member_status_sign(s, m) == 'l' && strcmp(m->why_not, ROWS_LEADER_STARTS) == 0;
 }
 
-void standing_comment(const struct standing *s, const struct rows_member *m, char *buf, size_t size)
+void member_status_comment(const struct member_context *s, const struct rows_member *m, char *buf,
+                           size_t size)
 {
-    switch (standing_sign(s, m)) {
+    switch (member_status_sign(s, m)) {
     case 'l': snprintf(buf, size, "Acting as leader."); break;
     case '-':
         if (strcmp(m->role, "ended") == 0)
             snprintf(buf, size, "Ended at %s.", m->seen_at);
         else
             snprintf(buf, size, "Not seen since %s%s.", m->seen_at,
-                     standing_holds(s, m) ? "; it holds the lease" : "");
+                     member_status_holds(s, m) ? "; it holds the lease" : "");
         break;
     case 'f':
         /* The member list has its own wording for a normal follower. */
@@ -73,7 +74,8 @@ void standing_comment(const struct standing *s, const struct rows_member *m, cha
     }
 }
 
-bool standing_mark_blocks(const struct standing *s, const struct rows_member *members, size_t count)
+bool member_status_mark_blocks(const struct member_context *s, const struct rows_member *members,
+                               size_t count)
 {
     bool old_alive = false;
 
@@ -82,16 +84,16 @@ bool standing_mark_blocks(const struct standing *s, const struct rows_member *me
     for (size_t i = 0; i < count; i++) {
         const struct rows_member *m = &members[i];
 
-        if (standing_sign(s, m) == '-')
+        if (member_status_sign(s, m) == '-')
             continue;
-        if (m->member.reads_pulse && (m->member.priority > 0 || standing_holds(s, m)))
+        if (m->member.reads_pulse && (m->member.priority > 0 || member_status_holds(s, m)))
             return false;
         old_alive = old_alive || !m->member.reads_pulse;
     }
     return old_alive;
 }
 
-uint64_t standing_epoch(const struct standing *s, const struct rows_member *m)
+uint64_t member_status_epoch(const struct member_context *s, const struct rows_member *m)
 {
-    return standing_holds(s, m) ? s->row->version.epoch : m->member.epoch_seen;
+    return member_status_holds(s, m) ? s->row->version.epoch : m->member.epoch_seen;
 }
