@@ -231,7 +231,7 @@ def held_copy(site, follower, waits_in, prefix):
         result.errors, result.clusters = copy.result().stderr, clusters(follower)
 
 
-def test_from_one_to_three_and_a_failover(site):
+def test_documented_setup_fails_over(site):
     first, *others = site.machines
     added = add_cluster(first)
     assert site.wait_same()[0] is first
@@ -292,7 +292,7 @@ def test_old_files_do_not_spread(site):
 
 
 @pytest.mark.full
-def test_only_the_leaders_changes_count(site):
+def test_only_leaders_changes_are_copied(site):
     leader, edited, _ = site.wait_same()
     dropped, added = clusters(leader)[0], add_cluster(leader)
     write(edited, "etc/cmon.d/cmon_99.cnf", "cluster_id=99\n")
@@ -310,7 +310,7 @@ def test_only_the_leaders_changes_count(site):
 
 @pytest.mark.full
 @pytest.mark.parametrize("copier_leads", [True, False])
-def test_leader_changes_during_a_transfer(site, copier_leads):
+def test_copy_aborts_when_leader_changes(site, copier_leads):
     """The source is a follower with old files when the transfer goes on."""
     source, copier, third = site.wait_same()
     successor = copier if copier_leads else third
@@ -360,7 +360,7 @@ def test_failed_copy_changes_nothing(site):
 
 
 @pytest.mark.full
-def test_sick_cmon_is_restarted(site):
+def test_unhealthy_cmon_is_restarted(site):
     leader, *_ = site.wait_same()
     wait_healthy(leader)
     sick = controller(leader)
@@ -370,7 +370,7 @@ def test_sick_cmon_is_restarted(site):
 
 
 @pytest.mark.full
-def test_upgrade(site, tmp_path):
+def test_documented_upgrade_works(site, tmp_path):
     leader, *_ = site.wait_same()
     package = stand_in.build(tmp_path, 2)
 

@@ -6,7 +6,7 @@ from steps import wait_for
 PROGRAM = "/usr/local/sbin/scheduler"
 
 
-def test_command(install):
+def test_command_is_handed_over_fenced_and_disabled(install):
     """enable cannot adopt it, and refuses while it runs. Then it is handed over, fenced and disabled."""
     script = f"#!/bin/sh\n{WORK} command.child &\n{WORK} command.main\n"
     lease = install(Shape("command", [], {PROGRAM: script}, ("main", "child"), f"--command '{PROGRAM} -f'"))

@@ -21,7 +21,7 @@ def enable_all(hosts, first):
     hosts.wait_whole()
 
 
-def test_last_member_and_returning_members(hosts):
+def test_retired_lease_blocks_returning_members(hosts):
     """The others are down while it leaves. They return, and cannot lead until it is enabled again."""
     last, others = hosts.leader(), hosts.followers()
     runs = running_controller(last)
@@ -46,7 +46,7 @@ def test_last_member_and_returning_members(hosts):
 
 
 @pytest.mark.full
-def test_last_member_is_gone_for_good(hosts):
+def test_i_stopped_it_revives_without_last_member(hosts):
     last, others = hosts.leader(), hosts.followers()
     running_controller(last)
     for machine in (*others, last):
@@ -58,7 +58,7 @@ def test_last_member_is_gone_for_good(hosts):
     enable_all(hosts, others[0])
 
 
-def test_only_a_member_that_can_lead_is_a_successor(hosts):
+def test_only_electable_member_is_successor(hosts):
     leader, (spare, masked) = hosts.leader(), hosts.followers()
     config = spare.root / "etc/galera-lease/cmon.conf"
     text = config.read_text()
@@ -89,7 +89,7 @@ def test_wall_clocks_do_not_decide_who_is_last(hosts):
 
 
 @pytest.mark.full
-def test_all_hosts_at_once(hosts):
+def test_concurrent_disables_leave_one_controller(hosts):
     hosts.also_without_lease = True
     hosts.together(lambda m: m.run("galera-lease disable"))
     [last] = [m for m in hosts.machines if controller(m) != "0"]
@@ -98,7 +98,7 @@ def test_all_hosts_at_once(hosts):
     enable_all(hosts, last)
 
 
-def test_nothing_starts_during_a_stop(hosts):
+def test_nothing_starts_while_lease_is_stopped(hosts):
     first = hosts.machines[0]
     first.run("galera-lease stop --reason 'a new version'")
     try:
@@ -113,7 +113,7 @@ def test_nothing_starts_during_a_stop(hosts):
 
 
 @pytest.mark.full
-def test_wanted_unit_stays_blocked_after_a_boot(hosts):
+def test_wanted_unit_stays_blocked_after_boot(hosts):
     machine = hosts.followers()[0]
     write(machine, "etc/systemd/system/ui.service",
           "[Unit]\nWants=cmon.service\n[Service]\nExecStart=sleep infinity\n"

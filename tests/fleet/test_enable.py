@@ -9,7 +9,7 @@ OTHER_CA = ("cd /root; umask 077; openssl req -x509 -newkey ec -pkeyopt ec_param
             "-subj /CN=other -keyout key.pem -out cert.pem; cat key.pem cert.pem >other.pem")
 
 
-def test_dry_run_prints_the_plan_and_a_second_run_changes_nothing(hosts):
+def test_dry_run_and_second_run_change_nothing(hosts):
     machine = hosts.followers()[0]
     for verb in ("disable", "enable"):
         with changes_of(machine) as changed:
@@ -52,7 +52,7 @@ def test_foreign_file_is_not_overwritten(hosts):
     machine.run(f"rm {DROP_IN}; galera-lease enable")
 
 
-def test_second_lease_with_another_ca(hosts):
+def test_second_lease_gets_its_own_ca(hosts):
     """The first lease keeps its CA, and the key beside the certificate is not copied."""
     machine = hosts.leader()
     write(machine, "etc/systemd/system/queue.service", "[Service]\nExecStart=sleep infinity\n")
@@ -68,7 +68,7 @@ def test_second_lease_with_another_ca(hosts):
                     "rm -rf /etc/galera-lease/queue* /etc/systemd/system/queue.service*")
 
 
-def test_name_is_taken(hosts):
+def test_duplicate_member_name_is_refused(hosts):
     machine, other = hosts.followers()
     machine.run("galera-lease disable")
     config = machine.root / "etc/galera-lease/cmon.conf"
@@ -84,7 +84,7 @@ def test_name_is_taken(hosts):
 
 
 @pytest.mark.full
-def test_standby_is_enabled_before_the_active_host(bare):
+def test_enable_warns_if_standby_comes_first(bare):
     """A playbook runs the same command everywhere. Both hosts warn, and the printed remedy ends it."""
     active, standby, third = bare.machines
     active.run("systemctl start cmon")

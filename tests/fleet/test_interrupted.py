@@ -33,7 +33,7 @@ def interrupted():
         (machine.root / "usr/local/sbin/systemctl").unlink(missing_ok=True)
 
 
-def test_enable(hosts, interrupted):
+def test_killed_enable_can_be_undone_or_repeated(hosts, interrupted):
     """After an interrupted enable, disable undoes the changes, and a second enable completes them."""
     machine = hosts.followers()[0]
     machine.run("galera-lease disable")
@@ -45,7 +45,7 @@ def test_enable(hosts, interrupted):
 
 
 @pytest.mark.full
-def test_disable_on_the_leader(hosts, interrupted):
+def test_killed_disable_on_leader_is_recoverable(hosts, interrupted):
     """After an interrupted disable, a second disable completes the changes, and enable undoes them."""
     for number, step in enumerate(interrupted(hosts.leader(), "galera-lease disable")):
         print(step)
@@ -63,7 +63,7 @@ def test_disable_on_the_leader(hosts, interrupted):
 
 
 @pytest.mark.full
-def test_disable_on_the_last_member(hosts, interrupted):
+def test_killed_disable_keeps_last_controller_running(hosts, interrupted):
     """Whether disable or enable follows, the controller runs on with the same process."""
     last, others = hosts.leader(), hosts.followers()
     wait_for("its controller", lambda: controller(last) != "0", 15)

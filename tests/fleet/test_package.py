@@ -19,7 +19,7 @@ def wait_controller(machine):
     wait_for(f"the controller on {machine.name}", lambda: controller(machine) != "0", 15)
 
 
-def test_upgrade_on_the_leader(hosts, package, tmp_path):
+def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
     """Nothing stops at an upgrade. The new build begins when the sidecar is started again."""
     leader = hosts.leader()
     wait_controller(leader)
@@ -36,7 +36,7 @@ def test_upgrade_on_the_leader(hosts, package, tmp_path):
 
 
 @pytest.mark.full
-def test_removed_host_by_host(hosts):
+def test_last_host_keeps_controller_after_removal(hosts):
     """A follower, the leader, and the last member, which keeps its controller. Then nothing is left, and all
     can be installed again."""
     hosts.also_without_lease = True
@@ -85,7 +85,7 @@ def test_removed_host_by_host(hosts):
 
 
 @pytest.mark.full
-def test_removed_while_the_database_is_away(hosts):
+def test_removal_blocks_unit_without_database(hosts):
     """Only this host has lost the database, so another host leads."""
     leader = hosts.leader()
     wait_controller(leader)
@@ -103,7 +103,7 @@ def test_removed_while_the_database_is_away(hosts):
     hosts.wait_whole()
 
 
-def test_removed_with_a_mistake_in_the_configuration(hosts):
+def test_removal_blocks_unit_despite_config_error(hosts):
     """disable refuses: the package stops the unit without it, and leaves its gate."""
     leader = hosts.leader()
     wait_controller(leader)
@@ -119,7 +119,7 @@ def test_removed_with_a_mistake_in_the_configuration(hosts):
     hosts.wait_whole()
 
 
-def test_reinstalled_host(hosts):
+def test_reinstalled_host_rejoins(hosts):
     """It has lost its state. galera-lease comes first, so the vendor's package cannot start a second
     controller."""
     leader, machine = hosts.leader(), hosts.followers()[0]
@@ -141,7 +141,7 @@ def test_reinstalled_host(hosts):
 
 
 @pytest.mark.full
-def test_built_from_a_clone_into_another_prefix(hosts, built_for_opt):
+def test_build_with_another_prefix_works(hosts, built_for_opt):
     """systemd does not search that prefix for units."""
     program = "/opt/lease/bin/galera-lease"
     leader, machine = hosts.leader(), hosts.followers()[0]
@@ -165,7 +165,7 @@ def test_built_from_a_clone_into_another_prefix(hosts, built_for_opt):
     hosts.wait_whole()
 
 
-def test_purge_keeps_the_files_of_the_operator(hosts):
+def test_purge_keeps_operator_files(hosts):
     machine = hosts.followers()[0]
     own = {"/etc/galera-lease/queue-hook": "#!/bin/sh\n",
            "/var/lib/galera-lease/cmon/process.conf": "LOG=/x\n",

@@ -91,7 +91,7 @@ def assert_hands_over(lease):
 
 
 @cases(RISKY)
-def test_refused_unless_the_risk_is_accepted(install, shape, words):
+def test_risky_shape_needs_accept_risk(install, shape, words):
     lease = install(shape)
     if shape.name == "empty":
         lease.start_by_hand()  # only then it shows that it leaves no process
@@ -100,14 +100,14 @@ def test_refused_unless_the_risk_is_accepted(install, shape, words):
 
 
 @cases(IMPOSSIBLE)
-def test_always_refused(install, shape, words):
+def test_impossible_shape_is_always_refused(install, shape, words):
     lease = install(shape)
     assert_refused(lease, words)
     assert_refused(lease, words, "--accept-risk")
 
 
 @pytest.mark.full
-def test_recipe_user_instead_of_su(install):
+def test_user_setting_works_instead_of_su(install):
     lease = install(through_su("user"))
     assert_refused(lease, ["User="])
     lease.put({"user.service": f"[Service]\nUser=worker\nExecStart={WORK} user.main\n"})
@@ -116,7 +116,7 @@ def test_recipe_user_instead_of_su(install):
 
 
 @pytest.mark.full
-def test_recipe_name_the_timer(install):
+def test_timer_works_instead_of_its_job(install):
     lease = install(job_without_timer("nightly"))
     lease.start_by_hand()
     assert_refused(lease, ["--unit nightly.timer"])
@@ -126,7 +126,7 @@ def test_recipe_name_the_timer(install):
 
 
 @pytest.mark.full
-def test_recipe_replace_the_drop_in_of_lxc(install):
+def test_replaced_lxc_drop_in_is_accepted(install):
     lease = install(service("guest", f"ExecStart={WORK} guest.main", LXC))
     replacement = "/etc/systemd/system/guest.service.d/zzz-lxc-service.conf"
     assert_refused(lease, [replacement])
@@ -135,7 +135,7 @@ def test_recipe_replace_the_drop_in_of_lxc(install):
     assert_hands_over(lease)
 
 
-def test_recipe_exclude_a_wanted_service(install):
+def test_excluded_service_outlives_handover(install):
     """The excluded service has no gate, and outlives a handover."""
     lease = install(loose_target("suite"))
     lease.start_by_hand()
@@ -148,7 +148,7 @@ def test_recipe_exclude_a_wanted_service(install):
 
 
 @pytest.mark.full
-def test_accepted_su_is_a_warning_and_is_fenced(install):
+def test_accepted_su_warns_and_is_fenced(install):
     lease = install(dataclasses.replace(through_su("risk"), options="--unit risk.service --accept-risk"))
     lease.adopt()
     assert "User=" in lease.findings(lease.first, "WARN")
@@ -157,7 +157,7 @@ def test_accepted_su_is_a_warning_and_is_fenced(install):
 
 
 @pytest.mark.full
-def test_accepted_unit_without_a_process_is_stopped_by_its_command(install):
+def test_accepted_detached_unit_is_stopped_by_exec_stop(install):
     lease = install(service("detached", f"Type=oneshot\nRemainAfterExit=yes\n"
                                         f"ExecStart=systemd-run -r -u away {WORK} detached.main\n"
                                         "ExecStop=sh -c 'sleep 0.6; systemctl stop away'"))

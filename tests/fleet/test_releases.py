@@ -76,7 +76,7 @@ def change_over(machine):
     )
 
 
-def test_one_host_after_the_other(old):
+def test_rolling_upgrade_causes_one_handover(old):
     leader = old.leader()
     before = acts.spans(old.machines)
     for machine in old.machines:
@@ -96,7 +96,7 @@ def test_one_host_after_the_other(old):
 
 
 @pytest.mark.full
-def test_all_at_once(old):
+def test_simultaneous_upgrade_causes_one_handover(old):
     old.together(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
     old.together(change_over)
     old.wait_whole()

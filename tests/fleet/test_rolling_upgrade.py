@@ -27,7 +27,7 @@ def released(hosts, released_package):
         hosts.renew()
 
 
-def test_upgrade_restarts_nothing_and_then_costs_one_handover(released):
+def test_upgrade_restarts_nothing_until_one_handover(released):
     hosts, (leader, successor, third) = released, released.machines
     before = [machine.run(PROCESSES).stdout for machine in hosts.machines]
 

@@ -14,19 +14,19 @@ def restart_with(machine, text):
     machine.run(f"systemctl restart {SERVICE}", check=False)
 
 
-def test_its_score(hosts):
+def test_exposure_score_is_at_most_5(hosts):
     said = hosts.leader().run(f"systemd-analyze security {SERVICE}").stdout
     assert float(re.search(r"Overall exposure level for \S+ ([\d.]+)", said)[1]) <= 5.0, said
 
 
-def test_devices_stay_open_for_a_watchdog(hosts):
+def test_watchdog_device_stays_accessible(hosts):
     """A list of allowed devices would close the watchdog."""
     said = hosts.leader().run(f"systemctl show -p PrivateDevices,DevicePolicy,DeviceAllow {SERVICE}").stdout
     assert sorted(said.split()) == ["DevicePolicy=auto", "PrivateDevices=no"]
 
 
 @pytest.mark.full
-def test_a_failover_with_other_folders_and_port_80(hosts):
+def test_failover_works_with_custom_dirs_and_port_80(hosts):
     leader = hosts.leader()
     successor, third = hosts.followers()
     good = (successor.root / CONFIG).read_text()
@@ -50,7 +50,7 @@ def test_a_failover_with_other_folders_and_port_80(hosts):
 
 @pytest.mark.full
 @pytest.mark.parametrize("edit", ['state_dir = "/usr/local/lease";', 'notify = "/bin/true";'])
-def test_an_edit_that_needs_another_enable(hosts, edit):
+def test_edit_outside_sandbox_asks_for_enable(hosts, edit):
     follower = hosts.followers()[0]
     good = (follower.root / CONFIG).read_text()
 

@@ -92,7 +92,7 @@ class Model:
 
 @pytest.mark.parametrize("seed, length", [(10, 8), *(pytest.param(seed, 25, marks=pytest.mark.full)
                                                      for seed in (1, 9, 12))])
-def test_sequence(hosts, seed, length):
+def test_random_sequence_matches_model(hosts, seed, length):
     hosts.also_without_lease = True
     model, dice = Model(hosts), random.Random(seed)
     weights = {model.enable: 5, model.disable: 4, model.remove: 2, model.purge: 2, model.reboot: 1,

@@ -46,7 +46,7 @@ def test_worker_gets_stop_timeout(install):
 
 
 @pytest.mark.parametrize("persistent", ["true", pytest.param("false", marks=pytest.mark.full)])
-def test_timer_runs_at_most_once_for_each_time(install, persistent):
+def test_timer_fires_at_most_once_per_period(install, persistent):
     """From A to B to A. Each new leader has missed a time whose job has run on the other host."""
     period = 6
     lease = install(shapes.timer(f"once-{persistent}", f"OnCalendar=*:*:0/{period}\nPersistent={persistent}",
@@ -65,7 +65,7 @@ def test_timer_runs_at_most_once_for_each_time(install, persistent):
     assert len(times) == len(set(times)), sorted(times)
 
 
-def test_client_on_a_follower_does_not_break_the_socket(install):
+def test_follower_client_does_not_break_socket(install):
     """A socket that listens without its service would end in trigger-limit-hit."""
     lease = install(shapes.beanstalkd("queue"))
     lease.adopt()
@@ -98,7 +98,7 @@ def test_killed_worker_restarts_the_set(install):
 
 
 @pytest.mark.full
-def test_cron_restarted_by_hand_while_a_job_runs(install):
+def test_cron_restart_by_hand_gets_new_epoch(install):
     """As its package does at an upgrade. The job must not pass for the daemon."""
     lease = install(shapes.cron("recron"))
     lease.adopt()
@@ -109,7 +109,7 @@ def test_cron_restarted_by_hand_while_a_job_runs(install):
 
 
 @pytest.mark.parametrize("relation", ["Requires", pytest.param("Wants", marks=pytest.mark.full)])
-def test_restart_does_not_cancel_the_stop_of_the_database(fleet, install, relation):
+def test_restart_does_not_cancel_database_stop(fleet, install, relation):
     """A web application delays that stop. The controller ends meanwhile. Its start would need MariaDB."""
     needs = f"KillMode=mixed\n[Unit]\n{relation}=mariadb.service\nAfter=mariadb.service"
     lease = install(shapes.daemon(relation.lower(), needs))
@@ -130,7 +130,7 @@ def test_restart_does_not_cancel_the_stop_of_the_database(fleet, install, relati
 
 @pytest.mark.full
 @pytest.mark.parametrize("relation", ["Requires", "Wants"])
-def test_start_leaves_a_stopped_service_stopped(install, relation):
+def test_start_leaves_stopped_service_stopped(install, relation):
     """The controller depends on it through another service. Its stop is over before the next start."""
     name, sleeps = f"far-{relation.lower()}", "[Service]\nExecStart=/bin/sleep infinity\n"
     shape = shapes.daemon(name, f"KillMode=mixed\n[Unit]\nRequires={name}-cache.service")
@@ -149,7 +149,7 @@ def test_start_leaves_a_stopped_service_stopped(install, relation):
         lease.first.run(f"systemctl disable {name}-store")
 
 
-def test_crash_loop_is_reported_with_the_exit_status(install):
+def test_crash_loop_is_reported_with_exit_status(install):
     lease = install(Shape("flaky", ["flaky.service"], {
         "flaky.service": f"[Service]\nExecStart=/bin/sh -c '{WORK} flaky.main 0 2; exit 42'\n"}))
     lease.enable()
@@ -167,7 +167,7 @@ def test_crash_loop_is_reported_with_the_exit_status(install):
 @pytest.mark.parametrize("shape", [shapes.with_workers("frozen"), *(
     pytest.param(make(f"frozen-{make.__name__}"), marks=pytest.mark.full)
     for make in (shapes.timer, shapes.cron, shapes.beanstalkd, shapes.container))], ids=lambda s: s.name)
-def test_fence_with_init_frozen(install, shape):
+def test_fence_works_with_init_frozen(install, shape):
     """First the adopted set, then one that the sidecar has started. Nothing returns when systemd thaws."""
     lease = install(shape)
     lease.adopt()

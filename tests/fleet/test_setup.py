@@ -10,7 +10,7 @@ from steps import switch_over, wait_for, write
 KILLED_AFTER_S = (0.01, 0.05, 0.1, 0.2, 0.4, 0.8)
 
 
-def test_install_section(hosts, fleet):
+def test_readme_install_gives_working_config(hosts, fleet):
     """The commands already ran when the fleet was set up."""
     print("seconds for each host:", *map(round, fleet.install_seconds))
     assert max(fleet.install_seconds) < 120
@@ -23,7 +23,7 @@ def test_install_section(hosts, fleet):
         assert " 0 failed" in machine.run("galera-lease check", check=False).stdout
 
 
-def test_list_page_and_haproxy(hosts):
+def test_haproxy_example_follows_leader(hosts):
     """HAProxy runs the package's example. The sidecar's page stands in for the controller's user
     interface."""
     hosts.together(lambda m: m.run(
@@ -60,7 +60,7 @@ def test_list_page_and_haproxy(hosts):
 
 
 @pytest.mark.full
-def test_first_host_is_interrupted(bare):
+def test_killed_first_enable_can_be_repeated(bare):
     """enable is killed with -9 at any point. A second run continues the work."""
     first, *others = bare.machines
     first.run("systemctl enable --now cmon")
@@ -86,7 +86,7 @@ def test_first_host_is_interrupted(bare):
 
 
 @pytest.mark.full
-def test_two_hosts_at_the_same_moment(bare):
+def test_only_one_of_two_first_enables_succeeds(bare):
     """One host creates the account. The other keeps no useless password and says what to do, even if a
     password was left behind."""
     enable = "galera-lease enable --unit cmon.service"

@@ -24,7 +24,7 @@ def log_of(machine):
     return machine.run("journalctl -u galera-lease@cmon --no-pager -o cat").stdout
 
 
-def test_nobody_else_starts_it(hosts):
+def test_follower_cannot_start_unit(hosts):
     follower = hosts.followers()[0]
     follower.run("systemctl start cmon; systemctl restart cmon")
     assert follower.run("systemctl is-active cmon", check=False).stdout == "inactive\n"
@@ -32,7 +32,7 @@ def test_nobody_else_starts_it(hosts):
     assert starts(follower) == []
 
 
-def test_crash(hosts):
+def test_crashed_unit_is_restarted(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
     leader.run("systemctl kill --signal KILL cmon")
@@ -41,7 +41,7 @@ def test_crash(hosts):
     assert second.begin - first.end < 2_000_000
 
 
-def test_restarted_by_hand(hosts):
+def test_manual_restart_keeps_leader(hosts):
     """As a vendor's package does at an upgrade."""
     leader = hosts.leader()
     wait_started(leader, 1)
@@ -50,7 +50,7 @@ def test_restarted_by_hand(hosts):
     assert hosts.wait_leader() is leader
 
 
-def test_stopped_by_hand(hosts):
+def test_manually_stopped_unit_is_restarted(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
     leader.run("systemctl stop cmon")
@@ -58,14 +58,14 @@ def test_stopped_by_hand(hosts):
     assert "step-down" in log_of(leader)
 
 
-def test_handed_over(hosts):
+def test_step_down_hands_over(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
     leader.run("galera-lease step-down")
     assert hosts.wait_leader(10, other_than=leader)
 
 
-def test_dbus_hangs(hosts):
+def test_switchover_works_when_dbus_hangs(hosts):
     """On all hosts: one must stop the unit, and another must start it."""
     leader, successor = hosts.leader(), hosts.followers()[0]
     wait_started(leader, 1)
@@ -78,7 +78,7 @@ def test_dbus_hangs(hosts):
         hosts.together(lambda m: m.run("systemctl kill --signal CONT dbus"))
 
 
-def test_service_manager_hangs_and_host_is_cut_off(hosts):
+def test_guardian_fences_when_systemd_hangs(hosts):
     """systemd cannot be asked for anything: the guardian kills by itself."""
     leader = hosts.leader()
     wait_started(leader, 1)
@@ -95,7 +95,7 @@ def test_service_manager_hangs_and_host_is_cut_off(hosts):
         leader.plug(True)
 
 
-def test_sidecar_and_guardian_killed_with_a_mistake_in_the_configuration(hosts):
+def test_orphan_is_fenced_despite_config_error(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
     config = leader.root / "etc/galera-lease/cmon.conf"
@@ -111,7 +111,7 @@ def test_sidecar_and_guardian_killed_with_a_mistake_in_the_configuration(hosts):
     leader.run("systemctl restart galera-lease@cmon")
 
 
-def test_reboot(hosts):
+def test_reboot_releases_lease(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
     leader.reboot()
@@ -123,7 +123,7 @@ def test_reboot(hosts):
 
 
 @pytest.mark.full
-def test_power_cut(hosts):
+def test_lease_fails_over_after_power_cut(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
     leader.off()
@@ -135,7 +135,7 @@ def test_power_cut(hosts):
     assert len(starts(leader)) == 1
 
 
-def test_disabled_and_enabled(hosts):
+def test_disable_hands_over_and_blocks_unit(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
     said = leader.run("galera-lease disable").stdout
@@ -147,7 +147,7 @@ def test_disabled_and_enabled(hosts):
     hosts.wait_whole()
 
 
-def test_another_one_runs_when_it_is_enabled(hosts):
+def test_enable_stops_second_controller(hosts):
     """Two controllers ran before the lease existed. The second host stops its controller."""
     leader = hosts.leader()
     other = hosts.followers()[0]

@@ -48,7 +48,7 @@ def wait_healthy(machine):
 
 @pytest.mark.parametrize("cause", [pytest.param(c, marks=() if c == "masked" else pytest.mark.full)
                                    for c in CAUSES])
-def test_remedy_makes_it_electable_again(hosts, cause):
+def test_remedy_makes_member_electable(hosts, cause):
     spoil, says, remedy, commands = CAUSES[cause]
     leader, standby = hosts.leader(), hosts.followers()[0]
     leader.run('mariadb -e "DELETE FROM galera_lease.event"')  # check would report earlier tests' crashes
@@ -72,7 +72,7 @@ def test_remedy_makes_it_electable_again(hosts, cause):
 
 
 @pytest.mark.full
-def test_full_run_dir(hosts):
+def test_full_run_dir_makes_member_unelectable(hosts):
     leader, standby = hosts.leader(), hosts.followers()[0]
     size = standby.run("findmnt -bno SIZE /run").stdout.strip()
     standby.run("mount -o remount,size=$(($(findmnt -bno USED /run) + 1000000)) /run")
@@ -103,7 +103,7 @@ NEEDS = {"required": "RequiresMountsFor=/srv/required", "fetched": "Wants=fetch.
 
 @pytest.mark.full
 @pytest.mark.parametrize("name", PROVIDED)
-def test_program_that_the_start_provides(install, name):
+def test_program_provided_at_start_is_accepted(install, name):
     settings, files = PROVIDED[name]
     unit = f"[Unit]\n{NEEDS.get(name, '')}\n[Service]\n{settings} {name}.main\n"
     lease = install(Shape(name, [f"{name}.service"], {f"{name}.service": unit, **files}))
@@ -123,7 +123,7 @@ def test_program_that_the_start_provides(install, name):
 
 
 @pytest.mark.full
-def test_running_controller_without_its_program_is_adopted(install):
+def test_controller_without_program_is_adopted(install):
     """As in the middle of an upgrade. The path has a blank."""
     unit = '[Service]\nExecStart="/opt/a vendor" gone.main\n[Install]\nWantedBy=multi-user.target\n'
     lease = install(Shape("gone", ["gone.service"], {"gone.service": unit}))

@@ -100,7 +100,7 @@ def assert_gate_holds(lease):
 
 
 @pytest.mark.parametrize("name", ["old-guardian"])
-def test_old_guardian_with_new_hooks(lease):
+def test_old_guardian_fences_with_new_hooks(lease):
     """It fences a start by the old hook, then one by the new hook. enable keeps the drop-in for it."""
     before = drop_ins(lease)
     for machine in lease.machines:
@@ -114,7 +114,7 @@ def test_old_guardian_with_new_hooks(lease):
 
 
 @pytest.mark.parametrize("name", ["old-drop-in"])
-def test_new_sidecar_with_old_drop_in(lease):
+def test_new_sidecar_works_with_old_drop_in(lease):
     before = drop_ins(lease)
     leader, _ = restart_sidecars(lease)
     assert lease.findings(leader, "FAIL") == ""

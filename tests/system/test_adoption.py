@@ -44,7 +44,7 @@ def offer(group):
         process.wait()
 
 
-def test_an_adopted_controller_runs_on_until_its_sidecar_dies(group, offer):
+def test_adopted_controller_runs_until_its_sidecar_dies(group, offer):
     member = group.add(1)
     controller = offer(member)
     group.init().start().wait_leader(10)
@@ -57,7 +57,7 @@ def test_an_adopted_controller_runs_on_until_its_sidecar_dies(group, offer):
 
 
 @pytest.mark.deep
-def test_a_controller_beside_a_leader_is_stopped(group, offer):
+def test_adoption_is_refused_when_another_member_leads(group, offer):
     leader = group.add(1)
     group.init().start().wait_leader(10)
     member = group.add(2)
@@ -70,7 +70,7 @@ def test_a_controller_beside_a_leader_is_stopped(group, offer):
 
 
 @pytest.mark.deep
-def test_a_request_counts_once(group, offer):
+def test_adoption_request_is_used_only_once(group, offer):
     member = group.add(1, precheck="/bin/false")  # keeps the first sidecar from claiming
     controller = offer(member)
     group.init().start()
@@ -84,7 +84,7 @@ def test_a_request_counts_once(group, offer):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("flaw", [{"age_s": 181}, {"boot": BOOT[::-1]}], ids=["old", "other-boot"])
-def test_a_stale_request_is_ignored(group, offer, flaw):
+def test_stale_adoption_request_is_ignored(group, offer, flaw):
     member = group.add(1)
     controller = offer(member, **flaw)
     group.init().start().wait_leader(10)

@@ -41,7 +41,7 @@ def start_with_tls(group, **options):
     return group.members[0]
 
 
-def test_certificate_of_a_server(certified, group):
+def test_check_warns_of_expiring_server_certificate(certified, group):
     member, server = start_with_tls(group), certified.nodes[2]
     server.certify(days=15)
     wait_healthy(member)
@@ -54,7 +54,7 @@ def test_certificate_of_a_server(certified, group):
 
 
 @pytest.mark.full
-def test_certificate_of_the_ca(certified, group):
+def test_check_warns_of_expiring_ca_certificate(certified, group):
     old, new = Authority(group.dir / "old", "old", days=13), certified.authority
     bundle = group.dir / "ca.pem"
     bundle.write_text(old.certificate.read_text())
@@ -76,7 +76,7 @@ def test_certificate_of_the_ca(certified, group):
 
 @pytest.mark.full
 @pytest.mark.parametrize("kind, option", [("client", "tls"), ("HTTP", "http_tls")])
-def test_certificate_of_our_own(certified, group, kind, option):
+def test_check_warns_of_expiring_own_certificate(certified, group, kind, option):
     cert, key = group.dir / "own.pem", group.dir / "own.key"
     host = certified.nodes[0].address
     certified.authority.issue(cert, key, "own", host, days=13)
@@ -95,7 +95,7 @@ def test_certificate_of_our_own(certified, group, kind, option):
 
 
 @pytest.mark.full
-def test_host_that_is_gone(certified, group):
+def test_check_advises_on_unreachable_host(certified, group):
     member, gone = start_with_tls(group), certified.nodes[2]
     wait_healthy(member)
     gone.cut()

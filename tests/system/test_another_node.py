@@ -24,7 +24,7 @@ def writes_stop(node):
 @pytest.mark.parametrize("ttl, values, least", [("10s", GALERAS_OWN, 4.5), ("4s", None, 0.8)],
                          ids=["default", "tuned"])
 @pytest.mark.parametrize("how", ["kill", "cut"])
-def test_the_leader_stays(group, lab, ttl, values, least, how):
+def test_leader_stays_when_another_node_dies(group, lab, ttl, values, least, how):
     """The worst case is the node of the leader's spare connection. Even then the leader must not change."""
     for index in (1, 2, 3):
         group.add(index, ttl=ttl, check_interval="5s").derived_times = True

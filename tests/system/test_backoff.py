@@ -44,7 +44,7 @@ def connected(member):
 
 
 @pytest.mark.parametrize("cure", ["reload", pytest.param("new-ca", marks=pytest.mark.full)])
-def test_a_stale_ca(group, member, server, cure):
+def test_handshakes_back_off_with_stale_ca(group, member, server, cure):
     authority = Authority(group.dir / "new")
     server.certify(authority=authority)
     before, begun = failures(server), time.monotonic()
@@ -74,7 +74,7 @@ def test_a_stale_ca(group, member, server, cure):
 
 
 @pytest.mark.full
-def test_a_wrong_password(group, member, server):
+def test_logins_back_off_with_wrong_password(group, member, server):
     file = group.dir / "password"
     right = file.read_text()
     file.write_text("Another-password-1\n")
@@ -89,7 +89,7 @@ def test_a_wrong_password(group, member, server):
 
 
 @pytest.mark.full
-def test_a_server_that_was_down(group, member, server):
+def test_refused_connection_does_not_back_off(group, member, server):
     server.stop()
     member.start()
     wait_for("a refusal", lambda: "error=2002" in member.log_text(), 5)
@@ -122,7 +122,7 @@ def resolving(group, server, monkeypatch):
 
 
 @pytest.mark.full
-def test_check_names_a_blocked_host(group, member, server, resolving):
+def test_check_reports_blocked_host(group, member, server, resolving):
     password = group.dir / "password"
     right = password.read_text()
     password.write_text("Another-password-1\n")

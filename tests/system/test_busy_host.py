@@ -55,7 +55,7 @@ def memory():
 @pytest.mark.deep
 @pytest.mark.full
 @pytest.mark.alone
-def test_stops_and_starts_as_ever(memory, group, request):
+def test_stop_stays_fast_on_busy_host(memory, group, request):
     """Regression test. A scan of all processes took minutes here, and no member could lead meanwhile. Waiting
     for a CPU made a stop take 0.4 to 0.9 s."""
     m = group.add(1, ttl="20s")

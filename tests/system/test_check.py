@@ -69,7 +69,7 @@ def settled(member, *args):
     return checked
 
 
-def test_nothing_to_say(well):
+def test_check_passes_on_healthy_lease(well):
     leader = well.leader()
     follower, other = (m for m in well.members if m is not leader)
     for member, what in ((leader, "the controller runs"), (follower, "nothing runs")):
@@ -110,7 +110,7 @@ WRONG = [[
            "wsrep_desync is ON", "wsrep_desync = OFF")],]
 
 
-def test_values_that_are_wrong_are_named(well):
+def test_check_reports_wrong_server_settings(well):
     """check names each wrong value with its node and its fix. The finding disappears when the value is
     reset."""
     member = well.members[0]
@@ -138,7 +138,7 @@ def test_values_that_are_wrong_are_named(well):
 
 
 @pytest.mark.deep
-def test_check_hook_that_lies(well):
+def test_check_reports_wrong_check_hook_result(well):
     leader = well.leader()
     follower = next(m for m in well.members if m is not leader)
     for member, answer, text in ((follower, "exit 0", "the controller runs, but this member is follower"),
@@ -154,7 +154,7 @@ def test_check_hook_that_lies(well):
     assert Checked(follower).code != FAIL  # the hook runs only on request
 
 
-def test_configuration_of_a_hook(group):
+def test_check_reports_hook_config_errors(group):
     """check shows the hook's own verdict on its configuration file, before the host has to lead."""
     member = group.add(1)
     group.init()
@@ -171,7 +171,7 @@ def test_configuration_of_a_hook(group):
 
 
 @pytest.mark.deep
-def test_last_words_of_the_controller(group):
+def test_check_shows_output_of_exited_controller(group):
     """The controller exits at once on every host. check shows its output, even if LOG names another file."""
     member = group.add(1, restarts=0)
     member.command = "sh -c 'echo no licence; exit 1'"
@@ -187,7 +187,7 @@ def test_last_words_of_the_controller(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_sidecar_that_hangs_or_is_gone(well):
+def test_check_reports_hung_or_missing_sidecar(well):
     member = next(m for m in well.members if m is not well.leader())
     member.signal(19)  # SIGSTOP
     wait_for("the doctor to notice", lambda: Checked(member).says("FAIL", "sidecar", "it hangs, is stopped"),
@@ -200,7 +200,7 @@ def test_sidecar_that_hangs_or_is_gone(well):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_another_with_this_name(well):
+def test_check_reports_duplicate_member_name(well):
     one, other = well.members[:2]
     one.options["member"] = other.name
     by_sockets(one)
@@ -208,7 +208,7 @@ def test_another_with_this_name(well):
     assert checked.says("FAIL", "members", "uses this member's name", where=other.name)
 
 
-def test_database_away(group):
+def test_check_fails_quickly_without_database(group):
     member = group.add(1)
     member.endpoints = [f"unix:{member.dir}/none", "127.0.0.1:1"]
     member.write_config()
@@ -223,7 +223,7 @@ def test_database_away(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_silent_endpoint_delays_no_other(well):
+def test_silent_endpoint_does_not_delay_check(well):
     """A server that is frozen answers nothing; the others are looked at all the same, within the limit."""
     member = well.members[0]
     assert settled(member).code == OK
@@ -238,7 +238,7 @@ def test_silent_endpoint_delays_no_other(well):
     assert checked.says("OK", "endpoint", "is Primary", where=member.endpoints[0])
 
 
-def test_password_wrong_or_not_private(group):
+def test_check_reports_wrong_or_exposed_password(group):
     member = group.add(1)
     group.init()
     by_sockets(member)
@@ -255,7 +255,7 @@ def test_password_wrong_or_not_private(group):
     password.chmod(0o600)
 
 
-def test_without_a_quorum(well):
+def test_check_fails_without_quorum(well):
     member = well.members[0]
     assert settled(member).code == OK
     for node in well.lab.nodes:
@@ -277,7 +277,7 @@ def test_without_a_quorum(well):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_bootstrapped_twice(group, lab):
+def test_check_reports_two_primary_components(group, lab):
     """One cluster has two Primary components. Each allows a leader, and each looks healthy alone."""
     member = group.add(1)
     group.init()
@@ -322,7 +322,7 @@ def foreign(lab, tmp_path):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_endpoint_of_another_cluster_and_without_a_schema(group, foreign):
+def test_check_reports_endpoint_of_another_cluster(group, foreign):
     member = group.add(1)
     group.init()
     by_sockets(member)
@@ -346,7 +346,7 @@ def query(connection, sql):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_parts_of_the_schema_that_were_dropped(group, lab):
+def test_check_reports_dropped_schema_objects(group, lab):
     """Each is named, and init makes it again."""
     member = group.add(1)
     group.init()
@@ -373,7 +373,7 @@ def test_parts_of_the_schema_that_were_dropped(group, lab):
 
 
 @pytest.mark.deep
-def test_unit_that_starts_at_boot(group):
+def test_check_reports_unit_that_starts_at_boot(group):
     """The test only writes unit files. It does not reload systemd, and the unit would do nothing."""
     name = f"galera-lease-test-{os.getpid()}.service"
     folder = pathlib.Path("/etc/systemd/system")
@@ -395,7 +395,7 @@ def test_unit_that_starts_at_boot(group):
         unit.unlink(missing_ok=True)
 
 
-def test_configuration_with_mistakes(group):
+def test_check_reports_config_errors(group):
     member = group.add(1, ttl="6")
     member.write_config()
     checked = Checked(member)
@@ -406,7 +406,7 @@ def test_configuration_with_mistakes(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_http_port_that_is_closed_to_this_host(group):
+def test_check_reports_blocked_http_port(group):
     """Two members serve HTTP to other hosts. The packets of one member are dropped, as by a firewall."""
     for index in (1, 2):
         member = group.add(index, http_listen=f"0.0.0.0:{8000 + index}")

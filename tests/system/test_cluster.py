@@ -9,7 +9,7 @@ from test_story import moment
 TTL = 6.0
 
 
-def test_leaders_node_killed_same_leader_goes_on(three, lab):
+def test_leader_stays_when_its_node_is_killed(three, lab):
     leader = three.leader()
     leader.node.kill()
     time.sleep(TTL)
@@ -19,7 +19,7 @@ def test_leaders_node_killed_same_leader_goes_on(three, lab):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_another_node_killed_is_a_stall_only(three, lab):
+def test_leader_stays_when_another_node_is_killed(three, lab):
     leader = three.leader()
     next(n for n in lab.nodes if n is not leader.node).kill()
     time.sleep(TTL)
@@ -27,7 +27,7 @@ def test_another_node_killed_is_a_stall_only(three, lab):
     assert len(three.observer.spans()) == 1
 
 
-def test_leaders_host_cut_off(three, lab):
+def test_lease_fails_over_when_leader_is_cut_off(three, lab):
     leader = three.leader()
     cut = boottime_ns()
     leader.node.cut()
@@ -53,7 +53,7 @@ def test_leaders_host_cut_off(three, lab):
         <= moment(events, other.name, "acquired")
 
 
-def test_whole_cluster_down_and_up(three, lab):
+def test_lease_recovers_after_cluster_restart(three, lab):
     wait_for("the watch on its controller", lambda: three.observer.watched, 5)
     for node in lab.nodes:
         node.kill()

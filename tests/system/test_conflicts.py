@@ -111,7 +111,7 @@ def lease(held, lab):  # noqa: F811
     return name
 
 
-def test_procedures_repeat_their_write(lease, lab):
+def test_procedures_retry_after_conflict(lease, lab):
     node = lab.nodes[0]
     (alarm,), = node.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease,))
     for call, write, proof in CALLS:
@@ -128,7 +128,7 @@ def test_procedures_repeat_their_write(lease, lab):
 
 
 @pytest.mark.parametrize("call", ["allow_writer('app', '{0}', 'm2')", "forget_member('{0}', 'm3', '')"])
-def test_procedure_asks_for_no_shared_lock(lease, lab, call):
+def test_procedure_takes_no_shared_lock(lease, lab, call):
     """A transaction has no id before it asks for an exclusive lock. If it gets one while an applier aborts
     it, the abort is lost, and the node applies nothing until innodb_lock_wait_timeout."""
     node = lab.nodes[0]
@@ -179,7 +179,7 @@ def test_allow_writer_survives_a_renewal(lease, lab):
     assert members == (("m2",),)
 
 
-def test_callers_transaction_is_not_continued(lease, lab):
+def test_callers_transaction_is_not_retried(lease, lab):
     """The conflict has undone the caller's earlier statements, too."""
     node = lab.nodes[0]
     call = f"CALL galera_lease.exempt_writer('app', '{lease}')"
@@ -189,7 +189,7 @@ def test_callers_transaction_is_not_continued(lease, lab):
     assert node.query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease,)) == (("m1",),)
 
 
-def test_verb_repeats_a_procedure_that_gives_up(lease, lab, group):
+def test_verb_retries_procedure_after_conflict(lease, lab, group):
     """As the procedures of an earlier schema do."""
     node = lab.nodes[0]
     node.query("CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE "
@@ -232,7 +232,7 @@ def test_leader_prunes_old_requests(group, lab):
     assert (count_requests(node, group.lease), count_requests(node, other)) == (3, 1)
 
 
-def test_pruning_hinders_no_new_request(held, lab):  # noqa: F811
+def test_pruning_does_not_block_new_request(held, lab):  # noqa: F811
     node = lab.nodes[0]
     node.query("DELETE FROM galera_lease.request")
     add_requests(node, held.lease, 10, 99, 99)

@@ -42,7 +42,7 @@ def script(member, name, body):
 
 
 @pytest.mark.deep
-def test_loop_across_hosts_is_reported_everywhere_and_clears(group):
+def test_loop_across_hosts_is_reported_and_clears(group):
     members = [add(group, 1, restarts=1), add(group, 2, restarts=1), add(group, 3, priority=0)]
     group.init().start()
     hosts = []
@@ -71,7 +71,7 @@ def test_loop_across_hosts_is_reported_everywhere_and_clears(group):
 
 
 @pytest.mark.deep
-def test_failed_starts_are_a_loop(group):
+def test_failed_starts_count_as_loop(group):
     for index in (1, 2, 3):
         member = add(group, index)
         # Only the start with epoch 2 finds its own status in this file.
@@ -86,7 +86,7 @@ def test_failed_starts_are_a_loop(group):
 
 
 @pytest.mark.deep
-def test_controller_that_exits_at_once_has_its_status(group):
+def test_immediate_exit_is_recorded_with_status(group):
     for index in (1, 2, 3):
         member = group.add(index)
         member.command = script(member, "controller", "exit 7")
@@ -96,7 +96,7 @@ def test_controller_that_exits_at_once_has_its_status(group):
 
 
 @pytest.mark.deep
-def test_step_down_and_failed_check_of_a_follower_are_no_crashes(group):
+def test_step_down_and_follower_stop_are_not_crashes(group):
     broken = group.dir / "broken"
     first, follower = group.add(1), group.add(2, priority=0)
     follower.hook["check"] = script(
@@ -114,7 +114,7 @@ def test_step_down_and_failed_check_of_a_follower_are_no_crashes(group):
     assert crashes(group) == []
 
 
-def test_which_histories_are_a_loop(group):
+def test_loop_is_detected_from_history(group):
     member = group.add(1, restart_window="100s", ttl="20s")
     group.init()
     for reason, ages_s, count in [

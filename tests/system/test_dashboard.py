@@ -28,7 +28,7 @@ def names(entries):
     return {e["name"]: e["state"] for e in entries}
 
 
-def test_page(group):
+def test_page_allows_only_its_own_script(group):
     """Runs its own script and nothing else, and health checks that ask for / with OPTIONS are answered as
     before."""
     m = three_served(group).members[0]
@@ -46,7 +46,7 @@ def test_page(group):
     assert web(m, "/", headers={"Cookie": "a" * 5000}).status == 200
 
 
-def test_what_it_shows(group):
+def test_all_members_show_the_same_state(group):
     """Every member shows the same, through a switchover, a hold and an alarm; texts of people stay as they
     were typed."""
     three_served(group)
@@ -88,7 +88,7 @@ def test_what_it_shows(group):
 
 
 @pytest.mark.deep
-def test_the_first_view_has_the_open_alarms(group):
+def test_first_view_has_open_alarms(group):
     """Also the first view after a pause, when the sidecar still has the history of the last viewer."""
     m = add(group, 1)
     group.init().start()
@@ -101,7 +101,7 @@ def test_the_first_view_has_the_open_alarms(group):
         assert first["history_read_s"] is not None and len(first["alarms"]) == count
 
 
-def test_without_a_database(group):
+def test_last_known_state_is_shown_without_database(group):
     """The dashboard shows since when the state is unknown, the last known state, and this member's own later
     events."""
     three_served(group)
@@ -128,7 +128,7 @@ def test_without_a_database(group):
              60)
 
 
-def test_the_database_is_asked_only_while_somebody_looks(group):
+def test_history_is_read_only_while_viewed(group):
     m = three_served(group).members[0]
     node = m.node
 

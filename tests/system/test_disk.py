@@ -67,7 +67,7 @@ def mend(folder):
 
 
 @pytest.mark.parametrize("spoil", [fill, pytest.param(spend, marks=pytest.mark.deep)])
-def test_state_disk_that_takes_nothing_while_leading(group, small_disk, spoil):
+def test_release_waits_for_writable_state_dir(group, small_disk, spoil):
     """Renewals go on; the lease is not given back before the stored deadline can be erased."""
     group.add(2, priority=50)
     group.init()
@@ -92,7 +92,7 @@ def test_state_disk_that_takes_nothing_while_leading(group, small_disk, spoil):
 
 
 @pytest.mark.deep
-def test_unhold_with_a_full_disk_keeps_no_other_request_waiting(group, small_disk):
+def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
     """The shorter lease must be saved first, and that save fails."""
     group.init()
     small_disk.start()
@@ -109,7 +109,7 @@ def test_unhold_with_a_full_disk_keeps_no_other_request_waiting(group, small_dis
     mend(small_disk.state)
 
 
-def test_log_on_a_disk_that_hangs_while_the_lease_is_lost(group, frozen_log):
+def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
     """The guardian is told first. Logging comes after, and may wait for the disk."""
     leader, disk = frozen_log
     group.init().start()
@@ -125,7 +125,7 @@ def test_log_on_a_disk_that_hangs_while_the_lease_is_lost(group, frozen_log):
     wait_for("the next controller", lambda: len(spans(group)) == 2, 4 * TTL)
 
 
-def test_state_disk_read_only_at_start(group, small_disk):
+def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk):
     """Without the lock, another sidecar may be running here. So the sidecar exits and says why."""
     group.init()
     small_disk.write_config()
@@ -142,7 +142,7 @@ def test_state_disk_read_only_at_start(group, small_disk):
     assert group.wait_leader(15) is small_disk
 
 
-def test_state_disk_full_at_start(group, small_disk):
+def test_promotion_waits_for_space_in_state_dir(group, small_disk):
     group.init()
     small_disk.write_config()
     fill(small_disk.state)
@@ -157,7 +157,7 @@ def test_state_disk_full_at_start(group, small_disk):
 
 
 @pytest.mark.deep
-def test_epoch_cannot_be_saved(group):
+def test_promotion_waits_until_epoch_is_saved(group):
     """R8, with a fault that the start check does not see."""
     member = group.add(1)
     group.init()
@@ -182,7 +182,7 @@ def of_another_boot(file):
 
 @pytest.mark.parametrize("spoil, says", [(truncated, "damaged"), (of_another_boot, "found=other-boot")],
                          ids=["truncated", "another_boot"])
-def test_state_file_that_does_not_count(three, spoil, says):
+def test_invalid_state_file_is_not_resumed(three, spoil, says):
     """The sidecar does not resume from such a state file."""
     leader = three.leader()
     watched(three)

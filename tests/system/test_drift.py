@@ -35,7 +35,7 @@ def follow(m):
     wait_for("a follower", lambda: m.role() == "follower", 10)
 
 
-def test_who_differs_says_so_and_leads_last(group):
+def test_drifted_member_is_reported_and_ranked_last(group):
     first, second, third = (member(group, i) for i in (1, 2, 3))
     second.options["priority"] = 900
     group.init()
@@ -80,7 +80,7 @@ def test_who_differs_says_so_and_leads_last(group):
 
 
 @pytest.mark.deep
-def test_with_require_match_it_does_not_lead(group):
+def test_drifted_member_does_not_lead_with_require_match(group):
     first, second = (member(group, i) for i in (1, 2))
     second.file.write_text(TEXT.format("m2") + "more = 1\n")
     first.options["require_match"] = second.options["require_match"] = True

@@ -63,7 +63,7 @@ def terminate_at_once(member, limit):
 
 
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
-def test_leader_goes_on_through_the_next(crooked, group, mode):
+def test_leader_switches_away_from_faulty_endpoint(crooked, group, mode):
     crooked.start()
     group.wait_leader(10)
     wait_for("the first endpoint", lambda: in_use(crooked) == crooked.endpoints[:1], 5)
@@ -77,7 +77,7 @@ def test_leader_goes_on_through_the_next(crooked, group, mode):
 
 
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
-def test_follower_from_the_start(crooked, group, mode):
+def test_follower_takes_over_despite_faulty_endpoint(crooked, group, mode):
     leader = group.add(2).start()
     group.wait_leader(10)
     crooked.turn(mode)
@@ -93,7 +93,7 @@ def test_follower_from_the_start(crooked, group, mode):
     terminate_at_once(crooked, 4)
 
 
-def test_follower_does_not_wait_for_a_silent_endpoint(crooked, group):
+def test_follower_does_not_wait_for_silent_endpoint(crooked, group):
     """It counts the ttl from its first sight of the last renewal, so each second without a read delays a
     failover."""
     leader = group.add(2).start()
@@ -110,7 +110,7 @@ def test_follower_does_not_wait_for_a_silent_endpoint(crooked, group):
 
 
 @pytest.mark.deep
-def test_back_to_the_first_endpoint(crooked, group):
+def test_leader_fails_back_to_first_endpoint(crooked, group):
     """Not before about three ttl have passed, and without a new epoch."""
     crooked.options["ttl"] = "5s"
     crooked.start()
@@ -146,7 +146,7 @@ def kill_sessions(nodes):
 
 
 @pytest.mark.parametrize("name, bad, error", [("wsrep_reject_queries", "ALL", 1047), ("read_only", 1, 1290)])
-def test_leaders_node_refuses(three, name, bad, error):
+def test_leader_stays_when_its_node_refuses_writes(three, name, bad, error):
     leader = three.leader()
     with setting(leader.node, name, bad):
         wait_for("another endpoint", lambda: elsewhere(leader, f"unix:{leader.node.socket}"), 5)
@@ -157,7 +157,7 @@ def test_leaders_node_refuses(three, name, bad, error):
         terminate_at_once(leader, 4)
 
 
-def test_verbs_write_through_an_endpoint_that_takes_writes(group):
+def test_verbs_write_through_writable_endpoint(group):
     """The first endpoint refuses writes, or may lag without limit. If there is no other endpoint, its error
     is reported."""
     leader, asked = group.add(1), group.add(2)
@@ -194,7 +194,7 @@ def test_verbs_write_through_an_endpoint_that_takes_writes(group):
     assert asked.cli(*words, "--no-wait").returncode == 0 and newest_is_from(asked.node)
 
 
-def test_first_endpoint_has_no_connection_left(group, lab):
+def test_member_leads_when_first_endpoint_is_full(group, lab):
     member = group.add(1)
     member.endpoints = [f"unix:{member.node.socket}"] + [f"{n.address}:3306" for n in lab.nodes[1:]]
     member.options["controller_endpoint"] = member.endpoints[1]
@@ -217,7 +217,7 @@ def test_first_endpoint_has_no_connection_left(group, lab):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_leaders_node_has_no_connection_left(group):
+def test_leader_stays_when_its_node_is_full(group):
     """The leader's connections to its node are killed. The node accepts no new ones, even when the leader
     tries to return."""
     member = group.add(1)
@@ -249,7 +249,7 @@ def passwords(lab):
     set_password(lab, "secret")
 
 
-def test_password_rotated_file_first(three, lab, passwords):
+def test_leader_stays_through_password_rotation(three, lab, passwords):
     leader = three.leader()
     (three.dir / "password").write_text("rotated\n")
     passwords("rotated")
@@ -262,7 +262,7 @@ def test_password_rotated_file_first(three, lab, passwords):
 
 
 @pytest.mark.deep
-def test_password_wrong_steps_down_then_leads_again(group, lab, passwords):
+def test_leader_stops_until_password_is_fixed(group, lab, passwords):
     member = group.add(1)
     group.init().start()
     group.wait_leader(10)
@@ -277,7 +277,7 @@ def test_password_wrong_steps_down_then_leads_again(group, lab, passwords):
     wait_for("a leader again", lambda: member.role() == "leader", TTL + 6)
 
 
-def test_password_wrong_from_the_start(group, passwords):
+def test_member_follows_if_password_is_wrong_at_start(group, passwords):
     member = group.add(1)
     group.init()
     passwords("rotated")

@@ -106,7 +106,7 @@ def reign_ends(group, ticker, form, cgroup, end, options):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("end", ENDS)
-def test_everything_at_once(session_cgroup, group, ticker, end):
+def test_fully_detached_controller_is_stopped(session_cgroup, group, ticker, end):
     """In the background, in another session, another cgroup, as another user, without its environment, deaf
     to TERM."""
     reign_ends(group, ticker, "all", session_cgroup, end, {})
@@ -116,12 +116,12 @@ def test_everything_at_once(session_cgroup, group, ticker, end):
 @pytest.mark.full
 @pytest.mark.parametrize("end", ENDS)
 @pytest.mark.parametrize("form", ["su", "daemon", "login"])
-def test_without_cgroups(session_cgroup, group, ticker, form, end):
+def test_detached_controller_is_stopped_without_cgroups(session_cgroup, group, ticker, form, end):
     """The sidecar cannot create cgroups, as with cgroup v1 or in an unprivileged container."""
     reign_ends(group, ticker, form, session_cgroup, end, {"cgroup": "off"})
 
 
-def test_supervisors_killed(session_cgroup, group, ticker):
+def test_controller_ends_when_supervisor_is_killed(session_cgroup, group, ticker):
     """Killing the supervisor or the standby ends the controller, and nothing else."""
     m = group.add(1, restarts=2)
     escapes(m, ticker, "all", session_cgroup)
@@ -137,7 +137,7 @@ def test_supervisors_killed(session_cgroup, group, ticker):
     assert m.role() == "leader"
 
 
-def test_death_is_noticed_at_once(group):
+def test_controller_death_is_noticed_at_once(group):
     """The sidecar does not wait for the next routine check."""
     m = group.add(1, restarts=1, check_interval="60s", ttl="20s")
     group.init().start()
@@ -151,7 +151,7 @@ def test_death_is_noticed_at_once(group):
     assert m.role() in ("leader", "promoting")
 
 
-def test_output_after_the_hook(group):
+def test_output_is_logged_after_hook_exits(group):
     """The simplest hook is `controller &`. That controller keeps printing after the hook ends. It must
     survive, and its output must reach the log."""
     m = group.add(1)
@@ -167,7 +167,7 @@ def test_output_after_the_hook(group):
     assert "more output is dropped" not in m.log_text()
 
 
-def test_what_the_hooks_do_not_know(group):
+def test_process_unknown_to_hooks_is_killed(group):
     """The hooks know only one of two processes. The other must also be dead before the lease is released."""
     for index in (1, 2):
         m = group.add(index)
@@ -192,7 +192,7 @@ esac
 
 
 @pytest.mark.deep
-def test_process_limit_used_up(group, lab):
+def test_controller_is_stopped_at_process_limit(group, lab):
     """The controller has forked until nothing can be forked any more, and the host is cut off: no hook can be
     started, and it is stopped in time all the same."""
     uid = 54321

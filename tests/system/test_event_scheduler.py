@@ -52,7 +52,7 @@ def hook(node, kind, folder, budget_ms=3000, run_dir=None, **conf):
                           text=True, timeout=20)
 
 
-def test_promote_enables_and_keeps_definitions(events, tmp_path):
+def test_promote_enables_events_and_keeps_definitions(events, tmp_path):
     """With an account that has no more than the script's comment asks for."""
     first, second, third = events.nodes
     first.query("CREATE USER ev_switch@localhost IDENTIFIED BY 'x'")
@@ -95,7 +95,7 @@ def test_promote_enables_and_keeps_definitions(events, tmp_path):
 
 
 @pytest.mark.parametrize("kind, least, most", [("demote", 2.0, 4), ("fence", 0, 2)])
-def test_events_under_way_are_seen_to_their_end(events, tmp_path, kind, least, most):
+def test_stop_ends_running_events(events, tmp_path, kind, least, most):
     node = events.nodes[1]
     every_second(node, "ev.slow", "BEGIN DO SLEEP(60); INSERT INTO ev.t (node) VALUES ('late'); END")
     assert hook(node, "promote", tmp_path).returncode == 0
@@ -113,7 +113,7 @@ def test_events_under_way_are_seen_to_their_end(events, tmp_path, kind, least, m
     assert node.query("SELECT COUNT(*) FROM ev.t") == ((0,),)
 
 
-def test_demote_lets_short_events_end(events, tmp_path):
+def test_demote_lets_short_events_finish(events, tmp_path):
     node = events.nodes[1]
     node.query("CREATE EVENT ev.short ON SCHEDULE AT NOW() ON COMPLETION PRESERVE DO BEGIN DO SLEEP(1);"
                " INSERT INTO ev.t (node) VALUES ('done'); END")
@@ -127,7 +127,7 @@ def test_demote_lets_short_events_end(events, tmp_path):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_a_server_that_is_gone_and_one_that_hangs(events, tmp_path):
+def test_only_dead_server_counts_as_stopped(events, tmp_path):
     node = events.nodes[1]
     every_second(node)
     assert hook(node, "promote", tmp_path).returncode == 0
@@ -151,7 +151,7 @@ def test_a_server_that_is_gone_and_one_that_hangs(events, tmp_path):
     assert hook(events.nodes[0], "check", tmp_path, DEFAULTS_FILE="/nowhere").returncode == 1
 
 
-def test_a_configuration_that_is_spoilt_on_the_leader(events, tmp_path):
+def test_events_are_stopped_despite_broken_config(events, tmp_path):
     """Events run on a server that the file does not name any more: they are seen, and stopped."""
     node = events.nodes[1]
     every_second(node)
@@ -173,7 +173,7 @@ def test_a_configuration_that_is_spoilt_on_the_leader(events, tmp_path):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_events_run_where_the_leader_is(events, three):
+def test_events_run_on_leaders_node_only(events, three):
     lab = events
     three.end()
     for m in three.members:

@@ -16,7 +16,7 @@ from test_guard import applier_held
 TTL = 6.0
 
 
-def test_whole_cluster_without_quorum(three, lab):
+def test_controller_stops_without_quorum(three, lab):
     """All nodes are isolated: they answer, but cannot commit. The leader stops in time. Later a member leads
     again without help."""
     watched(three)
@@ -30,7 +30,7 @@ def test_whole_cluster_without_quorum(three, lab):
     wait_for("the next controller", lambda: len(spans(three)) == 2, 10)
 
 
-def test_commit_outcome_unknown(three, lab):
+def test_leader_stays_when_commit_outcome_is_unknown(three, lab):
     """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The
     nonce resolves them."""
     leader = three.leader()
@@ -60,7 +60,7 @@ def without_pulses(group):
     return leader
 
 
-def test_applier_held_longer_than_the_budget(three, lab):
+def test_controller_stops_in_long_flow_control(three, lab):
     """Flow control stops every write of the cluster, on every endpoint: a clean step-down, and back
     afterwards."""
     leader = without_pulses(three)
@@ -103,7 +103,7 @@ def long_ddl(node, seconds):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_ddl_longer_than_the_budget(three, lab):
+def test_controller_stops_in_long_ddl(three, lab):
     """The controller stops in time, no controllers overlap, and a member leads again without help."""
     leader = without_pulses(three)
     watched(three)
@@ -117,7 +117,7 @@ def test_ddl_longer_than_the_budget(three, lab):
 
 
 @pytest.mark.deep
-def test_database_away_at_start(group, lab):
+def test_sidecar_waits_for_quorum_at_start(group, lab):
     """Without a quorum the sidecar waits, reports that, and exits at once on request. It leads when the
     quorum returns."""
     for index in (1, 2):
@@ -168,7 +168,7 @@ def guardian_in(environment, member):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_wall_clock_an_hour_off(group):
+def test_wall_clock_jump_does_not_affect_lease(group):
     """The wall clock of every sidecar and guardian jumps, as after a wrong NTP server; the clocks of leases
     do not. At last no two hosts agree on the time, and the leader dies."""
     offsets = []

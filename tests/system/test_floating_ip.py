@@ -89,7 +89,7 @@ def net(tmp_path):
     net.end()
 
 
-def test_the_neighbour_follows_the_address(net):
+def test_neighbour_learns_moved_address(net):
     assert net.a.hook("check").returncode == STOPPED
     assert net.a.hook("promote").returncode == 0
     assert net.a.has() and net.a.hook("check").returncode == RUNNING
@@ -106,7 +106,7 @@ def test_the_neighbour_follows_the_address(net):
 
 
 @pytest.mark.parametrize("kind", ["demote", "fence"])
-def test_taken_away_again_and_again(net, kind):
+def test_hooks_are_idempotent(net, kind):
     assert net.a.hook(kind).returncode == 0  # nothing there: that is what was wanted
     assert net.a.hook("promote").returncode == 0
     assert net.a.hook("promote").returncode == 0  # as after a restart in place
@@ -116,7 +116,7 @@ def test_taken_away_again_and_again(net, kind):
     assert net.a.hook(kind).returncode == 0
 
 
-def test_the_address_before_an_edit_is_not_forgotten(net):
+def test_old_address_is_removed_after_config_edit(net):
     assert net.a.hook("promote").returncode == 0
     net.a.configure("10.9.8.101")
     assert net.a.hook("check").returncode == RUNNING  # a part of what should be removed is still there
@@ -128,14 +128,14 @@ def test_the_address_before_an_edit_is_not_forgotten(net):
     assert net.a.has("10.9.8.101") and "10.9.8.101/32" in net.a.ip("-o", "addr", "show")
 
 
-def test_the_address_on_another_interface_counts(net):
+def test_address_on_another_interface_is_found(net):
     net.a.ip("addr", "add", "10.9.8.100/32", "dev", "lo")
     assert net.a.hook("check").returncode == RUNNING
     assert net.a.hook("fence").returncode == 0
     assert not net.a.has()
 
 
-def test_what_cannot_be_told_is_not_stopped(net, tmp_path):
+def test_hooks_fail_when_ip_fails(net, tmp_path):
     assert net.a.hook("promote").returncode == 0
     tools = tmp_path / "tools"
     tools.mkdir()
@@ -148,7 +148,7 @@ def test_what_cannot_be_told_is_not_stopped(net, tmp_path):
     assert net.a.has()
 
 
-def test_a_configuration_that_is_gone(net):
+def test_stored_address_is_used_without_config(net):
     """Before a promote, the address is unknown. After it, the hook uses the address that promote stored."""
     net.a.conf.unlink()
     for kind in ("check", "demote", "fence", "promote"):
@@ -164,7 +164,7 @@ def test_a_configuration_that_is_gone(net):
     assert net.a.hook("promote").returncode == 1 and not net.a.has()
 
 
-def test_a_leading_zero(net):
+def test_leading_zero_is_refused(net):
     """ip reads 070 as octal (56), which gives an unintended address."""
     net.a.configure("10.9.8.070")
     done = net.a.hook("promote")
@@ -180,14 +180,14 @@ def test_a_leading_zero(net):
                                                        ("10.9.8.100", "-all", "not a valid interface"),
                                                        ("10.9.8.300", "eth0", "10.9.8.300"),
                                                        ("10.9.8.100", "eth7", "cannot be added to eth7")])
-def test_a_wrong_configuration_starts_nothing(net, address, interface, words):
+def test_invalid_config_adds_no_address(net, address, interface, words):
     net.a.configure(address, interface)
     done = net.a.hook("promote")
     assert done.returncode == 1 and words in done.stdout
     assert not net.a.has()
 
 
-def test_the_address_is_with_the_leader(three, tmp_path):
+def test_address_moves_with_leader(three, tmp_path):
     """Beside the controller, in hook folders, on the real cluster: the address goes where the controller
     goes."""
     address = f"10.77.{three.lab.net}.200"

@@ -141,7 +141,7 @@ def lease(group, lab):
 # ---------------------------------------------------------------- guard()
 
 @pytest.mark.parametrize("guarded", [False, True])
-def test_begun_before_the_takeover_committed_after_it(lease, lab, guarded):
+def test_commit_after_takeover_is_rejected(lease, lab, guarded):
     """The stale transaction is on a node that has not applied the takeover; its commit is ordered after
     it."""
     stale = Session(lab.nodes[1])
@@ -159,7 +159,7 @@ def test_begun_before_the_takeover_committed_after_it(lease, lab, guarded):
 
 
 @pytest.mark.parametrize("guarded", [False, True])
-def test_begun_after_the_takeover_where_it_is_not_applied(lease, lab, guarded):
+def test_stale_commit_on_lagging_node_is_rejected(lease, lab, guarded):
     stale = Session(lab.nodes[1])
     with applier_held(lab, 2):
         lease.take(1, "m1")
@@ -172,7 +172,7 @@ def test_begun_after_the_takeover_where_it_is_not_applied(lease, lab, guarded):
     assert lease.done() == ([] if guarded else [(1, "stale")])
 
 
-def test_where_it_is_applied_the_guard_refuses_at_once(lease, lab):
+def test_guard_refuses_once_takeover_is_applied(lease, lab):
     stale = Session(lab.nodes[0])
     lease.take(1, "m1")
     assert stale("START TRANSACTION", lease.guard(1)) == NO_PARENT
@@ -182,7 +182,7 @@ def test_where_it_is_applied_the_guard_refuses_at_once(lease, lab):
     assert lease.done() == [(2, "living")]
 
 
-def test_on_the_same_node_the_open_transaction_holds_the_takeover_up_elsewhere_it_is_aborted(lease, lab):
+def test_open_transaction_blocks_only_local_takeover(lease, lab):
     stale = Session(lab.nodes[0])
     stale("START TRANSACTION", lease.guard(1), lease.work(1, "stale"))
     lease.root[0]("SET innodb_lock_wait_timeout = 1")
@@ -196,7 +196,7 @@ def test_on_the_same_node_the_open_transaction_holds_the_takeover_up_elsewhere_i
     assert lease.done() == []
 
 
-def test_rollback_to_a_savepoint_does_not_take_the_guard_off(lease, lab):
+def test_guard_survives_rollback_to_savepoint(lease, lab):
     stale = Session(lab.nodes[1])
     stale("START TRANSACTION", lease.work(1, "first"), "SAVEPOINT s", lease.guard(1), "ROLLBACK TO s",
           lease.work(1, "second"))
@@ -209,7 +209,7 @@ def test_rollback_to_a_savepoint_does_not_take_the_guard_off(lease, lab):
     assert lease.done() == []
 
 
-def test_a_late_acquire_never_reopens_its_epoch(lease, lab):
+def test_late_acquire_does_not_reopen_epoch(lease, lab):
     """Sent to a node that lags, for epoch 2; meanwhile others took 2 and 3 through another node."""
     late = Session(lab.nodes[1])
     with applier_held(lab, 2):
@@ -228,7 +228,7 @@ def test_a_late_acquire_never_reopens_its_epoch(lease, lab):
     assert Session(lab.nodes[0])("START TRANSACTION", lease.guard(2)) == NO_PARENT
 
 
-def test_the_living_do_not_collide(lease, lab):
+def test_same_epoch_does_not_conflict(lease, lab):
     """Guarded transactions of one epoch on two nodes, as fast as they go."""
     failures = []
 
@@ -248,7 +248,7 @@ def test_the_living_do_not_collide(lease, lab):
     assert [lease.rows("galera_lease.guard", n) for n in (1, 2, 3)] == [()] * 3
 
 
-def test_guard_refuses_what_it_could_not_guard(lease, lab):
+def test_guard_refuses_unsafe_session(lease, lab):
     session = Session(lab.nodes[0])
     assert session(lease.guard(1)) == SIGNAL  # autocommit: it would guard only itself
     assert session("SET autocommit = 0", lease.guard(1), "ROLLBACK", "SET autocommit = 1") == ()
@@ -266,7 +266,7 @@ def test_guard_refuses_what_it_could_not_guard(lease, lab):
 
 @pytest.mark.parametrize("autocommit", [0, 1])
 @pytest.mark.parametrize("snapshot", [0, 1])
-def test_a_controller_that_goes_on_after_an_error_of_the_guard_commits_nothing(
+def test_nothing_commits_after_guard_error(
         lease, lab, snapshot, autocommit):
     """An error ends only the statement. With innodb_snapshot_isolation, MariaDB 11.8's default, the living
     epoch can meet one, too."""
@@ -294,7 +294,7 @@ def test_a_controller_that_goes_on_after_an_error_of_the_guard_commits_nothing(
     assert lease.done() == [(2, "living")]
 
 
-def test_guard_called_from_a_trigger(lease, lab):
+def test_guard_refuses_statement_in_trigger(lease, lab):
     """Users may call guard() from their own triggers. There it refuses the statement, as in earlier
     versions."""
     session = Session(lab.nodes[0])
@@ -307,7 +307,7 @@ def test_guard_called_from_a_trigger(lease, lab):
     assert lease.rows("app.job") == ((1, 1),)
 
 
-def test_an_idle_guarded_transaction_blocks_no_takeover_for_ever(lease, lab):
+def test_idle_transaction_delays_takeover_briefly(lease, lab):
     idle = Session(lab.nodes[0])
     idle("SET idle_write_transaction_timeout = 600", "START TRANSACTION", lease.guard(1),
          lease.work(1, "stale"))
@@ -335,7 +335,7 @@ def protected(lease, lab):
 
 @pytest.mark.parametrize("protect", [False, True])
 @pytest.mark.parametrize("autocommit", [False, True])
-def test_a_stale_controller_that_knows_no_epoch(lease, lab, protect, autocommit):
+def test_stale_write_to_protected_table_is_rejected(lease, lab, protect, autocommit):
     for user, member in (("cmon_m1", "m1"), ("cmon_m2", "m2")):
         lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')")
     if protect:
@@ -361,7 +361,7 @@ def test_a_stale_controller_that_knows_no_epoch(lease, lab, protect, autocommit)
         lease.root[0]("CALL galera_lease.unprotect_table('app', 'job')")
 
 
-def test_who_may_write_to_a_protected_table(protected, lab):
+def test_only_leader_and_exempt_accounts_may_write(protected, lab):
     lease = protected
     assert Session(lab.nodes[0], "cmon_m2")("INSERT INTO app.job VALUES (1, 1)") == ()
     for user in ("cmon_m1", "stranger", "root"):  # m1 has not led yet; the others are named nowhere
@@ -381,7 +381,7 @@ def test_who_may_write_to_a_protected_table(protected, lab):
 
 
 @pytest.mark.parametrize("snapshot", [0, 1])
-def test_no_row_of_a_protected_table_without_a_guard(protected, lab, snapshot):
+def test_protected_table_takes_no_unguarded_row(protected, lab, snapshot):
     """This holds whatever the controller does after an error. It also holds with IGNORE, which turns some
     errors into warnings."""
     lease = protected
@@ -402,7 +402,7 @@ def test_no_row_of_a_protected_table_without_a_guard(protected, lab, snapshot):
     assert lease.rows("app.job") == ((1, 1), (2, 1), (3, 1))
 
 
-def test_a_connection_stays_with_its_epoch(protected, lab):
+def test_connection_stays_bound_to_its_epoch(protected, lab):
     """After a restart in place, work on the old process's connection must not continue under the new
     epoch."""
     lease = protected
@@ -414,7 +414,7 @@ def test_a_connection_stays_with_its_epoch(protected, lab):
     assert lease.rows("app.job") == ((1, 1), (3, 3))
 
 
-def test_an_account_named_late_has_the_epoch_its_member_won(lease, lab):
+def test_late_writer_gets_its_members_epoch(lease, lab):
     lease.take(1, "m1")
     for user, member in (("cmon_m1", "m1"), ("cmon_m2", "m2")):
         lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')")
@@ -422,7 +422,7 @@ def test_an_account_named_late_has_the_epoch_its_member_won(lease, lab):
         (lease.name, "cmon_m1", "m1", 2), (lease.name, "cmon_m2", "m2", 0))
 
 
-def test_protect_table_names_the_mistake(lease, lab):
+def test_protect_table_refuses_bad_arguments(lease, lab):
     root = lease.root[0]
     root("CREATE OR REPLACE TABLE app.old (i INT PRIMARY KEY) ENGINE=Aria")
     for call in (
@@ -458,7 +458,7 @@ def test_protect_table_names_the_mistake(lease, lab):
     assert root("INSERT INTO app.`it's ``odd``` VALUES (1)") == ()
 
 
-def test_a_protected_table_that_is_renamed_or_replaced(lease, lab):
+def test_protection_is_restored_after_rename(lease, lab):
     root, triggers = (
         lease.root[0],
         "SELECT event_object_table, COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'app' "
@@ -486,7 +486,7 @@ def test_a_protected_table_that_is_renamed_or_replaced(lease, lab):
     assert root(triggers) == () and root("DROP TABLE app.moved") == ()
 
 
-def test_with_real_sidecars_the_right_to_write_goes_with_the_lease(group, lab):
+def test_write_access_moves_with_lease(group, lab):
     """Only the sidecars' own statements move the right to write: at a handover, and at a restart in place."""
     for index in (1, 2):
         group.add(index, restarts=3)
@@ -527,7 +527,7 @@ def test_with_real_sidecars_the_right_to_write_goes_with_the_lease(group, lab):
 # ---------------------------------------------------------------- under load
 
 @pytest.mark.parametrize("how", ["unguarded", "guard", "protected"])
-def test_under_load_and_lag(lease, lab, how):
+def test_no_stale_commit_under_load(lease, lab, how):
     """Writers on two nodes continue for a while after each takeover, like stale controllers. Galera's
     sequence numbers give the order. The unguarded case is the control: some stale work must commit there."""
     root = lease.root[0]

@@ -82,7 +82,7 @@ def test_receipt_ends_with_its_guard(protected, lab, level):
 
 
 @pytest.mark.deep
-def test_receipt_ends_with_a_replayed_commit(protected, lab):
+def test_receipt_ends_with_replayed_commit(protected, lab):
     """An applier needs a row that the committing transaction has only locked. Galera then replays it."""
     assert protected.root[0](protected.work(1, "locked")) == ()
     protected.settle()
@@ -99,7 +99,7 @@ def test_receipt_ends_with_a_replayed_commit(protected, lab):
 
 
 @pytest.mark.deep
-def test_commit_with_its_own_gtid_leaves_no_receipt(protected, lab):
+def test_commit_with_own_gtid_leaves_no_receipt(protected, lab):
     assert protected.root[1](f"CALL galera_lease.allow_writer('root', '{protected.name}', 'm2')") == ()
     protected.settle()
     stale = Session(lab.nodes[1])
@@ -116,7 +116,7 @@ def test_retried_statement_is_guarded_again(protected, lab):
 
 
 @pytest.mark.deep
-def test_receipt_is_for_one_lease(protected, lab):
+def test_receipt_covers_only_one_lease(protected, lab):
     root, other = protected.root[1], f"other.{lab.tag}"
     assert root(f"INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('{other}', 1000)",
                 f"CALL galera_lease.allow_writer('cmon_m2', '{other}', 'm2')",
@@ -131,7 +131,7 @@ def test_receipt_is_for_one_lease(protected, lab):
 
 
 @pytest.mark.deep
-def test_reused_connection_stays_with_its_epoch(protected, lab):
+def test_reused_connection_keeps_its_epoch(protected, lab):
     session = writer(lab, FREEZE, bulk())
     protected.take(2, "m2")  # a committed receipt does not block it
     assert session(bulk(1000)) == SIGNAL

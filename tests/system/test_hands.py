@@ -10,7 +10,7 @@ from test_endpoints import kill_sessions
 TTL = 6.0
 
 
-def test_schema_dropped_while_leading(three, lab):
+def test_controller_stops_when_schema_is_dropped(three, lab):
     leader = three.leader()
     watched(three)
     lab.nodes[0].query("DROP DATABASE galera_lease")
@@ -35,7 +35,7 @@ def schema(lab):
     to(1)
 
 
-def test_schema_of_another_version_at_start(group, schema):
+def test_sidecar_exits_on_unknown_schema_version(group, schema):
     """Waiting cannot fix this, so the sidecar prints one line and exits with the code for a bad
     configuration."""
     member = group.add(1)
@@ -54,7 +54,7 @@ def test_schema_of_another_version_at_start(group, schema):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_schema_of_another_version_while_one_leads(group, lab, schema):
+def test_controller_stops_on_unknown_schema_version(group, lab, schema):
     """Open connections keep working. Running sidecars refuse to use new connections, but do not exit."""
     for index in (1, 2):
         group.add(index)
@@ -105,7 +105,7 @@ HANDS = {  # the edit made while no member leads, the follower's message, and th
 @pytest.mark.deep
 @pytest.mark.full
 @pytest.mark.parametrize("what", HANDS)
-def test_hands_in_the_database_while_following(group, lab, what):
+def test_follower_takes_over_after_manual_edit(group, lab, what):
     statements, says, cure = HANDS[what]
     for index in (1, 2):
         group.add(index)

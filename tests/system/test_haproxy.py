@@ -95,7 +95,7 @@ def adapted(sample, outsider, members):
     return text
 
 
-def test_clients_reach_the_leader_only(group, outsider, processes):
+def test_clients_reach_only_the_leader(group, outsider, processes):
     subprocess.run(["haproxy", "-c", "-f", str(SAMPLE)], check=True, stdout=subprocess.DEVNULL)
     for index in (1, 2, 3):
         m = group.add(index)

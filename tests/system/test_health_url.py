@@ -38,7 +38,7 @@ def epochs(m):
 @pytest.mark.parametrize("answer, why", [("500 all is well", "it answered 500"),
                                          ("200 all is lost", "without the expected text"),
                                          ("hang", "timed out")])
-def test_restarted_in_place_then_released(pair, answer, why):
+def test_unhealthy_controller_is_restarted_then_released(pair, answer, why):
     first, second = pair.members
     first.start()
     assert pair.wait_leader(15) is first
@@ -64,7 +64,7 @@ def test_restarted_in_place_then_released(pair, answer, why):
     assert time.monotonic() - start < 6
 
 
-def test_one_bad_answer_is_forgiven(pair):
+def test_single_failure_is_tolerated(pair):
     first = pair.members[0]
     first.options |= {"check_failures": 100}
     first.start()
@@ -80,7 +80,7 @@ def test_one_bad_answer_is_forgiven(pair):
                for o in ("healthy", "unhealthy"))
 
 
-def test_an_api_that_opens_later(group):
+def test_slow_start_gets_grace_period(group):
     """The controller runs, but its port is not open yet. It gets time, and list, status and history report
     that."""
     m = group.add(1, check_failures=2, health_url="http://127.0.0.1:8100/", health_timeout="300ms")

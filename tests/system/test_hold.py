@@ -23,7 +23,7 @@ def row(group, node=None):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_hold_survives_a_cluster_that_is_away(three):
+def test_hold_survives_cluster_outage(three):
     """Three times the ttl without any database: the controller is not even restarted."""
     leader = three.leader()
     done = leader.cli("hold", "--for", "110s", "--reason", "upgrade of the database")
@@ -51,7 +51,7 @@ def test_hold_survives_a_cluster_that_is_away(three):
     assert refused.returncode == 1 and "there is no hold to end" in refused.stdout
 
 
-def test_hold_outlives_a_restart_of_the_sidecar(three):
+def test_hold_survives_sidecar_restart(three):
     leader = three.leader()
     assert leader.cli("hold", "--for", "60s", "--reason", "new sidecar").returncode == 0
     leader.kill()
@@ -73,7 +73,7 @@ def pair(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_told_to_end_during_a_hold_with_the_database_away(pair):
+def test_hold_resumes_after_shutdown_without_database(pair):
     """As in a reboot of the leader's host: the sidecar exits after one ttl. Its next start resumes the lease
     without waiting for the hold to end."""
     leader = pair.leader()
@@ -101,7 +101,7 @@ def reset(member):
     of_another_boot(member.state / "state")
 
 
-def test_host_reset_during_a_hold(pair):
+def test_lease_is_released_after_host_reset_in_hold(pair):
     """Other hosts cannot know that the controller is dead, and would wait ten minutes. The reset host knows,
     and releases the lease."""
     leader = pair.leader()
@@ -113,7 +113,7 @@ def test_host_reset_during_a_hold(pair):
     assert row(pair)[2:4] == (TTL * 1000, 0)
 
 
-def test_copy_of_a_leaders_disk_during_a_hold(pair):
+def test_cloned_disk_does_not_release_held_lease(pair):
     """The original is cut off and keeps leading, as the hold allows. The copy has the same name and state
     file, and sees no renewals. It must not release the lease."""
     leader = pair.leader()
@@ -167,7 +167,7 @@ def trigger(group, table, condition, action):
         group.lab.nodes[0].query("DROP TRIGGER galera_lease.trouble")
 
 
-def test_hold_that_ends_before_it_is_confirmed(pair):
+def test_unconfirmed_hold_is_refused(pair):
     """No write with the hold succeeds, and the core does not report the hold's end. The next request must
     still be handled."""
     leader = pair.leader()
@@ -179,7 +179,7 @@ def test_hold_that_ends_before_it_is_confirmed(pair):
     steps_down(pair, leader)
 
 
-def test_claim_whose_answer_is_lost(pair):
+def test_request_gets_outcome_after_claim_timeout(pair):
     """The claim is applied after the sidecar gave up on it. The request is not executed, but still gets an
     outcome."""
     leader = pair.leader()
@@ -191,7 +191,7 @@ def test_claim_whose_answer_is_lost(pair):
     steps_down(pair, leader)
 
 
-def test_newcomer_with_a_live_name_ends(three):
+def test_newcomer_with_duplicate_name_exits(three):
     follower = next(m for m in three.members if m is not three.leader())
     elsewhere = next(n for n in three.lab.nodes if n is not follower.node)
     twin = Sidecar(three, elsewhere, name=follower.name, folder="twin").start()

@@ -61,7 +61,7 @@ def three_served(group):
     return group
 
 
-def test_every_role(group):
+def test_status_codes_match_each_role(group):
     """Takes one member through all lasting roles. A slow hook prolongs each role."""
     m = add(group, 1, demote_budget="2500ms", kill_budget="1500ms")
     m.hook["promote"] = hook_script(m, "promote", f"sleep 1\nexec {m.hook['promote']}\n")
@@ -89,7 +89,7 @@ def test_every_role(group):
     shows("fenced", nobody)
 
 
-def test_no_before_the_demote_hook(group):
+def test_leader_path_fails_before_demote_hook(group):
     """Requests /leader just before each hook starts. It may answer yes only before a check hook."""
     m = add(group, 1, http_listen=f"127.0.0.1:{PORT}", restarts=1)
     # the shipped one alone need not run
@@ -123,7 +123,7 @@ def test_no_before_the_demote_hook(group):
     assert set(asked("fence")) == {"fence 503"}
 
 
-def test_a_loop_that_hangs_is_not_believed(group):
+def test_leader_path_fails_when_loop_hangs(group):
     """The event loop hangs, but the HTTP process runs. It uses the deadline to answer no before the guardian
     fences."""
     three_served(group)
@@ -154,7 +154,7 @@ def http_process(member):
     return int(subprocess.check_output(["pgrep", "-P", str(member.process.pid), "-xf", "galera-lease-http"]))
 
 
-def test_thawed_past_its_deadline(group):
+def test_leader_path_fails_after_thaw_past_deadline(group):
     """Asked while everything is frozen. The HTTP process thaws first, and has only the leader's old view."""
     three_served(group)
     leader = group.leader()
@@ -174,7 +174,7 @@ def test_thawed_past_its_deadline(group):
 
 
 @pytest.mark.deep
-def test_the_lease_does_not_need_the_http_process(group):
+def test_lease_survives_http_process_failure(group):
     m = add(group, 1)
     group.init().start()
     wait_for("its yes", lambda: code(m, "/leader") == 200, 15)
@@ -189,7 +189,7 @@ def test_the_lease_does_not_need_the_http_process(group):
     wait_for("no answer", lambda: code(m, "/leader") == 0, 1)
 
 
-def test_many_that_stall(group):
+def test_stalled_clients_do_not_block_others(group):
     """500 clients that say half a request: others are answered at once, the lease and the memory do not
     notice."""
     m = add(group, 1)
@@ -220,7 +220,7 @@ def test_many_that_stall(group):
         connection.close()
 
 
-def test_tls(group):
+def test_tls_certificate_is_served_and_reloaded(group):
     m = group.add(1)
     cert, key = m.dir / "http.pem", m.dir / "http.key"
     authority = group.lab.authority
@@ -250,7 +250,7 @@ def test_tls(group):
     assert web(m, "/leader", tls=authority.certificate).status == 200
 
 
-def test_a_port_that_is_taken_harms_no_lease(group):
+def test_busy_port_does_not_affect_lease(group):
     m = add(group, 1, http_listen=f"127.0.0.1:{PORT}")
     squatter = subprocess.Popen([
         *m.node.inside(), "python3", "-c", "import socket, time\n"
@@ -271,7 +271,7 @@ def test_a_port_that_is_taken_harms_no_lease(group):
     assert ask(m.node, ("127.0.0.1", PORT), "/leader").status == 200
 
 
-def test_what_it_says(group):
+def test_reports_follow_a_switchover(group):
     """Status, metrics and redirects of three members, through a switchover."""
     three_served(group)
     leader = group.leader()
@@ -324,7 +324,7 @@ def test_what_it_says(group):
         m.signal(signal.SIGCONT)
 
 
-def test_rude_requests(group):
+def test_bad_requests_are_rejected(group):
     m = add(group, 1)
     group.init().start()
     wait_for("health", lambda: code(m, "/health") == 200, 10)

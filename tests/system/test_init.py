@@ -89,7 +89,7 @@ def together(hosts, lab):
 
 
 @pytest.mark.deep
-def test_all_hosts_at_once(hosts, group, lab):
+def test_concurrent_inits_all_succeed(hosts, group, lab):
     for kind in ("without the schema", "with it", "with an older one"):
         seen = []
         for _ in range(ROUNDS):
@@ -110,7 +110,7 @@ def test_all_hosts_at_once(hosts, group, lab):
         assert held < HELD_MAX, seen
 
 
-def test_where_all_is_there_nothing_is_changed(hosts, lab):
+def test_init_runs_no_ddl_on_complete_schema(hosts, lab):
     """Every change of a schema or an account stops all writes of the cluster."""
     together(hosts[:1], lab)
     before = [node.query(DDL) for node in lab.nodes]
@@ -118,7 +118,7 @@ def test_where_all_is_there_nothing_is_changed(hosts, lab):
     assert [node.query(DDL) for node in lab.nodes] == before
 
 
-def test_one_waits_for_another_that_is_at_work(hosts, lab):
+def test_init_waits_for_schema_lock(hosts, lab):
     """Two simultaneous runs can block the cluster, but not every time. So the test takes the lock itself."""
     together(hosts[:1], lab)
     lab.nodes[0].query("DROP VIEW galera_lease.leader")
@@ -140,7 +140,7 @@ def test_one_waits_for_another_that_is_at_work(hosts, lab):
     assert [node.query(DDL) for node in lab.nodes] != before
 
 
-def test_an_init_that_died_is_completed(hosts, lab):
+def test_init_completes_work_of_killed_init(hosts, lab):
     """The next init sees that the lock is not renewed, takes it, and creates the rest."""
     forget(lab)
     first = begin(hosts[0])

@@ -44,7 +44,7 @@ def entries(journal):
         found.append(dict(line.split("=", 1) for line in text.splitlines()))
 
 
-def test_the_guardians_lines_have_a_priority_too(group, tmp_path):
+def test_guardian_entries_have_priority_and_lease(group, tmp_path):
     member = group.add(1)
     member.trace = None
     group.init()

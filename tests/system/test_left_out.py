@@ -31,7 +31,7 @@ def heartbeat(node, member):
     return rows[0] if rows else (None, 0)
 
 
-def test_rebooted_while_its_endpoint_lags(group, lab):
+def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     """The member's row changes while the node catches up. These are its own old heartbeats, not another
     sidecar with its name."""
     leader, member = group.add(3), group.add(1)
@@ -66,7 +66,7 @@ def test_rebooted_while_its_endpoint_lags(group, lab):
 UNREACHED = "The database node that its controller uses does not answer: "
 
 
-def test_not_elected_without_its_controllers_node(group):
+def test_member_is_not_elected_without_controller_endpoint(group):
     """Otherwise the member would hold the lease for a ttl and start nothing, while another member could
     act."""
     group.add(2)
@@ -89,7 +89,7 @@ def test_not_elected_without_its_controllers_node(group):
     assert first.log_text().count("event=reach ") == 2  # once for each change
 
 
-def test_nobody_reaches_its_controllers_node(group):
+def test_election_waits_for_controller_endpoint(group):
     member = group.add(1)
     socket = group.dir / "own"
     member.endpoints = [f"unix:{socket}", f"unix:{member.node.socket}"]
@@ -106,7 +106,7 @@ def test_nobody_reaches_its_controllers_node(group):
     group.wait_leader(5)
 
 
-def test_switchover_to_a_dead_member_is_refused(three):
+def test_switchover_to_dead_member_is_refused(three):
     """Otherwise the leader would stop its controller for a target that cannot start one."""
     leader = three.leader()
     dead, other = (m for m in three.members if m is not leader)
@@ -145,7 +145,7 @@ def begin(group):
     return first, second
 
 
-def test_two_members_hand_over_and_back(two):
+def test_two_members_hand_over_without_delay(two):
     """Each takes the lease at once, also the one that has just given it away."""
     begin(two)
     for count in range(2, 6):
@@ -156,7 +156,7 @@ def test_two_members_hand_over_and_back(two):
     assert two.observer.longest_gap_s() < 4  # 0.2 s where a CPU is free
 
 
-def test_a_successor_that_fails_gives_back_at_once(two):
+def test_old_leader_returns_when_successor_fails(two):
     """The successor takes and releases the lease between two reads of the old leader. The old leader need not
     wait any longer."""
     for m in two.members:

@@ -32,7 +32,7 @@ def reads(server):
     return sum(int(value) for _, value in server.query("SHOW GLOBAL STATUS LIKE 'Handler_read%'"))
 
 
-def test_a_long_history(made, group):  # noqa: F811 (the fixture)
+def test_queries_read_few_rows_of_long_history(made, group):  # noqa: F811 (the fixture)
     server, member = made
     fill(server, group.lease)
     member.options["http_listen"] = f"{member.node.address}:{PORT}"
@@ -72,7 +72,7 @@ def test_a_long_history(made, group):  # noqa: F811 (the fixture)
     assert done(member, "list").count("gone-") == 300
 
 
-def test_old_history_goes_as_fast_as_it_came(made, group):  # noqa: F811 (the fixture)
+def test_old_history_is_pruned_in_batches(made, group):  # noqa: F811 (the fixture)
     """Old history is deleted in several small batches."""
     server, member = made
     server.query(

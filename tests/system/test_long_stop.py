@@ -35,7 +35,7 @@ def logged(text, event):
     return datetime.datetime.fromisoformat(re.findall(rf"ts=(\S+)Z .*event={event} ", text)[-1]).timestamp()
 
 
-def test_a_controller_that_takes_its_time(group):
+def test_planned_stop_waits_for_slow_controller(group):
     """The stop is not cut short, no other controller starts meanwhile, and the operator sees the reason for
     the wait."""
     for index in (1, 2, 3):

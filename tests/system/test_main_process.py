@@ -58,6 +58,6 @@ def test_several_daemons_have_no_main_process(group):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("status", [0, 5])
-def test_immediate_exit_is_noted(group, status):
+def test_immediate_exit_is_recorded(group, status):
     note = lead(group, f"exit {status}").run / "controller.exit"
     wait_for("the second exit", lambda: note.exists() and note.read_text() == f"2 exit status {status}\n", 15)

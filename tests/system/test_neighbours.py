@@ -29,7 +29,7 @@ def controllers(member):
     return {pid for pid, *_ in member.starts() if os.path.exists(f"/proc/{pid}")}
 
 
-def test_the_same_names_for_two_databases(group, neighbour):
+def test_same_names_in_two_databases_do_not_interfere(group, neighbour):
     m = group.add(1)
     group.init().start()
     group.wait_leader()
@@ -48,7 +48,7 @@ def test_the_same_names_for_two_databases(group, neighbour):
     assert controllers(neighbour) == first and neighbour.role() == "leader"
 
 
-def test_a_run_dir_has_one_owner(group, neighbour):
+def test_run_dir_of_another_lease_is_refused(group, neighbour):
     """The records in run_dir name the controller that a starting sidecar must stop."""
     m = group.add(1)
     good = m.hook["check"]

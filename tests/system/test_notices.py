@@ -21,7 +21,7 @@ def heard(path):
     return [line.split("|") for line in path.read_text().splitlines()] if path.exists() else []
 
 
-def test_notify_hears_roles_and_alarms_in_order(group):
+def test_notify_gets_roles_and_alarms_in_order(group):
     """The hook gets every role change without gaps, and an alarm."""
     log = group.dir / "heard"
     for i in (1, 2):
@@ -51,7 +51,7 @@ def test_notify_hears_roles_and_alarms_in_order(group):
     group.wait_leader(15, other_than=leader)
 
 
-def test_a_notify_hook_that_hangs_disturbs_nothing(group):
+def test_hung_notify_hook_does_not_affect_lease(group):
     for i in (1, 2):
         m = group.add(i)
         m.options |= {"notify_budget": "1h", "notify": script(m.dir / "notify", "trap '' TERM; sleep 600\n")}
@@ -67,7 +67,7 @@ def test_a_notify_hook_that_hangs_disturbs_nothing(group):
     group.wait_leader(15, other_than=leader)
 
 
-def test_a_notify_hook_that_fails_is_counted(group):
+def test_failed_notify_hook_is_counted(group):
     m = group.add(1)
     m.options |= {
         "notify_budget": "300ms", "notify":
@@ -79,7 +79,7 @@ def test_a_notify_hook_that_fails_is_counted(group):
     assert "event=notice-lost" in m.log_text() and group.leader() is m
 
 
-def test_precheck_keeps_a_member_from_leading(group):
+def test_failed_precheck_prevents_election(group):
     """The precheck fails on the member with the highest priority. The member reports why, and leads once the
     precheck passes."""
     for i in (1, 2):
@@ -110,7 +110,7 @@ def test_precheck_keeps_a_member_from_leading(group):
     assert group.leader() is first
 
 
-def test_a_precheck_that_hangs_is_no(group):
+def test_hung_precheck_prevents_election(group):
     first = group.add(1, precheck=script(group.dir / "hang", "sleep 600\n"))
     group.init().start()
     wait_for("its no", lambda: "no answer within check_budget" in first.status().get("why_not_leader", ""),

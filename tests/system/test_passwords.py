@@ -93,7 +93,7 @@ def plugin(node, library):
         node.query(f"UNINSTALL SONAME '{library}'")
 
 
-def test_added_nodes_and_a_new_password(site):
+def test_password_change_reaches_all_accounts(site):
     site.init()
     site.add_other_nodes()
     site.follow(site.check().stdout)
@@ -108,7 +108,7 @@ def test_added_nodes_and_a_new_password(site):
 
 
 @pytest.mark.parametrize("verb", ["check", "init"])
-def test_account_that_was_left_behind(site, verb):
+def test_account_with_old_password_is_reported(site, verb):
     """An earlier version changed only the account for all hosts. The leader does not notice yet."""
     site.init()
     site.add_other_nodes()
@@ -150,7 +150,7 @@ def test_change_leaves_other_logins_alone(site, printed):
 
 
 @pytest.mark.parametrize("printed", [False, True])
-def test_server_that_refuses_hashes(site, lab, printed):
+def test_clear_text_is_sent_only_if_hashes_are_refused(site, lab, printed):
     """A refused hash would throw the node out of the cluster."""
     run = site.run_printed if printed else site.init
     warning = "the password is sent in clear text"
@@ -173,7 +173,7 @@ def test_server_that_refuses_hashes(site, lab, printed):
     assert lab.whole()
 
 
-def test_no_statement_shows_the_password(site):
+def test_password_is_not_in_general_log(site):
     """Not even to the log of the node that init talks to."""
     log = site.node.dir / "general.log"
     site.node.query("SET GLOBAL general_log_file = %s, GLOBAL general_log = ON", (str(log),))
@@ -187,7 +187,7 @@ def test_no_statement_shows_the_password(site):
     pymysql.connect(unix_socket=str(site.node.socket), user=site.user, password=site.password).close()
 
 
-def test_administrator_who_cannot_read_accounts(site):
+def test_unreadable_account_keeps_its_password(site):
     """init cannot compare the password, and must not replace it unasked."""
     site.init()
     first, admin = site.password, f"{site.user}_dba"

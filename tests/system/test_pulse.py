@@ -24,7 +24,7 @@ def marked(group):
     return group.lab.nodes[0].query(sql, (group.lease,))[0][0]
 
 
-def test_row_locks_cause_pulses_that_stay_local_and_never_go_back(three):
+def test_pulses_stay_local_and_never_decrease(three):
     leader, nodes = three.leader(), three.lab.nodes
     wait_for("the mark", lambda: marked(three), 10)
     connections = [node.connect() for node in nodes]

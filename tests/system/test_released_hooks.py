@@ -62,7 +62,7 @@ def stop_restart_and_fence(group, member):
 
 @each_release
 @pytest.mark.parametrize("cgroup", ["auto", "off"])
-def test_released_sidecar_with_new_hook(group, release, cgroup):
+def test_released_sidecar_works_with_new_hook(group, release, cgroup):
     member = add_released(group, release, cgroup=cgroup)
     group.init().start()
     wait_start(group, 1)
@@ -71,7 +71,7 @@ def test_released_sidecar_with_new_hook(group, release, cgroup):
 
 
 @each_release
-def test_new_sidecar_with_copy_of_released_hook(group, release):
+def test_new_sidecar_works_with_released_hook(group, release):
     member = group.add(1, restarts=3)
     copy = member.dir / "process"
     copy.write_text(release.source("hooks/process"))

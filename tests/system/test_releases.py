@@ -158,7 +158,7 @@ def marked_pair(group, pair):
     return pair
 
 
-def test_an_upgrade_member_by_member(group, pair, released, current):
+def test_lease_survives_rolling_upgrade(group, pair, released, current):
     """The schema is upgraded under a released leader. The last member follows later."""
     old, new = pair
     install(new, released)
@@ -203,7 +203,7 @@ def test_init_enables_pulses_under_running_sidecars(group, lab, pair, current):
     group.wait_leader(3 * TTL_S)  # the follower has learnt to take a marked row
 
 
-def test_a_released_member_on_a_new_schema(group, lab, pair):
+def test_released_member_works_on_new_schema(group, lab, pair):
     """One host was forgotten at the upgrade. Its verbs work, and it takes over from a dead new leader."""
     old, new = pair
     init(new)
@@ -222,7 +222,7 @@ def test_a_released_member_on_a_new_schema(group, lab, pair):
 
 
 @pytest.mark.full
-def test_a_lease_from_a_released_init_on_a_new_schema(group, pair):
+def test_row_stays_unmarked_until_new_init(group, pair):
     """It has no pulse table until the new init runs."""
     old, new = pair
     config = new.config.read_text()
@@ -238,7 +238,7 @@ def test_a_lease_from_a_released_init_on_a_new_schema(group, pair):
 
 
 @pytest.mark.full
-def test_a_late_released_member_cannot_take_a_marked_row(group, marked_pair):
+def test_late_released_member_cannot_take_marked_row(group, marked_pair):
     old, new = marked_pair
     new.kill()
     old.start()
@@ -249,7 +249,7 @@ def test_a_late_released_member_cannot_take_a_marked_row(group, marked_pair):
 
 
 @pytest.mark.full
-def test_a_released_member_joins_during_a_stall(group, lab, release, marked_pair):
+def test_leader_stays_when_old_member_joins_in_stall(group, lab, release, marked_pair):
     """The first release claims. The later one does not compete, because its causal reads hang."""
     old, new = marked_pair
     with write_stall.Ddl(lab, 2.5 * TTL_S):
@@ -261,7 +261,7 @@ def test_a_released_member_joins_during_a_stall(group, lab, release, marked_pair
 
 
 @pytest.mark.full
-def test_a_downgraded_follower_unmarks_the_row(group, marked_pair, released, current):
+def test_downgraded_follower_unmarks_row(group, marked_pair, released, current):
     """Its row in the member table still has the pulses_at of the new build."""
     old, _ = marked_pair
     install(old, current)
@@ -275,7 +275,7 @@ def test_a_downgraded_follower_unmarks_the_row(group, marked_pair, released, cur
 
 
 @pytest.mark.full
-def test_stall_timeout_zero_allows_a_downgrade(group, marked_pair, released):
+def test_stall_timeout_zero_allows_downgrade(group, marked_pair, released):
     """The leader dies without a release. Then the released build starts on its state files."""
     old, new = marked_pair
     config = new.config.read_text()
@@ -291,7 +291,7 @@ def test_stall_timeout_zero_allows_a_downgrade(group, marked_pair, released):
     assert CHECK_FAILED not in old.log_text() + new.log_text()
 
 
-def test_a_table_that_a_release_has_protected(group, pair):
+def test_protected_table_survives_upgrade(group, pair):
     """Its triggers stay, and so does the controller's connection."""
     old, new = pair
     init(old)

@@ -19,7 +19,7 @@ def reload(member, **options):
     wait_for("the status", lambda: file.stat().st_mtime_ns > seen, 5)
 
 
-def test_reload_while_leading(three):
+def test_reload_keeps_controller_running(three):
     leader = three.leader()
     wait_for("its ticks", lambda: three.observer.watched, 5)
     reload(leader, priority=0, restarts=3, controller_version="9.9", controller_port=4711, log_level="debug")
@@ -37,7 +37,7 @@ def test_reload_while_leading(three):
     assert len(three.observer.spans()) == 1
 
 
-def test_lowered_priority_counts_in_the_next_election(three):
+def test_lowered_priority_applies_to_next_election(three):
     """And "restarts", raised while leading, counts for a controller that dies then."""
     leader = three.leader()
     chosen, other = [m for m in three.members if m is not leader]

@@ -109,7 +109,7 @@ def in_ci(table, *names):
 
 
 @pytest.mark.parametrize("name", in_ci(LOCKS_OUT, "everything", "free_with_a_nonce"))
-def test_release_repairs(lease, name):
+def test_release_fixes_damaged_row(lease, name):
     edit, repaired = LOCKS_OUT[name]
     member, key = lease.member, lease.group.lease
     lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
@@ -132,7 +132,7 @@ def test_release_repairs(lease, name):
 
 
 @pytest.mark.parametrize("name", in_ci(HARMLESS, "epoch_below_the_limit"))
-def test_members_get_over(lease, name):
+def test_members_lead_despite_harmless_edit(lease, name):
     epochs = [lease.lead_once()]
     lease.edit(HARMLESS[name])
     epochs += [lease.lead_once() for _ in range(3)]
@@ -140,7 +140,7 @@ def test_members_get_over(lease, name):
 
 
 @pytest.mark.full
-def test_used_epoch_never_goes_back(lease):
+def test_used_epoch_never_decreases(lease):
     """The member table and the state file have an epoch above the limit. Then the row loses it twice."""
     lease.edit(f"epoch = {LIMIT}")
     used = lease.lead_once()
@@ -153,7 +153,7 @@ def test_used_epoch_never_goes_back(lease):
 
 
 @pytest.mark.full
-def test_counter_runs_out_under_a_leader(lease):
+def test_counter_is_fixed_only_without_live_leader(lease):
     """Its renewals go on, so release must not overrule it."""
     lease.edit(f"counter = {LIMIT - 20}")
     first = lease.lead()
@@ -165,7 +165,7 @@ def test_counter_runs_out_under_a_leader(lease):
     assert lease.lead() > first
 
 
-def test_database_refuses(lease):
+def test_database_refuses_damaging_edits(lease):
     high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2 ** 61 + 1, LIMIT - 1, MOST)]
     forged = f"epoch = {LIMIT + 2 ** 48 - 1}, counter = {2 ** 48}, renewed_at = NOW()"
     for edit in *high, forged, "name = 'other'":
@@ -174,7 +174,7 @@ def test_database_refuses(lease):
     assert lease.release().returncode == 3  # nothing to repair
 
 
-def test_only_the_epoch_table_is_spoiled(lease):
+def test_release_fixes_damaged_epoch_table(lease):
     """Someone has set the row back by hand. No epoch in between may pass the guard afterwards."""
     lease.edit("epoch = 7")
     lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (lease.group.lease,))
@@ -185,7 +185,7 @@ def test_only_the_epoch_table_is_spoiled(lease):
     assert lease.value("epoch", "writer") == 0
 
 
-def test_release_lifts_no_stop_and_no_retirement(lease):
+def test_release_keeps_stop_and_retirement(lease):
     key = (lease.group.lease,)
     lease.edit(f"epoch = {MOST}, counter = {MOST}, stopped_at = '0000-00-00', stop_reason = '\\0', "
                "retired_at = '9999-12-31', retired_by = ' .', reviving = -1")
@@ -197,7 +197,7 @@ def test_release_lifts_no_stop_and_no_retirement(lease):
 
 
 @pytest.mark.full
-def test_renamed_before_the_upgrade(lease):
+def test_init_restores_renamed_lease(lease):
     first = lease.lead_once()
     lease.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
     lease.node.query("UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s",
@@ -208,7 +208,7 @@ def test_renamed_before_the_upgrade(lease):
 
 
 @pytest.mark.full
-def test_spoiled_on_a_released_schema(lease):
+def test_damage_on_released_schema_needs_init(lease):
     member = lease.member
     lease.node.query("DROP DATABASE galera_lease")
     released = LATEST.tree() / "usr/local/bin/galera-lease"

@@ -12,7 +12,7 @@ COMMITS = "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE '
 
 
 @pytest.mark.deep
-def test_replayed_proof_blames_no_binlog_filter(lease, group, lab):
+def test_replayed_proof_is_not_taken_for_binlog_filter(lease, group, lab):
     first, second = lab.nodes[:2]
     member = group.members[0]
     first.query(lease.work(1, "locked"))

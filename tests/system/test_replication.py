@@ -61,7 +61,7 @@ def same_everywhere(lab):
 
 @pytest.mark.parametrize("engine",
                          ["MyISAM", *(pytest.param(e, marks=pytest.mark.deep) for e in ("Aria", "MEMORY"))])
-def test_engine_under_a_leader(three, lab, engine):
+def test_no_member_leads_on_unreplicated_engine(three, lab, engine):
     """ALTER TABLE, or a restore with another default engine, while one leads."""
     starts = acted(three)
     lab.nodes[0].query(f"ALTER TABLE galera_lease.lease ENGINE = {engine}")
@@ -78,7 +78,7 @@ def test_engine_under_a_leader(three, lab, engine):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_binlog_filters(group, lab, configured):
+def test_no_member_leads_behind_binlog_filter(group, lab, configured):
     """my.cnf as for an asynchronous replica, in both ways to write it."""
     for index in (1, 2, 3):
         group.add(index)
@@ -98,7 +98,7 @@ def test_binlog_filters(group, lab, configured):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_bootstrapped_after_a_full_stop(three, lab):
+def test_lease_recovers_after_full_stop(three, lab):
     """The cluster keeps its identity, so init need not run again."""
     for node in lab.nodes:
         node.stop()
@@ -127,7 +127,7 @@ def split(three, lab):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_bootstrapped_as_a_new_cluster(three, split):
+def test_new_cluster_must_be_confirmed(three, split):
     leader, why = three.leader(), "the lease belongs to cluster"
     by_sockets = [
         f"unix:{n.socket}" for n in (split.node, *(m.node for m in three.members if m is not split))]

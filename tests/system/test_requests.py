@@ -58,7 +58,7 @@ def asked_by_hand(group, member):
                                     (group.lease,))[0][0]
 
 
-def test_sidecar_killed_over_a_request(slow):
+def test_outcome_is_unknown_after_sidecar_kill(slow):
     """The restarted sidecar reports the outcome, also to the waiting client. It leaves the requests of other
     members alone."""
     leader, other = slow.members
@@ -77,7 +77,7 @@ def test_sidecar_killed_over_a_request(slow):
     assert outcome(slow, ask(slow, "step_down(%s, %s)", "still heard?")).startswith("done: ")
 
 
-def test_told_to_end_and_the_outcome_cannot_be_written(slow):
+def test_outcome_is_unknown_after_failed_write(slow):
     leader, _ = slow.members
     with trigger(slow, "request", f"NEW.lease = '{slow.lease}' AND NEW.outcome <> ''",
                  "SIGNAL SQLSTATE '45000'"):
@@ -89,7 +89,7 @@ def test_told_to_end_and_the_outcome_cannot_be_written(slow):
     assert outcome(slow, request) == UNKNOWN
 
 
-def test_the_word_of_the_next_life_is_lost(slow):
+def test_outcome_write_is_retried(slow):
     """The first writes of the outcome are refused, then one times out. The sidecar retries until the outcome
     is stored, exactly once."""
     leader, _ = slow.members
@@ -107,7 +107,7 @@ def test_the_word_of_the_next_life_is_lost(slow):
     assert request_row(slow, requests[0])[3] == len(requests)
 
 
-def test_switchover_ends_when_the_next_controller_runs(slow):
+def test_switchover_returns_when_next_controller_runs(slow):
     leader, other = slow.members
     other.hook["promote"] = hook_script(other, "promote", f"sleep 1\nexec {other.hook['promote']}\n")
     other.terminate()
@@ -166,7 +166,7 @@ def starting(group):
 
 
 @pytest.mark.parametrize("verb", [("step-down",), ("switchover", "--to", "m2")], ids=lambda v: v[0])
-def test_a_start_that_hangs_is_ended_by_an_operator(starting, verb):
+def test_operator_can_abort_hung_promote(starting, verb):
     leader, other = starting.members
     able = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0", (
         starting.lease, other.name)
@@ -186,7 +186,7 @@ def test_a_start_that_hangs_is_ended_by_an_operator(starting, verb):
     assert {span[0] for span in starting.observer.spans()} == {other.name}
 
 
-def test_a_hold_waits_until_it_leads(starting):
+def test_hold_waits_until_promotion_ends(starting):
     leader, other = starting.members
     request = ask(starting, "hold(%s, %s, %s)", "60", "once it leads")
     with pytest.raises(TimeoutError):
@@ -197,7 +197,7 @@ def test_a_hold_waits_until_it_leads(starting):
     assert starting.leader() is leader
 
 
-def test_nobody_leads_after_a_switchover(slow):
+def test_switchover_reports_hung_successor(slow):
     """The successor's promote hook hangs. The old leader has done its part, and the operator is told what
     blocks the start."""
     leader, other = slow.members

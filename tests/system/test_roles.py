@@ -73,7 +73,7 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_terminated_in_every_role(group, role, slow_claims):
+def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
     """The sidecar exits cleanly: none of its processes is left, its row says so, and the other member
     leads."""
     member = in_role(group, role, slow_claims)
@@ -88,7 +88,7 @@ def test_terminated_in_every_role(group, role, slow_claims):
 @pytest.mark.parametrize("later", (False, pytest.param(True, marks=[pytest.mark.deep, pytest.mark.full])),
                          ids=("at_once", "after_ttl"))
 @pytest.mark.parametrize("role", ROLES)
-def test_killed_in_every_role(group, role, later, slow_claims):
+def test_lease_recovers_from_kill_in_every_role(group, role, later, slow_claims):
     member = in_role(group, role, slow_claims)
     member.kill()
     if later:
@@ -103,7 +103,7 @@ def test_killed_in_every_role(group, role, later, slow_claims):
 
 
 @pytest.mark.parametrize("first", ("sidecar", "guardian"))
-def test_sidecar_and_guardian_frozen_together(group, first):
+def test_first_thawed_process_stops_controller(group, first):
     """No process can fence in time, which is outside the promise. But the first process that thaws stops the
     old controller. The guardian does so at once. A sidecar gives its guardian the time of a fence, then
     starts another guardian."""
@@ -139,7 +139,7 @@ def test_sidecar_and_guardian_frozen_together(group, first):
     assert epochs == sorted(set(epochs))
 
 
-def test_sidecar_and_guardian_frozen_for_a_moment(three):
+def test_leader_survives_short_freeze(three):
     """Shorter than the silence that a lease survives: nothing happens."""
     leader = three.leader()
     guardian = leader.guardian()

@@ -49,7 +49,7 @@ def one(group):
     group.init()  # all tests share the schema
 
 
-def test_what_was_dropped_or_edited_is_mended(one, group, lab):
+def test_init_repairs_damaged_objects(one, group, lab):
     """init repairs and names each damaged object, with its dependencies. A second run finds nothing to do."""
     root = lab.nodes[0].connect()
     lease = answer(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'")
@@ -62,7 +62,7 @@ def test_what_was_dropped_or_edited_is_mended(one, group, lab):
     assert answer(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
 
 
-def test_a_leader_leads_on_while_all_code_is_replaced(group, lab):
+def test_leader_stays_while_routines_are_replaced(group, lab):
     """As at an upgrade; and no other write of the cluster is held for long."""
     leader = group.add(1)
     group.init().start()
@@ -83,7 +83,7 @@ def test_a_leader_leads_on_while_all_code_is_replaced(group, lab):
     assert group.leader() is leader and [span[2] for span in group.observer.spans()] == [1]
 
 
-def test_no_text_of_a_later_revision_is_replaced(one, lab):
+def test_init_keeps_objects_of_later_revision(one, lab):
     """This build's init runs after a later build's. It keeps the later view, and creates the missing
     objects."""
     root = lab.nodes[0].connect()
@@ -107,7 +107,7 @@ def test_no_text_of_a_later_revision_is_replaced(one, lab):
         answer(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
 
 
-def test_protected_tables_after_their_owner_was_dropped(one, group, lab):
+def test_init_restores_rights_on_protected_tables(one, group, lab):
     """The owner's rights were dropped too, so no account could write to the tables."""
     root = lab.nodes[0].connect()
     for sql in ("CREATE DATABASE `it's ``app`",
@@ -126,7 +126,7 @@ def test_protected_tables_after_their_owner_was_dropped(one, group, lab):
         answer(root, "DROP DATABASE `it's ``app`")
 
 
-def test_a_dump_without_routines_is_completed(group, lab):
+def test_init_completes_dump_without_routines(group, lab):
     """As mariadb-dump makes it unless it is told otherwise: its restore stops at the first view that calls a
     function."""
     member = group.add(1)
@@ -146,7 +146,7 @@ def test_a_dump_without_routines_is_completed(group, lab):
     group.wait_leader(20)
 
 
-def test_what_is_printed_makes_the_same(one, lab):
+def test_printed_sql_equals_init(one, lab):
     """The printed SQL is for an administrator to run. Afterwards init has nothing to do."""
     node = lab.nodes[0]
     sql = one.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
@@ -157,7 +157,7 @@ def test_what_is_printed_makes_the_same(one, lab):
     assert init(one) == []
 
 
-def test_nothing_is_begun_that_may_not_be_ended(one, group, lab):
+def test_init_changes_nothing_without_privileges(one, group, lab):
     """The administrator has rights only on tables. init checks the rights before it changes anything."""
     root = lab.nodes[0].connect()
     (group.dir / "dba").write_text("secret\n")
@@ -191,7 +191,7 @@ def test_nothing_is_begun_that_may_not_be_ended(one, group, lab):
 
 # ---- a member that is gone for good
 
-def test_forget(three, lab):
+def test_forget_removes_only_dead_member(three, lab):
     """forget refuses a live member and the leader. It removes a member whose host is gone from all lists."""
     leader = three.leader()
     follower, gone = (m for m in three.members if m is not leader)
@@ -211,7 +211,7 @@ def test_forget(three, lab):
     wait_for("its return", lambda: gone.name in follower.cli("list").stdout, 15)
 
 
-def test_what_a_member_remembers_is_not_forgotten(one, group, lab):
+def test_forget_refuses_member_with_higher_epoch(one, group, lab):
     """forget refuses a member that remembers a higher epoch than the lease: commits were lost, and the next
     epoch must be higher still. It also refuses a live member whose clock differs."""
     root = lab.nodes[0].connect()
@@ -233,7 +233,7 @@ def test_what_a_member_remembers_is_not_forgotten(one, group, lab):
     answer(root, "DROP USER alice@localhost")
 
 
-def test_who_writes_again_after_a_stall_is_not_forgotten(one, group, lab):
+def test_forget_refuses_member_after_write_stall(one, group, lab):
     """When a database node dies, all writes stall for 6.5 s, including heartbeats."""
     root = lab.nodes[0].connect()
     answer(root, f"UPDATE galera_lease.lease SET ttl_ms = 10000 WHERE name = '{group.lease}'")

@@ -27,7 +27,7 @@ def test_init_accepts_this_server(group):
      "NEW.epoch = (SELECT epoch FROM galera_lease.epoch WHERE name = NEW.name)",
      "stale controller can commit"),
 ], ids=["fails", "accepts"])
-def test_init_reports_a_guard_that_does_not_work(group, body, says):
+def test_init_reports_broken_guard(group, body, says):
     member = group.add(1)
     group.init()
     member.node.query("CREATE TRIGGER galera_lease.spoil BEFORE INSERT ON galera_lease.guard "
@@ -41,7 +41,7 @@ def test_init_reports_a_guard_that_does_not_work(group, body, says):
     assert init(member).returncode == 0
 
 
-def test_enable_refuses_no_tls_with_an_old_connector(lab):
+def test_enable_refuses_no_tls_with_old_connector(lab):
     lab.repair()
     done = subprocess.run([BINARY, "enable", "--dry-run", "--lease", "plain", "--command", "/bin/sleep 600",
                            "--no-tls", "--socket", lab.nodes[0].socket], capture_output=True, text=True,

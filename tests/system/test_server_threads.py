@@ -170,7 +170,7 @@ def test_connections_stay_open(group, lab, shape):
 
 
 @pytest.mark.full
-def test_the_node_that_works_is_found(group, lab):
+def test_writable_node_is_found(group, lab):
     """Two nodes lag. Without flow control, the third one commits."""
     member = held_leader(group)
     working = lab.nodes[2]
@@ -195,7 +195,7 @@ def test_the_node_that_works_is_found(group, lab):
             node.query("SET GLOBAL wsrep_desync = OFF")
 
 
-def test_a_full_server_keeps_its_leader(group, lab):
+def test_full_server_keeps_its_leader(group, lab):
     """The applications have taken all connections, and keep them after the stall."""
     member = held_leader(group)
     with contextlib.ExitStack() as stack:
@@ -220,7 +220,7 @@ def test_a_full_server_keeps_its_leader(group, lab):
 
 
 @pytest.mark.full
-def test_history_survives(group, lab):
+def test_history_survives_stall(group, lab):
     """Entries from the stall are stored after it. The unit test background_queue covers long stalls."""
     member = group.add(1, ttl="2s")
     member.endpoints = endpoints_of(lab, "socket")

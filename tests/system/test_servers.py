@@ -99,7 +99,7 @@ def done(member, *args):
 
 @pytest.mark.parametrize("name", WORKS)
 @pytest.mark.full
-def test_works_with(cluster, group, name):
+def test_lease_works_with_server_options(cluster, group, name):
     """A lease from nothing: made, taken, looked at, held and given back."""
     server = cluster(*WORKS[name])
     member = on(group, server)
@@ -163,7 +163,7 @@ def same_word(member, reason, action):
     assert " 0 failed" not in checked.stdout
 
 
-def test_one_reason_for_all_who_ask(made, group):
+def test_all_verbs_report_the_same_cause(made, group):
     server, member = made
     for name, (wrong, right, reason, action) in OBSTACLES.items():
         server.query(wrong)
@@ -186,7 +186,7 @@ def test_one_reason_for_all_who_ask(made, group):
 
 
 @pytest.mark.full
-def test_check_hook_that_cannot_tell(made, group):
+def test_all_verbs_report_failing_check_hook(made, group):
     """The only member never confirms that its controller is stopped. The database does not know this
     member."""
     _, member = made
@@ -203,7 +203,7 @@ def test_check_hook_that_cannot_tell(made, group):
 
 
 @pytest.mark.full
-def test_password_that_a_plugin_refuses(cluster, group):
+def test_init_reports_refused_password(cluster, group):
     server = cluster(*PASSWORD_PLUGINS)
     refused = on(group, server, "0a1b2c3d4e5f").cli("init", "--socket", str(server.socket))
     assert (refused.returncode == 1
@@ -213,7 +213,7 @@ def test_password_that_a_plugin_refuses(cluster, group):
 
 @pytest.mark.parametrize("option", ["--binlog-do-db=app", "--binlog-ignore-db=galera_lease"])
 @pytest.mark.full
-def test_init_where_rows_stay_on_their_node(cluster, group, option):
+def test_init_refuses_binlog_filter(cluster, group, option):
     """Each node would have a lock of its own, and several init would make the schema at one time."""
     server = cluster(option)
     member = on(group, server)
@@ -231,7 +231,7 @@ def test_init_where_rows_stay_on_their_node(cluster, group, option):
 
 @pytest.mark.parametrize("right", ["BINLOG ADMIN", ""])
 @pytest.mark.full
-def test_what_is_printed_makes_all_of_it(cluster, group, right):
+def test_printed_sql_sets_up_empty_server(cluster, group, right):
     """Runs the printed SQL with the client on an empty server. Only the last part needs a special
     privilege."""
     server = cluster()
@@ -252,7 +252,7 @@ def test_what_is_printed_makes_all_of_it(cluster, group, right):
 
 
 @pytest.mark.full
-def test_administrator_without_super(cluster, group):
+def test_init_lists_missing_privileges(cluster, group):
     """Without the right to create triggers, init changes nothing. With only the rights that it names, it
     creates everything."""
     server = cluster()
@@ -286,7 +286,7 @@ def test_administrator_without_super(cluster, group):
 
 
 @pytest.mark.full
-def test_disk_of_the_server_is_full(lab, group):
+def test_all_verbs_report_server_out_of_space(lab, group):
     """With a binary log commits wait for room, and reads are answered."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="gl-disk-"))
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=420m,mode=755", "tmpfs", str(folder)], check=True)

@@ -16,7 +16,7 @@ def epochs(group):
     return [span[2] for span in group.observer.spans()]
 
 
-def test_three_at_once_elect_exactly_one(group):
+def test_simultaneous_start_elects_one_leader(group):
     for index in (1, 2, 3):
         group.add(index)
     group.init()
@@ -41,7 +41,7 @@ def stays(member, role):
     return True
 
 
-def test_follower_restart_disturbs_nobody(three):
+def test_follower_restart_does_not_affect_leader(three):
     leader = three.leader()
     follower = next(m for m in three.members if m is not leader)
     for end in (follower.kill, follower.terminate):
@@ -52,7 +52,7 @@ def test_follower_restart_disturbs_nobody(three):
     assert len(three.observer.spans()) == 1
 
 
-def test_sidecar_killed_is_fenced_and_resumes(three):
+def test_killed_sidecar_is_fenced_and_resumes(three):
     leader = three.leader()
     wait_for("the watch on its controller", lambda: three.observer.watched, 5)
     killed = boottime_ns()
@@ -76,7 +76,7 @@ def test_sidecar_killed_is_fenced_and_resumes(three):
         ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(told, (three.lease, leader.name)), 5)
 
 
-def test_sidecar_killed_for_good(three):
+def test_lease_fails_over_when_sidecar_stays_dead(three):
     leader = three.leader()
     killed = boottime_ns()
     leader.kill()
@@ -85,7 +85,7 @@ def test_sidecar_killed_for_good(three):
     assert (start - killed) / 1e9 < TTL * 1.01 + 0.15 + 2.0
 
 
-def test_sidecar_frozen_past_its_deadline(three):
+def test_lease_fails_over_when_sidecar_freezes(three):
     leader = three.leader()
     leader.signal(signal.SIGSTOP)
     other = three.wait_leader(20, other_than=leader)
@@ -107,7 +107,7 @@ def guardians(member):
     return found
 
 
-def test_guardian_killed_once_comes_back(three):
+def test_killed_guardian_is_restarted(three):
     leader = three.leader()
     old = leader.guardian()
     os.kill(old, signal.SIGKILL)
@@ -119,7 +119,7 @@ def test_guardian_killed_once_comes_back(three):
     assert epochs(three) == [1]
 
 
-def test_guardian_killed_again_and_again_steps_down(three):
+def test_leader_steps_down_after_guardian_deaths(three):
     leader = three.leader()
     for _ in range(2):
         old = leader.guardian()
@@ -129,7 +129,7 @@ def test_guardian_killed_again_and_again_steps_down(three):
     assert "reason=guardian" in leader.log_text()
 
 
-def test_controller_dies_is_restarted_then_released(group):
+def test_dead_controller_is_restarted_then_released(group):
     for index in (1, 2, 3):
         group.add(index, restarts=2)
     group.init().start()
@@ -146,7 +146,7 @@ def test_controller_dies_is_restarted_then_released(group):
     wait_for("its controller", lambda: epochs(group) == [1, 2, 3, 4], 5)
 
 
-def test_controller_started_behind_our_back_is_stopped(three):
+def test_rogue_controller_is_stopped(three):
     follower = next(m for m in three.members if m is not three.leader())
     rogue, ticks = follower.dir / "rogue", follower.dir / "rogue-ticks"
     environment = {
@@ -166,7 +166,7 @@ def test_controller_started_behind_our_back_is_stopped(three):
     assert epochs(three) == [1]
 
 
-def test_stubborn_controller_leaves_nothing_behind(group):
+def test_controller_ignoring_sigterm_is_killed(group):
     for index in (1, 2):
         group.add(index).command += " --stubborn"
     group.init().start()
@@ -178,7 +178,7 @@ def test_stubborn_controller_leaves_nothing_behind(group):
     assert key[0] == leader.name
 
 
-def test_stubborn_controller_without_cgroups(group):
+def test_controller_is_killed_without_cgroups(group):
     for index in (1, 2):
         group.add(index, cgroup="off").command += " --stubborn"
     group.init().start()
@@ -197,7 +197,7 @@ def hook_script(member, name, text):
     return str(path)
 
 
-def test_a_part_of_the_fence_that_hangs(group):
+def test_hung_fence_script_does_not_block_others(group):
     """The hanging script comes first. Without a budget per script, the script that stops the controller would
     never run."""
     for index in (1, 2):
@@ -215,7 +215,7 @@ def test_a_part_of_the_fence_that_hangs(group):
     assert key[0] == leader.name
 
 
-def test_demote_hangs_is_fenced_never_released_early(group):
+def test_hung_demote_is_fenced_before_release(group):
     for index in (1, 2):
         m = group.add(index)
         m.hook["demote"] = hook_script(m, "demote", "[ \"$GALERA_LEASE_REASON\" = start ] || sleep 600\n")
@@ -231,7 +231,7 @@ def test_demote_hangs_is_fenced_never_released_early(group):
     assert re.search('event=hook-kill .* hook=demote .* why="its budget is used up"', log), log
 
 
-def test_step_down_that_loses_the_lease_says_so(group):
+def test_step_down_reports_lost_lease(group):
     """Another member takes the row before the stop is confirmed. The outcome must not say that the lease was
     released."""
     leader = group.add(1)
@@ -253,7 +253,7 @@ def test_step_down_that_loses_the_lease_says_so(group):
     assert 'event=lost ' in leader.log_text() and 'another member may lead' in leader.log_text()
 
 
-def test_a_check_that_says_1_for_stopped(group):
+def test_check_exit_1_does_not_confirm_stop(group):
     """As `pidof` does. No controller is ever started; status says what is expected, and the sidecar ends when
     told."""
     m = group.add(1)
@@ -269,7 +269,7 @@ def test_a_check_that_says_1_for_stopped(group):
              lambda: not [words for _, words in group.left() if "galera-lease-guardian" in words], 5)
 
 
-def test_a_guardian_whose_check_cannot_tell_ends_when_told(group):
+def test_guardian_exits_on_sigterm_if_check_fails(group):
     """Its sidecar was killed, and the check hook answers 1 for ever. The configuration names a better one by
     now."""
     m = group.add(1)
@@ -290,7 +290,7 @@ def test_a_guardian_whose_check_cannot_tell_ends_when_told(group):
 
 
 @pytest.mark.parametrize("how", ["exit 1", "sleep 600"])
-def test_promote_fails_or_hangs_another_tries(group, how):
+def test_another_member_leads_after_failed_promote(group, how):
     for index in (1, 2):
         m = group.add(index, promote_budget="2s", priority=200 if index == 1 else 100)
         if index == 1:
@@ -310,7 +310,7 @@ def lives(pid):
 
 
 @pytest.mark.parametrize("cgroup", ("auto", "off"))
-def test_killed_with_its_guardian_during_a_slow_promote(group, cgroup):
+def test_interrupted_promote_is_not_resumed(group, cgroup):
     """The processes of the unfinished script die with the sidecar and guardian. Earlier scripts leave a
     half-started controller. The next sidecar does not resume with it, but stops it first (R9)."""
     m = group.add(1, cgroup=cgroup)
@@ -341,7 +341,7 @@ def test_killed_with_its_guardian_during_a_slow_promote(group, cgroup):
     assert not (m.run / "promoting").exists()
 
 
-def test_terminate_releases(three):
+def test_sigterm_releases_lease(three):
     leader = three.leader()
     assert leader.terminate() == 0
     log = leader.log_text()
@@ -355,7 +355,7 @@ def test_terminate_releases(three):
         wait_for("its cgroup folders to go", lambda: not os.path.exists(folder), 5)
 
 
-def test_terminate_twice_changes_nothing(group):
+def test_second_sigterm_changes_nothing(group):
     for index in (1, 2):
         m = group.add(index)
         m.hook["demote"] = hook_script(m, "demote", f"sleep 0.5\nexec {m.hook['demote']}\n")
@@ -368,7 +368,7 @@ def test_terminate_twice_changes_nothing(group):
     assert "event=released" in leader.log_text()
 
 
-def test_twenty_elections_in_a_row(three):
+def test_twenty_step_downs_all_hand_over(three):
     for _ in range(20):
         leader = three.wait_leader(15)
         done = leader.cli("step-down", "--timeout", "20s")

@@ -135,7 +135,7 @@ def held(group, lab):
 
 
 @pytest.mark.deep
-def test_roles_may_do_what_they_need_and_nothing_else(held, lab):
+def test_roles_have_exactly_their_privileges(held, lab):
     wrong = []
     request = answer(held.root, f"CALL galera_lease.unhold('{held.lease}')")[0][0]
     for role in ROLES:
@@ -154,7 +154,7 @@ def test_roles_may_do_what_they_need_and_nothing_else(held, lab):
     assert answer(held.root, f"SELECT epoch FROM galera_lease.lease WHERE name = '{held.lease}'") == ((7,),)
 
 
-def test_an_operator_has_an_account_of_his_own(held):
+def test_verbs_work_with_operator_role(held):
     """The verbs for people work with the operator's role, and the history says who asked."""
     member = held.members[0]
     member.options["user"] = "sql_operator"
@@ -165,7 +165,7 @@ def test_an_operator_has_an_account_of_his_own(held):
     assert "sql_operator@localhost" in member.cli("history").stdout
 
 
-def test_history_of_an_eventful_day(held):
+def test_history_shows_newest_500_events(held):
     """There are more events than fit in one answer. The newest are shown, in order."""
     rows = ", ".join(
         f"('{held.lease}', {n}, 'm1', 'promoted', 'start {n}', UTC_TIMESTAMP(3) - INTERVAL {2000 - n} SECOND)"
@@ -179,7 +179,7 @@ def test_history_of_an_eventful_day(held):
     assert short.returncode == 0 and short.stderr == "" and 300 < len(json.loads(short.stdout)) < 500
 
 
-def test_switchover_to_one_that_backs_off_says_so(held, lab):
+def test_switchover_reports_target_in_backoff(held, lab):
     answer(
         held.root,
         "UPDATE galera_lease.member SET priority = 0, why_not = 'It backs off after a failed start or a "
@@ -190,7 +190,7 @@ def test_switchover_to_one_that_backs_off_says_so(held, lab):
     assert "m2 cannot take the lease now: It backs off after a failed start or a step-down." in text
 
 
-def test_switchover_to_one_that_has_ended_says_who_is_there(held, lab):
+def test_switchover_to_ended_member_lists_candidates(held, lab):
     answer(
         held.root,
         "UPDATE galera_lease.member SET role = 'ended', priority = 0, seen_at = '2026-01-02 03:04:05' "
@@ -230,7 +230,7 @@ def test_switchover_to_one_that_has_ended_says_who_is_there(held, lab):
     ("request_outcome(0)", "there is no such request"),
     ("request_outcome(NULL)", "there is no such request"),
 ])
-def test_procedures_name_the_mistake(held, lab, call, says):
+def test_procedures_refuse_bad_arguments(held, lab, call, says):
     connection = login(lab.nodes[0], "sql_operator")
     for mode in ("STRICT_TRANS_TABLES", ""):  # a lax mode must not cut an argument into a good one
         answer(connection, f"SET sql_mode = '{mode}'")
@@ -240,7 +240,7 @@ def test_procedures_name_the_mistake(held, lab, call, says):
                   f"SELECT COUNT(*) FROM galera_lease.request WHERE lease = '{held.lease}'") == ((0,),)
 
 
-def test_nobody_leads_only_alarms_are_acknowledged(held, lab):
+def test_only_alarm_ack_works_without_leader(held, lab):
     answer(
         held.root,
         f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held.lease}'")
@@ -251,7 +251,7 @@ def test_nobody_leads_only_alarms_are_acknowledged(held, lab):
     assert answer(connection, f"CALL galera_lease.alarm_ack('{held.lease}', 'restored on purpose')")[0][0] > 0
 
 
-def test_requests_say_who_asked_and_are_read_back_from_another_node(held, lab):
+def test_requests_record_caller_and_replicate(held, lab):
     operator = login(lab.nodes[0], "sql_operator")
     ids = {}
     for action, call in (("hold", "hold('{0}', 600, 'new disks')"), ("unhold", "unhold('{0}')"),
@@ -301,7 +301,7 @@ def test_alarms_last_until_acknowledged(held, lab):
                       "sql_operator@localhost", "restored on purpose"),)
 
 
-def test_break_glass_release_frees_only_the_epoch_that_was_named(held, lab):
+def test_release_frees_only_the_given_epoch(held, lab):
     operator = login(lab.nodes[0], "sql_operator")
     row = (
         "SELECT state, epoch, counter, HEX(nonce) = REPEAT('0', 32) FROM galera_lease.lease WHERE name = "
@@ -321,7 +321,7 @@ def columns(connection, view):
         return [c[0] for c in cursor.description]
 
 
-def test_views_read_well(held, lab):
+def test_views_show_members_and_leader(held, lab):
     reader = login(lab.nodes[0], "sql_reader")
     assert columns(reader, "controllers") == [
         "lease", "name", "standing", "version", "address", "port", "epoch", "seen_s", "priority", "comment"]
@@ -385,7 +385,7 @@ DRIFT = [  # a member's files, the leader's, what is said
 ]
 
 
-def test_file_drift(held):
+def test_file_drift_describes_differences(held):
     for mine, leaders, said in DRIFT:
         with held.root.cursor() as cursor:
             cursor.execute("SELECT galera_lease.file_drift(%s, %s)", (mine, leaders))
@@ -396,7 +396,7 @@ def test_file_drift(held):
 FORGED = 'new" level=error event=lost kernel="'
 
 
-def test_history_holds_what_happened_and_who_asked(group):
+def test_history_records_events_and_caller(group):
     """Real sidecars write the events. An operator's reason must not inject fields into the log."""
     for index in (1, 2):
         group.add(index)
@@ -463,7 +463,7 @@ def test_init_replaces_older_bodies_and_keeps_rows(held, lab):
     assert answer(held.root, f"SELECT epoch FROM galera_lease.epoch WHERE name = '{held.lease}'") == ((8,),)
 
 
-def test_nobody_can_log_in_as_the_owner(held, lab):
+def test_owner_account_cannot_log_in(held, lab):
     for password in ("", "invalid"):
         with pytest.raises(pymysql.MySQLError) as caught:
             pymysql.connect(unix_socket=str(lab.nodes[0].socket), user="galera_lease_owner",
@@ -471,7 +471,7 @@ def test_nobody_can_log_in_as_the_owner(held, lab):
         assert caught.value.args[0] in (1045, 1698, 4151)
 
 
-def test_init_makes_accounts_as_narrow_as_the_endpoints(group, lab):
+def test_init_limits_account_hosts_to_endpoints(group, lab):
     member = group.add(1)
     member.write_config()
     hosts = "SELECT host FROM mysql.user WHERE user = 'narrow' ORDER BY host"
@@ -493,7 +493,7 @@ def test_init_makes_accounts_as_narrow_as_the_endpoints(group, lab):
     assert init(tcp, "--account-host", "10.77.%")[1] == ["10.77.%"]
 
 
-def test_init_leaves_the_accounts_of_others_alone(group, lab):
+def test_init_leaves_foreign_account_unchanged(group, lab):
     member, root = group.add(1), lab.nodes[0].connect()
     member.write_config()
     answer(root, "CREATE OR REPLACE USER other@localhost IDENTIFIED BY 'its own'")
@@ -522,7 +522,7 @@ def test_init_leaves_the_accounts_of_others_alone(group, lab):
     answer(root, "DROP USER other@localhost")
 
 
-def test_init_changes_no_password_in_passing(group, lab):
+def test_init_changes_password_only_on_request(group, lab):
     """Another lease's sidecars may use the account: they would find out at their next connect."""
     member, root = group.add(1), lab.nodes[0].connect()
     member.write_config()
@@ -560,7 +560,7 @@ def test_init_changes_no_password_in_passing(group, lab):
     answer(root, "DROP USER shared@localhost")
 
 
-def test_init_reaches_every_node_also_where_changes_are_rolled(group, lab):
+def test_init_reaches_all_nodes_under_rsu(group, lab):
     member = group.add(1)
     member.write_config()
     root = lab.nodes[0].connect()
@@ -575,7 +575,7 @@ def test_init_reaches_every_node_also_where_changes_are_rolled(group, lab):
                                group.lease) == ((1,),)
 
 
-def test_init_by_a_second_administrator(group, lab):
+def test_second_administrator_needs_admin_option(group, lab):
     member = group.add(1)
     group.init()
     (group.dir / "dba").write_text("secret\n")
@@ -608,7 +608,7 @@ def examples():
     return found
 
 
-def test_the_examples_of_the_man_page_run(group, lab):
+def test_man_page_examples_run(group, lab):
     root = lab.nodes[0].connect()
     group.lease = "cmon"
     group.add(1)

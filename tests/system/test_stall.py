@@ -55,7 +55,7 @@ def assert_stops_in_a_stall(group):
     assert_recovers(group)
 
 
-def test_short_stall(three, lab):
+def test_controller_survives_short_stall(three, lab):
     wait_marked(three)
     at_rest = pulse(three)
     with write_stall.Ddl(lab, TTL + 2):
@@ -71,7 +71,7 @@ def test_short_stall(three, lab):
     *(pytest.param(*case, marks=pytest.mark.full)
       for case in (("ddl", 1), ("apart", 1), ("flow-control", 1), ("flow-control", 2),
                    ("huge-transaction", 1), ("huge-transaction", 2)))])
-def test_controller_keeps_running(group, lab, kind, index):
+def test_controller_survives_long_stall(group, lab, kind, index):
     """The stall comes from the leader's node (1), or from a follower's."""
     start(group)
     wait_marked(group)
@@ -81,7 +81,7 @@ def test_controller_keeps_running(group, lab, kind, index):
 
 
 @slow
-def test_stalls_in_a_row(group, lab):
+def test_controller_survives_repeated_stalls(group, lab):
     start(group)
     wait_marked(group)
     for stall in [write_stall.Ddl(lab, seconds) for seconds in (TTL, 2, 3, TTL)]:
@@ -90,7 +90,7 @@ def test_stalls_in_a_row(group, lab):
 
 
 @slow
-def test_node_that_has_left_is_not_needed(group, lab):
+def test_pulses_skip_node_that_left(group, lab):
     start(group)
     lab.nodes[2].stop()
     wait_renewals(group, 15)  # the leader takes a roster once a ttl
@@ -100,7 +100,7 @@ def test_node_that_has_left_is_not_needed(group, lab):
 
 
 @slow
-def test_failed_health_answers_count_only_after_the_stall(group, lab, request):
+def test_health_failures_count_only_after_stall(group, lab, request):
     server, answer = FarEnd(group.dir, lab.nodes[0]), group.dir / "health"
     request.addfinalizer(server.end)
     answer.write_text("200")
@@ -118,7 +118,7 @@ def test_failed_health_answers_count_only_after_the_stall(group, lab, request):
 
 
 @slow
-def test_stall_timeout(group, lab):
+def test_controller_stops_at_stall_timeout(group, lab):
     start(group, stall_timeout="10s")
     wait_marked(group)
     with write_stall.Ddl(lab, 10 + TTL + 2):
@@ -129,7 +129,7 @@ def test_stall_timeout(group, lab):
 
 
 @slow
-def test_stall_timeout_zero(group):
+def test_stall_timeout_zero_disables_pulses(group):
     start(group, stall_timeout="0s")
     at_rest = pulse(group)
     assert_stays_unmarked(group)
@@ -169,7 +169,7 @@ def no_free_connection(node):
 
 
 @slow
-def test_max_connections_is_reached(group, lab):
+def test_pulses_work_at_max_connections(group, lab):
     """Applications whose commits hang open more and more connections."""
     start(group)
     wait_marked(group)

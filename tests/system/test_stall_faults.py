@@ -46,7 +46,7 @@ def port_blocked(node, port):
         sh(*node.inside(), "nft", "delete table inet stall")
 
 
-def test_leader_is_cut_off_with_the_blocked_node(group, leader):
+def test_lease_fails_over_when_blocked_node_is_cut_off(group, leader):
     """The cut ends the stall for the others. They take over while the leader's node still says Primary."""
     with pulsing(group, write_stall.FlowControl, leader.node):
         leader.node.cut()
@@ -58,7 +58,7 @@ def test_leader_is_cut_off_with_the_blocked_node(group, leader):
 @pytest.mark.full
 @pytest.mark.parametrize("index, kind", [(1, "ddl"), (1, "apart"), (2, "ddl")],
                          ids=["leader-ddl", "leader-apart", "follower-ddl"])
-def test_host_is_cut_off(group, leader, lab, kind, index):
+def test_controller_stops_when_host_is_cut_off(group, leader, lab, kind, index):
     with pulsing(group, write_stall.KINDS[kind]):
         lab.nodes[index - 1].cut()
         stopped(group, TTL)
@@ -66,7 +66,7 @@ def test_host_is_cut_off(group, leader, lab, kind, index):
 
 
 @pytest.mark.full
-def test_lagging_follower_is_cut_off(group, leader, lab):
+def test_lease_recovers_when_lagging_node_is_cut_off(group, leader, lab):
     """The third node commits until flow control stops it. So the leader may renew there, or stop."""
     with pulsing(group, write_stall.Apart):
         lab.nodes[1].cut()
@@ -75,7 +75,7 @@ def test_lagging_follower_is_cut_off(group, leader, lab):
 
 
 @pytest.mark.full
-def test_pulses_miss_one_node(group, leader, lab):
+def test_controller_stops_when_pulses_miss_a_node(group, leader, lab):
     """The view stays. The member on that node sees no pulse, and its claim waits for the stall's end."""
     with contextlib.ExitStack() as stack, pulsing(group):
         stack.enter_context(port_blocked(lab.nodes[1], 3306))
@@ -85,7 +85,7 @@ def test_pulses_miss_one_node(group, leader, lab):
 
 @pytest.mark.full
 @pytest.mark.parametrize("fault", ["kill", "kill-and-restart", "freeze", "terminate"])
-def test_leading_sidecar_fails(group, leader, fault):
+def test_controller_stops_when_sidecar_fails(group, leader, fault):
     with pulsing(group):
         leader.signal({"freeze": signal.SIGSTOP, "terminate": signal.SIGTERM}.get(fault, signal.SIGKILL))
         if fault == "kill-and-restart":
@@ -96,7 +96,7 @@ def test_leading_sidecar_fails(group, leader, fault):
 
 
 @pytest.mark.full
-def test_following_sidecar_restarts(group, leader):
+def test_leader_stays_when_follower_restarts(group, leader):
     with pulsing(group, more_s=2 * TTL):
         group.members[1].kill()
         group.members[1].start()
@@ -104,7 +104,7 @@ def test_following_sidecar_restarts(group, leader):
 
 
 @pytest.mark.full
-def test_controller_crashes(group, leader):
+def test_leader_gives_up_when_controller_crashes(group, leader):
     with pulsing(group):
         os.kill(spans(group)[0][1], signal.SIGKILL)
         wait_for("the end of its role", lambda: leader.role() != "leader", TTL, strict=True)
@@ -113,7 +113,7 @@ def test_controller_crashes(group, leader):
 
 @pytest.mark.full
 @pytest.mark.parametrize("index", [1, 2], ids=["leader", "follower"])
-def test_node_restarts(group, leader, lab, index):
+def test_controller_stops_when_node_restarts(group, leader, lab, index):
     node = lab.nodes[index - 1]
     with pulsing(group):
         node.kill()
@@ -124,7 +124,7 @@ def test_node_restarts(group, leader, lab, index):
 
 
 @pytest.mark.full
-def test_node_joins(group, leader, lab):
+def test_lease_recovers_when_node_joins(group, leader, lab):
     """The joiner gets no pulses. The leader may stop or go on, depending on when it sees the new view."""
     joiner = lab.nodes[2]
     joiner.stop()
@@ -137,7 +137,7 @@ def test_node_joins(group, leader, lab):
 
 
 @pytest.mark.full
-def test_quorum_is_lost(group, leader, lab):
+def test_controller_stops_when_quorum_is_lost(group, leader, lab):
     with pulsing(group):
         for node in lab.nodes[1:]:
             node.cut()
@@ -149,7 +149,7 @@ def test_quorum_is_lost(group, leader, lab):
 
 
 @pytest.mark.full
-def test_quorum_is_lost_while_all_nodes_answer(group, leader, lab):
+def test_controller_stops_when_replication_is_cut(group, leader, lab):
     """Only replication is cut. A blocked node reports that when its block ends."""
     with contextlib.ExitStack() as stack:
         with pulsing(group) as stall:
@@ -172,7 +172,7 @@ def crash_all_nodes(group):
 
 
 @pytest.mark.full
-def test_crashed_cluster_is_bootstrapped_with_its_uuid(group, leader, lab):
+def test_lease_recovers_when_crashed_cluster_keeps_uuid(group, leader, lab):
     crash_all_nodes(group)
     lab.start_whole()
     lab.wait_trusted()
@@ -180,7 +180,7 @@ def test_crashed_cluster_is_bootstrapped_with_its_uuid(group, leader, lab):
 
 
 @pytest.mark.full
-def test_crashed_cluster_recovers_without_a_uuid(group, leader, lab):
+def test_no_member_leads_on_cluster_without_uuid(group, leader, lab):
     """No member leads on nodes whose data may differ. The printed remedy helps."""
     cause, remedy = "this cluster has no uuid", "remove their grastate.dat"
     crash_all_nodes(group)

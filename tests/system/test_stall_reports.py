@@ -65,7 +65,7 @@ def donor(node):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("local_only", [False, True])
-def test_donor_hides_no_leader(group, local_only):
+def test_donor_does_not_hide_leader(group, local_only):
     m1, m2, _ = start(group, local_only)
     with donor(m2.node):
         end = time.monotonic() + 12  # two ttl: m2 also tries to claim
@@ -88,7 +88,7 @@ def test_donor_hides_no_leader(group, local_only):
 
 
 @pytest.mark.full
-def test_heartbeats_leave_a_donor(group):
+def test_heartbeats_avoid_donor(group):
     """With this ttl, the donor refuses a heartbeat before the sidecar gives up on it."""
     m1, m2, m3 = start(group, ttl="20s")
     m3.terminate()
@@ -102,7 +102,7 @@ def test_heartbeats_leave_a_donor(group):
 
 
 @pytest.mark.deep
-def test_stall_makes_no_member_gone(group):
+def test_stall_does_not_make_members_look_dead(group):
     """With one endpoint there are no pulses."""
     m1, m2, _ = start(group, local_only=True)
     with write_stall.FlowControl(group.lab, 14):
@@ -124,7 +124,7 @@ def start_protected(group):
 
 
 @pytest.mark.parametrize("kind", ["ddl", pytest.param("flow-control", marks=pytest.mark.deep)])
-def test_every_report_names_the_leader_in_a_stall(group, kind):
+def test_every_report_names_leader_in_stall(group, kind):
     m1, m2, _ = start_protected(group)
     sentence = "writes are stalled; m1 keeps leading"
     with write_stall.KINDS[kind](group.lab, 16) as stall:
@@ -152,7 +152,7 @@ def test_every_report_names_the_leader_in_a_stall(group, kind):
 
 
 @pytest.mark.deep
-def test_dead_leader_does_not_keep_leading(group):
+def test_dead_leader_is_not_reported_as_pulsing(group):
     m1, m2, _ = start_protected(group)
 
     def reports():
@@ -168,7 +168,7 @@ def test_dead_leader_does_not_keep_leading(group):
 
 
 @pytest.mark.full
-def test_release_refuses_a_leader_that_pulses(group):
+def test_release_refuses_pulsing_leader(group):
     """Row locks stop the leader's writes, while causal reads answer."""
     m1, m2, _ = start_protected(group)
     with contextlib.ExitStack() as stack:
@@ -185,7 +185,7 @@ def test_release_refuses_a_leader_that_pulses(group):
 
 
 @pytest.mark.deep
-def test_check_names_what_prevents_pulses(group):
+def test_check_reports_what_prevents_pulses(group):
     m1, m2, m3 = start_protected(group)
     assert "OK    stall: m1 would keep leading" in check(m2)
     for variable, wrong in (("read_only", 1), ("check_constraint_checks", 0)):

@@ -58,7 +58,7 @@ def assert_migrates(group, member, starts):
 
 
 @pytest.mark.full
-def test_first_start(group, migrating):
+def test_migration_completes_at_first_start(group, migrating):
     migrating.upgrade.touch()
     group.add(1, priority=0)
     group.add(3, priority=0)
@@ -67,7 +67,7 @@ def test_first_start(group, migrating):
 
 
 @pytest.mark.full
-def test_restart_in_place(group, migrating):
+def test_migration_completes_at_restart(group, migrating):
     group.add(1)
     group.add(3)
     start(group)
@@ -88,7 +88,7 @@ HANDOVERS = {"switchover": switchover, "shutdown": lambda leader: leader.termina
 
 @pytest.mark.parametrize("cause", [pytest.param(cause, marks=() if cause == "cut" else pytest.mark.full)
                                    for cause in HANDOVERS])
-def test_new_leader(group, migrating, cause):
+def test_migration_completes_on_new_leader(group, migrating, cause):
     migrating.upgrade.touch()
     group.add(1)
     group.add(3, priority=0)
@@ -100,7 +100,7 @@ def test_new_leader(group, migrating, cause):
 
 
 @pytest.mark.full
-def test_promote_budget_runs_again_after_the_stall(group, migrating):
+def test_promote_budget_resumes_after_stall(group, migrating):
     migrating.upgrade.touch()
     script(migrating.dir / "promote", f"{migrating.dir}/migrate\nrm {migrating.upgrade}\nexec sleep 600\n")
     group.init().start()

@@ -61,7 +61,7 @@ def on(group, server, **options):
     return member
 
 
-def test_refused_unless_it_is_meant(group, plain):
+def test_single_server_is_refused_by_default(group, plain):
     member = on(group, plain)
     refused = member.cli("init")
     assert refused.returncode == 1
@@ -85,7 +85,7 @@ def test_refused_unless_it_is_meant(group, plain):
 
 
 @pytest.mark.deep
-def test_alone_it_leads(group, plain):
+def test_member_leads_on_standalone_server(group, plain):
     member = on(group, plain, standalone=True)
     checked = member.cli("run", "--check-config")
     assert checked.returncode == 0
@@ -110,7 +110,7 @@ def test_alone_it_leads(group, plain):
     assert "warning: unix:" in member.cli("init").stderr
 
 
-def test_not_beside_others(group, plain):
+def test_standalone_refuses_several_endpoints(group, plain):
     member = on(group, plain, standalone=True)
     member.endpoints.append("127.0.0.1:3306")
     member.write_config()

@@ -39,7 +39,7 @@ def assert_no_claims(group, seconds):
     assert not group.observer.watched
 
 
-def test_the_controller_stays_stopped_until_start(group):
+def test_controller_stays_stopped_until_start(group):
     first, second = group.add(1), group.add(2)
     first.hook["demote"] = hook_script(first, "demote", '[ "$GALERA_LEASE_REASON" = start ] || sleep 1\n'
                                                         f'exec {first.hook["demote"]} "$@"\n')
@@ -70,7 +70,7 @@ def test_the_controller_stays_stopped_until_start(group):
     watched(group)
 
 
-def test_a_sidecar_that_restarts_during_the_stop_ends_it_in_order(group):
+def test_restarted_sidecar_completes_stop(group):
     member = group.add(1)
     group.init()
     start_leader(member)
@@ -83,7 +83,7 @@ def test_a_sidecar_that_restarts_during_the_stop_ends_it_in_order(group):
 
 
 @pytest.mark.full
-def test_a_dead_holder_confirms_nothing(group):
+def test_dead_holder_does_not_confirm_stop(group):
     dead, other = group.add(1), group.add(2)
     group.init()
     start_leader(dead)
@@ -100,7 +100,7 @@ def test_a_dead_holder_confirms_nothing(group):
 
 
 @pytest.mark.full
-def test_a_stop_survives_a_restart_of_everything(three, lab):
+def test_stop_survives_full_restart(three, lab):
     stop(three.members[0])
     three.end()
     for node in lab.nodes:
@@ -111,7 +111,7 @@ def test_a_stop_survives_a_restart_of_everything(three, lab):
     assert three.members[1].cli("start", timeout=60).returncode == 0
 
 
-def test_a_retired_lease_waits_for_its_last_member(group, offer):
+def test_retired_lease_waits_for_last_member(group, offer):
     last, other = group.add(1), group.add(2)
     group.init()
     call(group, "retire", last.name)
@@ -131,7 +131,7 @@ def test_a_retired_lease_waits_for_its_last_member(group, offer):
 
 
 @pytest.mark.full
-def test_released_sidecars_obey_a_stop(group, pair):
+def test_released_sidecars_obey_stop(group, pair):
     old, new = pair
     init(old)
     start_leader(old)

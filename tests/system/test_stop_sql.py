@@ -59,7 +59,7 @@ def lease(held):
     lease.db.close()
 
 
-def test_a_stopped_lease_rejects_claims(lease, held):
+def test_stopped_lease_rejects_claims(lease, held):
     version = lease.row("epoch, counter, nonce")
     assert lease.passing() == set(WRITES)
     assert lease.call("stop", "vendor's upgrade") == ((1, "m1"),)
@@ -78,7 +78,7 @@ def test_a_stopped_lease_rejects_claims(lease, held):
         ("lease_started", "sql_sidecar@localhost")]
 
 
-def test_renewals_of_a_stopped_lease_ask_for_a_step_down(lease):
+def test_renewal_of_stopped_lease_requests_step_down(lease):
     asked = ("step_down", 7, "stop: upgrade")
     lease.call("stop", "upgrade")
     assert lease.write("renew") and lease.write("renew")
@@ -92,7 +92,7 @@ def test_renewals_of_a_stopped_lease_ask_for_a_step_down(lease):
     assert lease.rows("outcome", "request")[1:] == [("refused: the lease was started again",)]
 
 
-def test_only_the_member_that_retired_a_lease_revives_it(lease, held):
+def test_only_retiring_member_revives_lease(lease, held):
     version = lease.row("epoch, counter, nonce")
     assert lease.call("revive", "m2") == () and lease.call("retire", "m2") == ((0,),)
     assert lease.call("retire", "m1") == ((1,),) and lease.call("retire", "m1") == ((1,),)
@@ -113,7 +113,7 @@ def test_only_the_member_that_retired_a_lease_revives_it(lease, held):
     assert lease.rows("what, member", "event")[0] == ("retired", "m1")
 
 
-def test_a_retirement_ends_without_a_claim(lease):
+def test_retirement_ends_without_claim(lease):
     lease.call("retire", "m1")
     lease.call("revive", "m1")
     assert lease.row("reviving") == (1,)

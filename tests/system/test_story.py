@@ -48,7 +48,7 @@ def alarms(group):
             group.lease,))]
 
 
-def test_history_is_kept_for_its_days(group):
+def test_history_is_pruned_after_history_days(group):
     """The leader deletes older events, but keeps unacknowledged alarms."""
     member = group.add(1, history_days=7)
     group.init()
@@ -69,7 +69,7 @@ def test_history_is_kept_for_its_days(group):
     assert {"young", "old alarm", "acquired"} <= kept()
 
 
-def test_history_of_a_step_down(three):
+def test_history_records_step_down(three):
     leader = three.leader()
     assert leader.cli("step-down", "--reason", "new disk").returncode == 0
     other = three.wait_leader(10, other_than=leader)
@@ -92,7 +92,7 @@ def test_history_of_a_step_down(three):
     assert leader.cli("history", "--since", "soon").returncode == 2
 
 
-def test_row_that_went_back_is_an_alarm_that_lasts(three):
+def test_lowered_epoch_raises_lasting_alarm(three):
     """An epoch lowered by hand, as after a restore of an old copy."""
     leader = three.leader()
     assert leader.cli("step-down").returncode == 0
@@ -121,7 +121,7 @@ def test_row_that_went_back_is_an_alarm_that_lasts(three):
     assert again.returncode == 1 and "there is no open alarm" in again.stdout
 
 
-def test_row_deleted_while_leading(three):
+def test_controller_stops_when_row_is_deleted(three):
     leader = three.leader()
     watched(three)
     three.lab.nodes[0].query("DELETE FROM galera_lease.epoch WHERE name = %s", (three.lease,))
@@ -135,7 +135,7 @@ def test_row_deleted_while_leading(three):
     assert three.observer.spans()[-1][2] > 1  # above every remembered epoch
 
 
-def test_ttl_edited_while_leading_is_overwritten(three):
+def test_edited_ttl_is_overwritten(three):
     leader = three.leader()
     edit(three, "ttl_ms = 3600000")
     wait_for("the leader's own ttl", lambda: three.lab.nodes[0].query(
@@ -144,7 +144,7 @@ def test_ttl_edited_while_leading_is_overwritten(three):
     assert three.leader() is leader and len(three.observer.spans()) == 1
 
 
-def test_counter_edited_while_leading_is_a_twin(three):
+def test_edited_counter_counts_as_twin(three):
     watched(three)
     edit(three, "counter = counter + 1000")
     wait_for("the controller's end", lambda: not three.observer.watched, 5)
@@ -152,7 +152,7 @@ def test_counter_edited_while_leading_is_a_twin(three):
     wait_for("the alarm", lambda: "lost" in alarms(three), 5)
 
 
-def test_release_of_a_controller_that_a_person_stopped(three):
+def test_release_frees_lease_of_dead_host(three):
     """The leader's host dies during a long hold. Only an operator can confirm the stop."""
     leader = three.leader()
     assert leader.cli("hold", "--for", "10m", "--reason", "long upgrade").returncode == 0
@@ -176,7 +176,7 @@ def test_release_of_a_controller_that_a_person_stopped(three):
 
 
 @pytest.mark.parametrize("said_last", ["leader", "follower", "demoting"])
-def test_release_of_a_leader_whose_heartbeat_alone_is_lost(group, said_last):
+def test_release_refuses_leader_without_heartbeat(group, said_last):
     """The member table shows the leader as gone, or in its earlier role. The lease row shows that it is
     alive."""
     leader = group.add(1)
@@ -203,7 +203,7 @@ def test_release_of_a_leader_whose_heartbeat_alone_is_lost(group, said_last):
     assert leader.role() == "leader" and len(group.observer.spans()) == 1
 
 
-def test_a_restart_after_an_outage_loses_no_history(group):
+def test_history_is_flushed_at_exit_after_outage(group):
     """No node takes writes until the leader has stopped. Then writes work again, and the sidecar is told to
     exit at once. At that moment its unsent events are waiting for a retry."""
     leader = group.add(1)

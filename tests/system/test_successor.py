@@ -17,7 +17,7 @@ def lead(member):
 
 
 @pytest.mark.parametrize("other", ["none", pytest.param("priority 0", marks=pytest.mark.full)])
-def test_step_down_without_a_successor_warns_and_restarts_at_once(two, other):
+def test_step_down_without_successor_warns_and_restarts(two, other):
     leader, standby = two.members
     lead(leader)
     if other != "none":
@@ -36,7 +36,7 @@ def test_step_down_without_a_successor_warns_and_restarts_at_once(two, other):
 
 
 @pytest.mark.full
-def test_step_down_warns_if_the_controller_will_stay_stopped(group):
+def test_step_down_warns_if_controller_stays_stopped(group):
     member = group.add(1)
     program = by_command(member)
     group.init()
@@ -48,7 +48,7 @@ def test_step_down_warns_if_the_controller_will_stay_stopped(group):
 
 
 @pytest.mark.full
-def test_step_down_finds_a_standby_that_has_just_started(two):
+def test_step_down_finds_new_standby(two):
     leader, standby = two.members
     leader.options["priority"] = 200
     lead(leader)
@@ -58,7 +58,7 @@ def test_step_down_finds_a_standby_that_has_just_started(two):
     assert "m2 leads now" in done.stdout and done.stderr == "", done
 
 
-def test_switchover_back_at_once(group):
+def test_immediate_switchover_back_succeeds(group):
     """The first leader has not read the row for over a ttl. It sees the second one at its next poll."""
     first, second = group.add(1, poll="600ms"), group.add(2)
     group.init()

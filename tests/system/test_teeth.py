@@ -8,7 +8,6 @@ import re
 import signal
 import subprocess
 import time
-import zlib
 
 import pytest
 import sabotage
@@ -43,104 +42,104 @@ LEADER = "a leader: not within"
 # Columns: test, what is broken (a sabotage, a mutant, or a mutant for the second start only), expected text,
 # test parameters.
 ROWS = [
-    (test_sidecar.test_three_at_once_elect_exactly_one, "r4-no-watch", "== 1", {}),
-    (test_sidecar.test_follower_restart_disturbs_nobody, "restarted r4-no-watch", "a follower: not within",
-     {}), (test_sidecar.test_sidecar_killed_is_fenced_and_resumes, sabotage.guardian_never_fences, ENDS, {}),
-    (test_sidecar.test_sidecar_killed_for_good, sabotage.nothing_stops, OVERLAP, {}),
-    (test_sidecar.test_sidecar_killed_for_good, sabotage.guardian_never_fences, OVERLAP, {}),
-    (test_sidecar.test_sidecar_frozen_past_its_deadline, sabotage.guardian_never_fences, OVERLAP, {}),
-    (test_sidecar.test_guardian_killed_once_comes_back, sabotage.guardian_starts_once, "is <sidecars.Sidecar",
+    (test_sidecar.test_simultaneous_start_elects_one_leader, "r4-no-watch", "== 1", {}),
+    (test_sidecar.test_follower_restart_does_not_affect_leader, "restarted r4-no-watch", "a follower: not within",
+     {}), (test_sidecar.test_killed_sidecar_is_fenced_and_resumes, sabotage.guardian_never_fences, ENDS, {}),
+    (test_sidecar.test_lease_fails_over_when_sidecar_stays_dead, sabotage.nothing_stops, OVERLAP, {}),
+    (test_sidecar.test_lease_fails_over_when_sidecar_stays_dead, sabotage.guardian_never_fences, OVERLAP, {}),
+    (test_sidecar.test_lease_fails_over_when_sidecar_freezes, sabotage.guardian_never_fences, OVERLAP, {}),
+    (test_sidecar.test_killed_guardian_is_restarted, sabotage.guardian_starts_once, "is <sidecars.Sidecar",
      {}),
-    (test_sidecar.test_guardian_killed_again_and_again_steps_down, sabotage.only_the_first_leads, LEADER, {}),
-    (test_sidecar.test_controller_dies_is_restarted_then_released, sabotage.check_sees_nothing,
+    (test_sidecar.test_leader_steps_down_after_guardian_deaths, sabotage.only_the_first_leads, LEADER, {}),
+    (test_sidecar.test_dead_controller_is_restarted_then_released, sabotage.check_sees_nothing,
      "a controller", {}),
-    (test_sidecar.test_controller_started_behind_our_back_is_stopped, sabotage.check_sees_nothing,
+    (test_sidecar.test_rogue_controller_is_stopped, sabotage.check_sees_nothing,
      "the alarm", {}),
-    (test_sidecar.test_stubborn_controller_leaves_nothing_behind, sabotage.nothing_stops, "expected 1, got 0",
+    (test_sidecar.test_controller_ignoring_sigterm_is_killed, sabotage.nothing_stops, "expected 1, got 0",
      {}),
-    (test_sidecar.test_stubborn_controller_without_cgroups, sabotage.nothing_stops, "expected 1, got 0", {}),
-    (test_sidecar.test_demote_hangs_is_fenced_never_released_early, sabotage.fence_does_nothing, OVERLAP, {}),
-    (test_sidecar.test_promote_fails_or_hangs_another_tries, sabotage.only_the_first_leads, LEADER,
+    (test_sidecar.test_controller_is_killed_without_cgroups, sabotage.nothing_stops, "expected 1, got 0", {}),
+    (test_sidecar.test_hung_demote_is_fenced_before_release, sabotage.fence_does_nothing, OVERLAP, {}),
+    (test_sidecar.test_another_member_leads_after_failed_promote, sabotage.only_the_first_leads, LEADER,
      {"how": "exit 1"}),
-    (test_sidecar.test_promote_fails_or_hangs_another_tries, sabotage.promote_may_take_for_ever,
+    (test_sidecar.test_another_member_leads_after_failed_promote, sabotage.promote_may_take_for_ever,
      "the failed start", {"how": "sleep 600"}),
-    (test_sidecar.test_terminate_releases, sabotage.only_the_first_leads, LEADER, {}),
-    (test_sidecar.test_twenty_elections_in_a_row, sabotage.only_the_first_leads, LEADER, {}),
-    (test_cluster.test_leaders_node_killed_same_leader_goes_on, sabotage.own_node_only,
+    (test_sidecar.test_sigterm_releases_lease, sabotage.only_the_first_leads, LEADER, {}),
+    (test_sidecar.test_twenty_step_downs_all_hand_over, sabotage.only_the_first_leads, LEADER, {}),
+    (test_cluster.test_leader_stays_when_its_node_is_killed, sabotage.own_node_only,
      "is <sidecars.Sidecar", {}),
-    (test_cluster.test_another_node_killed_is_a_stall_only,
+    (test_cluster.test_leader_stays_when_another_node_is_killed,
      sabotage.another_node_only, "is <sidecars.Sidecar", {}),
-    (test_cluster.test_leaders_host_cut_off, sabotage.nothing_stops, OVERLAP, {}),
-    (test_cluster.test_whole_cluster_down_and_up, sabotage.nothing_stops, ENDS, {}),
-    (test_faults.test_whole_cluster_without_quorum, sabotage.nothing_stops, ENDS, {}),
-    (test_faults.test_commit_outcome_unknown, sabotage.own_node_only, "is <sidecars.Sidecar", {}),
-    (test_faults.test_applier_held_longer_than_the_budget, sabotage.nothing_stops, ENDS, {}),
-    (test_faults.test_ddl_longer_than_the_budget, sabotage.nothing_stops, ENDS, {}),
-    (test_hands.test_schema_dropped_while_leading, sabotage.nothing_stops, ENDS, {}),
-    (test_hands.test_schema_of_another_version_while_one_leads, sabotage.nothing_stops, ENDS, {}),
-    (test_faults.test_database_away_at_start, sabotage.nobody_leads, LEADER, {}), *[
-        (test_hands.test_hands_in_the_database_while_following, sabotage.guardian_never_fences, OVERLAP, {
+    (test_cluster.test_lease_fails_over_when_leader_is_cut_off, sabotage.nothing_stops, OVERLAP, {}),
+    (test_cluster.test_lease_recovers_after_cluster_restart, sabotage.nothing_stops, ENDS, {}),
+    (test_faults.test_controller_stops_without_quorum, sabotage.nothing_stops, ENDS, {}),
+    (test_faults.test_leader_stays_when_commit_outcome_is_unknown, sabotage.own_node_only, "is <sidecars.Sidecar", {}),
+    (test_faults.test_controller_stops_in_long_flow_control, sabotage.nothing_stops, ENDS, {}),
+    (test_faults.test_controller_stops_in_long_ddl, sabotage.nothing_stops, ENDS, {}),
+    (test_hands.test_controller_stops_when_schema_is_dropped, sabotage.nothing_stops, ENDS, {}),
+    (test_hands.test_controller_stops_on_unknown_schema_version, sabotage.nothing_stops, ENDS, {}),
+    (test_faults.test_sidecar_waits_for_quorum_at_start, sabotage.nobody_leads, LEADER, {}), *[
+        (test_hands.test_follower_takes_over_after_manual_edit, sabotage.guardian_never_fences, OVERLAP, {
             "what": what}) for what in test_hands.HANDS],
-    (test_disk.test_state_file_that_does_not_count, sabotage.nothing_stops, ENDS,
+    (test_disk.test_invalid_state_file_is_not_resumed, sabotage.nothing_stops, ENDS,
      {"spoil": test_disk.truncated, "says": "damaged"}),
-    (test_disk.test_state_file_that_does_not_count, "r7-resume-in-another-boot", "a follower: not within",
+    (test_disk.test_invalid_state_file_is_not_resumed, "r7-resume-in-another-boot", "a follower: not within",
      {"spoil": test_disk.of_another_boot, "says": "event=state"}),
-    (test_disk.test_state_disk_that_takes_nothing_while_leading, sabotage.a_disk_of_its_own, "2 == 1",
+    (test_disk.test_release_waits_for_writable_state_dir, sabotage.a_disk_of_its_own, "2 == 1",
      {"spoil": test_disk.fill}),
-    (test_disk.test_state_disk_read_only_at_start, sabotage.waits_for_ever, "timed out", {}), *[
-        (test_roles.test_terminated_in_every_role, sabotage.only_the_first_leads, "the other to lead", {
+    (test_disk.test_sidecar_exits_if_state_dir_is_read_only, sabotage.waits_for_ever, "timed out", {}), *[
+        (test_roles.test_sigterm_ends_sidecar_in_every_role, sabotage.only_the_first_leads, "the other to lead", {
             "role": role}) for role in ("boot", "acquiring", "promoting", "leader", "demoting", "fenced")], *[
-                (test_roles.test_killed_in_every_role, sabotage.starts_once, "two members at rest", {
+                (test_roles.test_lease_recovers_from_kill_in_every_role, sabotage.starts_once, "two members at rest", {
                     "role": role, "later": False})
                 for role in ("boot", "follower", "acquiring", "promoting", "demoting")], *[
-                    (test_roles.test_killed_in_every_role, sabotage.guardian_never_fences, OVERLAP, {
+                    (test_roles.test_lease_recovers_from_kill_in_every_role, sabotage.guardian_never_fences, OVERLAP, {
                         "role": role, "later": True}) for role in ("leader", "fenced")],
-    (test_roles.test_sidecar_and_guardian_frozen_together, sabotage.nothing_stops, "its end",
+    (test_roles.test_first_thawed_process_stops_controller, sabotage.nothing_stops, "its end",
      {"first": "guardian"}),
-    (test_roles.test_sidecar_and_guardian_frozen_for_a_moment, sabotage.time_is_short, "is <sidecars.Sidecar",
-     {}), *[(test_endpoints.test_leader_goes_on_through_the_next, sabotage.first_endpoint_only,
+    (test_roles.test_leader_survives_short_freeze, sabotage.time_is_short, "is <sidecars.Sidecar",
+     {}), *[(test_endpoints.test_leader_switches_away_from_faulty_endpoint, sabotage.first_endpoint_only,
              "another endpoint", {"mode": mode}) for mode in ("silent", "garbage", "reset")], *[
-                 (test_endpoints.test_follower_from_the_start, sabotage.first_endpoint_only, "a follower", {
+                 (test_endpoints.test_follower_takes_over_despite_faulty_endpoint, sabotage.first_endpoint_only, "a follower", {
                      "mode": mode}) for mode in ("silent", "garbage", "reset")],
-    (test_endpoints.test_leaders_node_refuses, sabotage.own_node_only, "another endpoint",
+    (test_endpoints.test_leader_stays_when_its_node_refuses_writes, sabotage.own_node_only, "another endpoint",
      {"name": "read_only", "bad": 1, "error": 1290}),
-    (test_endpoints.test_leaders_node_refuses, sabotage.own_node_only, "another endpoint",
+    (test_endpoints.test_leader_stays_when_its_node_refuses_writes, sabotage.own_node_only, "another endpoint",
      {"name": "wsrep_reject_queries", "bad": "ALL", "error": 1047}),
-    (test_endpoints.test_first_endpoint_has_no_connection_left, sabotage.first_endpoint_only, LEADER, {}),
-    (test_endpoints.test_leaders_node_has_no_connection_left, sabotage.own_node_only, "another endpoint", {}),
-    (test_endpoints.test_password_rotated_file_first, sabotage.keeps_its_password, "is <sidecars.Sidecar",
+    (test_endpoints.test_member_leads_when_first_endpoint_is_full, sabotage.first_endpoint_only, LEADER, {}),
+    (test_endpoints.test_leader_stays_when_its_node_is_full, sabotage.own_node_only, "another endpoint", {}),
+    (test_endpoints.test_leader_stays_through_password_rotation, sabotage.keeps_its_password, "is <sidecars.Sidecar",
      {}),
-    (test_endpoints.test_password_wrong_from_the_start, sabotage.knows_the_next_password, "its complaint",
+    (test_endpoints.test_member_follows_if_password_is_wrong_at_start, sabotage.knows_the_next_password, "its complaint",
      {}),
-    (test_endpoints.test_password_wrong_steps_down_then_leads_again, sabotage.nothing_stops, "no controller",
-     {}), (test_story.test_row_that_went_back_is_an_alarm_that_lasts, sabotage.nothing_stops, ENDS, {}),
-    (test_story.test_row_deleted_while_leading, sabotage.nothing_stops, ENDS, {}),
-    (test_disk.test_state_disk_full_at_start, "r11-a-full-state-dir-does-not-count", "is full", {}),
-    (test_disk.test_epoch_cannot_be_saved, "r8-promote-before-it-is-remembered", "is None)", {}),
-    (test_story.test_counter_edited_while_leading_is_a_twin, "r2-twin-is-adopted", ENDS, {}),
-    (test_sidecar.test_step_down_that_loses_the_lease_says_so, "r2-another-nonce-is-waited-out", "event=lost",
+    (test_endpoints.test_leader_stops_until_password_is_fixed, sabotage.nothing_stops, "no controller",
+     {}), (test_story.test_lowered_epoch_raises_lasting_alarm, sabotage.nothing_stops, ENDS, {}),
+    (test_story.test_controller_stops_when_row_is_deleted, sabotage.nothing_stops, ENDS, {}),
+    (test_disk.test_promotion_waits_for_space_in_state_dir, "r11-a-full-state-dir-does-not-count", "is full", {}),
+    (test_disk.test_promotion_waits_until_epoch_is_saved, "r8-promote-before-it-is-remembered", "is None)", {}),
+    (test_story.test_edited_counter_counts_as_twin, "r2-twin-is-adopted", ENDS, {}),
+    (test_sidecar.test_step_down_reports_lost_lease, "r2-another-nonce-is-waited-out", "event=lost",
      {}),
-    (test_hold.test_hold_outlives_a_restart_of_the_sidecar, "r12-a-hold-ends-with-its-sidecar", "> 40000",
-     {}), (test_hold.test_newcomer_with_a_live_name_ends, "r10-the-newcomer-stays", "timed out", {}),
-    (test_hold.test_host_reset_during_a_hold, "r7-a-reset-during-a-hold-is-waited-out", LEADER, {}),
-    (test_hold.test_copy_of_a_leaders_disk_during_a_hold, "r7-every-host-is-this-one", OVERLAP, {}),
-    (test_left_out.test_two_members_hand_over_and_back, sabotage.only_the_first_leads,
+    (test_hold.test_hold_survives_sidecar_restart, "r12-a-hold-ends-with-its-sidecar", "> 40000",
+     {}), (test_hold.test_newcomer_with_duplicate_name_exits, "r10-the-newcomer-stays", "timed out", {}),
+    (test_hold.test_lease_is_released_after_host_reset_in_hold, "r7-a-reset-during-a-hold-is-waited-out", LEADER, {}),
+    (test_hold.test_cloned_disk_does_not_release_held_lease, "r7-every-host-is-this-one", OVERLAP, {}),
+    (test_left_out.test_two_members_hand_over_without_delay, sabotage.only_the_first_leads,
      "a follower that may lead", {}),
-    (test_sidecar.test_a_check_that_says_1_for_stopped, "term-waits-for-a-check-that-cannot-tell",
+    (test_sidecar.test_check_exit_1_does_not_confirm_stop, "term-waits-for-a-check-that-cannot-tell",
      "timed out", {}),
-    (test_sidecar.test_a_guardian_whose_check_cannot_tell_ends_when_told,
+    (test_sidecar.test_guardian_exits_on_sigterm_if_check_fails,
      sabotage.check_hangs_when_it_cannot_tell, "The guardian ends", {}),]
 
 
 # The tests in those files that are not fault tests: verbs, stories, and recovery.
 BESIDE = {
-    "test_history_is_kept_for_its_days", "test_a_part_of_the_fence_that_hangs",
-    "test_a_restart_after_an_outage_loses_no_history", "test_back_to_the_first_endpoint",
-    "test_claim_whose_answer_is_lost", "test_history_of_a_step_down",
-    "test_hold_survives_a_cluster_that_is_away", "test_release_of_a_controller_that_a_person_stopped",
-    "test_told_to_end_during_a_hold_with_the_database_away",
-    "test_unhold_with_a_full_disk_keeps_no_other_request_waiting",
-    "test_verbs_write_through_an_endpoint_that_takes_writes"}
+    "test_history_is_pruned_after_history_days", "test_hung_fence_script_does_not_block_others",
+    "test_history_is_flushed_at_exit_after_outage", "test_leader_fails_back_to_first_endpoint",
+    "test_request_gets_outcome_after_claim_timeout", "test_history_records_step_down",
+    "test_hold_survives_cluster_outage", "test_release_frees_lease_of_dead_host",
+    "test_hold_resumes_after_shutdown_without_database",
+    "test_unhold_on_full_disk_blocks_no_later_request",
+    "test_verbs_write_through_writable_endpoint"}
 
 
 @pytest.fixture(scope="session")
@@ -169,13 +168,24 @@ def name_of(row):
     return "-".join(words).replace(" ", "_")
 
 
+# CI runs only these rows.
+IN_CI = {
+    "follower_restart_does_not_affect_leader-restarted_r4-no-watch",
+    "lease_fails_over_when_sidecar_stays_dead-guardian_never_fences",
+    "controller_ignoring_sigterm_is_killed-nothing_stops",
+    "sigterm_ends_sidecar_in_every_role-promoting-only_the_first_leads",
+    "lease_recovers_from_kill_in_every_role-acquiring-False-starts_once",
+    "step_down_reports_lost_lease-r2-another-nonce-is-waited-out",
+}
+assert IN_CI <= set(map(name_of, ROWS))
+
+
 def sampled(row):
-    """CI runs about one row in twelve. Its name decides, so a new row displaces no other."""
-    return pytest.param(row, marks=[pytest.mark.full] if zlib.crc32(name_of(row).encode()) % 12 else [])
+    return pytest.param(row, marks=[] if name_of(row) in IN_CI else [pytest.mark.full])
 
 
 @pytest.mark.parametrize("row", map(sampled, ROWS), ids=name_of)
-def test_notices(request, group, mutants, monkeypatch, row):
+def test_fails_under_sabotage(request, group, mutants, monkeypatch, row):
     test, how, words, parameters = row
     monkeypatch.setattr(sidecars, "patience", 1)
     group.sabotaged = True
@@ -208,7 +218,7 @@ def test_every_fault_has_a_sabotage():
     assert faults - spoiled == BESIDE
 
 
-def test_without_sabotage_the_same_faults_show_nothing(group):
+def test_freeze_without_sabotage_has_no_overlap(group):
     """The control: a freeze, nothing sabotaged; the fixture judges."""
     for index in (1, 2):
         group.add(index)

@@ -6,7 +6,7 @@ from sidecars import wait_for
 REASON = "Wartung für José – 保守 🔧"
 
 
-def test_a_reason_in_utf8(group):
+def test_utf8_reason_is_preserved(group):
     leader = group.add(1)
     group.init()
     leader.start()

@@ -38,7 +38,7 @@ def in_use(member):
     return [e["endpoint"] for e in member.status()["endpoints"] if e["in_use"]]
 
 
-def test_good_certificates_lead(certified, group):
+def test_member_leads_with_valid_certificates(certified, group):
     member = follow_n2_then_n3(group)
     for node in certified.nodes[1:]:
         node.query("SET GLOBAL require_secure_transport = ON")
@@ -84,7 +84,7 @@ def spoil_clear(group, node):
                                           (spoil_authority, "issuer"),
                                           (spoil_clear, "the server does not support it")],
                          ids=["expired", "wrong_host", "unknown_authority", "without_tls"])
-def test_refused_and_the_next_endpoint_serves(certified, group, spoil, words):
+def test_bad_tls_endpoint_is_skipped(certified, group, spoil, words):
     bad, good = certified.nodes[1:]
     member = follow_n2_then_n3(group)
     member.environment = {"MARIADB_TLS_DISABLE_PEER_VERIFICATION": "1"}  # newer connectors would obey it
@@ -105,7 +105,7 @@ def test_refused_and_the_next_endpoint_serves(certified, group, spoil, words):
 
 
 @pytest.mark.deep
-def test_a_connector_that_goes_on_in_clear(certified, group):
+def test_plain_text_fallback_is_refused(certified, group):
     """The connector falls back to plain text despite its options. The cipher check is then the only
     protection."""
     bad, good = certified.nodes[1:]
@@ -119,7 +119,7 @@ def test_a_connector_that_goes_on_in_clear(certified, group):
     assert said and all("does not use TLS" in text for _, text in said), said
 
 
-def test_a_server_that_asks_for_our_certificate(certified, group):
+def test_client_certificate_is_sent_when_required(certified, group):
     node = certified.nodes[1]
     cert, key = group.dir / "own.pem", group.dir / "own.key"
     certified.authority.issue(cert, key, "sidecar")
@@ -139,7 +139,7 @@ def test_a_server_that_asks_for_our_certificate(certified, group):
         node.query("ALTER USER sidecar@'%' REQUIRE NONE")
 
 
-def test_no_way_in_clear_by_accident(group):
+def test_plain_tcp_must_be_explicit(group):
     member = group.add(1)
     member.options |= {"tls": True}
     member.write_config()

@@ -34,7 +34,7 @@ def aborted(group, leader):
     return dump
 
 
-def test_an_assertion_fences_and_leaves_what_led_to_it(group):
+def test_failed_assertion_fences_and_dumps_trace(group):
     """The sidecar cannot get random bytes any more; that is an assertion like any other."""
     leader = group.add(1)
     switch = leader.dir / "no-entropy"
@@ -57,7 +57,7 @@ def test_an_assertion_fences_and_leaves_what_led_to_it(group):
     assert said["result"] == "as-recorded" and said["runs"] == 2 and said["runs_cut_short"] == 1, said
 
 
-def test_a_loop_that_stalls_is_seen(group):
+def test_loop_stall_is_measured(group):
     """The control for the stall check in conftest.py: this sidecar blocks its loop on purpose."""
     slow = group.add(1)
     switch = slow.dir / "slow-entropy"
@@ -71,7 +71,7 @@ def test_a_loop_that_stalls_is_seen(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_a_core_that_finds_itself_wrong_can_be_replayed(group):
+def test_invariant_failure_can_be_replayed(group):
     """A core whose invariant fails three seconds after it began to lead."""
     tree = pathlib.Path(f"{BUILD}-wrong-src")
     shutil.rmtree(tree, ignore_errors=True)
@@ -101,7 +101,7 @@ def test_a_core_that_finds_itself_wrong_can_be_replayed(group):
     shutil.rmtree(tree)
 
 
-def test_a_recording_becomes_a_scenario(group):
+def test_trace_converts_to_scenario(group):
     """The last run, as a file that the scenario player plays to the same roles."""
     member = group.add(1)
     group.init().start()

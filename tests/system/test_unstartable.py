@@ -34,7 +34,7 @@ def by_command(member):
     return program
 
 
-def test_standby_with_a_full_disk_is_passed_over(group, small_disk):
+def test_standby_without_disk_space_is_skipped(group, small_disk):
     small_disk.options["priority"] = 200
     leader, other = group.add(2), group.add(3)
     group.init()
@@ -56,7 +56,7 @@ def test_standby_with_a_full_disk_is_passed_over(group, small_disk):
     assert small_disk.log_text().count("event=startable ") == 2
 
 
-def test_missing_program_stops_no_leader_and_delays_the_first_start(group):
+def test_missing_program_blocks_only_new_starts(group):
     member = group.add(1)
     program = by_command(member)
     away = program.rename(program.with_name("away"))
@@ -74,7 +74,7 @@ def test_missing_program_stops_no_leader_and_delays_the_first_start(group):
 
 
 @pytest.mark.full
-def test_command_starts_in_a_full_run_dir(group):
+def test_command_starts_in_full_run_dir(group):
     """Its hook overwrites a record in place. So the member must stay electable."""
     leader, standby = group.add(1), group.add(2)
     standby.run.mkdir()

@@ -46,7 +46,7 @@ def spoil(group, node):
                (lease,))
 
 
-def test_every_reader(group):
+def test_every_output_escapes_database_text(group):
     m = add(group, 1)
     m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/told\n')
     group.init().start()
@@ -78,7 +78,7 @@ def test_every_reader(group):
         m.node.query("DELETE FROM galera_lease.event WHERE lease = %s AND epoch = 99", (group.lease,))
 
 
-def test_the_name_of_an_event_is_no_statement(events, tmp_path):  # noqa: F811
+def test_event_name_cannot_inject_sql(events, tmp_path):  # noqa: F811
     """In GBK, the last byte of this name's first character in UTF-8 would swallow a backtick."""
     first, second, _ = events.nodes
     name = "中` ENABLE; CREATE TABLE ev.injected (a INT); SELECT 1 `"
@@ -93,7 +93,7 @@ def test_the_name_of_an_event_is_no_statement(events, tmp_path):  # noqa: F811
     assert second.query("SHOW TABLES FROM ev") == (("t",),)
 
 
-def test_init_prints_the_name_of_a_table_as_text(group):
+def test_init_escapes_table_name(group):
     m = group.add(1)
     group.init()
     for sql in ("CREATE DATABASE odd", "CREATE TABLE odd.`a\x1b[2J` (id INT PRIMARY KEY)",

@@ -6,7 +6,7 @@ import signal
 from sidecars import LIBEXEC, wait_for
 
 
-def test_helpers_are_replaced_while_it_leads(group):
+def test_running_sidecar_keeps_its_old_helpers(group):
     """The old helpers stay in use until the sidecar restarts, so sidecar and helpers always come from one
     build."""
     m = group.add(1, restarts=1)

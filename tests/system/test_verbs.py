@@ -108,7 +108,7 @@ def expect_quick(member, verb, limit, code, text, *more):
     assert took < limit, (verb, took)
 
 
-def test_without_a_quorum_every_verb_says_so_at_once(group):
+def test_every_verb_fails_quickly_without_quorum(group):
     member = group.add(1)
     group.init()
     member.endpoints = [f"unix:{n.socket}" for n in group.lab.nodes]
@@ -127,7 +127,7 @@ def test_without_a_quorum_every_verb_says_so_at_once(group):
             node.heal()
 
 
-def test_database_away_every_verb_says_so_at_once(group):
+def test_every_verb_fails_quickly_without_database(group):
     member = group.add(1)
     member.endpoints = [f"unix:{member.dir}/none", "127.0.0.1:1"]
     member.write_config()
@@ -137,7 +137,7 @@ def test_database_away_every_verb_says_so_at_once(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_silent_database_every_verb_keeps_its_limit(group):
+def test_every_verb_times_out_on_silent_database(group):
     """A server that takes connections and answers nothing."""
     member = group.add(1)
     group.init()
@@ -151,7 +151,7 @@ def test_silent_database_every_verb_keeps_its_limit(group):
         member.node.signal(signal.SIGCONT)
 
 
-def test_nobody_knows_whether_the_request_was_written(three):
+def test_timeout_leaves_request_write_uncertain(three):
     """The server falls silent while it waits for a lock: that is not "refused", and the request may still
     happen."""
     member = next(m for m in three.members if m is not three.leader())
@@ -172,7 +172,7 @@ def test_nobody_knows_whether_the_request_was_written(three):
 @pytest.mark.deep
 @pytest.mark.full
 @pytest.mark.parametrize("endpoints", [1, 2])
-def test_the_node_that_was_asked_dies_before_the_outcome(group, endpoints):
+def test_request_survives_death_of_its_node(group, endpoints):
     """Another endpoint can report the outcome. Without one, the verb must not report a failure, because the
     request continues."""
     leader, other = group.add(1), group.add(2)
@@ -197,7 +197,7 @@ def test_the_node_that_was_asked_dies_before_the_outcome(group, endpoints):
         assert asking.returncode == TIMEOUT and "the request is written and stays" in said, (out, said)
 
 
-def test_the_node_that_was_asked_falls_silent_before_the_outcome(group, lab):
+def test_outcome_is_read_when_first_node_hangs(group, lab):
     """The node neither resets the connection nor answers. Waiting only for this node would use up the time
     limit."""
     leader, asked = group.add(1), group.add(2)
@@ -225,7 +225,7 @@ def test_the_node_that_was_asked_falls_silent_before_the_outcome(group, lab):
 # ---- release asks a node that lags
 
 @pytest.mark.parametrize("catches_up", [True, False])
-def test_release_through_a_node_that_lags(group, lab, catches_up):
+def test_release_refuses_on_lagging_node(group, lab, catches_up):
     """On the lagging node, the lease row and the member table show the leader as gone. But it renews through
     another node."""
     leader, other = group.add(1), group.add(2)
@@ -272,7 +272,7 @@ WHY = {
 }
 
 
-def test_status_says_why_it_does_not_lead(group):
+def test_status_gives_reason_for_not_leading(group):
     """status gives one sentence, in every role that lasts long enough to query."""
     one = group.add(1, promote_budget="10s")
     hook = one.dir / "slow"
@@ -320,7 +320,7 @@ def test_status_says_why_it_does_not_lead(group):
 
 # ---- many that are gone
 
-def test_hosts_of_long_ago_do_not_hide_those_that_live(group):
+def test_old_member_rows_do_not_hide_live_members(group):
     """Member rows are kept. Rows of departed hosts must not hide live members from the list or from each
     other."""
     for index in (1, 2):
@@ -348,7 +348,7 @@ def test_hosts_of_long_ago_do_not_hide_those_that_live(group):
 # ---- list --watch
 
 @pytest.mark.deep
-def test_watch_goes_on_when_an_endpoint_is_lost(three):
+def test_watch_continues_after_endpoint_loss(three):
     """The output is not a terminal, so it is printed in blocks. The first endpoint fails and returns. Ctrl-C
     ends the watch."""
     member = three.leader()
@@ -384,7 +384,7 @@ def test_watch_goes_on_when_an_endpoint_is_lost(three):
             watch.kill()
 
 
-def test_watch_on_a_terminal_redraws(three):
+def test_watch_redraws_on_terminal(three):
     wait_for("three rows", lambda: "Total: 3 controller(s)" in three.members[0].cli("list").stdout, 5)
     done = subprocess.run([
         "script", "-qec",

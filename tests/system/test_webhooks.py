@@ -40,7 +40,7 @@ def bodies(end, path):
     return [json.loads(r["body"]) for r in end.requests(path)]
 
 
-def test_what_arrives(group, far_ends):
+def test_notices_arrive_signed_and_in_order(group, far_ends):
     """Notices arrive in order, complete and signed. Each receiver gets the events that it selected, including
     those of the shutdown."""
     m = group.add(1)
@@ -101,7 +101,7 @@ def test_alarms_arrive(group, far_ends):
     rogue.wait(10)
 
 
-def test_receivers_that_fail(group, far_ends):
+def test_only_temporary_failures_are_retried(group, far_ends):
     """Several receivers fail in different ways. Temporary failures are retried, permanent failures are not,
     and the lease is unaffected."""
     m = group.add(1)

@@ -34,7 +34,7 @@ def set_advised_times(member, advice: str) -> tuple[float, int]:
 
 
 @pytest.mark.parametrize("driver", ["iTCO_wdt", "wdat_wdt"])
-def test_advised_times_then_both_are_killed(member, guest, group, driver):
+def test_advised_times_give_timely_reset(member, guest, group, driver):
     """This chip resets the host at the second expiry of its time-out."""
     guest.boot(driver)
     assert device(guest, "identity") == driver
@@ -43,7 +43,7 @@ def test_advised_times_then_both_are_killed(member, guest, group, driver):
     assert_reset_before_the_deadline(guest, group, ttl_s)
 
 
-def test_itco_leaves_the_fence_its_time(member, guest, group):
+def test_itco_leaves_time_for_fence(member, guest, group):
     """The controller hangs in a disk write, and the database is lost."""
     guest.boot("iTCO_wdt")
     guest.run("dd if=/dev/zero of=/disk bs=1M count=8; mke2fs -F /disk; mount -o loop /disk /data")
@@ -53,7 +53,7 @@ def test_itco_leaves_the_fence_its_time(member, guest, group):
 
 
 @pytest.mark.parametrize("driver, fault", [("iTCO_wdt", "too-slow"), ("ipmi_watchdog", "undescribed")])
-def test_advised_driver_then_both_are_killed(member, guest, group, driver, fault):
+def test_advised_driver_gives_timely_reset(member, guest, group, driver, fault):
     guest.boot(driver)
     found = re.search(r"blacklist (\S+), load (\S+) at boot, and reboot", refusal(member, group, fault))
     assert found

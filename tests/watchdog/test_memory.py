@@ -10,7 +10,7 @@ HOOKS = ("promote", "demote", "check", "fence")
 
 
 @pytest.mark.full
-def test_only_what_stops_the_controller_is_protected(group, guest):
+def test_only_fencing_processes_are_oom_protected(group, guest):
     group.add(2, ttl=f"{TTL_S}s")
     group.init()
     member = Member(group, guest, "automatic", group.lease, 8001)

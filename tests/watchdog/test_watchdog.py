@@ -11,7 +11,7 @@ DRIVER = "/sys/bus/pci/drivers/i6300*"
 
 
 @pytest.mark.full
-def test_no_orderly_end_is_a_reset(member, guest):
+def test_orderly_exit_never_resets(member, guest):
     guest.boot()
     first = member.start().leads()
 
@@ -52,7 +52,7 @@ def test_no_orderly_end_is_a_reset(member, guest):
     assert not guest.was_reset()
 
 
-def test_controller_in_the_hands_of_the_kernel(member, guest, group):
+def test_unkillable_controller_causes_reset(member, guest, group):
     """The controller hangs in a disk write, so even SIGKILL cannot end it. Then the database is lost."""
     guest.boot()
     guest.run("dd if=/dev/zero of=/disk bs=1M count=8; mke2fs -F /disk; mount -o loop /disk /data")
@@ -62,7 +62,7 @@ def test_controller_in_the_hands_of_the_kernel(member, guest, group):
 
 
 @pytest.mark.full
-def test_devices_then_both_are_frozen(member, guest, group):
+def test_device_problems_are_reported_and_freeze_resets(member, guest, group):
     """A fault is named everywhere. With "required" the member does not lead, with "automatic" it does."""
     other = Member(group, guest, "automatic", group.lease + ".2", 8002)
     group.add(3, name="other").options["name"] = group.lease + ".2"
@@ -104,7 +104,7 @@ def test_devices_then_both_are_frozen(member, guest, group):
     assert_reset_before_the_deadline(guest, group)
 
 
-def test_both_are_killed(member, guest, group):
+def test_host_resets_unless_orphan_confirms_stop(member, guest, group):
     guest.boot()
     member.start().leads()
     orphan = f"/opt/galera-lease-guardian --orphan {group.lease} {member.dir}/run {member.dir}/state"
