@@ -5,7 +5,7 @@ import time
 
 import pytest
 from certificates import Authority
-from farend import FarEnd
+from webhook_sink import FarEnd
 from measure import smaps
 from sidecars import Raw, wait_for
 from table import REST_S, row

@@ -3,7 +3,7 @@ import os
 import statistics
 import time
 
-import acts
+import activity
 from conftest import UNIT, wait_for, write
 
 RUNS = min(int(os.environ.get("GALERA_LEASE_BENCH_RUNS", "10")), 10)
@@ -18,7 +18,7 @@ def hand_over(hosts):
     time.sleep(1)
     hosts.forget_acts()
     leader.run("galera-lease step-down --lease cmon")
-    return wait_for("the next controller", lambda: acts.gaps(hosts.machines), 10)[0] * 1000
+    return wait_for("the next controller", lambda: activity.gaps(hosts.machines), 10)[0] * 1000
 
 
 def test_unit_handover(hosts, capsys):
@@ -32,7 +32,7 @@ def test_unit_handover(hosts, capsys):
         time.sleep(1)
         bare.append(int(machine.run(BARE).stdout) / 1e6)
     machine.run("sleep 0.5; systemctl stop bare")
-    spans = acts.spans([machine], "bare")
+    spans = activity.spans([machine], "bare")
     gaps = [(after.begin - before.end) / 1000 for before, after in zip(spans, spans[1:])]
     with capsys.disabled():
         for what, values in (("unit handed over: from the last act to the first", ours),

@@ -14,7 +14,7 @@ import pytest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "lib")]
 
-import acts
+import activity
 import product
 import released
 from certificates import Authority
@@ -177,7 +177,7 @@ class Hosts:
         self.forget_acts()  # the one that was started without the lease
 
     def judge(self):
-        told = acts.problems(self.machines, self.also_without_lease)
+        told = activity.problems(self.machines, self.also_without_lease)
         self.forget_acts()
         assert told == [], "\n".join(told)
 

@@ -8,7 +8,7 @@ import shutil
 import signal
 import time
 
-import acts
+import activity
 from steps import switch_over, wait_for, write
 
 UNITS = "etc/systemd/system"
@@ -177,7 +177,7 @@ class Lease:
 
     def spans(self, machine, part=None):
         return [span for name in ([part] if part else self.shape.parts)
-                for span in acts.spans([machine], f"work/{self.name}.{name}")]
+                for span in activity.spans([machine], f"work/{self.name}.{name}")]
 
     def works(self, machine, since, begun_after=0):
         return all(any(s.end > since and s.begin > begun_after for s in self.spans(machine, part))

@@ -8,7 +8,7 @@ import shutil
 import textwrap
 import types
 
-import acts
+import activity
 import cmon_stand_in as stand_in
 import product
 import pytest
@@ -105,7 +105,7 @@ class Site(Hosts):
     def judge(self):
         """No part of ClusterControl acts while any part acts on another host."""
         logs = ["acts", *(f"work/{name}" for name in stand_in.COMPANIONS)]
-        spans = [acts.spans(self.machines, log) for log in logs]
+        spans = [activity.spans(self.machines, log) for log in logs]
         assert all(spans), "a unit did not act"
         for a, b in itertools.combinations(sorted(itertools.chain(*spans)), 2):
             assert a.host == b.host or a.end < b.begin, f"overlap: {a} and {b}"

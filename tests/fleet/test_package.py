@@ -2,7 +2,7 @@
 import shutil
 import subprocess
 
-import acts
+import activity
 import product
 import pytest
 from conftest import DROP_IN, UNIT, assert_blocked, assert_free, controller
@@ -134,7 +134,7 @@ def test_reinstalled_host_rejoins(hosts):
     finally:
         write(machine, "etc/systemd/system/cmon.service", UNIT)
     machine.run("systemctl daemon-reload && systemctl enable --now cmon")
-    assert controller(machine) == "0" and acts.spans([machine]) == []
+    assert controller(machine) == "0" and activity.spans([machine]) == []
     switch_over(leader, machine)
     wait_controller(machine)
     assert "cmon.service is not installed here" in said

@@ -3,7 +3,7 @@ import re
 import shutil
 import subprocess
 
-import acts
+import activity
 import pytest
 import released
 from conftest import Hosts
@@ -64,7 +64,7 @@ def old(furnished):
         machine.run(f"systemctl daemon-reload; systemctl enable --now {SERVICE}")
     furnished.wait_whole()
     furnished.judge()  # the way back, too
-    wait_for("its controller", lambda: len(acts.spans(furnished.machines)) == 1, 10)
+    wait_for("its controller", lambda: len(activity.spans(furnished.machines)) == 1, 10)
     yield furnished
     furnished.judge()
 
@@ -78,17 +78,17 @@ def change_over(machine):
 
 def test_rolling_upgrade_causes_one_handover(old):
     leader = old.leader()
-    before = acts.spans(old.machines)
+    before = activity.spans(old.machines)
     for machine in old.machines:
         assert "type /usr/bin/galera-lease enable" in apt(machine, "install ./build-deb/galera-lease_*.deb")
         refused = machine.run("/usr/bin/galera-lease enable", check=False)
         assert refused.returncode == 1 and "Stop and disable what runs it" in refused.stderr
     for machine in [*old.followers(), leader]:
-        assert [s.run for s in acts.spans(old.machines)] == [s.run for s in before]
+        assert [s.run for s in activity.spans(old.machines)] == [s.run for s in before]
         change_over(machine)
         old.wait_whole()
-    wait_for("the next controller", lambda: len(acts.spans(old.machines)) == 2, 10)
-    [gap] = acts.gaps(old.machines)
+    wait_for("the next controller", lambda: len(activity.spans(old.machines)) == 2, 10)
+    [gap] = activity.gaps(old.machines)
     print(f"nobody acted for {gap:.1f} s")
     assert gap < 5
     leader.run("galera-lease init")
@@ -100,7 +100,7 @@ def test_simultaneous_upgrade_causes_one_handover(old):
     old.together(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
     old.together(change_over)
     old.wait_whole()
-    wait_for("the next controller", lambda: len(acts.spans(old.machines)) == 2, 10)
-    [gap] = acts.gaps(old.machines)
+    wait_for("the next controller", lambda: len(activity.spans(old.machines)) == 2, 10)
+    [gap] = activity.gaps(old.machines)
     print(f"nobody acted for {gap:.1f} s")
     assert gap < 10

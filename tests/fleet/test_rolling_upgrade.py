@@ -1,7 +1,7 @@
 """Three hosts go from the latest release to this package, with the steps of galera-lease(1)."""
 import shutil
 
-import acts
+import activity
 import pytest
 from conftest import controller
 from steps import switch_over, wait_for
@@ -52,5 +52,5 @@ def test_upgrade_restarts_nothing_until_one_handover(released):
     wanted = leader.run("galera-lease version").stdout.split()[1:]
     wait_for("all heartbeats", lambda: leader.run(versions).stdout.split() == wanted, 30)
     assert controller(successor) != "0"
-    assert [span.host for span in acts.spans(hosts.machines)] == [leader.name, successor.name]
-    assert acts.problems(hosts.machines, also_without_lease=True) == []
+    assert [span.host for span in activity.spans(hosts.machines)] == [leader.name, successor.name]
+    assert activity.problems(hosts.machines, also_without_lease=True) == []

@@ -4,7 +4,7 @@ import os
 import signal
 import time
 
-import acts
+import activity
 import pytest
 from conftest import DROP_IN, assert_blocked
 from steps import switch_over, wait_for
@@ -13,7 +13,7 @@ REASON = "only-galera-lease-starts-it"
 
 
 def starts(machine):
-    return acts.spans([machine])
+    return activity.spans([machine])
 
 
 def wait_started(machine, count, seconds=10):
@@ -118,7 +118,7 @@ def test_reboot_releases_lease(hosts):
     successor = hosts.wait_leader(30, other_than=leader)
     wait_started(successor, 1)
     leader.wait_up()
-    before, after = acts.spans(hosts.machines)
+    before, after = activity.spans(hosts.machines)
     assert after.begin - before.end < 5_000_000  # given back, and not waited for: the ttl is 10 s
 
 

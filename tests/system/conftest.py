@@ -11,8 +11,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 # the benches load this file, too: for them pytest adds another folder
 sys.path[:0] = [str(HERE.parent / "lib"), str(HERE)]
 
-from account import account, contradictions, missing
-from accounts import ACCOUNTS, FAULTS
+from event_log import account, contradictions, missing
+from expected_events import ACCOUNTS, FAULTS
 from canary import Canary
 from lab import Lab
 from observer import Observer
@@ -126,14 +126,14 @@ def group(lab, tmp_path, request):
 
 
 def judge_account(group, node, lines):
-    """Log and history must agree. For a fault test they must contain the story from accounts.py, in order."""
+    """Log and history must agree. For a fault test they must contain the story from expected_events.py, in order."""
     if not any(m.process for m in group.members):
         return
     group.lab.repair()
     assert contradictions(group) == [], "\n".join(lines)
     if node.module.__name__ in FAULTS:
         assert (node.name in ACCOUNTS
-                or node.originalname in ACCOUNTS), ("a fault without an account: system/accounts.py")
+                or node.originalname in ACCOUNTS), ("a fault without an account: system/expected_events.py")
     stories = ACCOUNTS.get(node.name, ACCOUNTS.get(node.originalname, ""))
     for story in (stories,) if isinstance(stories, str) else stories:
         untold = missing(story, lines)

@@ -4,7 +4,7 @@ import time
 
 import pytest
 from sidecars import boottime_ns, wait_for
-from test_story import moment
+from test_history import moment
 
 TTL = 6.0
 

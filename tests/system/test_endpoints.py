@@ -11,7 +11,7 @@ import pytest
 from sidecars import boottime_ns, wait_for
 
 TTL = 6.0
-PROXY = pathlib.Path(__file__).resolve().parents[1] / "lib/crooked.py"
+PROXY = pathlib.Path(__file__).resolve().parents[1] / "lib/faulty_proxy.py"
 
 
 @pytest.fixture

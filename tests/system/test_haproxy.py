@@ -100,7 +100,7 @@ def test_clients_reach_only_the_leader(group, outsider, processes):
     for index in (1, 2, 3):
         m = group.add(index)
         m.options["http_listen"] = f"{m.node.address}:{CHECKED}"
-        processes.start(*m.node.inside(), sys.executable, ROOT / "tests/lib/interface.py", m.node.address,
+        processes.start(*m.node.inside(), sys.executable, ROOT / "tests/lib/fake_ui.py", m.node.address,
                         INTERFACE, m.name, ready=True)
     config = group.dir / "haproxy.cfg"
     config.write_text(adapted(SAMPLE, outsider, group.members))

@@ -2,7 +2,7 @@
 import time
 
 import pytest
-from farend import FarEnd
+from webhook_sink import FarEnd
 from sidecars import wait_for
 from test_http import PORT, metrics
 

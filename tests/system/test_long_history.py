@@ -4,7 +4,7 @@ import time
 from sidecars import wait_for
 from test_dashboard import whole
 from test_http import PORT
-from test_servers import cluster, done, made  # noqa: F401: fixtures
+from test_server_options import cluster, done, made  # noqa: F401: fixtures
 
 EVENTS, REQUESTS = 100_000, 20_000
 FEW = 10_000  # rows; a look that goes through the whole history reads ten times as many

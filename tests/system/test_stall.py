@@ -6,7 +6,7 @@ import time
 import pymysql
 import pytest
 import write_stall
-from farend import FarEnd
+from webhook_sink import FarEnd
 from lab import TUNED
 from lease_row import alarms, is_marked, pulse, wait_marked, wait_renewals
 from observer import Observer, spans, stopped

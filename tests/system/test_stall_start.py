@@ -4,7 +4,7 @@ import signal
 
 import pytest
 import write_stall
-from farend import FarEnd
+from webhook_sink import FarEnd
 from lease_row import wait_marked
 from observer import spans
 from sidecars import wait_for

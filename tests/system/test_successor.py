@@ -3,7 +3,7 @@ import time
 
 import pytest
 from sidecars import wait_for
-from test_left_out import two
+from test_eligibility import two
 from test_unstartable import by_command, published
 
 __all__ = ["two"]

@@ -9,7 +9,7 @@ import time
 
 import pytest
 from certificates import Authority
-from farend import FarEnd
+from webhook_sink import FarEnd
 from sidecars import Raw, wait_for
 
 

@@ -1,4 +1,4 @@
-"""A proxy to a database socket that can turn bad: crooked.py PORT SOCKET MODE-FILE. The file holds one word,
+"""A proxy to a database socket that can turn bad: faulty_proxy.py PORT SOCKET MODE-FILE. The file holds one word,
 looked at before every chunk: pass, silent (accepts, forwards nothing), garbage (noise for the server's
 words), reset (half a reply, then RST)."""
 import os

@@ -2,9 +2,9 @@
 order. L is the first member that matches the first part with an L; O is another member. Other log lines may
 come in between. A test can have several parallel stories, because a new leader may take the lease before the
 old leader's release is confirmed. The logs must contain the stories, and the history must not contradict the
-logs (lib/account.py)."""
-FAULTS = ("test_sidecar", "test_cluster", "test_faults", "test_hands", "test_disk", "test_roles",
-          "test_endpoints", "test_story", "test_hold", "test_left_out")
+logs (lib/event_log.py)."""
+FAULTS = ("test_sidecar", "test_cluster", "test_faults", "test_manual_edits", "test_disk", "test_roles",
+          "test_endpoints", "test_history", "test_hold", "test_eligibility")
 
 LED = "L acquired free 1; L promoting free 1; L leading free 1"
 ENDED = "; L demoting shutdown *"
@@ -65,7 +65,7 @@ ACCOUNTS = {
     "test_leader_stays_when_another_node_is_killed": LED + "; L demoting shutdown 1",
     "test_lease_fails_over_when_leader_is_cut_off": LED + "; L demoting deadline 1" + EXPIRED,
     "test_lease_recovers_after_cluster_restart": CUT + "; * acquired * 2; * leading * *",
-    # test_faults, test_hands, test_disk, test_roles
+    # test_faults, test_manual_edits, test_disk, test_roles
     "test_controller_stops_without_quorum": CUT + "; * acquired * 2; * promoting * 2",
     "test_leader_stays_when_commit_outcome_is_unknown": NOTHING,
     "test_controller_stops_in_long_flow_control": LED + "; L demoting deadline 1; * acquired * 2; * "
@@ -146,7 +146,7 @@ ACCOUNTS = {
     "test_leader_stays_through_password_rotation": NOTHING,
     "test_leader_stops_until_password_is_fixed": CUT + "; L acquired free 2; L promoting free 2",
     "test_member_follows_if_password_is_wrong_at_start": "L stopped start 0",
-    # test_story
+    # test_history
     "test_history_is_flushed_at_exit_after_outage": CUT,
     "test_history_records_step_down": left("step-down"),
     "test_lowered_epoch_raises_lasting_alarm":
@@ -172,7 +172,7 @@ ACCOUNTS = {
                                            "promoting free 2",
     "test_cloned_disk_does_not_release_held_lease": LED + "; L hold hold 1",
     "test_unconfirmed_hold_is_refused": LED,
-    # test_left_out
+    # test_eligibility
     "test_own_old_heartbeats_are_not_a_duplicate": NOTHING,
     "test_member_is_not_elected_without_controller_endpoint": left("step-down"),
     "test_election_waits_for_controller_endpoint": NOTHING,

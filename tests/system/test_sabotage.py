@@ -16,20 +16,20 @@ import test_cluster
 import test_disk
 import test_endpoints
 import test_faults
-import test_hands
+import test_manual_edits
 import test_hold
-import test_left_out
+import test_eligibility
 import test_roles
 import test_sidecar
-import test_story
-from accounts import ACCOUNTS
+import test_history
+from expected_events import ACCOUNTS
 from mutant import Mutants
 from sidecars import wait_for
 from test_disk import small_disk
 from test_endpoints import crooked, passwords
-from test_hands import schema
+from test_manual_edits import schema
 from test_hold import pair
-from test_left_out import two
+from test_eligibility import two
 from test_roles import slow_claims
 
 pytestmark = pytest.mark.deep
@@ -75,11 +75,11 @@ ROWS = [
     (test_faults.test_leader_stays_when_commit_outcome_is_unknown, sabotage.own_node_only, "is <sidecars.Sidecar", {}),
     (test_faults.test_controller_stops_in_long_flow_control, sabotage.nothing_stops, ENDS, {}),
     (test_faults.test_controller_stops_in_long_ddl, sabotage.nothing_stops, ENDS, {}),
-    (test_hands.test_controller_stops_when_schema_is_dropped, sabotage.nothing_stops, ENDS, {}),
-    (test_hands.test_controller_stops_on_unknown_schema_version, sabotage.nothing_stops, ENDS, {}),
+    (test_manual_edits.test_controller_stops_when_schema_is_dropped, sabotage.nothing_stops, ENDS, {}),
+    (test_manual_edits.test_controller_stops_on_unknown_schema_version, sabotage.nothing_stops, ENDS, {}),
     (test_faults.test_sidecar_waits_for_quorum_at_start, sabotage.nobody_leads, LEADER, {}), *[
-        (test_hands.test_follower_takes_over_after_manual_edit, sabotage.guardian_never_fences, OVERLAP, {
-            "what": what}) for what in test_hands.HANDS],
+        (test_manual_edits.test_follower_takes_over_after_manual_edit, sabotage.guardian_never_fences, OVERLAP, {
+            "what": what}) for what in test_manual_edits.HANDS],
     (test_disk.test_invalid_state_file_is_not_resumed, sabotage.nothing_stops, ENDS,
      {"spoil": test_disk.truncated, "says": "damaged"}),
     (test_disk.test_invalid_state_file_is_not_resumed, "r7-resume-in-another-boot", "a follower: not within",
@@ -112,18 +112,18 @@ ROWS = [
     (test_endpoints.test_member_follows_if_password_is_wrong_at_start, sabotage.knows_the_next_password, "its complaint",
      {}),
     (test_endpoints.test_leader_stops_until_password_is_fixed, sabotage.nothing_stops, "no controller",
-     {}), (test_story.test_lowered_epoch_raises_lasting_alarm, sabotage.nothing_stops, ENDS, {}),
-    (test_story.test_controller_stops_when_row_is_deleted, sabotage.nothing_stops, ENDS, {}),
+     {}), (test_history.test_lowered_epoch_raises_lasting_alarm, sabotage.nothing_stops, ENDS, {}),
+    (test_history.test_controller_stops_when_row_is_deleted, sabotage.nothing_stops, ENDS, {}),
     (test_disk.test_promotion_waits_for_space_in_state_dir, "r11-a-full-state-dir-does-not-count", "is full", {}),
     (test_disk.test_promotion_waits_until_epoch_is_saved, "r8-promote-before-it-is-remembered", "is None)", {}),
-    (test_story.test_edited_counter_counts_as_twin, "r2-twin-is-adopted", ENDS, {}),
+    (test_history.test_edited_counter_counts_as_twin, "r2-twin-is-adopted", ENDS, {}),
     (test_sidecar.test_step_down_reports_lost_lease, "r2-another-nonce-is-waited-out", "event=lost",
      {}),
     (test_hold.test_hold_survives_sidecar_restart, "r12-a-hold-ends-with-its-sidecar", "> 40000",
      {}), (test_hold.test_newcomer_with_duplicate_name_exits, "r10-the-newcomer-stays", "timed out", {}),
     (test_hold.test_lease_is_released_after_host_reset_in_hold, "r7-a-reset-during-a-hold-is-waited-out", LEADER, {}),
     (test_hold.test_cloned_disk_does_not_release_held_lease, "r7-every-host-is-this-one", OVERLAP, {}),
-    (test_left_out.test_two_members_hand_over_without_delay, sabotage.only_the_first_leads,
+    (test_eligibility.test_two_members_hand_over_without_delay, sabotage.only_the_first_leads,
      "a follower that may lead", {}),
     (test_sidecar.test_check_exit_1_does_not_confirm_stop, "term-waits-for-a-check-that-cannot-tell",
      "timed out", {}),

@@ -1,4 +1,4 @@
-"""A user interface that is always up, whoever leads: answers with its name. interface.py ADDRESS PORT NAME"""
+"""A user interface that is always up, whoever leads: answers with its name. fake_ui.py ADDRESS PORT NAME"""
 import http.server
 import sys
 
