@@ -66,7 +66,7 @@ static void row(const char *what, bool follows, unsigned batch, void (*run)(void
     static double ns[BATCHES];
     double bytes = 0;
 
-    member_begin(&member);
+    member_init(&member);
     member.follows = follows;
     for (unsigned i = 0; i < BATCH; i++)
         step(false);

@@ -337,7 +337,7 @@ static void step(struct world *w, struct lease_event *e)
     e->entropy[0] = 0x80;
     e->entropy[1] = (uint8_t)w->draws;
     e->entropy[2] = (uint8_t)(w->draws >> 8);
-    scenario_export_note(0, &w->config, e);
+    scenario_export_record(0, &w->config, e);
     again = w->lease;
     lease_step(&w->lease, e, &commands);
     lease_step(&again, e, &same);
@@ -407,7 +407,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     in = (struct input){.data = data, .size = size};
     memset(&w, 0, sizeof w);
-    scenario_export_forget();
+    scenario_export_reset();
     if (setjmp(assert_trap_escape) != 0) {
         fprintf(stderr, "the core's own invariant does not hold: %s\n", assert_trap_text);
         printf("# found by a fuzzer: %s\n", assert_trap_text);

@@ -21,7 +21,7 @@ typedef int (*spawn_fn)(pid_t *, const char *, const posix_spawn_file_actions_t 
                         char *const[], char *const[]);
 typedef pid_t (*fork_fn)(void);
 
-static const char *variable(char *const envp[], const char *name)
+static const char *find_variable(char *const envp[], const char *name)
 {
     size_t size = strlen(name);
 
@@ -32,17 +32,17 @@ static const char *variable(char *const envp[], const char *name)
 }
 
 /* Returns the HTTP status, or 0 if there was no answer. */
-static int ask(const char *port)
+static int query_leader(const char *port)
 {
     struct sockaddr_in to = {.sin_family = AF_INET,
                              .sin_port = htons((uint16_t)atoi(port)),
                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    const struct timeval patience = {.tv_sec = 2};
+    const struct timeval timeout = {.tv_sec = 2};
     const char request[] = "GET /leader HTTP/1.0\r\n\r\n";
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), status = 0;
     char reply[64] = "";
 
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     if (connect(fd, (struct sockaddr *)&to, sizeof to) == 0 &&
         send(fd, request, strlen(request), MSG_NOSIGNAL) > 0 && read(fd, reply, sizeof reply - 1) > 12)
         status = atoi(reply + strlen("HTTP/1.1 "));
@@ -51,7 +51,7 @@ static int ask(const char *port)
 }
 
 /* The guardian gets a minimal environment, so add our variables to it. */
-static char *const *with_ours(char *const envp[], char *ret[], size_t room)
+static char *const *add_probe_variables(char *const envp[], char *ret[], size_t room)
 {
     static const char *const names[] = {"LD_PRELOAD", "ASKER_PORT", "ASKER_LOG"};
     size_t n = 0;
@@ -72,11 +72,11 @@ int posix_spawn(pid_t *pid, const char *path, const posix_spawn_file_actions_t *
     char *ours[32];
     bool guardian = strstr(argv[0], "galera-lease-guardian") != NULL;
 
-    return next(pid, path, actions, attr, argv, guardian ? with_ours(envp, ours, 32) : envp);
+    return next(pid, path, actions, attr, argv, guardian ? add_probe_variables(envp, ours, 32) : envp);
 }
 
 /* " STATUS\n" before this thread's last fork. Only the child knows which hook it will run. */
-static _Thread_local char answered[16];
+static _Thread_local char status_line[16];
 
 #if !HAVE_UNDERSCORE_FORK
 pid_t _Fork(void);
@@ -87,18 +87,18 @@ pid_t _Fork(void)
     const char *port = getenv("ASKER_PORT");
     fork_fn next = (fork_fn)dlsym(RTLD_NEXT, "_Fork");
 
-    snprintf(answered, sizeof answered, " %d\n", port ? ask(port) : 0);
+    snprintf(status_line, sizeof status_line, " %d\n", port ? query_leader(port) : 0);
     return next();
 }
 
 /* Runs in the forked child. dprintf() would wait for ever if another thread had locked the heap. */
 int execve(const char *path, char *const argv[], char *const envp[])
 {
-    const char *hook = variable(envp, "GALERA_LEASE_HOOK"), *log = getenv("ASKER_LOG");
+    const char *hook = find_variable(envp, "GALERA_LEASE_HOOK"), *log = getenv("ASKER_LOG");
 
     if (hook && log) {
         int fd = open(log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
-        const struct iovec line[] = {{(char *)hook, strlen(hook)}, {answered, strlen(answered)}};
+        const struct iovec line[] = {{(char *)hook, strlen(hook)}, {status_line, strlen(status_line)}};
 
         if (writev(fd, line, 2) < 0)
             _exit(99);

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-__attribute__((destructor)) static void say(void)
+__attribute__((destructor)) static void report_exit(void)
 {
     static const char text[] = "exit handlers run\n";
 

@@ -51,19 +51,19 @@ static void pause_ms(unsigned ms)
 }
 
 /* One write for each line: lines of several threads do not mix. A controller that cannot log must end. */
-static void put(int fd, const char *line, int length)
+static void write_line(int fd, const char *line, int length)
 {
     if (write(fd, line, (size_t)length) != length)
         _exit(1);
 }
 
-static void note(const struct job *j, const char *what, unsigned error)
+static void log_job(const struct job *j, const char *what, unsigned error)
 {
     char line[128];
 
-    put(j->fd, line,
-        snprintf(line, sizeof line, "%" PRIu64 " %d %s %d %llu %s %u\n", now_ns(), (int)getpid(), j->epoch,
-                 j->writer, j->seq, what, error));
+    write_line(j->fd, line,
+               snprintf(line, sizeof line, "%" PRIu64 " %d %s %d %llu %s %u\n", now_ns(), (int)getpid(),
+                        j->epoch, j->writer, j->seq, what, error));
 }
 
 static bool job_connect(struct job *j)
@@ -121,14 +121,14 @@ static bool one_job(struct job *j)
         return false;
     if (j->writer > 0)
         pause_ms(100 + (unsigned)(j->seq * 337 % 900));
-    note(j, "send", 0);
+    log_job(j, "send", 0);
     if (query(j, "COMMIT")) {
-        note(j, "ok", 0);
+        log_job(j, "ok", 0);
         return true;
     }
     unsigned error = mysql_errno(j->connection);
 
-    note(j, error == ERROR_DEADLOCK ? "refused" : "unknown", error);
+    log_job(j, error == ERROR_DEADLOCK ? "refused" : "unknown", error);
     return false;
 }
 
@@ -175,7 +175,8 @@ int main(int argc, char *argv[])
     for (;;) {
         char line[96];
 
-        put(ticks, line, snprintf(line, sizeof line, "%" PRIu64 " %d %s\n", now_ns(), (int)getpid(), epoch));
+        write_line(ticks, line,
+                   snprintf(line, sizeof line, "%" PRIu64 " %d %s\n", now_ns(), (int)getpid(), epoch));
         nanosleep(&(struct timespec){.tv_nsec = TICK_NS}, NULL);
     }
 }

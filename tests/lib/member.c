@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-void member_begin(struct member *m)
+void member_init(struct member *m)
 {
     struct lease_config config = {.member = "m1", .priority = 100, .incarnation = {{1, 2, 3}}};
 

@@ -15,7 +15,7 @@ struct member {
     struct lease_member list[LEASE_MEMBERS_MAX];
 };
 
-void member_begin(struct member *member);
+void member_init(struct member *member);
 
 /* Makes the next event: an answer to a command, sometimes the member list, or else a tick of 0.5 s. */
 void member_event(struct member *member, struct lease_event *ret);

@@ -17,58 +17,59 @@
 
 #define STEPS_MAX UINT64_C(40000000) /* limit for shrinking the scenario */
 
-struct told {
+struct recorded_event {
     struct lease_event event;
     struct lease_member members[SCENARIO_EXPORT_HOSTS_MAX];
-    bool out;
+    bool dropped;
 };
 
 static struct {
-    struct told *list;
+    struct recorded_event *list;
     size_t count, size;
     struct lease_config config;
-} tales[SCENARIO_EXPORT_HOSTS_MAX];
+} recordings[SCENARIO_EXPORT_HOSTS_MAX];
 static uint64_t steps;
 
-void scenario_export_forget(void)
+void scenario_export_reset(void)
 {
     for (unsigned i = 0; i < SCENARIO_EXPORT_HOSTS_MAX; i++) {
-        free(tales[i].list);
-        tales[i].list = NULL;
-        tales[i].count = tales[i].size = 0;
+        free(recordings[i].list);
+        recordings[i].list = NULL;
+        recordings[i].count = recordings[i].size = 0;
     }
 }
 
-void scenario_export_note(unsigned host, const struct lease_config *config, const struct lease_event *e)
+void scenario_export_record(unsigned host, const struct lease_config *config, const struct lease_event *e)
 {
     if (e->type == LEASE_EVENT_START) {
-        tales[host].count = 0;
-        tales[host].config = *config;
+        recordings[host].count = 0;
+        recordings[host].config = *config;
     }
-    if (tales[host].count == tales[host].size) {
-        tales[host].size = tales[host].size ? 2 * tales[host].size : 256;
-        tales[host].list = realloc(tales[host].list, tales[host].size * sizeof *tales[host].list);
-        if (!tales[host].list)
+    if (recordings[host].count == recordings[host].size) {
+        recordings[host].size = recordings[host].size ? 2 * recordings[host].size : 256;
+        recordings[host].list =
+            realloc(recordings[host].list, recordings[host].size * sizeof *recordings[host].list);
+        if (!recordings[host].list)
             abort();
     }
-    struct told *t = &tales[host].list[tales[host].count++];
+    struct recorded_event *t = &recordings[host].list[recordings[host].count++];
 
     t->event = *e;
-    t->out = false;
+    t->dropped = false;
     if (e->type == LEASE_EVENT_MEMBERS)
         memcpy(t->members, e->members.list, e->members.count * sizeof *t->members);
 }
 
 void scenario_export_clone(unsigned from, unsigned to)
 {
-    size_t size = tales[from].size * sizeof *tales[from].list;
+    size_t size = recordings[from].size * sizeof *recordings[from].list;
 
-    free(tales[to].list);
-    tales[to] = tales[from];
-    tales[to].list = malloc(size);
-    if (!tales[to].list)
+    free(recordings[to].list);
+    recordings[to] = recordings[from];
+    recordings[to].list = malloc(size);
+    if (!recordings[to].list)
         abort();
-    memcpy(tales[to].list, tales[from].list, size);
+    memcpy(recordings[to].list, recordings[from].list, size);
 }
 
 /* ------------------------------------------------------------------ playing */
@@ -150,22 +151,22 @@ static uint64_t play(unsigned host, bool original, bool print)
     static volatile uint64_t digest;
 
     digest = UINT64_C(0xcbf29ce484222325);
-    lease_init(&lease, &tales[host].config);
+    lease_init(&lease, &recordings[host].config);
     if (setjmp(assert_trap_escape) != 0) {
         digest ^= 1; /* an assertion of the core ends it */
         return digest;
     }
-    for (i = 0; i < tales[host].count; i++) {
-        struct told *t = &tales[host].list[i];
+    for (i = 0; i < recordings[host].count; i++) {
+        struct recorded_event *t = &recordings[host].list[i];
         struct lease_event e = t->event;
         uint64_t sum = digest;
 
-        if (t->out)
+        if (t->dropped)
             continue;
         if (e.type == LEASE_EVENT_MEMBERS)
             e.members.list = t->members;
         if (original)
-            t->out = stale(&lease, &e);
+            t->dropped = stale(&lease, &e);
         else
             renumber(&lease, &e);
         if (print)
@@ -181,10 +182,10 @@ static uint64_t play(unsigned host, bool original, bool print)
     return digest;
 }
 
-static void leave_out(unsigned host, uint64_t story)
+static void shrink(unsigned host, uint64_t wanted_digest)
 {
-    struct told *list = tales[host].list;
-    size_t count = tales[host].count, width = 1;
+    struct recorded_event *list = recordings[host].list;
+    size_t count = recordings[host].count, width = 1;
 
     while (width * 4 < count)
         width *= 2;
@@ -197,14 +198,14 @@ static void leave_out(unsigned host, uint64_t story)
             if (to - from > sizeof before)
                 continue;
             for (size_t i = from; i < to; i++) {
-                before[i - from] = list[i].out;
-                any |= !list[i].out;
-                list[i].out = true;
+                before[i - from] = list[i].dropped;
+                any |= !list[i].dropped;
+                list[i].dropped = true;
             }
-            if (any && play(host, false, false) == story)
+            if (any && play(host, false, false) == wanted_digest)
                 continue;
             for (size_t i = from; i < to; i++)
-                list[i].out = before[i - from];
+                list[i].dropped = before[i - from];
         }
 }
 
@@ -212,13 +213,13 @@ void scenario_export_print(unsigned host)
 {
     char text[TRACE_LINE_MAX];
 
-    if (tales[host].count == 0)
+    if (recordings[host].count == 0)
         return;
     steps = 0;
-    uint64_t story = play(host, true, false);
+    uint64_t wanted_digest = play(host, true, false);
 
-    leave_out(host, story);
-    if (trace_config_print(&tales[host].config, text, sizeof text) > 0)
+    shrink(host, wanted_digest);
+    if (trace_config_print(&recordings[host].config, text, sizeof text) > 0)
         printf("%s\n", text);
     play(host, false, true);
 }

@@ -26,15 +26,15 @@ static uint64_t now_ns(void)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-static volatile sig_atomic_t told_to_end;
+static volatile sig_atomic_t got_sigterm;
 
 static void on_term(int number)
 {
     (void)number;
-    told_to_end = 1;
+    got_sigterm = 1;
 }
 
-static void hide(void)
+static void daemonize(void)
 {
     signal(SIGTERM, SIG_IGN);
     for (int i = 0; i < 2; i++) {
@@ -63,7 +63,7 @@ int main(int argc, char *argv[])
         return 2;
     for (int i = 2; i < argc; i++) {
         if (strcmp(argv[i], "--stubborn") == 0)
-            hide();
+            daemonize();
         else if (strcmp(argv[i], "--exit-after") == 0 && i + 1 < argc)
             end = now_ns() + strtoull(argv[++i], NULL, 10) * 1000000u;
         else if (strcmp(argv[i], "--late") == 0 && i + 1 < argc)
@@ -83,7 +83,7 @@ int main(int argc, char *argv[])
         if (write(fd, line, (size_t)n) != n)
             return 1;
         wait_ms(10);
-        if (told_to_end && end == UINT64_MAX)
+        if (got_sigterm && end == UINT64_MAX)
             end = now_ns() + more_ms * 1000000u;
     }
     return 1;

@@ -111,7 +111,7 @@ void tell_event(const struct world *w, unsigned i, const struct lease_event *e)
 {
     char text[TRACE_LINE_MAX];
 
-    scenario_export_note(i, &w->leases[i].config, e);
+    scenario_export_record(i, &w->leases[i].config, e);
     if (trace_event_print(e, text, sizeof text) > 0)
         printf("         < %s\n", text);
 }
@@ -149,7 +149,7 @@ void tell(const struct action *way, size_t count, const char *program)
     printf("FAIL %s, world %s: %s\n  the shortest way there, %zu steps; first the tick:\n",
            rule_name(found.rule), design->name, found.text, count);
     telling = true;
-    scenario_export_forget();
+    scenario_export_reset();
     memset(&verdict, 0, sizeof verdict);
     world_init(&w);
     for (size_t i = 0; i < count; i++) {

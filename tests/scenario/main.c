@@ -33,13 +33,13 @@ static char *read_file(const char *path)
     return text;
 }
 
-static void say_difference(const char *path, const char *there, const char *now);
+static void print_difference(const char *path, const char *expected, const char *actual);
 
 /*
  * Returns the script with its current output. Ends the program if a line cannot be played. Then either the
  * script is wrong, or the core diverged earlier; that difference is printed.
  */
-static char *play_file(const char *path, const char *there, char *script)
+static char *play_file(const char *path, const char *expected, char *script)
 {
     static struct play play;
     char *text = NULL, *save = NULL;
@@ -61,8 +61,8 @@ static char *play_file(const char *path, const char *there, char *script)
             continue;
         if (play_line(&play, line, &what) < 0) {
             fclose(out);
-            if (strncmp(there, text, strlen(text) - strlen(line) - 1) != 0)
-                say_difference(path, there, text);
+            if (strncmp(expected, text, strlen(text) - strlen(line) - 1) != 0)
+                print_difference(path, expected, text);
             fprintf(stderr, "%s:%u: %s: %s\n", path, number, line, what);
             exit(2);
         }
@@ -73,44 +73,45 @@ static char *play_file(const char *path, const char *there, char *script)
 }
 
 /* Prints the first line that differs. */
-static void say_difference(const char *path, const char *there, const char *now)
+static void print_difference(const char *path, const char *expected, const char *actual)
 {
     unsigned line = 1;
     size_t begin = 0, i = 0;
 
-    for (; there[i] && there[i] == now[i]; i++)
-        if (there[i] == '\n') {
+    for (; expected[i] && expected[i] == actual[i]; i++)
+        if (expected[i] == '\n') {
             line++;
             begin = i + 1;
         }
     fprintf(stderr, "%s:%u: the outcome differs\n  expected: %.*s\n  came:     %.*s\n", path, line,
-            (int)strcspn(there + begin, "\n"), there + begin, (int)strcspn(now + begin, "\n"), now + begin);
+            (int)strcspn(expected + begin, "\n"), expected + begin, (int)strcspn(actual + begin, "\n"),
+            actual + begin);
     fprintf(stderr, "  if that is right: %s --rewrite %s, and review the diff\n", program_invocation_name,
             path);
 }
 
 static bool check_file(const char *path, bool rewrite)
 {
-    char *there = read_file(path), *script = strdup(there), *now = play_file(path, there, script);
-    bool same = strcmp(there, now) == 0;
+    char *expected = read_file(path), *script = strdup(expected), *actual = play_file(path, expected, script);
+    bool same = strcmp(expected, actual) == 0;
 
     if (!same && rewrite) {
         FILE *f = fopen(path, "we");
 
-        if (!f || fputs(now, f) < 0 || fclose(f) != 0) {
+        if (!f || fputs(actual, f) < 0 || fclose(f) != 0) {
             fprintf(stderr, "%s: %s\n", path, strerror(errno));
             exit(2);
         }
         printf("rewritten: %s\n", path);
         same = true;
     } else if (!same) {
-        say_difference(path, there, now);
+        print_difference(path, expected, actual);
     } else {
         printf("ok   scenario %s\n", basename(script = (free(script), strdup(path))));
     }
-    free(there);
+    free(expected);
     free(script);
-    free(now);
+    free(actual);
     return same;
 }
 

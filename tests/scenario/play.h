@@ -19,7 +19,7 @@ struct play {
 
     struct lease_row row;          /* what the database has */
     struct lease_version expected; /* by the write under way */
-    bool row_exists, silent, non_primary, frozen_hooks, runs;
+    bool row_exists, silent, non_primary, hooks_hang, controller_runs;
     uint64_t instance, instance_up_ns;
     bool stalled; /* writes and causal reads hang */
     bool pulses;  /* another holder pulses before each read */
@@ -30,8 +30,8 @@ struct play {
 
     bool terse; /* during `run`, print only changes */
     uint64_t run_began_ns;
-    FILE *out;                 /* the output of the played lines */
-    char said[TRACE_LINE_MAX]; /* the last summary */
+    FILE *out;                         /* the output of the played lines */
+    char last_summary[TRACE_LINE_MAX]; /* the last summary */
 };
 
 /* The role changes of all scripts together. */
@@ -39,5 +39,5 @@ extern struct role_coverage play_coverage;
 
 void play_init(struct play *play, FILE *out);
 
-/* Plays one line and prints its output, indented by two spaces. Returns 0, or -EINVAL with *@ret_what. */
-int play_line(struct play *play, const char *line, const char **ret_what);
+/* Plays one line and prints its output, indented by two spaces. Returns 0, or -EINVAL with *@ret_error. */
+int play_line(struct play *play, const char *line, const char **ret_error);

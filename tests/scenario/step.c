@@ -26,7 +26,7 @@ void play_init(struct play *p, FILE *out)
             .probe = {.endpoint = i, .ok = true, .instance = 7 + i, .view = 1, .size = 3}};
 }
 
-static bool is_news(const struct lease_command *c)
+static bool is_notable(const struct lease_command *c)
 {
     switch (c->type) {
     case LEASE_COMMAND_READ:
@@ -46,7 +46,7 @@ static bool is_news(const struct lease_command *c)
     return true;
 }
 
-void play_say_commands(struct play *p, const struct lease_commands *commands)
+void play_print_commands(struct play *p, const struct lease_commands *commands)
 {
     char text[TRACE_LINE_MAX];
 
@@ -57,7 +57,7 @@ void play_say_commands(struct play *p, const struct lease_commands *commands)
             p->expected = c->write.expected;
 
         role_coverage_count(&play_coverage, c);
-        if (p->terse && !is_news(c))
+        if (p->terse && !is_notable(c))
             continue;
         trace_command_print(c, text, sizeof text);
         if (p->terse)
@@ -67,14 +67,14 @@ void play_say_commands(struct play *p, const struct lease_commands *commands)
     }
 }
 
-void play_say_summary(struct play *p)
+void play_print_summary(struct play *p)
 {
     char text[TRACE_LINE_MAX];
 
     trace_summary_print(&p->lease, text, sizeof text);
-    if (strcmp(text, p->said) == 0)
+    if (strcmp(text, p->last_summary) == 0)
         return;
-    strcpy(p->said, text);
+    strcpy(p->last_summary, text);
     fprintf(p->out, "  = %s\n", text);
 }
 
@@ -88,7 +88,7 @@ void play_feed(struct play *p, struct lease_event *e)
     e->entropy[0] = (uint8_t)(p->draws >> 8 | 0x80);
     e->entropy[1] = (uint8_t)p->draws;
     lease_step(&p->lease, e, &commands);
-    play_say_commands(p, &commands);
+    play_print_commands(p, &commands);
 }
 
 void play_apply(struct play *p)
@@ -148,14 +148,14 @@ void play_answer(struct play *p, enum lease_result answer, bool non_primary)
     play_feed(p, &e);
 }
 
-void play_hook_ends(struct play *p, enum lease_hook_result result)
+void play_end_hook(struct play *p, enum lease_hook_result result)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = p->lease.hook_id, .result = result}};
 
     play_feed(p, &e);
 }
 
-static bool node_answers(struct play *p)
+static bool answer_probe(struct play *p)
 {
     for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX && !p->silent; i++) {
         struct lease_event e = p->nodes[i];
@@ -171,7 +171,7 @@ static bool node_answers(struct play *p)
 }
 
 /* During `run`, the world answers automatically and at once. Returns true if it answered. */
-static bool world_answers(struct play *p)
+static bool auto_answer(struct play *p)
 {
     struct lease *l = &p->lease;
 
@@ -181,7 +181,7 @@ static bool world_answers(struct play *p)
         play_feed(p, &e);
         return true;
     }
-    if (node_answers(p))
+    if (answer_probe(p))
         return true;
     if (l->op.id != 0 && !p->silent && !(p->stalled && (l->op.is_write || l->op.causal))) {
         if (p->non_primary)
@@ -194,10 +194,11 @@ static bool world_answers(struct play *p)
             play_answer(p, write_matches(p) ? LEASE_RESULT_OK : LEASE_RESULT_MISMATCH, false);
         return true;
     }
-    if (l->hook_id != 0 && !p->frozen_hooks) {
+    if (l->hook_id != 0 && !p->hooks_hang) {
         if (l->hook != LEASE_HOOK_CHECK)
-            p->runs = l->hook == LEASE_HOOK_PROMOTE;
-        play_hook_ends(p, l->hook != LEASE_HOOK_CHECK || p->runs ? LEASE_HOOK_DONE : LEASE_HOOK_STOPPED);
+            p->controller_runs = l->hook == LEASE_HOOK_PROMOTE;
+        play_end_hook(p, l->hook != LEASE_HOOK_CHECK || p->controller_runs ? LEASE_HOOK_DONE
+                                                                           : LEASE_HOOK_STOPPED);
         return true;
     }
     return false;
@@ -214,7 +215,7 @@ int play_run(struct play *p, uint64_t length_ns, uint64_t slow_ns)
     while (!p->lease.exited) {
         if (++steps > 100000)
             return -ELOOP;
-        if (world_answers(p))
+        if (auto_answer(p))
             continue;
         if (p->now.fast_ns >= end.fast_ns && p->now.slow_ns >= end.slow_ns)
             break;

@@ -43,7 +43,7 @@ static uint64_t commits_missed(const struct world *w, const struct host *h)
 
     if (h->last_row > w->db.head || missed > HISTORY_MAX / 2)
         return 0;
-    return w->db.history[h->last_row % HISTORY_MAX].takeover != db_head(w)->takeover ? missed : 0;
+    return w->db.history[h->last_row % HISTORY_MAX].takeover != database_head(w)->takeover ? missed : 0;
 }
 
 /*
@@ -57,7 +57,7 @@ static bool rewind_for(struct world *w, const struct host *absent)
     if (missed == 0)
         return false;
     trace(w, "fault", "the cluster loses what %s has missed", host_name(absent->index));
-    fault_crash_cluster(w, missed, false);
+    fault_database_crash_cluster(w, missed, false);
     for (unsigned i = 0; i < w->options.members; i++)
         if (w->hosts[i].sidecar.lease.holding && i != absent->index && chance(w, 80)) {
             set_links(w, i, false);
@@ -78,7 +78,7 @@ bool aim_rewind(struct world *w)
 bool aim_isolate(struct world *w, struct host *h)
 {
     for (unsigned i = 0; i < w->options.members; i++)
-        if (troubled(w, &w->hosts[i], FAULT_ISOLATION))
+        if (fault_active(w, &w->hosts[i], FAULT_ISOLATION))
             return false;
     trace(w, "fault", "%s", host_name(h->index));
     set_links(w, h->index, false);
@@ -87,18 +87,18 @@ bool aim_isolate(struct world *w, struct host *h)
         h->controller.dead = true;
         sidecar_report_death(w, h);
     }
-    h->trouble_until[FAULT_ISOLATION] = w->now + 3 * w->options.timing.ttl_ns;
+    h->fault_until[FAULT_ISOLATION] = w->now + 3 * w->options.timing.ttl_ns;
     schedule(w, 0, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
     return true;
 }
 
 void aim_end_isolation(struct world *w, struct host *h)
 {
-    if (troubled(w, h, FAULT_ISOLATION) && !rewind_for(w, h)) {
+    if (fault_active(w, h, FAULT_ISOLATION) && !rewind_for(w, h)) {
         schedule(w, w->options.timing.ttl_ns / 20, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
         return;
     }
-    h->trouble_until[FAULT_ISOLATION] = 0;
+    h->fault_until[FAULT_ISOLATION] = 0;
     set_links(w, h->index, true);
     schedule(w, random_below(w, w->options.timing.ttl_ns), EV_UNDO, FAULT_HOOKS, h->index, 0, 0);
 }

@@ -3,13 +3,13 @@
 
 static bool set_stopped(struct world *w, bool stopped)
 {
-    struct lease_row row = db_head(w)->row;
+    struct lease_row row = database_head(w)->row;
 
-    if (!db_head(w)->exists || row.stopped == stopped)
+    if (!database_head(w)->exists || row.stopped == stopped)
         return false;
     row.stopped = stopped;
     trace(w, "hand", "the lease is %s", stopped ? "stopped" : "started");
-    db_append(w, &row, true, false);
+    database_append(w, &row, true, false);
     return true;
 }
 
@@ -17,7 +17,7 @@ bool bar_begin(struct world *w)
 {
     if (w->now < w->db.stall_until || !set_stopped(w, true))
         return false;
-    fault_request(w, FAULT_STEP_DOWN);
+    request_schedule(w, FAULT_STEP_DOWN);
     schedule(w, random_below(w, 3 * w->options.timing.ttl_ns), EV_UNDO, FAULT_BAR, 0, 0, 0);
     return true;
 }

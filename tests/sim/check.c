@@ -10,7 +10,7 @@
 
 static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1", "L2", "L3", "L4", "L5", "CORE"};
 
-const char *rule_name(enum rule rule)
+const char *check_rule_name(enum rule rule)
 {
     return names[rule];
 }
@@ -70,15 +70,15 @@ void check_cloned(struct world *w, const struct host *from, const struct host *t
     c->cloned = true;
     c->pulses_until[to->index] = c->pulses_until[from->index];
     c->twins_until = w->now + noticed;
-    c->witness[to->index] = c->witness[from->index];
-    c->witnessed[to->index] = c->witnessed[from->index];
+    c->epoch_seen[to->index] = c->epoch_seen[from->index];
+    c->epoch_seen_at_claim[to->index] = c->epoch_seen_at_claim[from->index];
     schedule(w, noticed, EV_TWINS, 0, 0, 0, 0);
 }
 
-static void told(uint64_t *witness, uint64_t epoch)
+static void remember_epoch(uint64_t *epoch_seen, uint64_t epoch)
 {
-    if (epoch > *witness)
-        *witness = epoch;
+    if (epoch > *epoch_seen)
+        *epoch_seen = epoch;
 }
 
 /* A later answer is ignored (R3), as after a pause of the sidecar. The next write is then denied in time. */
@@ -88,18 +88,18 @@ static bool answered_in_time(const struct lease *l, const struct lease_event *e)
 }
 
 /* What this member has been told, and so must remember (R8). */
-void check_told(struct world *w, struct host *h, const struct lease_event *e)
+void check_event(struct world *w, struct host *h, const struct lease_event *e)
 {
-    uint64_t *witness = &w->check->witness[h->index];
+    uint64_t *epoch_seen = &w->check->epoch_seen[h->index];
 
     if (e->type == LEASE_EVENT_START) {
-        *witness = e->start.epoch_seen; /* what was never on the disk is forgotten */
+        *epoch_seen = e->start.epoch_seen; /* what was never on the disk is forgotten */
     } else if (e->type == LEASE_EVENT_READ && e->read.answer == LEASE_RESULT_OK) {
-        told(witness, e->read.row.version.epoch);
-        told(witness, e->read.row.epoch_table);
+        remember_epoch(epoch_seen, e->read.row.version.epoch);
+        remember_epoch(epoch_seen, e->read.row.epoch_table);
     } else if (e->type == LEASE_EVENT_MEMBERS) {
         for (size_t i = 0; i < e->members.count; i++)
-            told(witness, e->members.list[i].epoch_seen);
+            remember_epoch(epoch_seen, e->members.list[i].epoch_seen);
     } else if (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_RESULT_OK) {
         w->check->pulses_until[h->index] = w->now + w->options.stall_timeout_ns / 49 * 50;
     } else if (e->type == LEASE_EVENT_WRITE && e->write.denied && answered_in_time(&h->sidecar.lease, e) &&
@@ -115,7 +115,8 @@ void check_told(struct world *w, struct host *h, const struct lease_event *e)
 void check_start(struct world *w, struct host *h)
 {
     struct check *c = w->check;
-    bool forgotten = w->db.lost_epoch >= c->highest_started && c->witnessed[h->index] < c->highest_started;
+    bool forgotten =
+        w->db.lost_epoch >= c->highest_started && c->epoch_seen_at_claim[h->index] < c->highest_started;
 
     if (h->controller.epoch <= c->highest_started && !forgotten)
         check_fail(c, RULE_S2, (int)h->index,
@@ -123,7 +124,7 @@ void check_start(struct world *w, struct host *h)
                    host_name(h->index), h->controller.epoch, c->highest_started);
     if (h->controller.epoch > c->highest_started)
         c->highest_started = h->controller.epoch;
-    told(&c->witness[h->index], h->controller.epoch);
+    remember_epoch(&c->epoch_seen[h->index], h->controller.epoch);
     check_acting(w);
 }
 
@@ -131,7 +132,7 @@ void check_start(struct world *w, struct host *h)
 
 void check_guarded_commit(struct world *w, const struct statement *s)
 {
-    const struct write_set *head = db_head(w);
+    const struct write_set *head = database_head(w);
 
     if (s->epoch < head->highest)
         check_fail(w->check, RULE_S3, s->host,
@@ -146,10 +147,11 @@ void check_write(struct world *w, struct host *h, const struct lease_command *c)
     const struct sim_controller *k = &h->controller;
 
     if (c->write.kind == LEASE_WRITE_ACQUIRE || c->write.kind == LEASE_WRITE_BUMP)
-        w->check->witnessed[h->index] = w->check->witness[h->index]; /* before it reads of its own */
+        w->check->epoch_seen_at_claim[h->index] =
+            w->check->epoch_seen[h->index]; /* before it reads of its own */
     if (c->write.kind != LEASE_WRITE_RELEASE)
         return;
-    if ((k->alive && k->ours) || (h->promote.alive && h->promote.asked))
+    if ((k->alive && k->ours) || (h->promote.alive && h->promote.admitted))
         check_fail(w->check, RULE_S4, (int)h->index,
                    "%s releases while its controller (epoch %" PRIu64 ") is not stopped", host_name(h->index),
                    k->alive ? k->epoch : h->promote.epoch);
@@ -168,7 +170,7 @@ static void check_promote(struct world *w, struct host *h, const struct lease_co
     check_failover(w);
     k->leader_lost_at = 0;
     k->demoted_by[h->index] = 0; /* a failed adoption may have been stopped under the same epoch */
-    if (h->controller.alive && h->controller.offered)
+    if (h->controller.alive && h->controller.adoptable)
         check_fail(k, RULE_S5, (int)h->index,
                    "%s runs the promote hook for a controller that it was to adopt", host_name(h->index));
     for (unsigned i = 0; i < PROMOTED_MAX && i < k->promoted_count; i++)
@@ -188,7 +190,7 @@ void check_hook(struct world *w, struct host *h, const struct lease_command *c)
 {
     const struct lease *l = &h->sidecar.lease;
     struct check *k = w->check;
-    bool hurried = k->demoted_within[h->index] > c->hook.budget_ns;
+    bool shortened = k->demote_budget_ns[h->index] > c->hook.budget_ns;
 
     if (c->hook.hook == LEASE_HOOK_PROMOTE)
         check_promote(w, h, c);
@@ -196,17 +198,18 @@ void check_hook(struct world *w, struct host *h, const struct lease_command *c)
         return;
     if (c->hook.reason == LEASE_REASON_ROGUE || c->hook.reason == LEASE_REASON_UNHEALTHY)
         return; /* a different controller runs now */
-    if (c->hook.epoch == k->demoted_epoch[h->index] && h->sidecar.gen == k->demoted_by[h->index] && !hurried)
+    if (c->hook.epoch == k->demoted_epoch[h->index] && h->sidecar.gen == k->demoted_by[h->index] &&
+        !shortened)
         check_fail(k, RULE_S5, (int)h->index, "%s runs the demote hook a second time for epoch %" PRIu64,
                    host_name(h->index), c->hook.epoch);
     k->demoted_epoch[h->index] = c->hook.epoch;
     k->demoted_by[h->index] = h->sidecar.gen;
-    k->demoted_within[h->index] = c->hook.budget_ns;
+    k->demote_budget_ns[h->index] = c->hook.budget_ns;
 }
 
 /* ------------------------------------------------------------------ L1, L2 */
 
-static bool asked_for(enum lease_reason reason)
+static bool is_planned(enum lease_reason reason)
 {
     return reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
            reason == LEASE_REASON_SHUTDOWN;
@@ -228,12 +231,12 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
         c->led_at = w->now;
     bool stops = from == LEASE_LEADER || (from == LEASE_PROMOTING && to != LEASE_LEADER);
 
-    if (stops && w->options.profile && w->options.profile->reigns_last && !asked_for(reason))
+    if (stops && w->options.profile && w->options.profile->stable_leader && !is_planned(reason))
         check_fail(c, RULE_L2, (int)h->index, "%s stops leading (%s), and nothing that happened is a cause",
                    host_name(h->index), lease_reason_name(reason));
 }
 
-static bool somebody_leads(const struct world *w)
+static bool has_leader(const struct world *w)
 {
     for (unsigned i = 0; i < w->options.members; i++) {
         const struct host *h = &w->hosts[i];
@@ -250,7 +253,7 @@ void check_healed(struct world *w, uint64_t bound_ns)
 {
     w->check->healed_at = w->now;
     w->check->bound_ns = bound_ns;
-    if (somebody_leads(w))
+    if (has_leader(w))
         w->check->led_at = w->now;
     schedule(w, bound_ns, EV_END, 0, 0, 0, 0);
 }
@@ -270,15 +273,15 @@ void check_liveness(struct world *w)
 {
     struct check *c = w->check;
 
-    if (c->led_at == 0 && !somebody_leads(w))
+    if (c->led_at == 0 && !has_leader(w))
         check_fail(c, RULE_L1, first_in_line(w), "all is healed since %.1f s, and nobody leads",
                    (double)(w->now - c->healed_at) / 1e9);
-    if (c->led_at != 0 && c->led_at - c->healed_at > tally.heal_ns_max)
-        tally.heal_ns_max = c->led_at - c->healed_at;
+    if (c->led_at != 0 && c->led_at - c->healed_at > stats.heal_ns_max)
+        stats.heal_ns_max = c->led_at - c->healed_at;
     w->ended = true;
 }
 
-void check_failed_stops(struct world *w)
+void check_end_on_failure(struct world *w)
 {
     if (!w->healed && w->now > w->options.chaos_ns + HEAL_DELAY_MAX_NS) {
         check_fail(w->check, RULE_L1, 0, "the simulator's faults do not end");
@@ -340,8 +343,8 @@ void check_asserted(void)
                assert_trap_text);
 }
 
-void check_guarded(void (*step)(struct world *, struct host *, struct lease_event *), struct world *w,
-                   struct host *h, struct lease_event *e)
+void check_step(void (*step)(struct world *, struct host *, struct lease_event *), struct world *w,
+                struct host *h, struct lease_event *e)
 {
     if (setjmp(assert_trap_escape) == 0)
         step(w, h, e);

@@ -43,8 +43,9 @@ struct check {
     uint32_t fired; /* also those that are off */
 
     uint64_t highest_started;
-    uint64_t witness[HOSTS_MAX]; /* the highest epoch that this host was ever told, as far as it remembers */
-    uint64_t witnessed[HOSTS_MAX]; /* ... when it last chose an epoch */
+    uint64_t
+        epoch_seen[HOSTS_MAX]; /* the highest epoch that this host was ever told, as far as it remembers */
+    uint64_t epoch_seen_at_claim[HOSTS_MAX]; /* ... when it last chose an epoch */
     struct {
         uint64_t epoch;
         struct lease_nonce nonce;
@@ -58,18 +59,18 @@ struct check {
     uint64_t leader_lost_at;          /* 0: no failover is timed */
     uint64_t demoted_epoch[HOSTS_MAX];
     uint32_t demoted_by[HOSTS_MAX];
-    uint64_t demoted_within[HOSTS_MAX];
+    uint64_t demote_budget_ns[HOSTS_MAX];
 };
 
 void check_init(struct check *c, const struct profile *profile);
 /* @host: the host whose core is suspected. */
 void check_fail(struct check *c, enum rule rule, int host, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-const char *rule_name(enum rule rule);
+const char *check_rule_name(enum rule rule);
 
 void check_start(struct world *w, struct host *h);
 void check_acting(struct world *w);
-void check_told(struct world *w, struct host *h, const struct lease_event *e);
+void check_event(struct world *w, struct host *h, const struct lease_event *e);
 void check_hook(struct world *w, struct host *h, const struct lease_command *c);
 void check_write(struct world *w, struct host *h, const struct lease_command *c);
 /* @from was cloned to @to. Both now remember the same epochs. */
@@ -82,15 +83,15 @@ void check_failover(struct world *w);
 void check_regression_alarm(struct world *w, const struct host *h);
 void check_healed(struct world *w, uint64_t bound_ns);
 void check_liveness(struct world *w);
-void check_failed_stops(struct world *w);
+void check_end_on_failure(struct world *w);
 
 /* Which host's core is stepping: for an assertion in it. */
 void check_stepping(struct world *w, struct host *h);
 /* An assertion of that core ended the step (assert_trap.h). */
 void check_asserted(void);
 /* Calls @step; an assertion of the core comes back here. */
-void check_guarded(void (*step)(struct world *, struct host *, struct lease_event *), struct world *w,
-                   struct host *h, struct lease_event *e);
+void check_step(void (*step)(struct world *, struct host *, struct lease_event *), struct world *w,
+                struct host *h, struct lease_event *e);
 _Noreturn void sim_bug(const char *what);
 
 /* Tests that each checker fires. Returns the number of failures. */

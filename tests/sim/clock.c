@@ -46,13 +46,13 @@ void clock_sample(const struct host *h, uint64_t now, struct clocks *c)
 static struct {
     const struct host *host;
     uint64_t now;
-} looking;
+} selected;
 
 /* The page code reads the clocks itself. This selects the host and time that it sees. */
-void clock_look_as(const struct host *h, uint64_t now)
+void clock_select(const struct host *h, uint64_t now)
 {
-    looking.host = h;
-    looking.now = now;
+    selected.host = h;
+    selected.now = now;
 }
 
 /* The linker substitutes these for the real functions (meson.build). */
@@ -61,7 +61,7 @@ uint64_t __wrap_pidref_from_pid(pid_t pid);
 
 void __wrap_clocks_sample(struct clocks *c)
 {
-    clock_sample(looking.host, looking.now, c);
+    clock_sample(selected.host, selected.now, c);
 }
 
 uint64_t __wrap_pidref_from_pid(pid_t pid)
@@ -95,7 +95,7 @@ static void queue_timer(struct world *w, struct host *h, enum timer timer)
     schedule(w, at - w->now + late, EV_TIMER, h->index, timer, ++t->gen, 0);
 }
 
-void timer_arm(struct world *w, struct host *h, enum timer timer, uint64_t delay_ns)
+void clock_arm_timer(struct world *w, struct host *h, enum timer timer, uint64_t delay_ns)
 {
     struct sim_timer *t = &h->timers[timer];
 
@@ -104,7 +104,7 @@ void timer_arm(struct world *w, struct host *h, enum timer timer, uint64_t delay
     queue_timer(w, h, timer);
 }
 
-void timers_rearm(struct world *w, struct host *h)
+void clock_rearm_timers(struct world *w, struct host *h)
 {
     for (unsigned i = 0; i < TIMERS; i++)
         if (h->timers[i].set) {
@@ -113,7 +113,7 @@ void timers_rearm(struct world *w, struct host *h)
         }
 }
 
-bool timer_due(struct world *w, struct host *h, const struct event *e)
+bool clock_timer_due(struct world *w, struct host *h, const struct event *e)
 {
     struct sim_timer *t = &h->timers[e->b];
 

@@ -18,7 +18,7 @@ static bool can_be_cloned(const struct world *w, const struct host *h)
     const struct sim_sidecar *s = &h->sidecar;
 
     return h->up && s->alive && h->guardian.alive && h->controller.alive && h->controller.ours && !busy(h) &&
-           s->lease.role == LEASE_LEADER && s->lease.save_id == 0 && !w->swallow[h->index] &&
+           s->lease.role == LEASE_LEADER && s->lease.save_id == 0 && !w->drop_answers[h->index] &&
            w->now >= w->check->twins_until;
 }
 
@@ -38,11 +38,11 @@ static void copy_processes(struct world *w, const struct host *from, struct host
     schedule(w, 0, EV_CONTROLLER_WRITES, to->index, 0, to->controller.gen, 0);
 }
 
-bool host_clone(struct world *w, struct host *from)
+bool clone_host(struct world *w, struct host *from)
 {
     struct host *to = &w->hosts[random_below(w, w->options.members)];
 
-    if (to == from || to->controller.alive || w->swallow[to->index] || !can_be_cloned(w, from))
+    if (to == from || to->controller.alive || w->drop_answers[to->index] || !can_be_cloned(w, from))
         return false;
     host_crash(w, to, true);
     trace(w, host_name(to->index), "is a clone of %s from now on", host_name(from->index));
@@ -53,7 +53,7 @@ bool host_clone(struct world *w, struct host *from)
     to->cache = from->cache;
     to->disk = from->disk;
     to->run_incarnation = from->run_incarnation;
-    to->disturbed_until = from->disturbed_until;
+    to->next_delay_at = from->next_delay_at;
     copy_processes(w, from, to);
     if (chance(w, 50)) { /* the kernel was not told that it is a clone */
         from->twin_random = to->twin_random = random_u64(w) | 1;
@@ -64,13 +64,13 @@ bool host_clone(struct world *w, struct host *from)
         to->timers[i].boot_ns = from->timers[i].boot_ns;
     }
     clock_disturb(w, to); /* its oscillator is another one; its timers start */
-    if (w->retelling)
+    if (w->recording)
         scenario_export_clone(from->index, to->index);
     check_cloned(w, from, to);
     return true;
 }
 
-bool host_copy_disk(struct world *w, struct host *from)
+bool clone_disk(struct world *w, struct host *from)
 {
     struct host *to = &w->hosts[random_below(w, w->options.members)];
 

@@ -8,7 +8,7 @@ bool controller_acts(const struct host *h, uint64_t now)
     return h->controller.alive && h->frozen_until <= now;
 }
 
-void controller_begin(struct world *w, struct host *h, uint64_t epoch, bool ours)
+void controller_start(struct world *w, struct host *h, uint64_t epoch, bool ours)
 {
     struct sim_controller *c = &h->controller;
 
@@ -19,16 +19,16 @@ void controller_begin(struct world *w, struct host *h, uint64_t epoch, bool ours
     c->ours = ours;
     c->stopping = false;
     c->supervised = ours && w->options.supervised;
-    c->hidden = ours && w->options.hidden;
-    c->forgotten = c->dead = c->offered = false;
+    c->escaped = ours && w->options.escaped;
+    c->record_removed = c->dead = c->adoptable = false;
     c->epoch = epoch;
     c->start = ++w->next_id;
-    c->answers_at = w->now + (w->options.answer_ns ? random_below(w, w->options.answer_ns) : 0);
+    c->healthy_at = w->now + (w->options.answer_ns ? random_below(w, w->options.answer_ns) : 0);
     trace(w, host_name(h->index), "the controller acts%s, epoch %" PRIu64,
           ours ? "" : " (started by somebody else)", epoch);
     if (!ours)
         return;
-    tally.starts++;
+    stats.starts++;
     w->starts++;
     check_start(w, h);
     schedule(w, random_below(w, w->options.timing.ttl_ns / 20), EV_CONTROLLER_WRITES, h->index, 0, c->gen, 0);
@@ -45,30 +45,30 @@ void controller_stop(struct world *w, struct host *h, uint64_t delay)
     schedule(w, delay, EV_CONTROLLER_DIES, h->index, 0, c->gen, 0);
 }
 
-void controller_gone(struct world *w, struct host *h)
+void controller_exit(struct world *w, struct host *h)
 {
     trace(w, host_name(h->index), "the controller is gone, epoch %" PRIu64, h->controller.epoch);
     h->controller.alive = false;
     h->controller.stopping = false;
     h->controller.gen++;
     if (h->controller.supervised && h->sidecar.alive)
-        schedule(w, random_between(w, 50 * US, 2 * MS), EV_ENDED, h->index, 0, h->sidecar.gen, 0);
+        schedule(w, random_between(w, 50 * US, 2 * MS), EV_CONTROLLER_ENDED, h->index, 0, h->sidecar.gen, 0);
 }
 
 /* The supervisors kill the controller. They need no hook. */
-void controller_killed(struct world *w, struct host *h)
+void controller_kill(struct world *w, struct host *h)
 {
     if (h->controller.alive && h->controller.supervised)
         controller_stop(w, h, random_between(w, MS, 10 * MS));
 }
 
-void controller_writes(struct world *w, const struct event *e)
+void controller_on_write(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
 
     if (!h->controller.alive || h->controller.gen != e->gen)
         return;
-    stmt_guarded(w, h);
+    statement_send_guarded(w, h);
     schedule(w, random_between(w, w->options.timing.ttl_ns / 30, w->options.timing.ttl_ns / 8),
              EV_CONTROLLER_WRITES, e->a, 0, e->gen, 0);
 }

@@ -14,7 +14,7 @@ static struct write_set *entry(struct database *db, uint64_t index)
     return &db->history[index % HISTORY_MAX];
 }
 
-void db_init(struct world *w)
+void database_init(struct world *w)
 {
     struct database *db = &w->db;
     struct write_set *first = entry(db, 0);
@@ -38,13 +38,13 @@ void db_init(struct world *w)
         db->free_stmts[db->free_count++] = STMTS_MAX - 1 - i;
 }
 
-const struct write_set *db_head(const struct world *w)
+const struct write_set *database_head(const struct world *w)
 {
     return &w->db.history[w->db.head % HISTORY_MAX];
 }
 
 /* What the node has applied by now. Nothing reaches a node outside the primary component, or a frozen one. */
-const struct write_set *db_view(struct world *w, unsigned node)
+const struct write_set *database_applied(struct world *w, unsigned node)
 {
     struct database *db = &w->db;
     struct node *n = &db->nodes[node];
@@ -61,30 +61,30 @@ const struct write_set *db_view(struct world *w, unsigned node)
 /*
  * A write that Galera does not replicate. Only this node has it, until a write from another node replaces it.
  */
-void db_keep(struct world *w, unsigned node, const struct lease_row *row)
+void database_write_locally(struct world *w, unsigned node, const struct lease_row *row)
 {
     struct node *n = &w->db.nodes[node];
-    uint64_t epoch_table = db_row(w, node, db_view(w, node)).epoch_table;
+    uint64_t epoch_table = database_row(w, node, database_applied(w, node)).epoch_table;
 
     trace(w, "db", "epoch %" PRIu64 " counter %" PRIu64 " stays on node %u", row->version.epoch,
           row->version.counter, node);
-    n->own = *row;
-    n->own.epoch_table = row->version.epoch > epoch_table ? row->version.epoch : epoch_table;
-    n->own_until = db_view(w, node)->commit + 1;
+    n->local_row = *row;
+    n->local_row.epoch_table = row->version.epoch > epoch_table ? row->version.epoch : epoch_table;
+    n->local_row_until = database_applied(w, node)->commit + 1;
     w->db.went_back = true;
 }
 
-struct lease_row db_row(struct world *w, unsigned node, const struct write_set *view)
+struct lease_row database_row(struct world *w, unsigned node, const struct write_set *view)
 {
     const struct node *n = &w->db.nodes[node];
-    struct lease_row row = n->own_until == view->commit + 1 ? n->own : view->row;
+    struct lease_row row = n->local_row_until == view->commit + 1 ? n->local_row : view->row;
 
     row.stopped = row.stopped && !w->healed; /* an operator repeats a start that was lost */
     return row;
 }
 
 /* How long a commit or a causal read on @node waits before it tries again; 0: it need not wait. */
-uint64_t db_wait_ns(const struct world *w, unsigned node)
+uint64_t database_wait_ns(const struct world *w, unsigned node)
 {
     uint64_t until = w->db.stall_until > w->db.paused_until ? w->db.stall_until : w->db.paused_until;
     uint64_t most = w->options.timing.ttl_ns / 10; /* a stall may end early */
@@ -96,16 +96,16 @@ uint64_t db_wait_ns(const struct world *w, unsigned node)
     return until - w->now < most ? until - w->now : most;
 }
 
-bool db_caught_up(struct world *w, unsigned node)
+bool database_caught_up(struct world *w, unsigned node)
 {
-    db_view(w, node);
+    database_applied(w, node);
     return w->db.nodes[node].member && w->db.nodes[node].applied == w->db.head;
 }
 
-void db_append(struct world *w, const struct lease_row *row, bool exists, bool takes)
+void database_append(struct world *w, const struct lease_row *row, bool exists, bool takes)
 {
     struct database *db = &w->db;
-    const struct write_set before = *db_head(w);
+    const struct write_set before = *database_head(w);
     struct write_set *e = entry(db, ++db->head);
 
     *e = (struct write_set){.at = w->now, .exists = exists, .row = *row, .takes = takes};
@@ -119,7 +119,7 @@ void db_append(struct world *w, const struct lease_row *row, bool exists, bool t
     e->takeover = takes ? ++w->next_id : before.takeover;
     e->highest = e->row.epoch_table > before.highest ? e->row.epoch_table : before.highest;
     if (takes)
-        tally.takeovers++;
+        stats.takeovers++;
     if (takes)
         enable_claim_committed(w, row);
 }
@@ -129,7 +129,7 @@ void db_append(struct world *w, const struct lease_row *row, bool exists, bool t
  * it. A cut-off holder could then act for longer than a challenger waits. This is outside the promise: see
  * docs/limits.md.
  */
-static bool forgets_a_hold(struct world *w, uint64_t entries)
+static bool loses_hold(struct world *w, uint64_t entries)
 {
     struct database *db = &w->db;
     uint64_t kept_ms = entry(db, db->head - entries)->row.ttl_ms;
@@ -147,7 +147,7 @@ static bool forgets_a_hold(struct world *w, uint64_t entries)
  * The node has data that the others lack. It rejoins only with a copy of their data, and its running
  * statements end.
  */
-static void takes_a_new_copy(struct database *db, unsigned node)
+static void resync_node(struct database *db, unsigned node)
 {
     db->nodes[node].applied = db->head;
     for (unsigned i = 0; i < STMTS_MAX; i++)
@@ -156,7 +156,7 @@ static void takes_a_new_copy(struct database *db, unsigned node)
 }
 
 /* Commits that were acknowledged are gone. */
-void db_lose(struct world *w, uint64_t entries)
+void database_lose_commits(struct world *w, uint64_t entries)
 {
     struct database *db = &w->db;
 
@@ -168,46 +168,46 @@ void db_lose(struct world *w, uint64_t entries)
         entries = HISTORY_MAX / 2;
     /* Never go back to a row that was never held. If no member remembers a holder, that row counts as free
      * (R4), so the loss could not be detected. */
-    while (entries > 0 && db_head(w)->row.version.epoch != 0 &&
+    while (entries > 0 && database_head(w)->row.version.epoch != 0 &&
            entry(db, db->head - entries)->row.version.epoch == 0)
         entries--;
-    while (entries > 0 && forgets_a_hold(w, entries))
+    while (entries > 0 && loses_hold(w, entries))
         entries--;
     uint64_t from = entry(db, db->head - entries)->at;
-    uint64_t highest = db_head(w)->highest;
+    uint64_t highest = database_head(w)->highest;
 
-    db->went_back |= db_head(w)->commit > db->head - entries;
+    db->went_back |= database_head(w)->commit > db->head - entries;
     db->head -= entries;
-    tally.lost_commits += entries;
-    if (db_head(w)->highest < highest && highest > db->lost_epoch)
+    stats.lost_commits += entries;
+    if (database_head(w)->highest < highest && highest > db->lost_epoch)
         db->lost_epoch = highest;
     trace(w, "db", "%" PRIu64 " commits are lost; the row is at epoch %" PRIu64 " counter %" PRIu64, entries,
-          db_head(w)->row.version.epoch, db_head(w)->row.version.counter);
+          database_head(w)->row.version.epoch, database_head(w)->row.version.counter);
     for (unsigned i = 0; i < db->count; i++) {
         db->nodes[i].locked = 0;
         if (db->nodes[i].received > db->head)
             db->nodes[i].received = db->head;
         if (db->nodes[i].applied > db->head)
-            takes_a_new_copy(db, i);
+            resync_node(db, i);
     }
     for (unsigned m = 0; entries > 0 && m < HOSTS_MAX; m++)
-        while (db->members[m][0].there && db->members[m][0].at > from) {
+        while (db->members[m][0].exists && db->members[m][0].at > from) {
             memmove(&db->members[m][0], &db->members[m][1], (VERSIONS - 1) * sizeof db->members[m][0]);
-            db->members[m][VERSIONS - 1].there = false;
+            db->members[m][VERSIONS - 1].exists = false;
         }
-    if (!db_head(w)->exists) /* the row's re-creation was lost too: repeat it */
-        schedule(w, random_below(w, 10 * S), EV_SETTLED, 0, 0, 0, 0);
+    if (!database_head(w)->exists) /* the row's re-creation was lost too: repeat it */
+        schedule(w, random_below(w, 10 * S), EV_RECREATE_ROW, 0, 0, 0, 0);
 }
 
 /* ------------------------------------------------------------------ members */
 
-uint64_t db_stall(struct world *w)
+uint64_t database_stall_ns(struct world *w)
 {
     return random_between(w, w->options.stall_min_ns, w->options.stall_max_ns);
 }
 
 /* All commits stall until the nodes agree on a new view. */
-void db_members_changed(struct world *w, uint64_t stall_ns)
+void database_members_changed(struct world *w, uint64_t stall_ns)
 {
     struct database *db = &w->db;
 
@@ -243,7 +243,7 @@ static uint64_t newest(const struct database *db, uint32_t set)
 static void append_view(struct world *w, uint32_t members)
 {
     struct database *db = &w->db;
-    struct write_set e = *db_head(w);
+    struct write_set e = *database_head(w);
     bool all_restarted = true;
 
     for (unsigned i = 0; i < db->count; i++)
@@ -265,7 +265,7 @@ static void find_donor(struct world *w, struct node *joiner)
     for (unsigned i = 0; i < w->db.count && joiner->joins_at != 0; i++) {
         const struct node *donor = &w->db.nodes[i];
 
-        db_view(w, i);
+        database_applied(w, i);
         if (donor->member && donor->state == NODE_UP && donor->applied >= joiner->joins_at) {
             joiner->applied = donor->applied;
             joiner->joins_at = 0;
@@ -273,7 +273,7 @@ static void find_donor(struct world *w, struct node *joiner)
     }
 }
 
-void db_view_applied(struct world *w, uint32_t view_gen)
+void database_on_view_applied(struct world *w, uint32_t view_gen)
 {
     bool waits = false;
 
@@ -295,7 +295,7 @@ void db_view_applied(struct world *w, uint32_t view_gen)
 }
 
 /* A component with more than half of the last primary one goes on; all others refuse. */
-void db_view_event(struct world *w, const struct event *e)
+void database_on_view(struct world *w, const struct event *e)
 {
     struct database *db = &w->db;
     uint32_t winner = 0;
@@ -310,14 +310,14 @@ void db_view_event(struct world *w, const struct event *e)
             winner = set;
     }
     for (unsigned i = 0; i < db->count; i++) {
-        db_view(w, i);
+        database_applied(w, i);
         if (db->nodes[i].member && db->nodes[i].joins_at == 0)
             db->nodes[i].received = db->head;
     }
     uint64_t kept = newest(db, winner);
 
     if (winner != 0 && kept < db->head) /* only the commits that the new component has survive */
-        db_lose(w, db->head - kept);
+        database_lose_commits(w, db->head - kept);
     if (winner != 0)
         append_view(w, winner);
     for (unsigned i = 0; i < db->count; i++) {
@@ -326,32 +326,32 @@ void db_view_event(struct world *w, const struct event *e)
         n->member = (winner & 1u << i) != 0;
         n->joins_at = n->member && n->received < kept ? db->head : 0;
     }
-    db_view_applied(w, db->view_gen);
+    database_on_view_applied(w, db->view_gen);
     trace(w, "db", "view: primary set %x", winner);
 }
 
-void db_node_down(struct world *w, unsigned node, bool politely)
+void database_node_down(struct world *w, unsigned node, bool graceful)
 {
     struct node *n = &w->db.nodes[node];
 
-    db_view(w, node);
+    database_applied(w, node);
     n->state = NODE_DOWN;
     n->member = n->primary = false;
     n->received = n->applied;
     n->gen++;
-    if (politely && (w->db.primary_set & ~(1u << node)) != 0)
+    if (graceful && (w->db.primary_set & ~(1u << node)) != 0)
         w->db.primary_set &= ~(1u << node);
-    db_members_changed(w, politely ? random_between(w, 50 * MS, 300 * MS) : db_stall(w));
+    database_members_changed(w, graceful ? random_between(w, 50 * MS, 300 * MS) : database_stall_ns(w));
 }
 
-void db_node_up(struct world *w, unsigned node)
+void database_node_up(struct world *w, unsigned node)
 {
     struct node *n = &w->db.nodes[node];
 
     if (n->state != NODE_DOWN)
         return;
     n->state = NODE_UP;
-    n->own_until = n->locked = 0;
+    n->local_row_until = n->locked = 0;
     n->restarted = true;
     n->pulse = 1;
     n->instance = ++w->next_id;
@@ -359,22 +359,22 @@ void db_node_up(struct world *w, unsigned node)
     n->blocked_until = 0;
     n->gen++;
     trace(w, "db", "node %u is up again", node);
-    db_members_changed(w, random_between(w, 100 * MS, 500 * MS));
+    database_members_changed(w, random_between(w, 100 * MS, 500 * MS));
 }
 
 /* init: a row that was deleted is made again; it keeps the epoch that the epoch table remembers. */
-void db_put_back(struct world *w)
+void database_recreate_row(struct world *w)
 {
-    struct write_set now = *db_head(w);
+    struct write_set now = *database_head(w);
     struct lease_row row = {.ttl_ms = (uint32_t)(w->options.timing.ttl_ns / MS)};
 
     if (now.exists)
         return;
     if (w->now < w->db.stall_until) {
-        schedule(w, w->db.stall_until - w->now + 100 * MS, EV_SETTLED, 0, 0, 0, 0);
+        schedule(w, w->db.stall_until - w->now + 100 * MS, EV_RECREATE_ROW, 0, 0, 0, 0);
         return;
     }
     row.version.epoch = now.row.epoch_table;
     trace(w, "hand", "the row is made again, epoch %" PRIu64, row.version.epoch);
-    db_append(w, &row, true, false);
+    database_append(w, &row, true, false);
 }

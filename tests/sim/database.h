@@ -26,7 +26,7 @@ struct write_set {
 
 struct member_version {
     uint64_t at;
-    bool there, reads_pulse;
+    bool exists, reads_pulse;
     struct lease_nonce incarnation;
     uint64_t heartbeat, epoch_seen;
     uint32_t priority;
@@ -46,17 +46,17 @@ struct node {
     uint32_t gen;
     uint64_t instance, started;
     uint64_t applied, lag_ns, blocked_until;
-    bool keeps_writes;    /* answers OK to lease writes, but does not replicate them */
-    struct lease_row own; /* what such a write left here ... */
-    uint64_t own_until;   /* ... until a write set after this one is applied; 0: nothing */
+    bool skips_replication;     /* answers OK to lease writes, but does not replicate them */
+    struct lease_row local_row; /* what such a write left here ... */
+    uint64_t local_row_until;   /* ... until a write set after this one is applied; 0: nothing */
 };
 
 struct statement {
-    bool left_node; /* the session reports a new replicated write */
+    bool replicated; /* the session reports a new replicated write */
     bool used, is_write, causal, executed, guarded, from_client;
     uint8_t host, node;
     uint32_t op, sidecar_gen, node_gen;
-    uint64_t give_up;    /* no retry after */
+    uint64_t give_up_at; /* no retry after */
     uint64_t connection; /* the server's instance at its other end; 0: to be made first */
     enum lease_write kind;
     struct lease_version expected;

@@ -11,7 +11,8 @@ bool enable_prepare(struct world *w, const struct host *h)
     uint64_t ttl = w->options.timing.ttl_ns, delay = random_between(w, S, ttl);
 
     for (unsigned i = 0; i < w->options.members; i++)
-        if (w->hosts[i].no_restart || !w->hosts[i].sidecar.alive || sidecar_held_up(&w->hosts[i], w->now))
+        if (w->hosts[i].no_restart || !w->hosts[i].sidecar.alive ||
+            sidecar_blocked_until(&w->hosts[i], w->now))
             return false;
     for (unsigned i = 0; i < w->options.members; i++) {
         bool first = i == h->index;
@@ -31,16 +32,16 @@ void enable_host(struct world *w, struct host *h, bool with_controller)
 {
     h->no_restart = false;
     if (with_controller && h->up && !h->sidecar.alive && !h->guardian.alive && !h->controller.alive) {
-        controller_begin(w, h, 0, false);
-        h->controller.answers_at = w->now;
-        h->controller.offered = h->adoption_requested = true;
+        controller_start(w, h, 0, false);
+        h->controller.healthy_at = w->now;
+        h->controller.adoptable = h->adoption_requested = true;
     }
     schedule(w, 0, EV_SIDECAR_UP, h->index, 0, 0, 0);
 }
 
 void enable_claim_sent(struct world *w, struct host *h, const struct lease_row *wanted)
 {
-    if (!h->controller.alive || !h->controller.offered)
+    if (!h->controller.alive || !h->controller.adoptable)
         return;
     h->controller.claim = wanted->version.nonce;
     aim_at(w, h, 70);
@@ -51,7 +52,7 @@ void enable_claim_committed(struct world *w, const struct lease_row *row)
     for (unsigned i = 0; i < w->options.members; i++) {
         struct sim_controller *c = &w->hosts[i].controller;
 
-        if (!c->alive || !c->offered || memcmp(&c->claim, &row->version.nonce, sizeof c->claim) != 0)
+        if (!c->alive || !c->adoptable || memcmp(&c->claim, &row->version.nonce, sizeof c->claim) != 0)
             continue;
         trace(w, host_name(i), "its running controller is under the lease now");
         c->ours = true;

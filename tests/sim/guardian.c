@@ -7,7 +7,7 @@
 
 static void notify(struct world *w, struct host *h)
 {
-    schedule(w, random_between(w, 5 * US, 300 * US), EV_NEWS, h->index, 0, h->sidecar.gen, 0);
+    schedule(w, random_between(w, 5 * US, 300 * US), EV_GUARDIAN_EVENT, h->index, 0, h->sidecar.gen, 0);
 }
 
 void guardian_start(struct world *w, struct host *h)
@@ -28,8 +28,8 @@ void guardian_kill(struct world *w, struct host *h)
     g->alive = false;
     g->gen++;
     h->hooks[SLOT_GUARDIAN].active = false; /* the work of its hook continues */
-    h->timers[TIMER_GUARD].set = false;
-    watchdog_closed(w, h);
+    h->timers[TIMER_GUARDIAN_WAKE].set = false;
+    watchdog_on_close(w, h);
     schedule(w, random_between(w, 10 * US, MS), EV_GUARDIAN_GONE, h->index, 0, h->sidecar.gen, 0);
 }
 
@@ -40,70 +40,70 @@ void guardian_wake(struct world *w, struct host *h)
         schedule(w, random_between(w, 5 * US, 500 * US), EV_GUARDIAN, h->index, 0, h->guardian.gen, 0);
 }
 
-static void attempt(struct world *w, struct host *h)
+static void attempt_fence(struct world *w, struct host *h)
 {
-    h->guardian.phase = GUARD_FENCE;
+    h->guardian.phase = GUARDIAN_FENCE;
     /* Kill through the supervisors first. They are registered on the page and in run_dir. */
     if (atomic_load(&h->page.promotes[0]) != 0)
-        promote_kill(w, h);
-    controller_killed(w, h);
-    hook_begin(w, h, SLOT_GUARDIAN, HOOK_IS_FENCE, 0, atomic_load(&h->page.epoch));
+        hook_kill_promote(w, h);
+    controller_kill(w, h);
+    hook_start(w, h, SLOT_GUARDIAN, HOOK_IS_FENCE, 0, atomic_load(&h->page.epoch));
 }
 
 static void fence(struct world *w, struct host *h, const char *reason)
 {
     trace(w, host_name(h->index), "the guardian fences: %s", reason);
     notify(w, h);
-    attempt(w, h);
+    attempt_fence(w, h);
 }
 
-void guardian_hook_ended(struct world *w, struct host *h, enum lease_hook_result result)
+void guardian_on_hook_end(struct world *w, struct host *h, enum lease_hook_result result)
 {
     struct sim_guardian *g = &h->guardian;
 
-    if (g->phase == GUARD_FENCE) {
-        g->phase = GUARD_CHECK;
-        hook_begin(w, h, SLOT_GUARDIAN, LEASE_HOOK_CHECK, 0, atomic_load(&h->page.epoch));
-    } else if (g->phase == GUARD_CHECK && result == LEASE_HOOK_STOPPED) {
+    if (g->phase == GUARDIAN_FENCE) {
+        g->phase = GUARDIAN_CHECK;
+        hook_start(w, h, SLOT_GUARDIAN, LEASE_HOOK_CHECK, 0, atomic_load(&h->page.epoch));
+    } else if (g->phase == GUARDIAN_CHECK && result == LEASE_HOOK_STOPPED) {
         trace(w, host_name(h->index), "the guardian has confirmed the stop");
         if (page_set_stopped(&h->page, &g->view))
             notify(w, h);
         h->watchdog.runs = false; /* it ends only after that */
-        g->phase = GUARD_WATCH;
+        g->phase = GUARDIAN_WATCH;
         guardian_run(w, h);
     } else {
-        g->phase = GUARD_RETRY;
-        timer_arm(w, h, TIMER_GUARD, RETRY_NS);
+        g->phase = GUARDIAN_RETRY;
+        clock_arm_timer(w, h, TIMER_GUARDIAN_WAKE, RETRY_NS);
     }
 }
 
 /* In an edge profile, the guardian is delayed for almost M just when its fence is due. */
-static bool held_up(struct world *w, struct host *h)
+static bool delay_fence(struct world *w, struct host *h)
 {
     struct sim_guardian *g = &h->guardian;
-    uint64_t how_long = w->options.timing.margin_ns / 100 * 95;
+    uint64_t duration_ns = w->options.timing.margin_ns / 100 * 95;
 
     if (!w->options.profile->edge || w->healed || g->late || g->view.remaining_ns != 0)
         return false;
     g->late = true;
-    g->paused_until = w->now + how_long;
-    schedule(w, how_long, EV_GUARDIAN, h->index, 0, g->gen, 0);
+    g->paused_until = w->now + duration_ns;
+    schedule(w, duration_ns, EV_GUARDIAN, h->index, 0, g->gen, 0);
     return true;
 }
 
-static void leave(struct host *h)
+static void exit_guardian(struct host *h)
 {
     h->guardian.alive = false; /* nothing runs: the lock may go */
     h->guardian.gen++;
-    h->timers[TIMER_GUARD].set = false;
+    h->timers[TIMER_GUARDIAN_WAKE].set = false;
 }
 
-static void look(struct world *w, struct host *h)
+static void poll_page(struct world *w, struct host *h)
 {
     struct sim_guardian *g = &h->guardian;
 
     for (;;) {
-        clock_look_as(h, w->now);
+        clock_select(h, w->now);
         g->view = page_read(&h->page, &g->clock);
         if (g->view.state == PAGE_STATE_FENCING) {
             fence(w, h, "ordered");
@@ -111,7 +111,7 @@ static void look(struct world *w, struct host *h)
         }
         bool due = g->view.state == PAGE_STATE_ARMED && (g->parent_dead || g->view.remaining_ns == 0);
 
-        if (due && held_up(w, h))
+        if (due && delay_fence(w, h))
             return;
         g->late = false;
         if (due && page_begin_fence(&h->page, &g->view)) {
@@ -121,14 +121,14 @@ static void look(struct world *w, struct host *h)
         if (due)
             continue;
         if (g->parent_dead) {
-            leave(h);
+            exit_guardian(h);
             return;
         }
         uint64_t step = g->view.remaining_ns / 10 * 9;
 
-        h->timers[TIMER_GUARD].set = false;
+        h->timers[TIMER_GUARDIAN_WAKE].set = false;
         if (g->view.remaining_ns != UINT64_MAX)
-            timer_arm(w, h, TIMER_GUARD, step > STEP_MIN_NS ? step : STEP_MIN_NS);
+            clock_arm_timer(w, h, TIMER_GUARDIAN_WAKE, step > STEP_MIN_NS ? step : STEP_MIN_NS);
         return;
     }
 }
@@ -139,13 +139,13 @@ void guardian_run(struct world *w, struct host *h)
 
     if (!g->alive)
         return;
-    if (!g->begun)
+    if (!g->started)
         watchdog_wake(w, h);
-    if (!g->begun)
+    if (!g->started)
         notify(w, h); /* the previous guardian may have died before it reported "stopped" */
-    g->begun = true;
-    if (g->phase == GUARD_RETRY && !h->timers[TIMER_GUARD].set)
-        attempt(w, h);
-    else if (g->phase == GUARD_WATCH)
-        look(w, h);
+    g->started = true;
+    if (g->phase == GUARDIAN_RETRY && !h->timers[TIMER_GUARDIAN_WAKE].set)
+        attempt_fence(w, h);
+    else if (g->phase == GUARDIAN_WATCH)
+        poll_page(w, h);
 }

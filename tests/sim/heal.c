@@ -51,7 +51,7 @@ static uint64_t shortest_backoff(const struct world *w)
 }
 
 /* A host that boots from a copied disk has the original's name. One of the two sidecars exits (R10). */
-static bool has_namesake(const struct world *w, const struct host *h)
+static bool has_duplicate_name(const struct world *w, const struct host *h)
 {
     for (unsigned i = 0; i < w->options.members; i++)
         if (i != h->index && w->hosts[i].name == h->name)
@@ -63,26 +63,26 @@ static bool has_namesake(const struct world *w, const struct host *h)
 static bool row_went_back(const struct world *w)
 {
     for (unsigned i = 0; i < w->options.members; i++)
-        if (w->hosts[i].cache.there && w->hosts[i].cache.epoch_seen > db_head(w)->row.version.epoch)
+        if (w->hosts[i].cache.exists && w->hosts[i].cache.epoch_seen > database_head(w)->row.version.epoch)
             return true;
     return false;
 }
 
 /* The holder has rebooted and will recognize the row as its own, so it will release the lease. */
-static bool given_back_after_reset(const struct world *w)
+static bool releases_after_reboot(const struct world *w)
 {
-    const struct lease_nonce *nonce = &db_head(w)->row.version.nonce;
+    const struct lease_nonce *nonce = &database_head(w)->row.version.nonce;
 
     if (row_went_back(w))
         return false;
     for (unsigned i = 0; i < w->options.members; i++) {
         const struct host *h = &w->hosts[i];
         const struct state_file *f = &h->cache;
-        bool knows =
-            f->there && f->boot != h->boot && f->machine == i && memcmp(&f->nonce, nonce, sizeof *nonce) == 0;
+        bool knows = f->exists && f->boot != h->boot && f->machine == i &&
+                     memcmp(&f->nonce, nonce, sizeof *nonce) == 0;
 
-        if (knows && (w->options.downgraded & 1u << i) == 0 && !has_namesake(w, h) &&
-            db_head(w)->row.state != LEASE_ROW_FREE &&
+        if (knows && (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h) &&
+            database_head(w)->row.state != LEASE_ROW_FREE &&
             (!h->sidecar.alive || memcmp(&h->sidecar.lease.left_nonce, nonce, sizeof *nonce) == 0))
             return true;
     }
@@ -92,7 +92,7 @@ static bool given_back_after_reset(const struct world *w)
 /* The longest lease that the row, or a statement on its way to it, may still show. */
 static uint64_t longest_ttl(const struct world *w)
 {
-    uint64_t most = given_back_after_reset(w) ? 0 : (uint64_t)db_head(w)->row.ttl_ms * MS;
+    uint64_t most = releases_after_reboot(w) ? 0 : (uint64_t)database_head(w)->row.ttl_ms * MS;
 
     for (unsigned i = 0; i < w->options.members; i++)
         if (w->hosts[i].sidecar.alive && w->hosts[i].sidecar.lease.ttl_sent_ns > most)
@@ -107,7 +107,7 @@ static uint64_t longest_ttl(const struct world *w)
  * After a restart or a loss of quorum, a member waits for the longest ttl that it saw (R4). Returns the
  * shortest remaining wait among the members that may lead. The L1 limit already includes one ttl.
  */
-static uint64_t shortest_watch(const struct world *w)
+static uint64_t shortest_watch_ns(const struct world *w)
 {
     uint64_t least = UINT64_MAX, ttl = w->options.timing.ttl_ns;
 
@@ -150,11 +150,11 @@ static void heal_hosts(struct world *w)
         struct host *h = &w->hosts[i];
 
         h->disk_bad_until = 0;
-        memset(h->trouble_until, 0, sizeof h->trouble_until);
-        h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_WELL;
+        memset(h->fault_until, 0, sizeof h->fault_until);
+        h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_OK;
         h->controller.unkillable = false;
         h->no_restart = false;
-        w->swallow[i] = w->delay[i] = false;
+        w->drop_answers[i] = w->delay_answers[i] = false;
         if (h->frozen_until > w->now) {
             h->frozen_until = w->now;
             host_thaw(w, h);
@@ -166,7 +166,7 @@ static void heal_hosts(struct world *w)
     }
 }
 
-void heal(struct world *w)
+void heal_all(struct world *w)
 {
     const struct lease_timing *t = &w->options.timing;
     struct database *db = &w->db;
@@ -177,15 +177,15 @@ void heal(struct world *w)
         schedule(w, w->options.fault_gap_ns, EV_HEAL, 0, 0, 0, 0);
         return;
     }
-    uint64_t held_up = longest_pause(w);
+    uint64_t paused_until = longest_pause(w);
 
-    if (w->options.profile->reigns_last && db->write_stall_until > held_up)
-        held_up = db->write_stall_until; /* starting controllers count on its length */
-    if (held_up > w->now) {              /* a paused process gets its events when it continues */
-        schedule(w, held_up - w->now, EV_HEAL, 0, 0, 0, 0);
+    if (w->options.profile->stable_leader && db->write_stall_until > paused_until)
+        paused_until = db->write_stall_until; /* starting controllers count on its length */
+    if (paused_until > w->now) {              /* a paused process gets its events when it continues */
+        schedule(w, paused_until - w->now, EV_HEAL, 0, 0, 0, 0);
         return;
     }
-    uint64_t watch = shortest_watch(w);
+    uint64_t watch = shortest_watch_ns(w);
 
     w->healed = true;
     trace(w, "fault", "all is healed");
@@ -198,14 +198,14 @@ void heal(struct world *w)
 
         n->lag_ns = MS;
         n->blocked_until = n->no_pulse_until = 0;
-        n->keeps_writes = false;
+        n->skips_replication = false;
         if (n->state == NODE_FROZEN)
             n->state = NODE_UP;
         else if (n->state == NODE_DOWN)
-            db_node_up(w, i);
+            database_node_up(w, i);
     }
-    db_members_changed(w, 200 * MS);
-    db_put_back(w);
+    database_members_changed(w, 200 * MS);
+    database_recreate_row(w);
     heal_hosts(w);
     uint64_t longest = longest_ttl(w);
     uint64_t more = longest > t->ttl_ns ? longest - t->ttl_ns : 0;

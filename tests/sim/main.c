@@ -22,10 +22,10 @@
 #define TRACE_LINES   60
 #define CONTROL_SEEDS 200
 
-struct tally tally;
+struct stats stats;
 static struct world world;
-static bool tell_all;
-static uint32_t not_judged;
+static bool verbose_trace;
+static uint32_t disabled_rules;
 static uint64_t ttl_s; /* 0: each seed has its own */
 
 /* One world from beginning to end. */
@@ -35,16 +35,16 @@ static void run_seed(uint64_t seed, const struct profile *profile, bool tracing,
 
     options_of_seed(seed, profile, ttl_s, &options);
     check_init(ret_check, profile);
-    ret_check->off |= not_judged;
-    world_init(&world, &options, tracing || tell_all);
-    world.telling = tell_all && !tracing;
-    world.retelling = tracing;
+    ret_check->off |= disabled_rules;
+    world_init(&world, &options, tracing || verbose_trace);
+    world.verbose = verbose_trace && !tracing;
+    world.recording = tracing;
     world.check = ret_check;
     if (setjmp(assert_trap_escape) == 0)
         world_run(&world);
     else
         check_asserted();
-    tally.seeds++;
+    stats.seeds++;
     world_deinit(&world);
 }
 
@@ -52,24 +52,24 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
                           const struct check *found)
 {
     struct check again;
-    struct tally kept = tally;
+    struct stats saved = stats;
     struct options options;
 
     options_of_seed(seed, profile, ttl_s, &options);
-    scenario_export_forget();
+    scenario_export_reset();
     run_seed(seed, profile, true, &again);
-    tally = kept;
-    printf("FAIL %s: %s\n  ", rule_name(found->rule), found->text);
+    stats = saved;
+    printf("FAIL %s: %s\n  ", check_rule_name(found->rule), found->text);
     options_print(&options);
     printf("  what happened last, in true time (s):\n");
     trace_print(TRACE_LINES);
     printf("  as a scenario of %s (its outcome: scenario --rewrite FILE):\n",
            host_name((unsigned)again.host));
-    printf("# Seed %" PRIu64 ", %s: %s\n", seed, rule_name(found->rule), found->text);
+    printf("# Seed %" PRIu64 ", %s: %s\n", seed, check_rule_name(found->rule), found->text);
     scenario_export_print((unsigned)again.host);
     printf("  seed %" PRIu64 ", checker %s. Again: %s --seeds 1 --first %" PRIu64
            " --profile %s --ttl %" PRIu64 " --verbose\n",
-           seed, rule_name(found->rule), program, seed, profile->name, ttl_s);
+           seed, check_rule_name(found->rule), program, seed, profile->name, ttl_s);
     if (!again.failed)
         printf("  (it did not fail when run again: the simulator is not deterministic)\n");
 }
@@ -93,42 +93,42 @@ static unsigned print_edges(void)
             if (!lease_edge_legal((enum lease_role)from, (enum lease_role)to))
                 continue;
             printf("  %-10s -> %-10s %10" PRIu64 "%s\n", lease_role_name((enum lease_role)from),
-                   lease_role_name((enum lease_role)to), tally.coverage.edges[from][to],
-                   tally.coverage.edges[from][to] ? "" : "   never taken");
-            missing += tally.coverage.edges[from][to] == 0;
+                   lease_role_name((enum lease_role)to), stats.coverage.edges[from][to],
+                   stats.coverage.edges[from][to] ? "" : "   never taken");
+            missing += stats.coverage.edges[from][to] == 0;
         }
     return missing;
 }
 
-static unsigned print_tally(double cpu)
+static unsigned print_stats(double cpu)
 {
     printf("faults:\n");
     for (unsigned i = 0; i < FAULTS; i++)
-        if (tally.faults[i])
-            printf("  %-36s %10" PRIu64 "\n", fault_name((enum fault)i), tally.faults[i]);
+        if (stats.faults[i])
+            printf("  %-36s %10" PRIu64 "\n", fault_name((enum fault)i), stats.faults[i]);
     unsigned missing = print_edges();
 
     printf("reasons of role changes:");
     for (unsigned i = 0; i < LEASE_REASONS; i++)
-        if (tally.coverage.reasons[i])
-            printf(" %s=%" PRIu64, lease_reason_name((enum lease_reason)i), tally.coverage.reasons[i]);
+        if (stats.coverage.reasons[i])
+            printf(" %s=%" PRIu64, lease_reason_name((enum lease_reason)i), stats.coverage.reasons[i]);
     printf("\nanswers:");
     for (unsigned i = 0; i <= LEASE_RESULT_UNKNOWN; i++)
-        printf(" %s=%" PRIu64, lease_result_name((enum lease_result)i), tally.answers[i]);
+        printf(" %s=%" PRIu64, lease_result_name((enum lease_result)i), stats.answers[i]);
     printf(" non-primary=%" PRIu64 " committed-after-giving-up=%" PRIu64 " commits-lost=%" PRIu64 "\n",
-           tally.non_primary, tally.late_commits, tally.lost_commits);
+           stats.non_primary, stats.late_commits, stats.lost_commits);
     printf("pulses=%" PRIu64 " stalls=%" PRIu64 " survived=%" PRIu64 " timed-out=%" PRIu64
            " refused-by-the-mark=%" PRIu64 "\n",
-           tally.pulses, tally.stalls, tally.stalls_survived, tally.stall_timeouts, tally.marked_refusals);
+           stats.pulses, stats.stalls, stats.stalls_survived, stats.stall_timeouts, stats.marked_refusals);
     printf("controllers started=%" PRIu64 " takeovers=%" PRIu64 " guarded commits=%" PRIu64
            " guarded refused=%" PRIu64 " longest until led after healing=%.1f s\n",
-           tally.starts, tally.takeovers, tally.guarded, tally.refused_guarded,
-           (double)tally.heal_ns_max / 1e9);
+           stats.starts, stats.takeovers, stats.guarded, stats.refused_guarded,
+           (double)stats.heal_ns_max / 1e9);
     printf("%" PRIu64 " seeds, %.0f simulated s, %" PRIu64 " events, %" PRIu64
            " steps of the core, %.2f s of one core: "
            "%.0f simulated s per s\n",
-           tally.seeds, (double)tally.simulated_ns / 1e9, tally.events, tally.steps, cpu,
-           (double)tally.simulated_ns / 1e9 / cpu);
+           stats.seeds, (double)stats.simulated_ns / 1e9, stats.events, stats.steps, cpu,
+           (double)stats.simulated_ns / 1e9 / cpu);
     return missing;
 }
 
@@ -137,7 +137,7 @@ static int run_controls(const char *program)
 {
     int status = 0;
 
-    for (unsigned i = profile_controls; i < profile_count; i++) {
+    for (unsigned i = profile_first_control; i < profile_count; i++) {
         const struct profile *p = &profiles[i];
         uint32_t broken = 0;
         uint64_t seed = 1;
@@ -147,16 +147,16 @@ static int run_controls(const char *program)
             run_seed(seed, p, false, &c);
             broken |= c.fired;
         }
-        bool well = !c.failed && (broken & p->must_break) == p->must_break;
+        bool ok = !c.failed && (broken & p->must_break) == p->must_break;
 
-        printf("%s %s: %s:", well ? "ok  " : "FAIL", p->name, p->aims);
+        printf("%s %s: %s:", ok ? "ok  " : "FAIL", p->name, p->purpose);
         for (unsigned r = 0; r < RULES; r++)
             if (broken & 1u << r)
-                printf(" %s", rule_name((enum rule)r));
+                printf(" %s", check_rule_name((enum rule)r));
         printf(broken ? " broken in %u seeds\n" : " nothing broken in %u seeds\n", (unsigned)(seed - 1));
         if (c.failed)
             print_failure(program, seed - 1, p, &c);
-        if (!well)
+        if (!ok)
             status = 1;
     }
     return status;
@@ -182,7 +182,7 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
             return 1;
         }
     }
-    unsigned missing = print_tally(cpu_seconds() - began);
+    unsigned missing = print_stats(cpu_seconds() - began);
 
     if (edges && missing > 0) {
         printf("FAIL edges: %u legal role changes were never taken\n", missing);
@@ -203,11 +203,11 @@ static int usage(void)
 static int print_profiles(void)
 {
     for (unsigned i = 0; i < profile_count; i++)
-        printf("%-20s %s\n", profiles[i].name, profiles[i].aims);
+        printf("%-20s %s\n", profiles[i].name, profiles[i].purpose);
     return 0;
 }
 
-static bool number(const char *text, uint64_t *ret)
+static bool parse_number(const char *text, uint64_t *ret)
 {
     char *end;
 
@@ -217,11 +217,11 @@ static bool number(const char *text, uint64_t *ret)
     return *end == '\0';
 }
 
-static bool judge_only(const char *name)
+static bool enable_only_rule(const char *name)
 {
     for (unsigned r = 0; r < RULES; r++)
-        if (strcmp(rule_name((enum rule)r), name) == 0) {
-            not_judged = ~(1u << r | RULE(CORE));
+        if (strcmp(check_rule_name((enum rule)r), name) == 0) {
+            disabled_rules = ~(1u << r | RULE(CORE));
             return true;
         }
     return false;
@@ -238,7 +238,7 @@ int main(int argc, char *argv[])
         const char *value = i + 1 < argc ? argv[i + 1] : NULL;
 
         if (strcmp(argv[i], "--verbose") == 0) {
-            verbose = tell_all = true;
+            verbose = verbose_trace = true;
         } else if (strcmp(argv[i], "--edges") == 0) {
             edges = true;
         } else if (strcmp(argv[i], "--coverage") == 0 && value) {
@@ -250,13 +250,13 @@ int main(int argc, char *argv[])
             return print_profiles();
         } else if (strcmp(argv[i], "--self-test") == 0) {
             return selftest() == 0 ? 0 : 1;
-        } else if (strcmp(argv[i], "--seeds") == 0 && number(value, &seeds)) {
+        } else if (strcmp(argv[i], "--seeds") == 0 && parse_number(value, &seeds)) {
             i++;
-        } else if (strcmp(argv[i], "--ttl") == 0 && number(value, &ttl_s)) {
+        } else if (strcmp(argv[i], "--ttl") == 0 && parse_number(value, &ttl_s)) {
             i++;
-        } else if (strcmp(argv[i], "--first") == 0 && number(value, &first)) {
+        } else if (strcmp(argv[i], "--first") == 0 && parse_number(value, &first)) {
             i++;
-        } else if (strcmp(argv[i], "--judge") == 0 && value && judge_only(value)) {
+        } else if (strcmp(argv[i], "--judge") == 0 && value && enable_only_rule(value)) {
             i++;
         } else if (strcmp(argv[i], "--profile") == 0 && value && (only = profile_find(value))) {
             i++;
@@ -267,6 +267,6 @@ int main(int argc, char *argv[])
     int status = run_seeds(argv[0], first, seeds, only, verbose, edges);
 
     if (coverage)
-        role_coverage_write(&tally.coverage, coverage);
+        role_coverage_write(&stats.coverage, coverage);
     return status;
 }

@@ -25,7 +25,7 @@ static void tighten(uint64_t seed, struct options *o)
     for (unsigned i = 0; i < o->members; i++)
         o->priority[i] = 100;
     o->restarts = 0;
-    o->supervised = o->hidden = o->own_nodes = false; /* a fence takes all of its share */
+    o->supervised = o->escaped = o->own_nodes = false; /* a fence takes all of its share */
     o->slew_ppm = seed % 2 ? 80000 : 0;
     o->network_ns = 500 * US;
     o->hook_ns = 20 * MS;
@@ -45,7 +45,7 @@ static void choose_aim(uint64_t *r, struct options *o)
     const struct profile *p = o->profile;
 
     o->aim_percent = p->aim_percent;
-    if (draw(r, 0, 1) == 0 && p->aim_percent == 0 && !p->reigns_last)
+    if (draw(r, 0, 1) == 0 && p->aim_percent == 0 && !p->stable_leader)
         o->aim_percent = 10;
     for (unsigned i = 0; p->weight[FAULT_LEADER_LOST] != 0 && i < o->members; i++)
         o->priority[i] = 100; /* so that each leader has a successor */
@@ -58,7 +58,7 @@ static void choose_stall_options(uint64_t *r, struct options *o)
 
     o->stall_timeout_ns = 3600 * S;
     o->endpoints = o->nodes;
-    if (p->covered)
+    if (p->can_pulse)
         return;
     if (draw(r, 0, 2) == 0)
         o->stall_timeout_ns = draw(r, 0, 4) * o->timing.ttl_ns;
@@ -66,8 +66,8 @@ static void choose_stall_options(uint64_t *r, struct options *o)
         o->endpoints = (unsigned)draw(r, 1, o->nodes + 2);
     o->proxy = draw(r, 0, 9) == 0;
     o->arbitrator = draw(r, 0, 9) == 0;
-    o->mixed_ttl = draw(r, 0, p->edge ? 3 : 7) == 0 && !p->reigns_last && !p->watchdog;
-    if (draw(r, 0, 5) != 0 || p->namesakes || p->weight[FAULT_CLONE] != 0)
+    o->mixed_ttl = draw(r, 0, p->edge ? 3 : 7) == 0 && !p->stable_leader && !p->watchdog;
+    if (draw(r, 0, 5) != 0 || p->duplicate_name || p->weight[FAULT_CLONE] != 0)
         return;
     o->downgraded = (uint32_t)draw(r, 0, (1u << o->members) - 1);
     for (unsigned i = 0; i < o->members; i++)
@@ -101,21 +101,21 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
         o->priority[i] =
             draw(&r, 0, 9) == 0 ? 0 : (uint32_t)(draw(&r, 0, 2) == 0 ? draw(&r, 1, 3) * 50 : 100);
     o->priority[draw(&r, 0, o->members - 1)] = 100;
-    for (unsigned i = 0; p->namesakes && i < HOSTS_MAX; i++)
+    for (unsigned i = 0; p->duplicate_name && i < HOSTS_MAX; i++)
         o->priority[i] = 100; /* so that one of each name can lead */
     o->restarts = (uint32_t)draw(&r, 0, 3);
     o->check_failures = (uint32_t)draw(&r, 1, 3);
     o->restart_window_ns = draw(&r, 10, 120) * S;
     o->drift_ppm = (uint32_t)draw(&r, p->drift_ppm_low, p->drift_ppm_high ? p->drift_ppm_high : 10000);
     o->slew_ppm = (uint32_t)(draw(&r, 0, 2) == 0 ? draw(&r, 0, 80000) : draw(&r, 0, 500));
-    o->supervised = draw(&r, 0, 3) != 0 || p->hidden;
-    o->namesakes = p->namesakes;
+    o->supervised = draw(&r, 0, 3) != 0 || p->escaped;
+    o->duplicate_name = p->duplicate_name;
     /* At the defaults a lost member stalls the others for 6.0 to 6.4 s; tuned, 1.1 to 2.2 s. */
     bool tuned = ttl < 10 * S;
 
     o->stall_min_ns = tuned ? 1100 * MS : 6000 * MS;
     o->stall_max_ns = tuned ? 2200 * MS : 6500 * MS;
-    if (p->reigns_last) {
+    if (p->stable_leader) {
         o->nodes = o->nodes < 3 ? 3 : o->nodes;
         o->slew_ppm = (uint32_t)draw(&r, 0, 500);
     }
@@ -127,14 +127,14 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
         o->timing.margin_ns = feed_margin_ns(1, 1);
     o->chaos_ns = draw(&r, 600, 900) * S;
     o->fault_gap_ns = o->chaos_ns / draw(&r, 15, 60);
-    o->hidden = o->supervised && (draw(&r, 0, 1) == 0 || p->hidden);
+    o->escaped = o->supervised && (draw(&r, 0, 1) == 0 || p->escaped);
     o->own_nodes = !p->edge && draw(&r, 0, 1) == 0;
     if (draw(&r, 0, 1) == 0) {
         o->answer_ns = draw(&r, 1, 90) * S;
         /* If the leader must not change, the timeout is long enough for two more checks, even on a fast
          * clock. */
         o->start_timeout_ns =
-            p->reigns_last ? 2 * o->answer_ns + 5 * o->timing.check_interval_ns : draw(&r, 1, 120) * S;
+            p->stable_leader ? 2 * o->answer_ns + 5 * o->timing.check_interval_ns : draw(&r, 1, 120) * S;
     }
     o->stop_timeout_ns = draw(&r, 5, 90) * S;
     o->stop_ns = draw(&r, 0, 1) == 0 || p->long_stops ? o->stop_timeout_ns + o->stop_timeout_ns / 10 : 0;
@@ -152,7 +152,7 @@ void options_print(const struct options *o)
            "priorities=",
            o->seed, o->profile->name, o->members, o->nodes, (double)o->timing.ttl_ns / 1e9, o->restarts,
            o->check_failures, (double)o->restart_window_ns / 1e9, (double)o->stop_timeout_ns / 1e9,
-           (double)o->stop_ns / 1e9, o->drift_ppm, o->slew_ppm, o->supervised, o->hidden, o->own_nodes,
+           (double)o->stop_ns / 1e9, o->drift_ppm, o->slew_ppm, o->supervised, o->escaped, o->own_nodes,
            (double)o->stall_min_ns / 1e9, (double)o->stall_max_ns / 1e9, (double)o->network_ns / 1e6,
            (double)o->hook_ns / 1e6, (double)o->answer_ns / 1e9, (double)o->start_timeout_ns / 1e9,
            (double)o->chaos_ns / 1e9, (double)o->fault_gap_ns / 1e9);

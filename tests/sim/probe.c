@@ -4,7 +4,7 @@
 
 static uint64_t travel_ns(struct world *w, const struct host *h)
 {
-    return network_hop_ns(w) + network_delay_ns(w, h);
+    return statement_hop_ns(w) + statement_delay_ns(w, h);
 }
 
 /* A proxy may lead any endpoint to any node. It chooses again when a connection ends. */
@@ -22,7 +22,7 @@ void probe_send(struct world *w, struct host *h, const struct lease_command *c)
     if (c->probe.pulse)
         check_stall_timeout(w, h);
     for (unsigned endpoint = 0; endpoint < w->options.endpoints; endpoint++) {
-        int id = c->probe.endpoints & 1u << endpoint ? stmt_new(w) : -1;
+        int id = c->probe.endpoints & 1u << endpoint ? statement_new(w) : -1;
 
         if (id < 0)
             continue;
@@ -32,36 +32,36 @@ void probe_send(struct world *w, struct host *h, const struct lease_command *c)
         s->op = c->probe.id;
         s->pulses = c->probe.pulse;
         s->expected.nonce = c->probe.nonce;
-        s->give_up = w->now + random_below(w, w->options.timing.ttl_ns);
+        s->give_up_at = w->now + random_below(w, w->options.timing.ttl_ns);
         schedule(w, travel_ns(w, h), EV_PROBE, h->index, endpoint, h->sidecar.gen, (uint64_t)id);
     }
 }
 
 static bool has_mark(struct world *w, const struct statement *s, const struct write_set *applied)
 {
-    struct lease_row row = db_row(w, s->node, applied);
+    struct lease_row row = database_row(w, s->node, applied);
 
-    return applied->exists && row.marked && same_nonce(&row.version.nonce, &s->expected.nonce);
+    return applied->exists && row.marked && nonces_equal(&row.version.nonce, &s->expected.nonce);
 }
 
-void probe_arrives(struct world *w, const struct event *e)
+void probe_on_arrival(struct world *w, const struct event *e)
 {
     struct statement *s = &w->db.stmts[e->arg];
     struct node *n = &w->db.nodes[s->node];
 
     if (!w->to_node[e->a][s->node] || n->state == NODE_FROZEN) {
-        if (w->now < s->give_up)
+        if (w->now < s->give_up_at)
             schedule(w, w->options.timing.ttl_ns / 20, EV_PROBE, e->a, e->b, e->gen, e->arg);
         else
-            stmt_free(w, (unsigned)e->arg);
+            statement_free(w, (unsigned)e->arg);
         return;
     }
-    const struct write_set *applied = db_view(w, s->node);
+    const struct write_set *applied = database_applied(w, s->node);
     bool ok = n->primary && w->now >= n->no_pulse_until && (!s->pulses || has_mark(w, s, applied));
 
     if (ok && s->pulses) {
         n->pulse++;
-        tally.pulses++;
+        stats.pulses++;
     }
     s->answer = ok ? LEASE_RESULT_OK : LEASE_RESULT_REFUSED;
     s->instance = n->state == NODE_UP ? n->instance : 0;
@@ -69,7 +69,7 @@ void probe_arrives(struct world *w, const struct event *e)
     schedule(w, travel_ns(w, &w->hosts[e->a]), EV_PROBE_ANSWER, e->a, e->b, e->gen, e->arg);
 }
 
-void probe_answered(struct world *w, const struct event *e)
+void probe_on_answer(struct world *w, const struct event *e)
 {
     const struct statement *s = &w->db.stmts[e->arg];
     struct host *h = &w->hosts[e->a];
@@ -80,9 +80,9 @@ void probe_answered(struct world *w, const struct event *e)
                                           .instance = s->instance,
                                           .view = s->cluster.id,
                                           .size = s->cluster.size}};
-    bool arrives = h->sidecar.gen == e->gen && w->from_node[e->a][s->node] && !w->swallow[e->a];
+    bool arrives = h->sidecar.gen == e->gen && w->from_node[e->a][s->node] && !w->drop_answers[e->a];
 
-    stmt_free(w, (unsigned)e->arg);
+    statement_free(w, (unsigned)e->arg);
     if (arrives)
         sidecar_feed(w, h, &event);
 }

@@ -4,18 +4,18 @@
 
 struct profile {
     const char *name;
-    const char *aims; /* at what, in a few words */
+    const char *purpose; /* at what, in a few words */
     uint8_t weight[FAULTS];
     uint32_t not_promised; /* rules that cannot hold here */
     uint32_t must_break;   /* a control: these must be seen to break over its seeds */
-    bool reigns_last;      /* L2 is promised */
+    bool stable_leader;    /* L2 is promised */
     uint32_t drift_ppm_low, drift_ppm_high;
     unsigned members_min, members_max;
     unsigned aim_percent; /* see struct options; 0: the seed chooses */
-    bool covered;         /* nothing keeps the leader from pulsing (R15) */
-    bool namesakes;
+    bool can_pulse;       /* nothing keeps the leader from pulsing (R15) */
+    bool duplicate_name;
     bool long_stops;  /* every planned stop takes the controller's own time */
-    bool hidden;      /* every controller leaves its session and cgroup */
+    bool escaped;     /* every controller leaves its session and cgroup */
     bool one_machine; /* hosts differ only in their boot ids */
     bool watchdog;    /* hosts have one; a guardian need not be there */
     bool edge;        /* every bound that is promised is used up, all at the same time */
@@ -23,7 +23,7 @@ struct profile {
 
 /* Order: the profiles that a seed picks at random, then the profiles selected by name, then the controls. */
 extern const struct profile profiles[];
-extern const unsigned profile_count, profile_swarm, profile_controls;
+extern const unsigned profile_count, profile_random_count, profile_first_control;
 
 const struct profile *profile_find(const char *name);
 const struct profile *profile_of_seed(uint64_t seed);

@@ -9,7 +9,7 @@
 static struct world world;
 static struct check check;
 
-static struct world *fresh(void)
+static struct world *new_world(void)
 {
     struct options o;
 
@@ -22,7 +22,7 @@ static struct world *fresh(void)
     return &world;
 }
 
-static void acts(struct world *w, unsigned host, uint64_t epoch)
+static void start_controller(struct world *w, unsigned host, uint64_t epoch)
 {
     w->hosts[host].controller.alive = true;
     w->hosts[host].controller.ours = true;
@@ -32,17 +32,17 @@ static void acts(struct world *w, unsigned host, uint64_t epoch)
 
 static void s1(struct world *w, bool broken)
 {
-    acts(w, 0, 1);
+    start_controller(w, 0, 1);
     if (!broken)
         w->hosts[0].controller.alive = false;
-    acts(w, 1, 2);
+    start_controller(w, 1, 2);
 }
 
 static void s2(struct world *w, bool broken)
 {
-    acts(w, 0, 5);
+    start_controller(w, 0, 5);
     w->hosts[0].controller.alive = false;
-    acts(w, 1, broken ? 5 : 6);
+    start_controller(w, 1, broken ? 5 : 6);
 }
 
 static void s3(struct world *w, bool broken)
@@ -50,7 +50,7 @@ static void s3(struct world *w, bool broken)
     struct lease_row row = {.version = {.epoch = 4, .counter = 1}};
     struct statement work = {.guarded = true, .epoch = broken ? 3 : 4};
 
-    db_append(w, &row, true, true);
+    database_append(w, &row, true, true);
     check_guarded_commit(w, &work);
 }
 
@@ -58,7 +58,7 @@ static void s4(struct world *w, bool broken)
 {
     struct lease_command c = {.type = LEASE_COMMAND_WRITE, .write = {.kind = LEASE_WRITE_RELEASE}};
 
-    acts(w, 0, 1);
+    start_controller(w, 0, 1);
     w->hosts[0].controller.alive = broken;
     check_write(w, &w->hosts[0], &c);
 }
@@ -77,7 +77,7 @@ static void l1(struct world *w, bool broken)
     if (!broken) {
         w->hosts[0].sidecar.alive = true;
         w->hosts[0].sidecar.lease.role = LEASE_LEADER;
-        acts(w, 0, 1);
+        start_controller(w, 0, 1);
     }
     check_liveness(w);
 }
@@ -93,7 +93,7 @@ static void l3(struct world *w, bool broken)
     struct lease_event confirmed = {.type = LEASE_EVENT_WRITE, .write = {.answer = LEASE_RESULT_OK}};
 
     w->options.stall_timeout_ns = 60 * S;
-    check_told(w, &w->hosts[0], &confirmed);
+    check_event(w, &w->hosts[0], &confirmed);
     w->now += (broken ? 62 : 60) * S;
     check_stall_timeout(w, &w->hosts[0]);
 }
@@ -109,9 +109,9 @@ static void l5(struct world *w, bool broken)
 {
     struct lease_row row = {.version = {.epoch = 4, .counter = 1}};
 
-    db_append(w, &row, true, true);
-    db_append(w, &row, true, false);
-    db_lose(w, broken ? 0 : 1);
+    database_append(w, &row, true, true);
+    database_append(w, &row, true, false);
+    database_lose_commits(w, broken ? 0 : 1);
     check_regression_alarm(w, &w->hosts[0]);
 }
 
@@ -127,7 +127,7 @@ static void core(struct world *w, bool broken)
         h->sidecar.lease.deadline_ns = h->sidecar.lease.now.fast_ns + 1000 * S;
         h->sidecar.lease.started = true;
     }
-    check_guarded(sidecar_feed, w, h, &e);
+    check_step(sidecar_feed, w, h, &e);
 }
 
 unsigned selftest(void)
@@ -136,21 +136,21 @@ unsigned selftest(void)
         [RULE_S1] = s1, [RULE_S2] = s2, [RULE_S3] = s3, [RULE_S4] = s4, [RULE_S5] = s5,     [RULE_L1] = l1,
         [RULE_L2] = l2, [RULE_L3] = l3, [RULE_L4] = l4, [RULE_L5] = l5, [RULE_CORE] = core,
     };
-    unsigned wrong = 0;
+    unsigned failures = 0;
 
     for (unsigned r = 0; r < RULES; r++) {
-        tests[r](fresh(), true);
+        tests[r](new_world(), true);
         bool fires = check.failed && check.rule == (enum rule)r;
 
-        tests[r](fresh(), false);
+        tests[r](new_world(), false);
         bool quiet = !check.failed;
 
-        printf("%s %s %s\n", fires && quiet ? "ok  " : "FAIL", rule_name((enum rule)r),
+        printf("%s %s %s\n", fires && quiet ? "ok  " : "FAIL", check_rule_name((enum rule)r),
                !fires  ? "does not fire where its rule is broken"
                : quiet ? "fires, and only where its rule is broken"
                        : "fires where its rule is kept");
-        wrong += !(fires && quiet);
+        failures += !(fires && quiet);
     }
     world_deinit(&world);
-    return wrong;
+    return failures;
 }

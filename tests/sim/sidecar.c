@@ -14,7 +14,7 @@
 #define GUARDIAN_RETRY_NS (100 * MS)
 
 /* Until when the process is stopped (SIGSTOP, or its whole host). */
-uint64_t sidecar_held_up(const struct host *h, uint64_t now)
+uint64_t sidecar_blocked_until(const struct host *h, uint64_t now)
 {
     uint64_t until = h->sidecar.paused_until > h->frozen_until ? h->sidecar.paused_until : h->frozen_until;
 
@@ -63,7 +63,7 @@ static struct lease_event *push(struct queue *q, enum lease_event_type type)
     return e;
 }
 
-static void news_at_once(struct queue *q, enum lease_guardian_event news)
+static void queue_guardian_event(struct queue *q, enum lease_guardian_event news)
 {
     push(q, LEASE_EVENT_GUARDIAN)->guardian.news = news;
 }
@@ -74,7 +74,7 @@ static void arm(struct world *w, struct host *h, struct queue *q, const struct l
 
     s->armed_deadline_ns = c->guard.deadline_ns;
     if (page_arm(&h->page, c->guard.epoch, c->guard.deadline_ns, &s->clocks) == PAGE_FENCING)
-        news_at_once(q, LEASE_GUARDIAN_FENCING);
+        queue_guardian_event(q, LEASE_GUARDIAN_FENCING);
     guardian_wake(w, h);
 }
 
@@ -85,7 +85,7 @@ static void extend(struct world *w, struct host *h, struct queue *q, const struc
 
     s->armed_deadline_ns = c->guard.deadline_ns;
     if (page_extend(&h->page, c->guard.deadline_ns, &s->clocks) == PAGE_FENCING)
-        news_at_once(q, LEASE_GUARDIAN_FENCING);
+        queue_guardian_event(q, LEASE_GUARDIAN_FENCING);
     if (earlier)
         guardian_wake(w, h);
 }
@@ -93,7 +93,7 @@ static void extend(struct world *w, struct host *h, struct queue *q, const struc
 static void disarm(struct world *w, struct host *h, struct queue *q)
 {
     if (page_disarm(&h->page) == PAGE_FENCING)
-        news_at_once(q, LEASE_GUARDIAN_FENCING);
+        queue_guardian_event(q, LEASE_GUARDIAN_FENCING);
     guardian_wake(w, h);
 }
 
@@ -102,20 +102,20 @@ static void ended(struct world *w, struct host *h)
     struct sim_sidecar *s = &h->sidecar;
 
     trace(w, host_name(h->index), "the sidecar ends in order");
-    background_queue_beat(w, h); /* the last heartbeat says that the sidecar has ended */
+    heartbeat_send(w, h); /* the last heartbeat says that the sidecar has ended */
     s->alive = false;
     schedule(w, random_between(w, US, MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);
     schedule(w, random_between(w, 100 * MS, 2 * w->options.timing.ttl_ns), EV_SIDECAR_UP, h->index, 0, 0, 0);
 }
 
-static void told(struct world *w, struct host *h, const struct lease_command *c)
+static void on_note(struct world *w, struct host *h, const struct lease_command *c)
 {
     if (c->note.note == LEASE_NOTE_STOPPED)
-        watchdog_nothing_left(w, h);
-    tally.stalls += c->note.note == LEASE_NOTE_STALLED;
-    tally.stalls_survived += c->note.note == LEASE_NOTE_STALL_ENDED;
-    tally.stall_timeouts += c->note.note == LEASE_NOTE_STALL_TIMEOUT;
-    if (c->note.note == LEASE_NOTE_STALLED && !w->options.profile->reigns_last)
+        watchdog_on_stop_confirmed(w, h);
+    stats.stalls += c->note.note == LEASE_NOTE_STALLED;
+    stats.stalls_survived += c->note.note == LEASE_NOTE_STALL_ENDED;
+    stats.stall_timeouts += c->note.note == LEASE_NOTE_STALL_TIMEOUT;
+    if (c->note.note == LEASE_NOTE_STALLED && !w->options.profile->stable_leader)
         aim_at(w, h, 3 * w->options.aim_percent);
     if (c->note.note == LEASE_NOTE_REGRESSION)
         check_regression_alarm(w, h);
@@ -124,13 +124,13 @@ static void told(struct world *w, struct host *h, const struct lease_command *c)
               lease_reason_name(c->note.reason), c->note.epoch);
         return;
     }
-    role_coverage_count(&tally.coverage, c);
+    role_coverage_count(&stats.coverage, c);
     trace(w, host_name(h->index), "role %s -> %s: %s, epoch %" PRIu64, lease_role_name(c->note.from),
           lease_role_name(c->note.role), lease_reason_name(c->note.reason), c->note.epoch);
     check_role(w, h, c->note.from, c->note.role, c->note.reason);
     if (c->note.role != LEASE_ACQUIRING && c->note.role != LEASE_FOLLOWER)
         aim_at(w, h, w->options.aim_percent);
-    background_queue_beat(w, h);
+    heartbeat_send(w, h);
 }
 
 static void perform(struct world *w, struct host *h, struct queue *q, const struct lease_command *c)
@@ -138,7 +138,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
     struct sim_sidecar *s = &h->sidecar;
 
     switch (c->type) {
-    case LEASE_COMMAND_READ: stmt_client(w, h, c); break;
+    case LEASE_COMMAND_READ: statement_send(w, h, c); break;
     case LEASE_COMMAND_WRITE:
         trace(w, host_name(h->index), "writes %s, epoch %" PRIu64 " counter %" PRIu64 " ttl %u ms",
               lease_write_name(c->write.kind), c->write.wanted.version.epoch, c->write.wanted.version.counter,
@@ -148,13 +148,13 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
             aim_at(w, h, w->options.aim_percent * (c->write.kind == LEASE_WRITE_RENEW ? 3 : 1));
         if (c->write.kind == LEASE_WRITE_ACQUIRE)
             enable_claim_sent(w, h, &c->write.wanted);
-        stmt_client(w, h, c);
+        statement_send(w, h, c);
         break;
     case LEASE_COMMAND_PROBE: probe_send(w, h, c); break;
-    case LEASE_COMMAND_CANCEL: stmt_cancel(w, h, c->cancel.op); break;
+    case LEASE_COMMAND_CANCEL: statement_cancel(w, h, c->cancel.op); break;
     case LEASE_COMMAND_HOOK:
         check_hook(w, h, c);
-        hook_begin(w, h, SLOT_SIDECAR, (int)c->hook.hook, c->hook.id, c->hook.epoch);
+        hook_start(w, h, SLOT_SIDECAR, (int)c->hook.hook, c->hook.id, c->hook.epoch);
         h->hooks[SLOT_SIDECAR].budget_ns = c->hook.budget_ns;
         break;
     case LEASE_COMMAND_HOOK_KILL:
@@ -169,20 +169,21 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
         break;
     case LEASE_COMMAND_DISARM: disarm(w, h, q); break;
     case LEASE_COMMAND_SAVE: state_save(w, h, c); break;
-    case LEASE_COMMAND_NOTE: told(w, h, c); break;
+    case LEASE_COMMAND_NOTE: on_note(w, h, c); break;
     case LEASE_COMMAND_EXIT: ended(w, h); break;
     }
 }
 
-static void tell_event(struct world *w, const struct host *h, const struct lease_event *e)
+static void trace_input(struct world *w, const struct host *h, const struct lease_event *e)
 {
     char text[TRACE_LINE_MAX];
-    bool dull = e->type == LEASE_EVENT_TICK || e->type == LEASE_EVENT_READ || e->type == LEASE_EVENT_PROBE ||
-                e->type == LEASE_EVENT_MEMBERS || (e->type == LEASE_EVENT_HEALTH && e->health.healthy) ||
-                (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_RESULT_OK) ||
-                (e->type == LEASE_EVENT_HOOK && h->sidecar.lease.hook == LEASE_HOOK_CHECK);
+    bool routine = e->type == LEASE_EVENT_TICK || e->type == LEASE_EVENT_READ ||
+                   e->type == LEASE_EVENT_PROBE || e->type == LEASE_EVENT_MEMBERS ||
+                   (e->type == LEASE_EVENT_HEALTH && e->health.healthy) ||
+                   (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_RESULT_OK) ||
+                   (e->type == LEASE_EVENT_HOOK && h->sidecar.lease.hook == LEASE_HOOK_CHECK);
 
-    if ((!dull || w->telling) && trace_event_print(e, text, sizeof text) > 0)
+    if ((!routine || w->verbose) && trace_event_print(e, text, sizeof text) > 0)
         trace(w, host_name(h->index), "< %s", text);
 }
 
@@ -196,7 +197,7 @@ static void set_wake(struct world *w, struct host *h)
 
     if (delay == LEASE_NEVER)
         return;
-    timer_arm(w, h, TIMER_WAKE, delay > S ? delay / 10 * 9 : delay);
+    clock_arm_timer(w, h, TIMER_WAKE, delay > S ? delay / 10 * 9 : delay);
 }
 
 void sidecar_feed(struct world *w, struct host *h, struct lease_event *first)
@@ -213,13 +214,13 @@ void sidecar_feed(struct world *w, struct host *h, struct lease_event *first)
         clock_sample(h, w->now, &s->clocks);
         e->now = (struct lease_now){.fast_ns = s->clocks.fast_ns, .slow_ns = s->clocks.slow_ns};
         draw_entropy(w, h, e->entropy);
-        tally.steps++;
+        stats.steps++;
         if (w->tracing)
-            tell_event(w, h, e);
-        if (w->retelling)
-            scenario_export_note(h->index, &s->lease.config, e);
+            trace_input(w, h, e);
+        if (w->recording)
+            scenario_export_record(h->index, &s->lease.config, e);
         check_stepping(w, h);
-        check_told(w, h, e);
+        check_event(w, h, e);
         lease_step(&s->lease, e, &w->commands);
         for (size_t i = 0; i < w->commands.count; i++)
             perform(w, h, &q, &w->commands.list[i]);
@@ -242,7 +243,7 @@ static void start_guardian(struct world *w, struct host *h)
     sidecar_feed(w, h, &e);
 }
 
-void sidecar_guardian_gone(struct world *w, struct host *h)
+void sidecar_on_guardian_gone(struct world *w, struct host *h)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_DOWN}};
 
@@ -252,10 +253,10 @@ void sidecar_guardian_gone(struct world *w, struct host *h)
     if (w->now - h->sidecar.guardian_started > GUARDIAN_RETRY_NS)
         start_guardian(w, h);
     else
-        timer_arm(w, h, TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2);
+        clock_arm_timer(w, h, TIMER_GUARDIAN_RESTART, GUARDIAN_RETRY_NS / 2);
 }
 
-void sidecar_news(struct world *w, struct host *h)
+void sidecar_on_guardian_event(struct world *w, struct host *h)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
     uint64_t epoch;
@@ -277,7 +278,7 @@ void sidecar_news(struct world *w, struct host *h)
  * Sometimes polls the health of the leader's controller. The answer may come long after that controller has
  * ended.
  */
-static void ask_health(struct world *w, struct host *h)
+static void poll_health(struct world *w, struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
 
@@ -286,7 +287,7 @@ static void ask_health(struct world *w, struct host *h)
                  h->sidecar.gen, l->own.epoch);
 }
 
-void sidecar_health(struct world *w, const struct event *e)
+void sidecar_on_health(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     struct lease_event event = {.type = LEASE_EVENT_HEALTH,
@@ -296,7 +297,7 @@ void sidecar_health(struct world *w, const struct event *e)
         sidecar_feed(w, h, &event);
 }
 
-void sidecar_controller_ended(struct world *w, const struct event *e)
+void sidecar_on_controller_ended(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     bool dead = h->controller.alive && h->controller.dead;
@@ -309,10 +310,10 @@ void sidecar_controller_ended(struct world *w, const struct event *e)
 void sidecar_report_death(struct world *w, const struct host *h)
 {
     if (h->controller.alive && h->controller.dead)
-        schedule(w, MS, EV_ENDED, h->index, 0, h->sidecar.gen, 0);
+        schedule(w, MS, EV_CONTROLLER_ENDED, h->index, 0, h->sidecar.gen, 0);
 }
 
-void sidecar_timer(struct world *w, struct host *h, enum timer timer)
+void sidecar_on_timer(struct world *w, struct host *h, enum timer timer)
 {
     struct lease_event e = {.type = LEASE_EVENT_TICK};
 
@@ -320,14 +321,14 @@ void sidecar_timer(struct world *w, struct host *h, enum timer timer)
         return;
     if (timer == TIMER_WAKE) {
         sidecar_feed(w, h, &e);
-    } else if (timer == TIMER_GUARDIAN) {
+    } else if (timer == TIMER_GUARDIAN_RESTART) {
         start_guardian(w, h);
-    } else if (timer == TIMER_BEAT) {
-        background_queue_beat(w, h);
+    } else if (timer == TIMER_HEARTBEAT) {
+        heartbeat_send(w, h);
         check_failover(w);
-        ask_health(w, h);
+        poll_health(w, h);
         sidecar_report_death(w, h);
-        timer_arm(w, h, TIMER_BEAT, lease_timing_heartbeat_ns(&w->options.timing));
+        clock_arm_timer(w, h, TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&w->options.timing));
     }
 }
 
@@ -375,7 +376,7 @@ void sidecar_start(struct world *w, struct host *h)
     s->stmt = -1;
     s->heartbeat = 0;
     s->armed_deadline_ns = 0;
-    s->endpoint = s->background_queue_endpoint = h->index % w->db.count;
+    s->endpoint = s->heartbeat_endpoint = h->index % w->db.count;
     memset(s->connected, 0, sizeof s->connected);
     random_nonce(w, s->incarnation.bytes);
     strcpy(config.member, host_name(h->name));
@@ -394,8 +395,8 @@ void sidecar_start(struct world *w, struct host *h)
           e.start.remaining_ns ? "maybe to resume" : "no resume");
     sidecar_feed(w, h, &e);
     start_guardian(w, h);
-    background_queue_beat(w, h);
-    timer_arm(w, h, TIMER_BEAT, lease_timing_heartbeat_ns(&o->timing));
+    heartbeat_send(w, h);
+    clock_arm_timer(w, h, TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&o->timing));
 }
 
 void sidecar_kill(struct world *w, struct host *h)
@@ -408,7 +409,8 @@ void sidecar_kill(struct world *w, struct host *h)
     s->alive = false;
     s->gen++;
     s->stmt = -1;
-    h->timers[TIMER_WAKE].set = h->timers[TIMER_BEAT].set = h->timers[TIMER_GUARDIAN].set = false;
+    h->timers[TIMER_WAKE].set = h->timers[TIMER_HEARTBEAT].set = h->timers[TIMER_GUARDIAN_RESTART].set =
+        false;
     h->hooks[SLOT_SIDECAR].active = false; /* its children continue without a report */
     if (h->guardian.alive)
         schedule(w, random_between(w, 10 * US, 2 * MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);

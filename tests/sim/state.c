@@ -17,7 +17,7 @@ void state_save(struct world *w, struct host *h, const struct lease_command *c)
 
     if (bad && !h->disk_fails)
         took += random_below(w, w->options.timing.ttl_ns / 2);
-    *f = (struct state_file){.there = true,
+    *f = (struct state_file){.exists = true,
                              .boot = h->boot,
                              .machine = s->machine,
                              .epoch_seen = c->save.epoch_seen,
@@ -40,7 +40,7 @@ void state_save(struct world *w, struct host *h, const struct lease_command *c)
     schedule(w, s->saved_at - w->now, EV_SAVED, h->index, 0, s->gen, arg);
 }
 
-void state_saved(struct world *w, const struct event *e)
+void state_on_saved(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     const struct state_file *f = &waiting[e->a][e->arg >> 32 & 63];
@@ -60,11 +60,11 @@ void state_saved(struct world *w, const struct event *e)
     sidecar_feed(w, h, &event);
 }
 
-static bool nonce_is_nobody(const struct lease_nonce *nonce)
+static bool nonce_is_zero(const struct lease_nonce *nonce)
 {
-    static const struct lease_nonce nobody;
+    static const struct lease_nonce zero_nonce;
 
-    return memcmp(nonce, &nobody, sizeof nobody) == 0;
+    return memcmp(nonce, &zero_nonce, sizeof zero_nonce) == 0;
 }
 
 void state_load(struct world *w, struct host *h, struct lease_saved_state *ret)
@@ -73,11 +73,11 @@ void state_load(struct world *w, struct host *h, struct lease_saved_state *ret)
     struct clocks_instant now = clock_read(h, w->now);
 
     memset(ret, 0, sizeof *ret);
-    if (!f->there)
+    if (!f->exists)
         return;
     ret->epoch_seen = f->epoch_seen;
     if (f->boot != h->boot) { /* only of this very host: a copy of the disk has its original's file */
-        ret->rebooted = f->machine == h->sidecar.machine && !nonce_is_nobody(&f->nonce);
+        ret->rebooted = f->machine == h->sidecar.machine && !nonce_is_zero(&f->nonce);
         if (ret->rebooted)
             ret->nonce = f->nonce;
         return;

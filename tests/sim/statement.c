@@ -9,20 +9,20 @@
 #include "check.h"
 #include "db/answer.h"
 
-uint64_t network_hop_ns(struct world *w)
+uint64_t statement_hop_ns(struct world *w)
 {
     uint64_t usual = w->options.network_ns;
 
     return chance(w, 1) ? random_below(w, 40 * usual) : usual / 2 + random_below(w, usual);
 }
 
-uint64_t network_delay_ns(struct world *w, const struct host *h)
+uint64_t statement_delay_ns(struct world *w, const struct host *h)
 {
-    return troubled(w, h, FAULT_SLOW) && chance(w, 40) ? random_below(w, w->options.timing.ttl_ns * 2 / 5)
-                                                       : 0;
+    return fault_active(w, h, FAULT_SLOW) && chance(w, 40) ? random_below(w, w->options.timing.ttl_ns * 2 / 5)
+                                                           : 0;
 }
 
-int stmt_new(struct world *w)
+int statement_new(struct world *w)
 {
     if (w->db.free_count == 0)
         return -1;
@@ -33,7 +33,7 @@ int stmt_new(struct world *w)
     return id;
 }
 
-void stmt_free(struct world *w, unsigned id)
+void statement_free(struct world *w, unsigned id)
 {
     w->db.stmts[id].used = false;
     w->db.free_stmts[w->db.free_count++] = (int)id;
@@ -45,14 +45,15 @@ static void answer(struct world *w, unsigned id, enum lease_result answer)
 
     s->answer = answer;
     if (s->guarded) {
-        stmt_free(w, id);
+        statement_free(w, id);
         return;
     }
     /* The delay is shorter than the client's timeout. */
-    uint64_t late = w->delay[s->host] && s->is_write ? random_below(w, w->options.timing.ttl_ns * 7 / 20) : 0;
+    uint64_t late =
+        w->delay_answers[s->host] && s->is_write ? random_below(w, w->options.timing.ttl_ns * 7 / 20) : 0;
 
-    late += network_delay_ns(w, &w->hosts[s->host]);
-    schedule(w, network_hop_ns(w) + late, EV_STMT_ANSWER, 0, 0, 0, id);
+    late += statement_delay_ns(w, &w->hosts[s->host]);
+    schedule(w, statement_hop_ns(w) + late, EV_STMT_ANSWER, 0, 0, 0, id);
 }
 
 /* The age of a server as a client reads it when it connects: whole seconds, rounded down, and a tenth off. */
@@ -67,7 +68,7 @@ static void connect(struct world *w, struct host *h, unsigned node)
 }
 
 /* An open connection proves that the server has not restarted. */
-static uint64_t age_by_now(const struct world *w, const struct host *h, unsigned node)
+static uint64_t server_age_ns(const struct world *w, const struct host *h, unsigned node)
 {
     const struct sim_sidecar *s = &h->sidecar;
 
@@ -101,9 +102,9 @@ static unsigned local_node(const struct world *w, const struct host *h)
     return h->index % w->db.count;
 }
 
-void stmt_client(struct world *w, struct host *h, const struct lease_command *c)
+void statement_send(struct world *w, struct host *h, const struct lease_command *c)
 {
-    int id = troubled(w, h, FAULT_LEASE_HANGS) ? -1 : stmt_new(w);
+    int id = fault_active(w, h, FAULT_LEASE_HANGS) ? -1 : statement_new(w);
     uint64_t stood_ns, left_ns;
     bool is_write = c->type == LEASE_COMMAND_WRITE;
 
@@ -122,7 +123,7 @@ void stmt_client(struct world *w, struct host *h, const struct lease_command *c)
         h->sidecar.endpoint = local_node(w, h);
         h->sidecar.connected[h->sidecar.endpoint] = 0;
     }
-    if (!is_write && troubled(w, h, FAULT_RECONNECTS))
+    if (!is_write && fault_active(w, h, FAULT_RECONNECTS))
         next_endpoint(w, h);
     s->from_client = true;
     s->released = h->sidecar.released;
@@ -130,7 +131,7 @@ void stmt_client(struct world *w, struct host *h, const struct lease_command *c)
     s->node = (uint8_t)h->sidecar.endpoint;
     s->sidecar_gen = h->sidecar.gen;
     s->is_write = is_write;
-    s->give_up = w->now + 3 * w->options.timing.ttl_ns;
+    s->give_up_at = w->now + 3 * w->options.timing.ttl_ns;
     if (is_write) {
         s->op = c->write.op;
         s->kind = c->write.kind;
@@ -144,10 +145,10 @@ void stmt_client(struct world *w, struct host *h, const struct lease_command *c)
     }
     s->connection = h->sidecar.connected[s->node];
     h->sidecar.stmt = id;
-    schedule(w, network_hop_ns(w) + network_delay_ns(w, h), EV_STMT, 0, 0, 0, (uint64_t)id);
+    schedule(w, statement_hop_ns(w) + statement_delay_ns(w, h), EV_STMT, 0, 0, 0, (uint64_t)id);
 }
 
-void stmt_cancel(struct world *w, struct host *h, uint32_t op)
+void statement_cancel(struct world *w, struct host *h, uint32_t op)
 {
     (void)op;
     h->sidecar.connected[h->sidecar.endpoint] = 0;
@@ -155,21 +156,21 @@ void stmt_cancel(struct world *w, struct host *h, uint32_t op)
     next_endpoint(w, h);
 }
 
-void stmt_answered(struct world *w, unsigned id)
+void statement_on_answer(struct world *w, unsigned id)
 {
     struct statement s = w->db.stmts[id];
     struct host *h = &w->hosts[s.host];
     struct lease_event e;
 
-    stmt_free(w, id);
+    statement_free(w, id);
     if (!h->sidecar.alive || h->sidecar.gen != s.sidecar_gen || h->sidecar.stmt != (int)id)
         return; /* given up on */
-    if (!w->from_node[s.host][s.node] || w->swallow[s.host])
+    if (!w->from_node[s.host][s.node] || w->drop_answers[s.host])
         return; /* silence */
     if (s.is_write && s.answer == LEASE_RESULT_OK)
-        s.answer = answer_written(true, s.left_node);
+        s.answer = answer_written(true, s.replicated);
     h->sidecar.stmt = -1;
-    tally.answers[s.answer]++;
+    stats.answers[s.answer]++;
     if (s.answer == LEASE_RESULT_UNKNOWN || (s.answer == LEASE_RESULT_REFUSED && chance(w, 80)))
         next_endpoint(w, h);
     memset(&e, 0, sizeof e);
@@ -183,7 +184,7 @@ void stmt_answered(struct world *w, unsigned id)
         e.read.op = s.op;
         e.read.answer = s.answer;
         e.read.non_primary = s.non_primary;
-        tally.non_primary += s.non_primary;
+        stats.non_primary += s.non_primary;
         if (s.answer == LEASE_RESULT_OK) {
             e.read.instance = s.instance;
             e.read.instance_up_ns = s.up_ns;
@@ -201,17 +202,17 @@ static bool version_equal(const struct lease_version *a, const struct lease_vers
            memcmp(&a->nonce, &b->nonce, sizeof a->nonce) == 0;
 }
 
-static void later(struct world *w, unsigned id, enum event_kind kind, uint64_t delay)
+static void retry_later(struct world *w, unsigned id, enum event_kind kind, uint64_t delay)
 {
-    if (w->now >= w->db.stmts[id].give_up) {
-        stmt_free(w, id);
+    if (w->now >= w->db.stmts[id].give_up_at) {
+        statement_free(w, id);
         return;
     }
     schedule(w, delay + random_below(w, 2 * MS), kind, 0, 0, 0, id);
 }
 
 /* True if the statement has reached a node that can handle it. */
-static bool reached(struct world *w, unsigned id)
+static bool reach_node(struct world *w, unsigned id)
 {
     struct statement *s = &w->db.stmts[id];
     struct node *n = &w->db.nodes[s->node];
@@ -221,19 +222,19 @@ static bool reached(struct world *w, unsigned id)
     bool known = !s->from_client || (s->connection != 0 && s->connection == n->instance);
 
     if (s->from_client && !current && (!known || n->state == NODE_DOWN)) {
-        stmt_free(w, id);
+        statement_free(w, id);
         return false;
     }
     if (s->from_client && !w->to_node[s->host][s->node]) {
         /* TCP may still bring it when the link is back, long after the client has given up. */
         if (s->op % 2 == 0)
-            stmt_free(w, id);
+            statement_free(w, id);
         else
-            later(w, id, EV_STMT, w->options.timing.ttl_ns / 10);
+            retry_later(w, id, EV_STMT, w->options.timing.ttl_ns / 10);
         return false;
     }
     if (n->state == NODE_FROZEN) {
-        later(w, id, EV_STMT, w->options.timing.ttl_ns / 10);
+        retry_later(w, id, EV_STMT, w->options.timing.ttl_ns / 10);
         return false;
     }
     if (n->state == NODE_DOWN || !known) {
@@ -256,7 +257,7 @@ static bool reached(struct world *w, unsigned id)
     return true;
 }
 
-static void note_row(struct world *w, const struct statement *s, uint64_t index)
+static void record_last_row(struct world *w, const struct statement *s, uint64_t index)
 {
     w->hosts[s->host].last_row = index;
     w->hosts[s->host].last_row_at = w->now;
@@ -265,17 +266,18 @@ static void note_row(struct world *w, const struct statement *s, uint64_t index)
 static void read_row(struct world *w, unsigned id, const struct write_set *view)
 {
     struct statement *s = &w->db.stmts[id];
-    uint64_t wait_ns = db_wait_ns(w, s->node);
+    uint64_t wait_ns = database_wait_ns(w, s->node);
 
-    if (s->causal && (wait_ns != 0 || !db_caught_up(w, s->node))) {
-        later(w, id, EV_STMT, wait_ns + 5 * MS);
+    if (s->causal && (wait_ns != 0 || !database_caught_up(w, s->node))) {
+        retry_later(w, id, EV_STMT, wait_ns + 5 * MS);
         return;
     }
-    note_row(w, s, w->db.nodes[s->node].applied);
+    record_last_row(w, s, w->db.nodes[s->node].applied);
     s->instance = w->hosts[s->host].sidecar.connected[s->node];
-    s->up_ns = age_by_now(w, &w->hosts[s->host], s->node);
-    s->row = db_row(w, s->node, view);
-    s->row.pulse = troubled(w, &w->hosts[s->host], FAULT_PULSE_UNREADABLE) ? 0 : w->db.nodes[s->node].pulse;
+    s->up_ns = server_age_ns(w, &w->hosts[s->host], s->node);
+    s->row = database_row(w, s->node, view);
+    s->row.pulse =
+        fault_active(w, &w->hosts[s->host], FAULT_PULSE_UNREADABLE) ? 0 : w->db.nodes[s->node].pulse;
     if (s->released) {
         s->row.marked = s->row.stopped = false;
         s->row.pulse = s->row.pulse_ttl_ms = 0;
@@ -288,26 +290,26 @@ static void read_row(struct world *w, unsigned id, const struct write_set *view)
 /* CHECK (mark IS NULL OR mark = nonce). A released sidecar leaves the mark as it is. */
 static bool breaks_mark_check(const struct statement *s, const struct lease_row *seen)
 {
-    return s->released && seen->marked && !same_nonce(&s->row.version.nonce, &seen->version.nonce);
+    return s->released && seen->marked && !nonces_equal(&s->row.version.nonce, &seen->version.nonce);
 }
 
 static bool refused(struct world *w, struct statement *s, const struct lease_row *seen)
 {
     const struct node *n = &w->db.nodes[s->node];
 
-    tally.marked_refusals += breaks_mark_check(s, seen);
-    s->denied =
-        breaks_mark_check(s, seen) || bar_rejects(s, seen) || troubled(w, &w->hosts[s->host], FAULT_DENIED);
+    stats.marked_refusals += breaks_mark_check(s, seen);
+    s->denied = breaks_mark_check(s, seen) || bar_rejects(s, seen) ||
+                fault_active(w, &w->hosts[s->host], FAULT_DENIED);
     return s->denied || n->applied < n->locked;
 }
 
-void stmt_arrives(struct world *w, unsigned id)
+void statement_on_arrival(struct world *w, unsigned id)
 {
     struct statement *s = &w->db.stmts[id];
 
-    if (!reached(w, id))
+    if (!reach_node(w, id))
         return;
-    const struct write_set *view = db_view(w, s->node);
+    const struct write_set *view = database_applied(w, s->node);
 
     if (!s->is_write) {
         read_row(w, id, view);
@@ -317,7 +319,7 @@ void stmt_arrives(struct world *w, unsigned id)
         answer(w, id, LEASE_RESULT_REFUSED);
         return;
     }
-    struct lease_row seen = db_row(w, s->node, view);
+    struct lease_row seen = database_row(w, s->node, view);
 
     if (!s->guarded && (!view->exists || !version_equal(&seen.version, &s->expected))) {
         answer(w, id, LEASE_RESULT_MISMATCH);
@@ -328,15 +330,15 @@ void stmt_arrives(struct world *w, unsigned id)
         return;
     }
     s->row.stopped = seen.stopped; /* no write of a sidecar changes it */
-    if (!s->guarded && w->db.nodes[s->node].keeps_writes) {
-        db_keep(w, s->node, &s->row);
+    if (!s->guarded && w->db.nodes[s->node].skips_replication) {
+        database_write_locally(w, s->node, &s->row);
         answer(w, id, LEASE_RESULT_OK);
         return;
     }
     s->executed = true;
     s->view = w->db.nodes[s->node].applied;
     s->node_gen = w->db.nodes[s->node].gen;
-    schedule(w, network_hop_ns(w), EV_STMT_ORDER, 0, 0, 0, id);
+    schedule(w, statement_hop_ns(w), EV_STMT_ORDER, 0, 0, 0, id);
 }
 
 /* Certification fails if another transaction wrote the same row after this statement's snapshot. */
@@ -361,7 +363,7 @@ static void finish_commit(struct world *w, unsigned id)
     if (!n->member || n->joins_at != 0) {
         answer(w, id, LEASE_RESULT_UNKNOWN);
     } else if (w->now < n->blocked_until) {
-        later(w, id, EV_STMT_ORDER, db_wait_ns(w, s->node));
+        retry_later(w, id, EV_STMT_ORDER, database_wait_ns(w, s->node));
     } else {
         n->applied = w->db.head;
         answer(w, id, LEASE_RESULT_OK);
@@ -374,7 +376,7 @@ static void commit(struct world *w, unsigned id)
     struct host *h = &w->hosts[s->host];
 
     if (s->guarded) {
-        tally.guarded++;
+        stats.guarded++;
         check_guarded_commit(w, s);
         answer(w, id, LEASE_RESULT_OK);
         return;
@@ -382,13 +384,13 @@ static void commit(struct world *w, unsigned id)
     bool takes = s->kind == LEASE_WRITE_ACQUIRE || s->kind == LEASE_WRITE_RESUME;
 
     if (h->sidecar.stmt != (int)id || h->sidecar.gen != s->sidecar_gen)
-        tally.late_commits++;
+        stats.late_commits++;
     if (h->sidecar.gen != s->sidecar_gen && w->check->leader_lost_at != 0)
         w->check->leader_lost_at = w->now;
-    db_append(w, &s->row, true, takes);
+    database_append(w, &s->row, true, takes);
     w->db.nodes[s->node].locked = w->db.head;
-    s->left_node = true;
-    note_row(w, s, w->db.head);
+    s->replicated = true;
+    record_last_row(w, s, w->db.head);
     if (takes)
         aim_at(w, h, 2 * w->options.aim_percent);
     trace(w, "db", "committed: %s of %s, epoch %" PRIu64 " counter %" PRIu64, lease_write_name(s->kind),
@@ -396,7 +398,7 @@ static void commit(struct world *w, unsigned id)
     finish_commit(w, id);
 }
 
-void stmt_ordered(struct world *w, unsigned id)
+void statement_on_order(struct world *w, unsigned id)
 {
     struct statement *s = &w->db.stmts[id];
     struct node *n = &w->db.nodes[s->node];
@@ -406,10 +408,10 @@ void stmt_ordered(struct world *w, unsigned id)
         return;
     }
     if (n->state == NODE_FROZEN) {
-        later(w, id, EV_STMT_ORDER, w->options.timing.ttl_ns / 10);
+        retry_later(w, id, EV_STMT_ORDER, w->options.timing.ttl_ns / 10);
         return;
     }
-    if (s->left_node) {
+    if (s->replicated) {
         finish_commit(w, id);
         return;
     }
@@ -418,7 +420,7 @@ void stmt_ordered(struct world *w, unsigned id)
         return;
     }
     if (w->now < w->db.paused_until) {
-        later(w, id, EV_STMT_ORDER, db_wait_ns(w, s->node));
+        retry_later(w, id, EV_STMT_ORDER, database_wait_ns(w, s->node));
         return;
     }
     if (!n->member || n->joins_at != 0) {
@@ -429,28 +431,28 @@ void stmt_ordered(struct world *w, unsigned id)
         } else if (lot < 60) {
             answer(w, id, LEASE_RESULT_UNKNOWN);
         } else {
-            later(w, id, EV_STMT_ORDER, w->options.timing.ttl_ns / 10);
+            retry_later(w, id, EV_STMT_ORDER, w->options.timing.ttl_ns / 10);
         }
         return;
     }
     /* A node whose applier is blocked answers no commit. Some write sets leave it all the same. */
     if (w->now < n->blocked_until && (s->op % 2 == 0 || !certified(w, s))) {
-        later(w, id, EV_STMT_ORDER, db_wait_ns(w, s->node));
+        retry_later(w, id, EV_STMT_ORDER, database_wait_ns(w, s->node));
         return;
     }
     if (certified(w, s)) {
         commit(w, id);
     } else {
-        tally.refused_guarded += s->guarded;
+        stats.refused_guarded += s->guarded;
         answer(w, id, LEASE_RESULT_REFUSED);
     }
 }
 
 /* ------------------------------------------------------------------ the controller's own work */
 
-void stmt_guarded(struct world *w, struct host *h)
+void statement_send_guarded(struct world *w, struct host *h)
 {
-    int id = stall_blocks_controller(w, w->options.timing.ttl_ns / 2) ? -1 : stmt_new(w);
+    int id = fault_stall_blocks_controller(w, w->options.timing.ttl_ns / 2) ? -1 : statement_new(w);
 
     if (id < 0)
         return;
@@ -462,6 +464,6 @@ void stmt_guarded(struct world *w, struct host *h)
     s->node = (uint8_t)local_node(w, h);
     s->epoch = h->controller.epoch;
     s->start = h->controller.start;
-    s->give_up = w->now + 3 * w->options.timing.ttl_ns;
-    schedule(w, network_hop_ns(w), EV_STMT, 0, 0, 0, (uint64_t)id);
+    s->give_up_at = w->now + 3 * w->options.timing.ttl_ns;
+    schedule(w, statement_hop_ns(w), EV_STMT, 0, 0, 0, (uint64_t)id);
 }

@@ -7,8 +7,8 @@
 #include "profile.h"
 #include "world.h"
 
-#define LEAST_S 1
-#define MOST_S  60
+#define TIMEOUT_MIN_S 1
+#define TIMEOUT_MAX_S 60
 
 static void set(struct world *w, struct host *h, uint32_t timeout_s)
 {
@@ -20,26 +20,26 @@ static void set(struct world *w, struct host *h, uint32_t timeout_s)
     schedule(w, ns + random_below(w, ns / 200), EV_RESET, h->index, 0, ++d->set, 0);
 }
 
-static void look_later(struct world *w, struct host *h, uint64_t delay)
+static void poll_later(struct world *w, struct host *h, uint64_t delay)
 {
-    schedule(w, delay, EV_WATCHDOG, h->index, 0, ++h->watchdog.look, 0);
+    schedule(w, delay, EV_WATCHDOG, h->index, 0, ++h->watchdog.poll_gen, 0);
 }
 
-/* The next watchdog_look() sees all changes of the page. */
+/* The next watchdog_on_poll() sees all changes of the page. */
 void watchdog_wake(struct world *w, struct host *h)
 {
     if (w->options.profile->watchdog && h->guardian.alive)
-        look_later(w, h, random_between(w, 5 * US, 500 * US));
+        poll_later(w, h, random_between(w, 5 * US, 500 * US));
 }
 
-void watchdog_look(struct world *w, const struct event *e)
+void watchdog_on_poll(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     struct sim_watchdog *d = &h->watchdog;
 
-    if (!h->guardian.alive || d->look != e->gen)
+    if (!h->guardian.alive || d->poll_gen != e->gen)
         return;
-    clock_look_as(h, w->now);
+    clock_select(h, w->now);
     struct page_view view = page_read(&h->page, &d->clock);
 
     if (view.left_ns == 0) {
@@ -48,18 +48,18 @@ void watchdog_look(struct world *w, const struct event *e)
             d->runs = d->open = d->left_over = false;
         return;
     }
-    struct feed plan = feed_plan(view.left_ns, &(struct feed_device){LEAST_S, MOST_S, 1});
+    struct feed plan = feed_plan(view.left_ns, &(struct feed_device){TIMEOUT_MIN_S, TIMEOUT_MAX_S, 1});
 
     if (plan.timeout_s > 0) {
         d->open = true;
         set(w, h, plan.timeout_s);
         page_set_watchdog(&h->page, &view, 1);
     }
-    look_later(w, h, plan.next_ns);
+    poll_later(w, h, plan.next_ns);
 }
 
 /* When a process is killed, the kernel closes the device and feeds it once more. */
-void watchdog_closed(struct world *w, struct host *h)
+void watchdog_on_close(struct world *w, struct host *h)
 {
     if (h->watchdog.runs)
         set(w, h, h->watchdog.timeout_s);
@@ -68,7 +68,7 @@ void watchdog_closed(struct world *w, struct host *h)
 }
 
 /* The next sidecar has made sure that nothing runs any more. */
-void watchdog_nothing_left(struct world *w, struct host *h)
+void watchdog_on_stop_confirmed(struct world *w, struct host *h)
 {
     h->watchdog.left_over = true;
     watchdog_wake(w, h);
@@ -81,7 +81,7 @@ bool watchdog_ready(const struct world *w, const struct host *h)
     return !w->options.profile->watchdog || (page_watchdog(&h->page, &current) == 1 && current);
 }
 
-void watchdog_reset(struct world *w, const struct event *e)
+void watchdog_on_expiry(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
 

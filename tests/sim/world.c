@@ -12,7 +12,7 @@
 static struct {
     char text[LINES][220];
     unsigned long count;
-} story;
+} trace_ring;
 
 /* ------------------------------------------------------------------ chance */
 
@@ -109,20 +109,20 @@ static struct event next_event(struct world *w)
 /* ------------------------------------------------------------------ who gets what */
 
 /* Returns when the target process can handle this event; 0 means at once. */
-static uint64_t held_up(const struct world *w, const struct event *e)
+static uint64_t blocked_until(const struct world *w, const struct event *e)
 {
     const struct host *h = &w->hosts[e->a];
 
     switch ((enum event_kind)e->kind) {
-    case EV_TIMER: return e->b == TIMER_GUARD ? h->frozen_until : sidecar_held_up(h, w->now);
-    case EV_NEWS:
+    case EV_TIMER: return e->b == TIMER_GUARDIAN_WAKE ? h->frozen_until : sidecar_blocked_until(h, w->now);
+    case EV_GUARDIAN_EVENT:
     case EV_PROBE_ANSWER:
     case EV_SAVED:
     case EV_HEALTH:
-    case EV_ENDED:
+    case EV_CONTROLLER_ENDED:
     case EV_GUARDIAN_GONE:
-    case EV_BACKGROUND_ANSWER: return sidecar_held_up(h, w->now);
-    case EV_HOOK_END: return e->b == SLOT_SIDECAR ? sidecar_held_up(h, w->now) : h->frozen_until;
+    case EV_HEARTBEAT_ANSWER: return sidecar_blocked_until(h, w->now);
+    case EV_HOOK_END: return e->b == SLOT_SIDECAR ? sidecar_blocked_until(h, w->now) : h->frozen_until;
     case EV_SIDECAR_UP:
     case EV_HOOK_RUN:
     case EV_HOOK_ACT:
@@ -134,13 +134,15 @@ static uint64_t held_up(const struct world *w, const struct event *e)
     case EV_PARENT_DEAD:
         return h->guardian.paused_until > h->frozen_until ? h->guardian.paused_until : h->frozen_until;
     case EV_STMT_ANSWER:
-        return w->db.stmts[e->arg].guarded ? 0 : sidecar_held_up(&w->hosts[w->db.stmts[e->arg].host], w->now);
+        return w->db.stmts[e->arg].guarded
+                   ? 0
+                   : sidecar_blocked_until(&w->hosts[w->db.stmts[e->arg].host], w->now);
     case EV_HOST_UP:
     case EV_RESET:
     case EV_THAW:
     case EV_STMT:
     case EV_STMT_ORDER:
-    case EV_BACKGROUND:
+    case EV_HEARTBEAT:
     case EV_PROBE:
     case EV_VIEW_APPLIED:
     case EV_VIEW:
@@ -150,7 +152,7 @@ static uint64_t held_up(const struct world *w, const struct event *e)
     case EV_UNDO:
     case EV_REQUEST:
     case EV_HEAL:
-    case EV_SETTLED:
+    case EV_RECREATE_ROW:
     case EV_TWINS:
     case EV_END:
     case EV_KINDS: break;
@@ -164,20 +166,20 @@ static void dispatch_host(struct world *w, const struct event *e)
 
     switch ((enum event_kind)e->kind) {
     case EV_TIMER:
-        if (!timer_due(w, h, e))
+        if (!clock_timer_due(w, h, e))
             break;
-        if (e->b == TIMER_GUARD)
+        if (e->b == TIMER_GUARDIAN_WAKE)
             schedule(w, 0, EV_GUARDIAN, e->a, 0, h->guardian.gen, 0);
         else
-            sidecar_timer(w, h, (enum timer)e->b);
+            sidecar_on_timer(w, h, (enum timer)e->b);
         break;
     case EV_SIDECAR_UP: sidecar_start(w, h); break;
     case EV_HOST_UP:
         h->up = true;
         sidecar_start(w, h);
         break;
-    case EV_WATCHDOG: watchdog_look(w, e); break;
-    case EV_RESET: watchdog_reset(w, e); break;
+    case EV_WATCHDOG: watchdog_on_poll(w, e); break;
+    case EV_RESET: watchdog_on_expiry(w, e); break;
     case EV_THAW: host_thaw(w, h); break;
     case EV_PARENT_DEAD:
         if (h->guardian.gen == e->gen) {
@@ -191,31 +193,31 @@ static void dispatch_host(struct world *w, const struct event *e)
         break;
     case EV_GUARDIAN_GONE:
         if (h->sidecar.gen == e->gen)
-            sidecar_guardian_gone(w, h);
+            sidecar_on_guardian_gone(w, h);
         break;
-    case EV_NEWS:
+    case EV_GUARDIAN_EVENT:
         if (h->sidecar.gen == e->gen)
-            sidecar_news(w, h);
+            sidecar_on_guardian_event(w, h);
         break;
-    case EV_SAVED: state_saved(w, e); break;
-    case EV_HEALTH: sidecar_health(w, e); break;
-    case EV_ENDED: sidecar_controller_ended(w, e); break;
-    case EV_BACKGROUND: background_queue_arrives(w, e); break;
-    case EV_BACKGROUND_ANSWER: background_queue_answered(w, e); break;
-    case EV_PROBE: probe_arrives(w, e); break;
-    case EV_PROBE_ANSWER: probe_answered(w, e); break;
-    case EV_HOOK_RUN: hook_run_event(w, e); break;
-    case EV_HOOK_ACT: hook_act_event(w, e); break;
-    case EV_HOOK_END: hook_end_event(w, e); break;
+    case EV_SAVED: state_on_saved(w, e); break;
+    case EV_HEALTH: sidecar_on_health(w, e); break;
+    case EV_CONTROLLER_ENDED: sidecar_on_controller_ended(w, e); break;
+    case EV_HEARTBEAT: heartbeat_on_arrival(w, e); break;
+    case EV_HEARTBEAT_ANSWER: heartbeat_on_answer(w, e); break;
+    case EV_PROBE: probe_on_arrival(w, e); break;
+    case EV_PROBE_ANSWER: probe_on_answer(w, e); break;
+    case EV_HOOK_RUN: hook_on_run(w, e); break;
+    case EV_HOOK_ACT: hook_on_act(w, e); break;
+    case EV_HOOK_END: hook_on_end(w, e); break;
     case EV_CONTROLLER_UP:
         if (h->promote.alive && h->promote.gen == e->gen)
-            controller_begin(w, h, h->promote.epoch, true);
+            controller_start(w, h, h->promote.epoch, true);
         break;
     case EV_CONTROLLER_DIES:
         if (h->controller.alive && h->controller.gen == e->gen)
-            controller_gone(w, h);
+            controller_exit(w, h);
         break;
-    case EV_CONTROLLER_WRITES: controller_writes(w, e); break;
+    case EV_CONTROLLER_WRITES: controller_on_write(w, e); break;
     case EV_STMT:
     case EV_STMT_ORDER:
     case EV_STMT_ANSWER:
@@ -227,7 +229,7 @@ static void dispatch_host(struct world *w, const struct event *e)
     case EV_UNDO:
     case EV_REQUEST:
     case EV_HEAL:
-    case EV_SETTLED:
+    case EV_RECREATE_ROW:
     case EV_TWINS:
     case EV_END:
     case EV_KINDS: break;
@@ -236,33 +238,33 @@ static void dispatch_host(struct world *w, const struct event *e)
 
 static void dispatch(struct world *w, const struct event *e)
 {
-    uint64_t until = held_up(w, e);
+    uint64_t until = blocked_until(w, e);
 
     if (until > w->now) {
         schedule(w, until - w->now, (enum event_kind)e->kind, e->a, e->b, e->gen, e->arg);
         return;
     }
     switch ((unsigned)e->kind) {
-    case EV_STMT: stmt_arrives(w, (unsigned)e->arg); break;
-    case EV_STMT_ORDER: stmt_ordered(w, (unsigned)e->arg); break;
-    case EV_STMT_ANSWER: stmt_answered(w, (unsigned)e->arg); break;
-    case EV_VIEW: db_view_event(w, e); break;
-    case EV_VIEW_APPLIED: db_view_applied(w, e->gen); break;
+    case EV_STMT: statement_on_arrival(w, (unsigned)e->arg); break;
+    case EV_STMT_ORDER: statement_on_order(w, (unsigned)e->arg); break;
+    case EV_STMT_ANSWER: statement_on_answer(w, (unsigned)e->arg); break;
+    case EV_VIEW: database_on_view(w, e); break;
+    case EV_VIEW_APPLIED: database_on_view_applied(w, e->gen); break;
     case EV_NODE_UP:
         if (w->db.nodes[e->a].gen == e->gen)
-            db_node_up(w, e->a);
+            database_node_up(w, e->a);
         break;
     case EV_NODE_THAW:
         if (w->db.nodes[e->a].gen == e->gen && w->db.nodes[e->a].state == NODE_FROZEN) {
             w->db.nodes[e->a].state = NODE_UP;
-            db_members_changed(w, 300 * MS);
+            database_members_changed(w, 300 * MS);
         }
         break;
-    case EV_FAULT: fault_event(w, e->arg ? &w->hosts[e->a] : NULL); break;
+    case EV_FAULT: fault_inject_random(w, e->arg ? &w->hosts[e->a] : NULL); break;
     case EV_UNDO: fault_undo(w, e); break;
-    case EV_REQUEST: request_event(w, e); break;
-    case EV_HEAL: heal(w); break;
-    case EV_SETTLED: db_put_back(w); break;
+    case EV_REQUEST: request_deliver(w, e); break;
+    case EV_HEAL: heal_all(w); break;
+    case EV_RECREATE_ROW: database_recreate_row(w); break;
     case EV_TWINS: check_acting(w); break;
     case EV_END: check_liveness(w); break;
     default: dispatch_host(w, e);
@@ -275,11 +277,11 @@ void world_run(struct world *w)
         struct event e = next_event(w);
 
         w->now = e.at;
-        tally.events++;
+        stats.events++;
         dispatch(w, &e);
-        check_failed_stops(w);
+        check_end_on_failure(w);
     }
-    tally.simulated_ns += w->now;
+    stats.simulated_ns += w->now;
 }
 
 /* ------------------------------------------------------------------ beginning and end */
@@ -295,15 +297,15 @@ void world_init(struct world *w, const struct options *o, bool tracing)
     w->random[1] = splitmix(&seed);
     w->now = S; /* zero means "never" in many places */
     if (tracing)
-        story.count = 0;
+        trace_ring.count = 0;
     memset(w->to_node, true, sizeof w->to_node);
     memset(w->from_node, true, sizeof w->from_node);
-    db_init(w);
+    database_init(w);
     for (unsigned i = 0; i < o->members; i++) {
         struct host *h = &w->hosts[i];
 
         h->index = i;
-        h->name = o->namesakes && i == o->members - 1 && i > 0 ? i - 1 : i;
+        h->name = o->duplicate_name && i == o->members - 1 && i > 0 ? i - 1 : i;
         h->up = true;
         h->boot = i << 24 | 1; /* as boot ids are: never the same on two hosts */
         h->clock = (struct host_clock){.since = w->now,
@@ -334,23 +336,23 @@ const char *host_name(unsigned host)
 
 void trace_line(struct world *w, const char *who, const char *format, ...)
 {
-    char *line = story.text[story.count++ % LINES];
+    char *line = trace_ring.text[trace_ring.count++ % LINES];
     va_list ap;
-    int n = snprintf(line, sizeof story.text[0], "%10.4f %-5s ", (double)w->now / 1e9, who);
+    int n = snprintf(line, sizeof trace_ring.text[0], "%10.4f %-5s ", (double)w->now / 1e9, who);
 
     va_start(ap, format);
-    vsnprintf(line + n, sizeof story.text[0] - (size_t)n, format, ap);
+    vsnprintf(line + n, sizeof trace_ring.text[0] - (size_t)n, format, ap);
     va_end(ap);
-    if (w->telling)
+    if (w->verbose)
         puts(line);
 }
 
 void trace_print(unsigned last)
 {
-    unsigned long from = story.count > last ? story.count - last : 0;
+    unsigned long from = trace_ring.count > last ? trace_ring.count - last : 0;
 
-    if (story.count - from > LINES)
-        from = story.count - LINES;
-    for (unsigned long i = from; i < story.count; i++)
-        printf("    %s\n", story.text[i % LINES]);
+    if (trace_ring.count - from > LINES)
+        from = trace_ring.count - LINES;
+    for (unsigned long i = from; i < trace_ring.count; i++)
+        printf("    %s\n", trace_ring.text[i % LINES]);
 }

@@ -31,19 +31,19 @@ enum event_kind {
     EV_RESET,    /* host: by its watchdog */
     EV_THAW,     /* host: frozen or suspended until now */
     EV_PARENT_DEAD,
-    EV_GUARDIAN,      /* host: woken */
-    EV_GUARDIAN_GONE, /* host: its sidecar hears it */
-    EV_NEWS,          /* host: the guardian's eventfd */
+    EV_GUARDIAN,       /* host: woken */
+    EV_GUARDIAN_GONE,  /* host: its sidecar hears it */
+    EV_GUARDIAN_EVENT, /* host: the guardian's eventfd */
     EV_SAVED,
-    EV_ENDED,       /* host: its sidecar hears that a part of the controller has ended */
-    EV_HEALTH,      /* host: its health URL answers */
-    EV_STMT,        /* statement: arrives at its node */
-    EV_STMT_ORDER,  /* statement: its place in the total order */
-    EV_STMT_ANSWER, /* statement: the client hears it */
-    EV_PROBE,       /* host, endpoint, statement */
+    EV_CONTROLLER_ENDED, /* host: its sidecar hears that a part of the controller has ended */
+    EV_HEALTH,           /* host: its health URL answers */
+    EV_STMT,             /* statement: arrives at its node */
+    EV_STMT_ORDER,       /* statement: its place in the total order */
+    EV_STMT_ANSWER,      /* statement: the client hears it */
+    EV_PROBE,            /* host, endpoint, statement */
     EV_PROBE_ANSWER,
-    EV_BACKGROUND, /* host: heartbeat and members at the node */
-    EV_BACKGROUND_ANSWER,
+    EV_HEARTBEAT, /* host: heartbeat and members at the node */
+    EV_HEARTBEAT_ANSWER,
     EV_HOOK_RUN, /* host, slot: the launcher has come to its last step */
     EV_HOOK_ACT,
     EV_HOOK_END,
@@ -58,8 +58,8 @@ enum event_kind {
     EV_UNDO,  /* a fault of some length is over */
     EV_REQUEST,
     EV_HEAL,
-    EV_SETTLED, /* the row has been put back */
-    EV_TWINS,   /* two clones have had time to notice each other */
+    EV_RECREATE_ROW, /* the row has been put back */
+    EV_TWINS,        /* two clones have had time to notice each other */
     EV_END,
     EV_KINDS
 };
@@ -73,7 +73,7 @@ struct event {
     uint64_t arg;
 };
 
-enum timer { TIMER_WAKE, TIMER_BEAT, TIMER_GUARDIAN, TIMER_GUARD, TIMERS };
+enum timer { TIMER_WAKE, TIMER_HEARTBEAT, TIMER_GUARDIAN_RESTART, TIMER_GUARDIAN_WAKE, TIMERS };
 
 struct sim_timer {
     bool set;
@@ -91,7 +91,7 @@ struct host_clock {
 };
 
 struct state_file {
-    bool there;
+    bool exists;
     uint32_t boot;
     unsigned machine; /* the host that drew the nonce */
     uint64_t epoch_seen, epoch, remaining_ns;
@@ -100,7 +100,7 @@ struct state_file {
 };
 
 enum slot { SLOT_SIDECAR, SLOT_GUARDIAN, SLOTS };
-enum hook_mode { HOOKS_WELL, HOOKS_SLOW, HOOKS_FAIL, HOOKS_HANG, HOOKS_LIE, HOOKS_BROKEN };
+enum hook_mode { HOOKS_OK, HOOKS_SLOW, HOOKS_FAIL, HOOKS_HANG, HOOKS_LIE, HOOKS_BROKEN };
 
 /* A running hook, as its parent process sees it. */
 struct sim_hook {
@@ -123,7 +123,7 @@ struct sim_sidecar {
     unsigned machine; /* read at the start; a cloned process keeps the old value */
     uint64_t paused_until, saved_at;
     uint64_t armed_deadline_ns, guardian_started, heartbeat;
-    unsigned endpoint, background_queue_endpoint; /* nodes */
+    unsigned endpoint, heartbeat_endpoint; /* nodes */
     uint64_t preferred_at;
     uint64_t connected[NODES_MAX]; /* instance that the connection was made to; 0: none */
     uint64_t connected_age[NODES_MAX], connected_raw_ns[NODES_MAX]; /* the server's age then, and when */
@@ -131,10 +131,10 @@ struct sim_sidecar {
     uint64_t stop_epoch;
 };
 
-enum guardian_phase { GUARD_WATCH, GUARD_FENCE, GUARD_CHECK, GUARD_RETRY };
+enum guardian_phase { GUARDIAN_WATCH, GUARDIAN_FENCE, GUARDIAN_CHECK, GUARDIAN_RETRY };
 
 struct sim_guardian {
-    bool alive, begun, parent_dead;
+    bool alive, started, parent_dead;
     uint32_t gen;
     struct page_clock clock;
     struct page_view view; /* as it was when the fence under way began */
@@ -147,26 +147,26 @@ struct sim_watchdog {
     bool runs, open;
     bool left_over; /* may be stopped even if an earlier process started it */
     uint32_t timeout_s;
-    uint32_t set, look; /* only the last of each counts */
+    uint32_t set, poll_gen; /* only the last of each counts */
     struct page_clock clock;
 };
 
 struct sim_controller {
     bool alive, ours, stopping, unkillable;
-    bool dead;       /* its main process has died; the rest still acts, and passes the check */
-    bool supervised; /* it lives below the supervisors of its promote */
-    bool hidden;     /* it has left its session and cgroup: no hook finds it to stop it */
-    bool forgotten;  /* ... and a demote hook has removed the record that the check hook reads */
+    bool dead;           /* its main process has died; the rest still acts, and passes the check */
+    bool supervised;     /* it lives below the supervisors of its promote */
+    bool escaped;        /* it has left its session and cgroup: no hook finds it to stop it */
+    bool record_removed; /* ... and a demote hook has removed the record that the check hook reads */
     uint32_t gen;
     uint64_t epoch, start;
-    uint64_t answers_at;      /* it acts at once, and answers well from then on */
-    bool offered;             /* for adoption (enable.c) ... */
+    uint64_t healthy_at;      /* it acts at once, and answers well from then on */
+    bool adoptable;           /* for adoption (enable.c) ... */
     struct lease_nonce claim; /* ... and the nonce that was sent for it */
 };
 
 /* A promote hook's process: it outlives a sidecar that dies. */
 struct sim_promote {
-    bool alive, asked;
+    bool alive, admitted;
     uint32_t gen;
     uint64_t epoch;
 };
@@ -193,12 +193,12 @@ struct host {
     bool disk_fails;
     bool no_restart;
     bool adoption_requested;
-    uint64_t trouble_until[FAULTS];       /* see troubled() */
+    uint64_t fault_until[FAULTS];         /* see fault_active() */
     uint8_t proxied[LEASE_ENDPOINTS_MAX]; /* the node behind each endpoint */
     uint64_t last_row, last_row_at;       /* the write set that it last wrote or read, and when */
     uint64_t twin_random;       /* the kernel of a clone draws the same numbers as its original's ... */
     uint64_t twin_random_until; /* ... until it mixes in something new */
-    uint64_t disturbed_until;   /* guardian and host are not delayed again before this time */
+    uint64_t next_delay_at;     /* guardian and host are not delayed again before this time */
 };
 
 struct options {
@@ -212,9 +212,9 @@ struct options {
     uint32_t drift_ppm;                /* how far MONOTONIC_RAW may be from the truth */
     uint32_t slew_ppm;                 /* ... and how much further BOOTTIME and MONOTONIC may be slewed */
     bool supervised; /* the controllers live below their supervisors; else in a unit of the service manager */
-    bool hidden;     /* ... and have left their session and cgroup */
+    bool escaped;    /* ... and have left their session and cgroup */
     bool own_nodes;  /* the first hosts run a database node each, which dies and is cut off with them */
-    bool namesakes;  /* the last two members bear one name */
+    bool duplicate_name; /* the last two members bear one name */
     uint64_t stall_min_ns, stall_max_ns;
     uint64_t network_ns, hook_ns;
     uint64_t answer_ns, start_timeout_ns; /* a controller's longest time until healthy; the limit for that */
@@ -233,13 +233,13 @@ struct world {
     struct event *heap;
     size_t heap_count, heap_size;
     bool ended, healed, tracing;
-    bool telling; /* print every line as it happens */
-    bool retelling;
+    bool verbose; /* print every line as it happens */
+    bool recording;
     struct host hosts[HOSTS_MAX];
     struct database db;
     bool to_node[HOSTS_MAX][NODES_MAX], from_node[HOSTS_MAX][NODES_MAX]; /* the link carries */
-    bool swallow[HOSTS_MAX];                                             /* its answers get lost */
-    bool delay[HOSTS_MAX];                                               /* ... or are late */
+    bool drop_answers[HOSTS_MAX];                                        /* its answers get lost */
+    bool delay_answers[HOSTS_MAX];                                       /* ... or are late */
     uint64_t refuse_until;
     uint64_t recovered_at; /* from the last FAULT_LEADER_LOST */
     uint64_t next_id, starts, request_id;
@@ -250,16 +250,16 @@ struct world {
 };
 
 /* What a run adds up to, over all seeds. */
-struct tally {
+struct stats {
     uint64_t seeds, simulated_ns, events, steps, starts, guarded, refused_guarded, takeovers, heal_ns_max;
     uint64_t faults[FAULTS];
     struct role_coverage coverage; /* changes of role */
     uint64_t answers[LEASE_RESULT_UNKNOWN + 1], late_commits, non_primary, lost_commits;
     uint64_t pulses, stalls, stalls_survived, stall_timeouts, marked_refusals;
 };
-extern struct tally tally;
+extern struct stats stats;
 
-static inline bool same_nonce(const struct lease_nonce *a, const struct lease_nonce *b)
+static inline bool nonces_equal(const struct lease_nonce *a, const struct lease_nonce *b)
 {
     return memcmp(a, b, sizeof *a) == 0;
 }
@@ -285,71 +285,71 @@ const char *host_name(unsigned host);
 struct clocks_instant clock_read(const struct host *h, uint64_t now);
 void clock_fold(struct host *h, uint64_t now);
 void clock_sample(const struct host *h, uint64_t now, struct clocks *c);
-void clock_look_as(const struct host *h, uint64_t now);
-void timer_arm(struct world *w, struct host *h, enum timer timer, uint64_t delay_ns);
-void timers_rearm(struct world *w, struct host *h);
-bool timer_due(struct world *w, struct host *h, const struct event *e);
+void clock_select(const struct host *h, uint64_t now);
+void clock_arm_timer(struct world *w, struct host *h, enum timer timer, uint64_t delay_ns);
+void clock_rearm_timers(struct world *w, struct host *h);
+bool clock_timer_due(struct world *w, struct host *h, const struct event *e);
 
 /* database.c */
-void db_init(struct world *w);
-const struct write_set *db_view(struct world *w, unsigned node);
-void db_keep(struct world *w, unsigned node, const struct lease_row *row);
-struct lease_row db_row(struct world *w, unsigned node, const struct write_set *view);
-const struct write_set *db_head(const struct world *w);
-bool db_caught_up(struct world *w, unsigned node);
-void db_append(struct world *w, const struct lease_row *row, bool exists, bool takes);
-void db_lose(struct world *w, uint64_t entries);
-void db_members_changed(struct world *w, uint64_t stall_ns);
-void db_view_event(struct world *w, const struct event *e);
-void db_view_applied(struct world *w, uint32_t view_gen);
-uint64_t db_wait_ns(const struct world *w, unsigned node);
-void db_node_down(struct world *w, unsigned node, bool politely);
-void db_node_up(struct world *w, unsigned node);
-uint64_t db_stall(struct world *w);
-void db_put_back(struct world *w);
+void database_init(struct world *w);
+const struct write_set *database_applied(struct world *w, unsigned node);
+void database_write_locally(struct world *w, unsigned node, const struct lease_row *row);
+struct lease_row database_row(struct world *w, unsigned node, const struct write_set *view);
+const struct write_set *database_head(const struct world *w);
+bool database_caught_up(struct world *w, unsigned node);
+void database_append(struct world *w, const struct lease_row *row, bool exists, bool takes);
+void database_lose_commits(struct world *w, uint64_t entries);
+void database_members_changed(struct world *w, uint64_t stall_ns);
+void database_on_view(struct world *w, const struct event *e);
+void database_on_view_applied(struct world *w, uint32_t view_gen);
+uint64_t database_wait_ns(const struct world *w, unsigned node);
+void database_node_down(struct world *w, unsigned node, bool graceful);
+void database_node_up(struct world *w, unsigned node);
+uint64_t database_stall_ns(struct world *w);
+void database_recreate_row(struct world *w);
 
 /* statement.c */
-uint64_t network_hop_ns(struct world *w);
-uint64_t network_delay_ns(struct world *w, const struct host *h);
-int stmt_new(struct world *w);
-void stmt_free(struct world *w, unsigned id);
-void stmt_client(struct world *w, struct host *h, const struct lease_command *c);
-void stmt_guarded(struct world *w, struct host *h);
-void stmt_arrives(struct world *w, unsigned id);
-void stmt_ordered(struct world *w, unsigned id);
-void stmt_answered(struct world *w, unsigned id);
-void stmt_cancel(struct world *w, struct host *h, uint32_t op);
+uint64_t statement_hop_ns(struct world *w);
+uint64_t statement_delay_ns(struct world *w, const struct host *h);
+int statement_new(struct world *w);
+void statement_free(struct world *w, unsigned id);
+void statement_send(struct world *w, struct host *h, const struct lease_command *c);
+void statement_send_guarded(struct world *w, struct host *h);
+void statement_on_arrival(struct world *w, unsigned id);
+void statement_on_order(struct world *w, unsigned id);
+void statement_on_answer(struct world *w, unsigned id);
+void statement_cancel(struct world *w, struct host *h, uint32_t op);
 
 /* probe.c */
 void probe_send(struct world *w, struct host *h, const struct lease_command *c);
-void probe_arrives(struct world *w, const struct event *e);
-void probe_answered(struct world *w, const struct event *e);
+void probe_on_arrival(struct world *w, const struct event *e);
+void probe_on_answer(struct world *w, const struct event *e);
 
-/* stall.c */
-bool fault_in_stall(struct world *w, struct host *h, enum fault fault);
-bool troubled(const struct world *w, const struct host *h, enum fault fault);
-bool stall_blocks_controller(const struct world *w, uint64_t patience_ns);
+/* fault_stall.c */
+bool fault_stall_inject(struct world *w, struct host *h, enum fault fault);
+bool fault_active(const struct world *w, const struct host *h, enum fault fault);
+bool fault_stall_blocks_controller(const struct world *w, uint64_t patience_ns);
 
-/* background_queue.c */
-void background_queue_beat(struct world *w, struct host *h);
-void background_queue_arrives(struct world *w, const struct event *e);
-void background_queue_answered(struct world *w, const struct event *e);
+/* heartbeat.c */
+void heartbeat_send(struct world *w, struct host *h);
+void heartbeat_on_arrival(struct world *w, const struct event *e);
+void heartbeat_on_answer(struct world *w, const struct event *e);
 
 /* sidecar.c */
 void sidecar_start(struct world *w, struct host *h);
 void sidecar_kill(struct world *w, struct host *h);
 void sidecar_feed(struct world *w, struct host *h, struct lease_event *e);
-void sidecar_health(struct world *w, const struct event *e);
-void sidecar_controller_ended(struct world *w, const struct event *e);
+void sidecar_on_health(struct world *w, const struct event *e);
+void sidecar_on_controller_ended(struct world *w, const struct event *e);
 void sidecar_report_death(struct world *w, const struct host *h);
-void sidecar_timer(struct world *w, struct host *h, enum timer timer);
-void sidecar_guardian_gone(struct world *w, struct host *h);
-void sidecar_news(struct world *w, struct host *h);
-uint64_t sidecar_held_up(const struct host *h, uint64_t now);
+void sidecar_on_timer(struct world *w, struct host *h, enum timer timer);
+void sidecar_on_guardian_gone(struct world *w, struct host *h);
+void sidecar_on_guardian_event(struct world *w, struct host *h);
+uint64_t sidecar_blocked_until(const struct host *h, uint64_t now);
 
 /* state.c */
 void state_save(struct world *w, struct host *h, const struct lease_command *c);
-void state_saved(struct world *w, const struct event *e);
+void state_on_saved(struct world *w, const struct event *e);
 void state_load(struct world *w, struct host *h, struct lease_saved_state *ret);
 
 /* guardian.c */
@@ -357,47 +357,47 @@ void guardian_start(struct world *w, struct host *h);
 void guardian_kill(struct world *w, struct host *h);
 void guardian_wake(struct world *w, struct host *h);
 void guardian_run(struct world *w, struct host *h);
-void guardian_hook_ended(struct world *w, struct host *h, enum lease_hook_result result);
+void guardian_on_hook_end(struct world *w, struct host *h, enum lease_hook_result result);
 
 /* watchdog.c */
 void watchdog_wake(struct world *w, struct host *h);
-void watchdog_look(struct world *w, const struct event *e);
-void watchdog_closed(struct world *w, struct host *h);
-void watchdog_nothing_left(struct world *w, struct host *h);
+void watchdog_on_poll(struct world *w, const struct event *e);
+void watchdog_on_close(struct world *w, struct host *h);
+void watchdog_on_stop_confirmed(struct world *w, struct host *h);
 bool watchdog_ready(const struct world *w, const struct host *h);
-void watchdog_reset(struct world *w, const struct event *e);
+void watchdog_on_expiry(struct world *w, const struct event *e);
 
-/* hooks.c */
+/* hook.c */
 bool hook_url_healthy(struct world *w, const struct host *h);
-void hook_begin(struct world *w, struct host *h, enum slot slot, int kind, uint32_t id, uint64_t epoch);
+void hook_start(struct world *w, struct host *h, enum slot slot, int kind, uint32_t id, uint64_t epoch);
 void hook_cancel(struct world *w, struct host *h, enum slot slot);
-void hook_run_event(struct world *w, const struct event *e);
-void hook_act_event(struct world *w, const struct event *e);
-void hook_end_event(struct world *w, const struct event *e);
-void promote_kill(struct world *w, struct host *h);
+void hook_on_run(struct world *w, const struct event *e);
+void hook_on_act(struct world *w, const struct event *e);
+void hook_on_end(struct world *w, const struct event *e);
+void hook_kill_promote(struct world *w, struct host *h);
 
 /* controller.c */
-void controller_begin(struct world *w, struct host *h, uint64_t epoch, bool ours);
+void controller_start(struct world *w, struct host *h, uint64_t epoch, bool ours);
 void controller_stop(struct world *w, struct host *h, uint64_t delay);
-void controller_gone(struct world *w, struct host *h);
-void controller_killed(struct world *w, struct host *h);
+void controller_exit(struct world *w, struct host *h);
+void controller_kill(struct world *w, struct host *h);
 bool controller_acts(const struct host *h, uint64_t now);
-void controller_writes(struct world *w, const struct event *e);
+void controller_on_write(struct world *w, const struct event *e);
 
-/* faults.c, trouble.c, heal.c */
-void fault_event(struct world *w, struct host *target);
-void fault_crash_cluster(struct world *w, uint64_t lost, bool stale);
-bool fault_hurt(struct world *w, enum fault fault);
+/* fault.c, fault_database.c, heal.c */
+void fault_inject_random(struct world *w, struct host *target);
+void fault_database_crash_cluster(struct world *w, uint64_t lost, bool stale);
+bool fault_inject(struct world *w, enum fault fault);
 void fault_undo(struct world *w, const struct event *e);
-bool fault_in_database(struct world *w, enum fault fault);
-void fault_undo_in_database(struct world *w, const struct event *e);
+bool fault_database_inject(struct world *w, enum fault fault);
+void fault_database_undo(struct world *w, const struct event *e);
 void host_crash(struct world *w, struct host *h, bool disk_lost);
 void host_freeze(struct world *w, struct host *h, uint64_t length);
 void host_thaw(struct world *w, struct host *h);
 void clock_disturb(struct world *w, struct host *h);
-void request_event(struct world *w, const struct event *e);
-bool fault_request(struct world *w, enum fault fault);
-void heal(struct world *w);
+void request_deliver(struct world *w, const struct event *e);
+bool request_schedule(struct world *w, enum fault fault);
+void heal_all(struct world *w);
 const char *fault_name(enum fault fault);
 
 /* aim.c */
@@ -414,8 +414,8 @@ void enable_claim_sent(struct world *w, struct host *h, const struct lease_row *
 void enable_claim_committed(struct world *w, const struct lease_row *row);
 
 /* clone.c */
-bool host_clone(struct world *w, struct host *from);
-bool host_copy_disk(struct world *w, struct host *from);
+bool clone_host(struct world *w, struct host *from);
+bool clone_disk(struct world *w, struct host *from);
 
 /* bar.c */
 bool bar_begin(struct world *w);

@@ -131,7 +131,7 @@ int setup(void **state)
         return -1;
     snprintf(path, sizeof path, "%s/trace", folder);
     snprintf(old_path, sizeof old_path, "%s.1", path);
-    member_begin(&member);
+    member_init(&member);
     set_disk_room(-1);
     return 0;
 }

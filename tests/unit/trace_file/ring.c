@@ -29,7 +29,7 @@ static void test_ring(void **state)
 
     (void)state;
     for (unsigned turn = 0; turn < 2; turn++) {
-        member_begin(&member);
+        member_init(&member);
         member.others = turn == 1 ? LEASE_MEMBERS_MAX : 3;
         ring_init(&ring, "cmon", &member.lease);
         for (unsigned i = 0; i < 3000; i++) {

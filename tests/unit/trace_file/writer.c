@@ -136,7 +136,7 @@ static void test_restart(void **state)
                      strlen(all) - 4 + sizeof half - 1);
     fclose(f);
     free(all);
-    member_begin(&member);
+    member_init(&member);
     r = record(WIDE);
     put(r, 100);
     trace_writer_end(r, PATIENCE);

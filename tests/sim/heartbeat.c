@@ -1,14 +1,14 @@
 /* Bookkeeping as the sidecar does it: its own row of the member table, and the rows of all. */
 #include "world.h"
 
-static const struct lease_nonce nobody;
+static const struct lease_nonce zero_nonce;
 
-void background_queue_beat(struct world *w, struct host *h)
+void heartbeat_send(struct world *w, struct host *h)
 {
     if (lease_heartbeat_mode(&h->sidecar.lease) != LEASE_HEARTBEAT_WAIT)
         h->sidecar.heartbeat++;
-    schedule(w, w->options.network_ns / 2 + random_below(w, w->options.network_ns), EV_BACKGROUND, h->index,
-             h->sidecar.background_queue_endpoint, h->sidecar.gen, 0);
+    schedule(w, w->options.network_ns / 2 + random_below(w, w->options.network_ns), EV_HEARTBEAT, h->index,
+             h->sidecar.heartbeat_endpoint, h->sidecar.gen, 0);
 }
 
 static void heartbeat(struct world *w, const struct host *h)
@@ -16,22 +16,22 @@ static void heartbeat(struct world *w, const struct host *h)
     const struct lease *l = &h->sidecar.lease;
     enum lease_heartbeat_mode right = lease_heartbeat_mode(l);
     struct member_version *m = w->db.members[h->name];
-    bool ours = m[0].there && memcmp(&m[0].incarnation, &h->sidecar.incarnation, sizeof nobody) == 0;
+    bool ours = m[0].exists && memcmp(&m[0].incarnation, &h->sidecar.incarnation, sizeof zero_nonce) == 0;
 
     if (right == LEASE_HEARTBEAT_WAIT ||
-        (m[0].there && !ours && (right != LEASE_HEARTBEAT_OVERWRITE || l->exited)))
+        (m[0].exists && !ours && (right != LEASE_HEARTBEAT_OVERWRITE || l->exited)))
         return;
     memmove(&m[1], &m[0], (VERSIONS - 1) * sizeof *m);
     m[0] = (struct member_version){.at = w->now,
-                                   .there = true,
+                                   .exists = true,
                                    .reads_pulse = !h->sidecar.released,
-                                   .incarnation = l->exited ? nobody : h->sidecar.incarnation,
+                                   .incarnation = l->exited ? zero_nonce : h->sidecar.incarnation,
                                    .heartbeat = h->sidecar.heartbeat,
                                    .epoch_seen = l->epoch_seen,
                                    .priority = lease_effective_priority(l)};
 }
 
-void background_queue_arrives(struct world *w, const struct event *e)
+void heartbeat_on_arrival(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     const struct node *n = &w->db.nodes[e->b];
@@ -41,16 +41,16 @@ void background_queue_arrives(struct world *w, const struct event *e)
     if (h->sidecar.gen != e->gen)
         return;
     if (!works) {
-        h->sidecar.background_queue_endpoint = (h->sidecar.background_queue_endpoint + 1) % w->db.count;
+        h->sidecar.heartbeat_endpoint = (h->sidecar.heartbeat_endpoint + 1) % w->db.count;
         return;
     }
     if (w->now < w->db.stall_until) {
-        schedule(w, w->db.stall_until - w->now + 1, EV_BACKGROUND, e->a, e->b, e->gen, 0);
+        schedule(w, w->db.stall_until - w->now + 1, EV_HEARTBEAT, e->a, e->b, e->gen, 0);
         return;
     }
     heartbeat(w, h);
     if (w->from_node[e->a][e->b] && h->sidecar.alive)
-        schedule(w, w->options.network_ns, EV_BACKGROUND_ANSWER, e->a, e->b, e->gen, 0);
+        schedule(w, w->options.network_ns, EV_HEARTBEAT_ANSWER, e->a, e->b, e->gen, 0);
 }
 
 /* The newest version of a row that the node has seen. */
@@ -59,13 +59,13 @@ static const struct member_version *version_at(const struct world *w, unsigned m
     for (unsigned i = 0; i < VERSIONS; i++) {
         const struct member_version *m = &w->db.members[member][i];
 
-        if (!m->there || m->at <= seen)
-            return m->there ? m : NULL;
+        if (!m->exists || m->at <= seen)
+            return m->exists ? m : NULL;
     }
     return NULL;
 }
 
-void background_queue_answered(struct world *w, const struct event *e)
+void heartbeat_on_answer(struct world *w, const struct event *e)
 {
     static struct lease_member list[HOSTS_MAX];
     struct host *h = &w->hosts[e->a];
@@ -100,5 +100,5 @@ void background_queue_answered(struct world *w, const struct event *e)
     sidecar_feed(w, h, &event);
     if (h->sidecar.alive && before != LEASE_HEARTBEAT_OVERWRITE &&
         lease_heartbeat_mode(&h->sidecar.lease) == LEASE_HEARTBEAT_OVERWRITE)
-        background_queue_beat(w, h);
+        heartbeat_send(w, h);
 }

@@ -7,12 +7,12 @@
 
 #include "check.h"
 
-static uint64_t pace(struct world *w)
+static uint64_t draw_duration(struct world *w)
 {
     return random_between(w, w->options.hook_ns / 2, w->options.hook_ns);
 }
 
-static enum hook_mode mood(struct world *w, const struct host *h, int kind)
+static enum hook_mode draw_mode(struct world *w, const struct host *h, int kind)
 {
     if (w->options.profile->edge && kind == LEASE_HOOK_DEMOTE && !w->healed)
         return HOOKS_HANG; /* so that all is left to the fence */
@@ -20,20 +20,20 @@ static enum hook_mode mood(struct world *w, const struct host *h, int kind)
 
     if (m == HOOKS_BROKEN)
         return HOOKS_FAIL;
-    return chance(w, 30) ? HOOKS_WELL : m;
+    return chance(w, 30) ? HOOKS_OK : m;
 }
 
 /* The controller's health URL has the same failure mode as its check hook. */
 bool hook_url_healthy(struct world *w, const struct host *h)
 {
-    enum hook_mode m = mood(w, h, LEASE_HOOK_CHECK);
+    enum hook_mode m = draw_mode(w, h, LEASE_HOOK_CHECK);
 
-    if (stall_blocks_controller(w, w->options.timing.ttl_ns / 3))
+    if (fault_stall_blocks_controller(w, w->options.timing.ttl_ns / 3))
         return false;
-    return h->controller.alive && w->now >= h->controller.answers_at && m != HOOKS_FAIL && m != HOOKS_HANG;
+    return h->controller.alive && w->now >= h->controller.healthy_at && m != HOOKS_FAIL && m != HOOKS_HANG;
 }
 
-void hook_begin(struct world *w, struct host *h, enum slot slot, int kind, uint32_t id, uint64_t epoch)
+void hook_start(struct world *w, struct host *h, enum slot slot, int kind, uint32_t id, uint64_t epoch)
 {
     struct sim_hook *k = &h->hooks[slot];
 
@@ -58,13 +58,13 @@ void hook_cancel(struct world *w, struct host *h, enum slot slot)
     struct sim_hook *k = &h->hooks[slot];
 
     if (k->active && k->kind == LEASE_HOOK_PROMOTE)
-        promote_kill(w, h);
+        hook_kill_promote(w, h);
     k->active = false;
     k->gen++;
 }
 
 /* Kills the promote hook and all processes below its supervisors. */
-void promote_kill(struct world *w, struct host *h)
+void hook_kill_promote(struct world *w, struct host *h)
 {
     struct sim_promote *p = &h->promote;
 
@@ -74,7 +74,7 @@ void promote_kill(struct world *w, struct host *h)
     p->gen++;
     if (h->controller.alive && h->controller.supervised && h->controller.epoch == p->epoch &&
         !h->controller.unkillable)
-        controller_gone(w, h);
+        controller_exit(w, h);
 }
 
 static void report(struct world *w, struct host *h, unsigned slot, uint64_t delay,
@@ -88,7 +88,7 @@ static void run_promote(struct world *w, struct host *h)
 {
     struct sim_promote *p = &h->promote;
 
-    clock_look_as(h, w->now);
+    clock_select(h, w->now);
     struct page_clock clock = {0};
 
     if (!watchdog_ready(w, h) && page_read(&h->page, &clock).state == PAGE_STATE_ARMED) {
@@ -104,18 +104,18 @@ static void run_promote(struct world *w, struct host *h)
         report(w, h, SLOT_SIDECAR, MS, LEASE_HOOK_FAILED);
         return;
     }
-    enum hook_mode m = mood(w, h, LEASE_HOOK_PROMOTE);
-    uint64_t took = m == HOOKS_SLOW ? random_below(w, w->options.timing.promote_budget_ns) : pace(w);
+    enum hook_mode m = draw_mode(w, h, LEASE_HOOK_PROMOTE);
+    uint64_t took = m == HOOKS_SLOW ? random_below(w, w->options.timing.promote_budget_ns) : draw_duration(w);
     uint64_t begins = random_below(w, took);
 
-    p->asked = true;
-    if (m == HOOKS_WELL || m == HOOKS_SLOW || chance(w, 50))
+    p->admitted = true;
+    if (m == HOOKS_OK || m == HOOKS_SLOW || chance(w, 50))
         schedule(w, begins, EV_CONTROLLER_UP, h->index, 0, p->gen, 0);
     if (m != HOOKS_HANG && h->hooks[SLOT_SIDECAR].active && h->hooks[SLOT_SIDECAR].kind == LEASE_HOOK_PROMOTE)
         report(w, h, SLOT_SIDECAR, took + 1, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
 }
 
-void hook_run_event(struct world *w, const struct event *e)
+void hook_on_run(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     struct sim_hook *k = &h->hooks[e->b];
@@ -127,9 +127,10 @@ void hook_run_event(struct world *w, const struct event *e)
     }
     if (!k->active || k->gen != e->gen)
         return;
-    uint64_t looks = random_below(w, k->kind == LEASE_HOOK_CHECK ? pace(w) / 4 : pace(w));
+    uint64_t delay_ns =
+        random_below(w, k->kind == LEASE_HOOK_CHECK ? draw_duration(w) / 4 : draw_duration(w));
 
-    schedule(w, looks, EV_HOOK_ACT, e->a, e->b, k->gen, (uint64_t)mood(w, h, k->kind));
+    schedule(w, delay_ns, EV_HOOK_ACT, e->a, e->b, k->gen, (uint64_t)draw_mode(w, h, k->kind));
 }
 
 /* The fence hook always kills within K, as promised. But the result that it reports may be wrong. */
@@ -137,30 +138,30 @@ static void act_fence(struct world *w, struct host *h, unsigned slot, enum hook_
 {
     const struct lease_timing *t = &w->options.timing;
     uint64_t most = t->kill_budget_ns * 9 / 20; /* its share of K is a half */
-    uint64_t took = m == HOOKS_WELL ? random_below(w, 50 * MS) : random_below(w, most);
+    uint64_t took = m == HOOKS_OK ? random_below(w, 50 * MS) : random_below(w, most);
 
     if (w->options.profile->edge) /* all of its share, but for its own start */
         took = t->kill_budget_ns - t->check_budget_ns - 70 * MS;
 
-    promote_kill(w, h); /* also one that an earlier sidecar left: it is found by its marks */
-    if (!h->controller.hidden)
+    hook_kill_promote(w, h); /* also one that an earlier sidecar left: it is found by its marks */
+    if (!h->controller.escaped)
         controller_stop(w, h, took);
     report(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
 }
 
 static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook_mode m)
 {
-    uint64_t took = pace(w);
+    uint64_t took = draw_duration(w);
 
     if (m == HOOKS_SLOW)
         took = random_below(w, 2 * w->options.timing.demote_budget_ns);
     /* A hook that has more time than D waits for the controller to end by itself; else it kills in time. */
     if (h->hooks[slot].budget_ns > w->options.timing.demote_budget_ns && w->options.stop_ns != 0 &&
-        !h->controller.hidden)
+        !h->controller.escaped)
         took = random_below(w, w->options.stop_ns);
-    if (h->controller.hidden)
-        h->controller.forgotten = h->controller.supervised && chance(w, 50);
-    else if (m == HOOKS_WELL || m == HOOKS_SLOW)
+    if (h->controller.escaped)
+        h->controller.record_removed = h->controller.supervised && chance(w, 50);
+    else if (m == HOOKS_OK || m == HOOKS_SLOW)
         controller_stop(w, h, took);
     /* A lying hook reports success without stopping anything. */
     if (m != HOOKS_HANG)
@@ -171,12 +172,12 @@ static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook
 
 static void act_check(struct world *w, struct host *h, unsigned slot, enum hook_mode m)
 {
-    bool sees = h->controller.alive && !h->controller.forgotten;
-    bool nothing = !sees && !(h->promote.alive && h->promote.asked);
+    bool sees = h->controller.alive && !h->controller.record_removed;
+    bool nothing = !sees && !(h->promote.alive && h->promote.admitted);
     enum lease_hook_result truth = nothing ? LEASE_HOOK_STOPPED : LEASE_HOOK_DONE;
 
     /* starting or stopping: neither running nor stopped */
-    if (!nothing && (h->promote.alive || h->controller.stopping || w->now < h->controller.answers_at))
+    if (!nothing && (h->promote.alive || h->controller.stopping || w->now < h->controller.healthy_at))
         truth = LEASE_HOOK_FAILED;
     if (m == HOOKS_HANG && slot == SLOT_SIDECAR)
         return;
@@ -188,7 +189,7 @@ static void act_check(struct world *w, struct host *h, unsigned slot, enum hook_
     report(w, h, slot, took, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : truth);
 }
 
-void hook_act_event(struct world *w, const struct event *e)
+void hook_on_act(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     struct sim_hook *k = &h->hooks[e->b];
@@ -204,12 +205,12 @@ void hook_act_event(struct world *w, const struct event *e)
         act_check(w, h, e->b, m);
 }
 
-static bool is_left(const struct host *h)
+static bool has_supervised_processes(const struct host *h)
 {
     return h->controller.alive && h->controller.supervised;
 }
 
-void hook_end_event(struct world *w, const struct event *e)
+void hook_on_end(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     struct sim_hook *k = &h->hooks[e->b];
@@ -217,13 +218,13 @@ void hook_end_event(struct world *w, const struct event *e)
 
     if (!k->active || k->gen != e->gen)
         return;
-    if (k->kind == LEASE_HOOK_PROMOTE && h->promote.alive && stall_blocks_controller(w, 0)) {
+    if (k->kind == LEASE_HOOK_PROMOTE && h->promote.alive && fault_stall_blocks_controller(w, 0)) {
         schedule(w, 200 * MS, EV_HOOK_END, e->a, e->b, k->gen, 0); /* it migrates its schema */
         return;
     }
-    if (k->kind == LEASE_HOOK_CHECK && k->result == LEASE_HOOK_STOPPED && is_left(h)) {
+    if (k->kind == LEASE_HOOK_CHECK && k->result == LEASE_HOOK_STOPPED && has_supervised_processes(h)) {
         /* "Stopped" is what the hook and the supervisors both say. */
-        controller_killed(w, h);
+        controller_kill(w, h);
         if (e->b == SLOT_SIDECAR) {
             schedule(w, MS, EV_HOOK_END, e->a, e->b, k->gen, 0);
             return;
@@ -232,7 +233,7 @@ void hook_end_event(struct world *w, const struct event *e)
     }
     k->active = false;
     if (e->b == SLOT_GUARDIAN) {
-        guardian_hook_ended(w, h, k->result);
+        guardian_on_hook_end(w, h, k->result);
         return;
     }
     if (k->kind == LEASE_HOOK_PROMOTE)

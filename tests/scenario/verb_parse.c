@@ -1,4 +1,4 @@
-#include "verbs.h"
+#include "verb.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -6,9 +6,9 @@
 
 #include "util/parse.h"
 
-int verb_wrong(const char *what, const char **ret_what)
+int verb_error(const char *what, const char **ret_error)
 {
-    *ret_what = what;
+    *ret_error = what;
     return -EINVAL;
 }
 
@@ -21,7 +21,7 @@ int verb_choose(const char *word, const char *const *list)
 }
 
 int verb_parse(const char *type, char *words[], unsigned count, struct trace_event *ret,
-               const char **ret_what)
+               const char **ret_error)
 {
     static char line[TRACE_LIST_MAX];
     struct trace_error error;
@@ -29,7 +29,7 @@ int verb_parse(const char *type, char *words[], unsigned count, struct trace_eve
 
     for (unsigned i = 0; i < count && length < sizeof line; i++)
         length += (size_t)snprintf(line + length, sizeof line - length, " %s", words[i]);
-    return trace_event_parse(line, ret, &error) < 0 ? verb_wrong(error.what, ret_what) : 0;
+    return trace_event_parse(line, ret, &error) < 0 ? verb_error(error.what, ret_error) : 0;
 }
 int verb_parse_over(struct trace_event *t, const char *type, char *words[], unsigned count, const char **what)
 {

@@ -8,14 +8,14 @@ static void undo_later(struct world *w, uint64_t delay, enum fault fault, unsign
     schedule(w, delay, EV_UNDO, (unsigned)fault, what, 0, arg);
 }
 
-static uint64_t length(struct world *w)
+static uint64_t draw_duration(struct world *w)
 {
     uint64_t ttl = w->options.timing.ttl_ns;
 
     return chance(w, 60) ? random_below(w, ttl) : random_below(w, 3 * ttl);
 }
 
-static bool one_is_missing(const struct world *w)
+static bool cluster_degraded(const struct world *w)
 {
     for (unsigned i = 0; i < w->db.count; i++)
         if (w->db.nodes[i].state != NODE_UP || !w->db.nodes[i].primary)
@@ -30,23 +30,23 @@ static bool lose_node(struct world *w, enum fault fault)
 {
     unsigned i = (unsigned)random_below(w, w->db.count);
     struct node *n = &w->db.nodes[i];
-    uint64_t how_long = length(w) + S;
+    uint64_t duration_ns = draw_duration(w) + S;
 
-    if (n->state != NODE_UP || (w->options.profile->reigns_last && one_is_missing(w)))
+    if (n->state != NODE_UP || (w->options.profile->stable_leader && cluster_degraded(w)))
         return false;
     /* Its return stalls the others too: a second stall on top of the first is another fault. */
-    if (w->options.profile->reigns_last)
-        how_long += w->options.timing.ttl_ns;
+    if (w->options.profile->stable_leader)
+        duration_ns += w->options.timing.ttl_ns;
     trace(w, "db", "node %u", i);
     if (fault == FAULT_NODE_FREEZE) {
-        db_view(w, i);
+        database_applied(w, i);
         n->state = NODE_FROZEN;
-        db_members_changed(w, db_stall(w));
-        schedule(w, how_long, EV_NODE_THAW, i, 0, n->gen, 0);
+        database_members_changed(w, database_stall_ns(w));
+        schedule(w, duration_ns, EV_NODE_THAW, i, 0, n->gen, 0);
         return true;
     }
-    db_node_down(w, i, fault == FAULT_NODE_STOP);
-    schedule(w, how_long, EV_NODE_UP, i, 0, n->gen, 0);
+    database_node_down(w, i, fault == FAULT_NODE_STOP);
+    schedule(w, duration_ns, EV_NODE_UP, i, 0, n->gen, 0);
     return true;
 }
 
@@ -63,19 +63,19 @@ static bool partition(struct world *w)
                 db->cut[a][b] = true;
     trace(w, "db", pair ? "nodes %u and %u do not see each other" : "side %x is cut from the rest (%u)",
           pair ? x : side, y);
-    db_members_changed(w, pair ? 4 * S : db_stall(w));
-    undo_later(w, length(w) + S, FAULT_PARTITION, 0, 0);
+    database_members_changed(w, pair ? 4 * S : database_stall_ns(w));
+    undo_later(w, draw_duration(w) + S, FAULT_PARTITION, 0, 0);
     return true;
 }
 
 /* All at once; what was not yet on the disks is gone. */
-void fault_crash_cluster(struct world *w, uint64_t lost, bool stale)
+void fault_database_crash_cluster(struct world *w, uint64_t lost, bool stale)
 {
     struct database *db = &w->db;
     uint64_t oldest = db->head;
 
     for (unsigned i = 0; i < db->count; i++) {
-        db_view(w, i);
+        database_applied(w, i);
         if (db->nodes[i].applied < oldest)
             oldest = db->nodes[i].applied;
     }
@@ -83,8 +83,8 @@ void fault_crash_cluster(struct world *w, uint64_t lost, bool stale)
         lost = db->head - oldest;
     for (unsigned i = 0; i < db->count; i++)
         if (db->nodes[i].state != NODE_DOWN)
-            db_node_down(w, i, false);
-    db_lose(w, lost);
+            database_node_down(w, i, false);
+    database_lose_commits(w, lost);
     db->stall_until = w->now; /* no survivor waits for the dead */
     db->paused_until = db->write_stall_until = 0;
     uint64_t back = random_between(w, S, 4 * S);
@@ -97,8 +97,8 @@ static bool lose_commits(struct world *w, enum fault fault)
 {
     uint64_t lost = chance(w, 30) ? 0 : random_below(w, chance(w, 50) ? 4 : 40);
 
-    if (fault == FAULT_SECRET_LOSS) {
-        const struct write_set *head = db_head(w);
+    if (fault == FAULT_SILENT_LOSS) {
+        const struct write_set *head = database_head(w);
         uint64_t back = 0;
 
         /* back to a free row, if there is one */
@@ -107,10 +107,10 @@ static bool lose_commits(struct world *w, enum fault fault)
             back++;
         if (head->row.state == LEASE_ROW_FREE || back >= 60)
             return false;
-        db_lose(w, back);
+        database_lose_commits(w, back);
         return true;
     }
-    fault_crash_cluster(w, lost, fault == FAULT_STALE_BOOTSTRAP);
+    fault_database_crash_cluster(w, lost, fault == FAULT_STALE_BOOTSTRAP);
     return true;
 }
 
@@ -136,12 +136,13 @@ static void cut_off(struct world *w, unsigned host)
     for (unsigned i = 0; with_node && i < w->db.count; i++)
         w->db.cut[host][i] = i != host;
     if (with_node)
-        db_members_changed(w, db_stall(w));
+        database_members_changed(w, database_stall_ns(w));
     /* Time for a copy to settle its name, and to watch. */
-    undo_later(w, (w->options.profile->one_machine ? 5 : 1) * length(w), FAULT_CUT_OFF, host, with_node);
+    undo_later(w, (w->options.profile->one_machine ? 5 : 1) * draw_duration(w), FAULT_CUT_OFF, host,
+               with_node);
 }
 
-static bool hurt_network(struct world *w, enum fault fault)
+static bool inject_network_fault(struct world *w, enum fault fault)
 {
     unsigned host = aim_victim(w)->index, node = (unsigned)random_below(w, w->db.count);
 
@@ -150,18 +151,18 @@ static bool hurt_network(struct world *w, enum fault fault)
 
         trace(w, "fault", "%s and node %u, ways %u", host_name(host), node, way);
         cut(w, host, node, way & 1, way & 2, false);
-        undo_later(w, length(w), FAULT_LINK, host, node << 8 | way);
+        undo_later(w, draw_duration(w), FAULT_LINK, host, node << 8 | way);
     } else if (fault == FAULT_CUT_OFF) {
         cut_off(w, host);
-    } else if (fault == FAULT_ANSWERS) {
+    } else if (fault == FAULT_LOST_ANSWERS) {
         if (w->now < w->check->twins_until) /* a cut-off clone cannot notice its twin */
             return false;
         trace(w, "fault", "%s", host_name(host));
-        w->swallow[host] = true;
-        undo_later(w, random_below(w, w->options.timing.ttl_ns), FAULT_ANSWERS, host, 0);
+        w->drop_answers[host] = true;
+        undo_later(w, random_below(w, w->options.timing.ttl_ns), FAULT_LOST_ANSWERS, host, 0);
     } else if (fault == FAULT_LATE_ANSWERS) {
         trace(w, "fault", "%s", host_name(host));
-        w->delay[host] = true;
+        w->delay_answers[host] = true;
         undo_later(w, w->options.timing.ttl_ns, FAULT_LATE_ANSWERS, host, 0);
     } else {
         w->refuse_until = w->now + random_below(w, w->options.timing.ttl_ns / 2);
@@ -173,9 +174,9 @@ static bool hurt_network(struct world *w, enum fault fault)
 
 static bool edit(struct world *w, enum fault fault)
 {
-    struct lease_row row = db_head(w)->row;
+    struct lease_row row = database_head(w)->row;
 
-    if (!db_head(w)->exists || w->now < w->db.stall_until || w->options.mixed_ttl)
+    if (!database_head(w)->exists || w->now < w->db.stall_until || w->options.mixed_ttl)
         return false;
     w->db.went_back |= fault == FAULT_EDIT_EPOCH || fault == FAULT_ROW_DELETED;
     if (fault == FAULT_EDIT_MARK) {
@@ -191,16 +192,17 @@ static bool edit(struct world *w, enum fault fault)
             return false;
         row.version.epoch -= random_between(w, 1, row.version.epoch);
     } else {
-        db_append(w, &row, false, false);
-        schedule(w, chance(w, 50) ? random_below(w, S) : random_below(w, 10 * S), EV_SETTLED, 0, 0, 0, 0);
+        database_append(w, &row, false, false);
+        schedule(w, chance(w, 50) ? random_below(w, S) : random_below(w, 10 * S), EV_RECREATE_ROW, 0, 0, 0,
+                 0);
         return true;
     }
     trace(w, "hand", "ttl %u ms, epoch %" PRIu64, row.ttl_ms, row.version.epoch);
-    db_append(w, &row, true, false);
+    database_append(w, &row, true, false);
     return true;
 }
 
-bool fault_in_database(struct world *w, enum fault fault)
+bool fault_database_inject(struct world *w, enum fault fault)
 {
     unsigned node = (unsigned)random_below(w, w->db.count);
 
@@ -210,35 +212,35 @@ bool fault_in_database(struct world *w, enum fault fault)
     case FAULT_NODE_FREEZE: return lose_node(w, fault);
     case FAULT_PARTITION: return partition(w);
     case FAULT_STALL:
-        if (w->options.profile->reigns_last && one_is_missing(w))
+        if (w->options.profile->stable_leader && cluster_degraded(w))
             return false;
-        w->db.stall_until = w->now + db_stall(w);
+        w->db.stall_until = w->now + database_stall_ns(w);
         return true;
     case FAULT_LAG:
-        db_view(w, node);
+        database_applied(w, node);
         if (chance(w, 50))
             w->db.nodes[node].blocked_until = w->now + random_below(w, w->options.timing.ttl_ns);
         else
             w->db.nodes[node].lag_ns = random_below(w, w->options.timing.ttl_ns / 2);
-        undo_later(w, length(w), FAULT_LAG, node, 0);
+        undo_later(w, draw_duration(w), FAULT_LAG, node, 0);
         return true;
-    case FAULT_WRITES_STAY:
+    case FAULT_NO_REPLICATION:
         trace(w, "db", "node %u", node);
-        w->db.nodes[node].keeps_writes = true;
-        undo_later(w, random_below(w, 5 * w->options.timing.ttl_ns), FAULT_WRITES_STAY, node, 0);
+        w->db.nodes[node].skips_replication = true;
+        undo_later(w, random_below(w, 5 * w->options.timing.ttl_ns), FAULT_NO_REPLICATION, node, 0);
         return true;
     case FAULT_CLUSTER_CRASH:
     case FAULT_STALE_BOOTSTRAP:
-    case FAULT_SECRET_LOSS: return lose_commits(w, fault);
+    case FAULT_SILENT_LOSS: return lose_commits(w, fault);
     case FAULT_EDIT_MARK:
     case FAULT_EDIT_TTL:
     case FAULT_EDIT_EPOCH:
     case FAULT_ROW_DELETED: return edit(w, fault);
-    default: return hurt_network(w, fault);
+    default: return inject_network_fault(w, fault);
     }
 }
 
-void fault_undo_in_database(struct world *w, const struct event *e)
+void fault_database_undo(struct world *w, const struct event *e)
 {
     switch ((unsigned)e->a) {
     case FAULT_LINK: cut(w, e->b, (unsigned)(e->arg >> 8), e->arg & 1, e->arg & 2, true); break;
@@ -247,16 +249,16 @@ void fault_undo_in_database(struct world *w, const struct event *e)
             cut(w, e->b, i, true, true, true);
         if (e->arg) {
             memset(w->db.cut[e->b], 0, sizeof w->db.cut[e->b]);
-            db_members_changed(w, random_between(w, 300 * MS, S));
+            database_members_changed(w, random_between(w, 300 * MS, S));
         }
         break;
-    case FAULT_WRITES_STAY: w->db.nodes[e->b].keeps_writes = false; break;
-    case FAULT_ANSWERS: w->swallow[e->b] = false; break;
-    case FAULT_LATE_ANSWERS: w->delay[e->b] = false; break;
+    case FAULT_NO_REPLICATION: w->db.nodes[e->b].skips_replication = false; break;
+    case FAULT_LOST_ANSWERS: w->drop_answers[e->b] = false; break;
+    case FAULT_LATE_ANSWERS: w->delay_answers[e->b] = false; break;
     case FAULT_LAG: w->db.nodes[e->b].lag_ns = random_below(w, 3 * MS); break;
     case FAULT_PARTITION:
         memset(w->db.cut, 0, sizeof w->db.cut);
-        db_members_changed(w, random_between(w, 300 * MS, S));
+        database_members_changed(w, random_between(w, 300 * MS, S));
         break;
     default: break;
     }
@@ -264,7 +266,7 @@ void fault_undo_in_database(struct world *w, const struct event *e)
 
 /* ------------------------------------------------------------------ operators */
 
-bool fault_request(struct world *w, enum fault fault)
+bool request_schedule(struct world *w, enum fault fault)
 {
     bool long_hold = w->options.profile->one_machine ||
                      (w->options.profile->weight[FAULT_HOLD_RESET] > 0 && chance(w, 30));
@@ -276,7 +278,7 @@ bool fault_request(struct world *w, enum fault fault)
 }
 
 /* The leader claims the request. Without a leader, the request is repeated a little later. */
-void request_event(struct world *w, const struct event *e)
+void request_deliver(struct world *w, const struct event *e)
 {
     struct lease_event event = {.type = LEASE_EVENT_REQUEST};
 
@@ -284,13 +286,13 @@ void request_event(struct world *w, const struct event *e)
         return;
     for (unsigned i = 0; i < w->options.members; i++) {
         struct host *h = &w->hosts[i];
-        const struct node *n = &w->db.nodes[h->sidecar.background_queue_endpoint];
-        bool hears = w->to_node[i][h->sidecar.background_queue_endpoint] &&
-                     w->from_node[i][h->sidecar.background_queue_endpoint];
+        const struct node *n = &w->db.nodes[h->sidecar.heartbeat_endpoint];
+        bool hears =
+            w->to_node[i][h->sidecar.heartbeat_endpoint] && w->from_node[i][h->sidecar.heartbeat_endpoint];
 
         if (!h->sidecar.alive || h->sidecar.lease.role != LEASE_LEADER || h->sidecar.lease.handover ||
-            sidecar_held_up(h, w->now) || !n->primary || n->state != NODE_UP || !hears ||
-            db_wait_ns(w, h->sidecar.background_queue_endpoint) != 0)
+            sidecar_blocked_until(h, w->now) || !n->primary || n->state != NODE_UP || !hears ||
+            database_wait_ns(w, h->sidecar.heartbeat_endpoint) != 0)
             continue;
         event.request.id = ++w->request_id;
         event.request.reason = LEASE_REASON_STEP_DOWN;

@@ -35,7 +35,7 @@ static const char *const names[FAULTS] = {
     [FAULT_DISK] = "disk slow or failing",
     [FAULT_LINK] = "link cut, one way",
     [FAULT_CUT_OFF] = "member cut off",
-    [FAULT_ANSWERS] = "answers lost",
+    [FAULT_LOST_ANSWERS] = "answers lost",
     [FAULT_LATE_ANSWERS] = "answers late",
     [FAULT_REFUSALS] = "statements refused",
     [FAULT_NODE_KILL] = "node killed",
@@ -44,12 +44,12 @@ static const char *const names[FAULTS] = {
     [FAULT_PARTITION] = "nodes partitioned",
     [FAULT_STALL] = "commits stalled",
     [FAULT_LAG] = "node applies late",
-    [FAULT_WRITES_STAY] = "writes stay on their node",
+    [FAULT_NO_REPLICATION] = "writes stay on their node",
     [FAULT_CLUSTER_CRASH] = "cluster crashed, commits lost",
     [FAULT_STALE_BOOTSTRAP] = "bootstrap from a stale node",
     [FAULT_REWIND] = "commits lost that a member missed",
     [FAULT_ISOLATION] = "cut off until a takeover is lost",
-    [FAULT_SECRET_LOSS] = "commits lost unseen",
+    [FAULT_SILENT_LOSS] = "commits lost unseen",
     [FAULT_EDIT_TTL] = "ttl edited",
     [FAULT_EDIT_EPOCH] = "epoch lowered",
     [FAULT_ROW_DELETED] = "row deleted and made again",
@@ -58,7 +58,7 @@ static const char *const names[FAULTS] = {
     [FAULT_HOLD] = "hold asked",
     [FAULT_UNHOLD] = "unhold asked",
     [FAULT_HOLD_RESET] = "leader reset during a hold",
-    [FAULT_STOP] = "sidecar told to end",
+    [FAULT_SIGTERM] = "sidecar told to end",
     [FAULT_ENABLE] = "enabled with a running controller",
     [FAULT_DDL] = "DDL blocks all nodes",
     [FAULT_FLOW_CONTROL] = "flow control",
@@ -88,7 +88,7 @@ static void undo_later(struct world *w, uint64_t delay, enum fault fault, unsign
     schedule(w, delay, EV_UNDO, (unsigned)fault, host, 0, arg);
 }
 
-static uint64_t length(struct world *w)
+static uint64_t draw_duration(struct world *w)
 {
     uint64_t ttl = w->options.timing.ttl_ns;
 
@@ -101,7 +101,7 @@ static bool armed(const struct host *h)
 }
 
 /* Sidecar and guardian must never be missing at the same time. */
-static bool both_there(const struct world *w, const struct host *h)
+static bool both_running(const struct world *w, const struct host *h)
 {
     return h->up && h->sidecar.alive && h->guardian.alive && h->sidecar.paused_until <= w->now &&
            h->guardian.paused_until <= w->now && h->frozen_until <= w->now;
@@ -123,15 +123,15 @@ void clock_disturb(struct world *w, struct host *h)
     clock_fold(h, w->now);
     h->clock.raw_ppm = (int32_t)raw;
     h->clock.mono_ppm = (int32_t)(raw + more);
-    timers_rearm(w, h);
+    clock_rearm_timers(w, h);
 }
 
 /* ------------------------------------------------------------------ hosts */
 
-void host_freeze(struct world *w, struct host *h, uint64_t long_ns)
+void host_freeze(struct world *w, struct host *h, uint64_t duration_ns)
 {
-    h->frozen_until = w->now + long_ns;
-    schedule(w, long_ns, EV_THAW, h->index, 0, h->gen, 0);
+    h->frozen_until = w->now + duration_ns;
+    schedule(w, duration_ns, EV_THAW, h->index, 0, h->gen, 0);
 }
 
 void host_thaw(struct world *w, struct host *h)
@@ -141,7 +141,7 @@ void host_thaw(struct world *w, struct host *h)
     if (h->clock.asleep) {
         clock_fold(h, w->now);
         h->clock.asleep = h->clock.stopped = false;
-        timers_rearm(w, h);
+        clock_rearm_timers(w, h);
     }
     trace(w, host_name(h->index), "the host goes on");
     check_acting(w);
@@ -150,7 +150,7 @@ void host_thaw(struct world *w, struct host *h)
 void host_crash(struct world *w, struct host *h, bool disk_lost)
 {
     if (h->controller.alive)
-        controller_gone(w, h);
+        controller_exit(w, h);
     h->promote.alive = false;
     h->promote.gen++;
     h->sidecar.alive = false;
@@ -164,7 +164,7 @@ void host_crash(struct world *w, struct host *h, bool disk_lost)
         h->timers[i].set = false;
     atomic_store(&h->page.word, 0);
     h->up = false;
-    h->watchdog = (struct sim_watchdog){.set = h->watchdog.set, .look = h->watchdog.look + 1};
+    h->watchdog = (struct sim_watchdog){.set = h->watchdog.set, .poll_gen = h->watchdog.poll_gen + 1};
     h->gen++;
     h->boot++;
     h->frozen_until = 0;
@@ -192,7 +192,7 @@ static bool crash(struct world *w, struct host *h, bool disk_lost)
         return false;
     host_crash(w, h, disk_lost);
     if (w->options.own_nodes && h->index < w->db.count && n->state == NODE_UP) {
-        db_node_down(w, h->index, false);
+        database_node_down(w, h->index, false);
         schedule(w, random_between(w, 3 * S, 2 * w->options.timing.ttl_ns + 10 * S), EV_NODE_UP, h->index, 0,
                  n->gen, 0);
     }
@@ -218,22 +218,22 @@ static bool reset_in_hold(struct world *w)
     return false;
 }
 
-static bool hold_up_host(struct world *w, struct host *h, enum fault fault)
+static bool pause_host(struct world *w, struct host *h, enum fault fault)
 {
     const struct lease_timing *t = &w->options.timing;
-    uint64_t how_long = length(w);
+    uint64_t duration_ns = draw_duration(w);
 
-    if (!both_there(w, h) || h->disturbed_until > w->now)
+    if (!both_running(w, h) || h->next_delay_at > w->now)
         return false;
     if (fault != FAULT_HOST_HYPERVISOR && armed(h))
-        how_long = random_below(w, t->margin_ns / 2);
-    h->disturbed_until = w->now + how_long + t->ttl_ns;
+        duration_ns = random_below(w, t->margin_ns / 2);
+    h->next_delay_at = w->now + duration_ns + t->ttl_ns;
     if (fault != FAULT_HOST_FREEZE) {
         clock_fold(h, w->now);
         h->clock.asleep = true;
         h->clock.stopped = fault == FAULT_HOST_HYPERVISOR;
     }
-    host_freeze(w, h, how_long);
+    host_freeze(w, h, duration_ns);
     return true;
 }
 
@@ -255,52 +255,52 @@ static bool restart_both(struct world *w, struct host *h)
     const struct lease *l = &h->sidecar.lease;
     uint64_t needed = lease_timing_demote_lead_ns(&w->options.timing) + 2 * S;
 
-    if (!both_there(w, h) || h->disturbed_until > w->now || l->deadline_ns < l->now.fast_ns + needed ||
+    if (!both_running(w, h) || h->next_delay_at > w->now || l->deadline_ns < l->now.fast_ns + needed ||
         h->sidecar.clocks.fast_ns > l->now.fast_ns + S || h->no_restart)
         return false;
-    h->disturbed_until = w->now + w->options.timing.ttl_ns;
+    h->next_delay_at = w->now + w->options.timing.ttl_ns;
     sidecar_kill(w, h);
     guardian_kill(w, h);
     schedule(w, random_between(w, 50 * MS, S), EV_SIDECAR_UP, h->index, 0, 0, 0);
     return true;
 }
 
-static bool hurt_process(struct world *w, struct host *h, enum fault fault)
+static bool inject_process_fault(struct world *w, struct host *h, enum fault fault)
 {
     const struct lease_timing *t = &w->options.timing;
-    bool whole = both_there(w, h);
+    bool running = both_running(w, h);
     struct lease_event stop = {.type = LEASE_EVENT_STOP};
 
     switch ((unsigned)fault) {
     case FAULT_SIDECAR_KILL:
-        if (!whole)
+        if (!running)
             return false;
         sidecar_kill(w, h);
         schedule(w, chance(w, 50) ? random_below(w, S) : random_below(w, 2 * t->ttl_ns), EV_SIDECAR_UP,
                  h->index, 0, 0, 0);
         return true;
     case FAULT_SIDECAR_PAUSE:
-        if (!whole || h->disturbed_until > w->now)
+        if (!running || h->next_delay_at > w->now)
             return false;
-        h->sidecar.paused_until = w->now + length(w);
-        h->disturbed_until = h->sidecar.paused_until;
+        h->sidecar.paused_until = w->now + draw_duration(w);
+        h->next_delay_at = h->sidecar.paused_until;
         return true;
     case FAULT_BOTH_PAUSE:
-        if (!whole || h->disturbed_until > w->now)
+        if (!running || h->next_delay_at > w->now)
             return false;
         h->sidecar.paused_until = h->guardian.paused_until = w->now + random_below(w, t->margin_ns / 2);
-        h->disturbed_until = h->sidecar.paused_until + t->ttl_ns;
+        h->next_delay_at = h->sidecar.paused_until + t->ttl_ns;
         return true;
     case FAULT_GUARDIAN_KILL:
-        if (!whole || h->disturbed_until > w->now)
+        if (!running || h->next_delay_at > w->now)
             return false;
         guardian_kill(w, h);
-        h->disturbed_until = w->now + (chance(w, 30) ? 300 * MS : t->ttl_ns);
+        h->next_delay_at = w->now + (chance(w, 30) ? 300 * MS : t->ttl_ns);
         return true;
     case FAULT_BOTH_KILL: return kill_both(w, h);
     case FAULT_BOTH_RESTART: return restart_both(w, h);
-    case FAULT_STOP:
-        if (!whole)
+    case FAULT_SIGTERM:
+        if (!running)
             return false;
         sidecar_feed(w, h, &stop);
         return true;
@@ -308,18 +308,18 @@ static bool hurt_process(struct world *w, struct host *h, enum fault fault)
     }
 }
 
-static bool hurt_hooks(struct world *w, struct host *h)
+static bool inject_hook_fault(struct world *w, struct host *h)
 {
-    uint64_t how_long = random_between(w, S, 4 * w->options.timing.ttl_ns);
+    uint64_t duration_ns = random_between(w, S, 4 * w->options.timing.ttl_ns);
 
     for (unsigned i = 0; i < 3; i++)
         if (chance(w, 60))
             h->mode[i] = (enum hook_mode)random_between(w, HOOKS_SLOW, HOOKS_LIE);
-    undo_later(w, how_long, FAULT_HOOKS, h->index, 0);
+    undo_later(w, duration_ns, FAULT_HOOKS, h->index, 0);
     return true;
 }
 
-bool fault_hurt(struct world *w, enum fault fault)
+bool fault_inject(struct world *w, enum fault fault)
 {
     struct host *h = aim_victim(w);
 
@@ -330,21 +330,21 @@ bool fault_hurt(struct world *w, enum fault fault)
     case FAULT_GUARDIAN_KILL:
     case FAULT_BOTH_KILL:
     case FAULT_BOTH_RESTART:
-    case FAULT_STOP: return hurt_process(w, h, fault);
+    case FAULT_SIGTERM: return inject_process_fault(w, h, fault);
     case FAULT_HOST_FREEZE:
     case FAULT_HOST_SUSPEND:
-    case FAULT_HOST_HYPERVISOR: return hold_up_host(w, h, fault);
+    case FAULT_HOST_HYPERVISOR: return pause_host(w, h, fault);
     case FAULT_HOST_CRASH:
     case FAULT_DISK_LOST: return crash(w, h, fault == FAULT_DISK_LOST);
     case FAULT_HOLD_RESET: return reset_in_hold(w);
     case FAULT_ENABLE: return enable_prepare(w, h);
     case FAULT_BAR: return bar_begin(w);
-    case FAULT_CLONE: return host_clone(w, h);
-    case FAULT_DISK_COPY: return host_copy_disk(w, h);
+    case FAULT_CLONE: return clone_host(w, h);
+    case FAULT_DISK_COPY: return clone_disk(w, h);
     case FAULT_CONTROLLER_DIES:
         if (!h->controller.alive)
             return false;
-        controller_gone(w, h);
+        controller_exit(w, h);
         return true;
     case FAULT_MAIN_DIES:
         h->controller.dead = true;
@@ -352,31 +352,31 @@ bool fault_hurt(struct world *w, enum fault fault)
         return h->controller.alive;
     case FAULT_CONTROLLER_STUCK: h->controller.unkillable = true; return h->controller.alive;
     case FAULT_SUPERVISORS_KILL:
-        h->controller.supervised = h->controller.forgotten = false; /* their controller survives */
+        h->controller.supervised = h->controller.record_removed = false; /* their controller survives */
         return h->controller.alive;
     case FAULT_ROGUE:
         if (!h->up || h->controller.alive || h->promote.alive)
             return false;
-        controller_begin(w, h, 0, false);
+        controller_start(w, h, 0, false);
         return true;
     case FAULT_CLOCK: clock_disturb(w, h); return true;
     case FAULT_WALL_CLOCK: return true; /* no decision reads it: nothing here does either */
-    case FAULT_HOOKS: return hurt_hooks(w, h);
+    case FAULT_HOOKS: return inject_hook_fault(w, h);
     case FAULT_CHECK_BROKEN:
         h->mode[2] = HOOKS_BROKEN;
-        undo_later(w, 2 * length(w), FAULT_HOOKS, h->index, 0);
+        undo_later(w, 2 * draw_duration(w), FAULT_HOOKS, h->index, 0);
         return true;
     case FAULT_ISOLATION: return aim_isolate(w, h);
     case FAULT_REWIND: return aim_rewind(w);
     case FAULT_DISK:
-        h->disk_bad_until = w->now + length(w);
+        h->disk_bad_until = w->now + draw_duration(w);
         h->disk_fails = chance(w, 50);
         return true;
     case FAULT_STEP_DOWN:
     case FAULT_SWITCHOVER:
     case FAULT_HOLD:
-    case FAULT_UNHOLD: return fault_request(w, fault);
-    default: return fault_in_stall(w, h, fault);
+    case FAULT_UNHOLD: return request_schedule(w, fault);
+    default: return fault_stall_inject(w, h, fault);
     }
 }
 
@@ -387,7 +387,7 @@ void fault_undo(struct world *w, const struct event *e)
     if (w->healed)
         return;
     if (e->a == FAULT_HOOKS)
-        h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_WELL;
+        h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_OK;
     else if (e->a == FAULT_ISOLATION)
         aim_end_isolation(w, h);
     else if (e->a == FAULT_BAR)
@@ -395,10 +395,10 @@ void fault_undo(struct world *w, const struct event *e)
     else if (e->a == FAULT_ENABLE)
         enable_host(w, h, e->arg);
     else
-        fault_undo_in_database(w, e);
+        fault_database_undo(w, e);
 }
 
-void fault_event(struct world *w, struct host *target)
+void fault_inject_random(struct world *w, struct host *target)
 {
     const uint8_t *weight = w->options.profile->weight;
     unsigned total = 0;
@@ -409,18 +409,18 @@ void fault_event(struct world *w, struct host *target)
     for (unsigned i = 0; i < FAULTS; i++)
         total += weight[i];
     for (unsigned attempt = 0; attempt < 10; attempt++) {
-        uint64_t lot = random_below(w, total);
+        uint64_t pick = random_below(w, total);
         unsigned f = 0;
 
-        while (lot >= weight[f])
-            lot -= weight[f++];
+        while (pick >= weight[f])
+            pick -= weight[f++];
         trace(w, "fault", "%s", names[f]);
         w->target = target;
-        if (!fault_hurt(w, (enum fault)f)) {
+        if (!fault_inject(w, (enum fault)f)) {
             trace(w, "fault", "... could not be had");
             continue;
         }
-        tally.faults[f]++;
+        stats.faults[f]++;
         w->faults_done++;
         break;
     }

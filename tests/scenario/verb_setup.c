@@ -5,7 +5,7 @@
 
 #include "step.h"
 #include "util/parse.h"
-#include "verbs.h"
+#include "verb.h"
 
 static const struct {
     const char *name;
@@ -69,10 +69,10 @@ static int config_word(struct play *p, const char *word)
 int verb_config(struct play *p, char *words[], unsigned count, const char **what)
 {
     if (p->started)
-        return verb_wrong("config comes before start", what);
+        return verb_error("config comes before start", what);
     for (unsigned i = 0; i < count; i++)
         if (config_word(p, words[i]) < 0)
-            return verb_wrong(
+            return verb_error(
                 "member= ttl= priority= restarts= check_failures= incarnation= prechecked require_match "
                 "has_health_url or a time",
                 what);
@@ -129,7 +129,7 @@ int verb_server(struct play *p, char *words[], unsigned count, const char **what
             p->instance++;
             p->instance_up_ns = up;
         } else {
-            return verb_wrong("silent, answers, non-primary, primary, stalled, commits, pulses, no-pulses or "
+            return verb_error("silent, answers, non-primary, primary, stalled, commits, pulses, no-pulses or "
                               "restarted=TIME",
                               what);
         }
@@ -143,7 +143,7 @@ int verb_node(struct play *p, char *words[], unsigned count, const char **what)
     uint64_t i;
 
     if (count == 0 || parse_u64(words[0], &i) < 0 || i >= LEASE_ENDPOINTS_MAX)
-        return verb_wrong("node ENDPOINT FIELD=VALUE...", what);
+        return verb_error("node ENDPOINT FIELD=VALUE...", what);
     t.event = p->nodes[i];
     int r = verb_parse_over(&t, "probe", words + 1, count - 1, what);
 
@@ -158,8 +158,8 @@ int verb_controller(struct play *p, char *words[], unsigned count, const char **
     int state = count == 1 ? verb_choose(words[0], states) : -1;
 
     if (state < 0)
-        return verb_wrong("runs or stopped", what);
-    p->runs = state == 1;
+        return verb_error("runs or stopped", what);
+    p->controller_runs = state == 1;
     return 0;
 }
 
@@ -169,8 +169,8 @@ int verb_hooks(struct play *p, char *words[], unsigned count, const char **what)
     int state = count == 1 ? verb_choose(words[0], states) : -1;
 
     if (state < 0)
-        return verb_wrong("end or hang", what);
-    p->frozen_hooks = state == 1;
+        return verb_error("end or hang", what);
+    p->hooks_hang = state == 1;
     return 0;
 }
 
@@ -179,7 +179,7 @@ int verb_wait(struct play *p, char *words[], unsigned count, const char **what)
     uint64_t fast, slow;
 
     if (verb_times(words, count, &fast, &slow) < 0)
-        return verb_wrong("wait TIME [slow=TIME]", what);
+        return verb_error("wait TIME [slow=TIME]", what);
     p->now.fast_ns += fast;
     p->now.slow_ns += slow;
     return 0;

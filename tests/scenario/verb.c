@@ -6,7 +6,7 @@
 
 #include "step.h"
 #include "util/parse.h"
-#include "verbs.h"
+#include "verb.h"
 
 static int verb_answer(struct play *p, char *words[], unsigned count, const char **what)
 {
@@ -16,9 +16,9 @@ static int verb_answer(struct play *p, char *words[], unsigned count, const char
     bool applied = count == 2 && strcmp(words[1], "applied") == 0;
 
     if (a < 0 || (count > 1 && !applied))
-        return verb_wrong("row, mismatch, no-row, refused, unknown [applied], non-primary or denied", what);
+        return verb_error("row, mismatch, no-row, refused, unknown [applied], non-primary or denied", what);
     if (p->lease.op.id == 0)
-        return verb_wrong("no statement is under way", what);
+        return verb_error("no statement is under way", what);
     if (applied)
         play_apply(p); /* applied, but the answer was lost */
     if (a == 6)
@@ -35,10 +35,10 @@ static int verb_hook(struct play *p, char *words[], unsigned count, const char *
     int result = count == 1 ? verb_choose(words[0], results) : -1;
 
     if (result < 0)
-        return verb_wrong("done, stopped or failed", what);
+        return verb_error("done, stopped or failed", what);
     if (p->lease.hook_id == 0)
-        return verb_wrong("no hook runs", what);
-    play_hook_ends(p, (enum lease_hook_result)result);
+        return verb_error("no hook runs", what);
+    play_end_hook(p, (enum lease_hook_result)result);
     return 0;
 }
 
@@ -49,7 +49,7 @@ static int verb_saved(struct play *p, char *words[], unsigned count, const char 
     struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = p->lease.save_id, .ok = ok == 1}};
 
     if (ok < 0 || p->lease.save_id == 0)
-        return verb_wrong(ok < 0 ? "ok or failed" : "nothing is being saved", what);
+        return verb_error(ok < 0 ? "ok or failed" : "nothing is being saved", what);
     play_feed(p, &e);
     return 0;
 }
@@ -61,10 +61,10 @@ static int verb_guardian(struct play *p, char *words[], unsigned count, const ch
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.epoch = p->lease.armed_epoch}};
 
     if (n < 0)
-        return verb_wrong("up, down, fencing or stopped", what);
+        return verb_error("up, down, fencing or stopped", what);
     e.guardian.news = (enum lease_guardian_event)n;
     if (e.guardian.news == LEASE_GUARDIAN_STOPPED)
-        p->runs = false;
+        p->controller_runs = false;
     play_feed(p, &e);
     return 0;
 }
@@ -85,18 +85,18 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
 
         m.reads_pulse = !files || strcmp(files, ":old") != 0;
         m.drifted = files && strcmp(files, ":drifted") == 0;
-        bool told = m.drifted || (files && strcmp(files, ":matches") == 0);
+        bool has_files_state = m.drifted || (files && strcmp(files, ":matches") == 0);
 
-        if (told)
+        if (has_files_state)
             *files = '\0';
         if (sscanf(words[i], "%63[^:]:%u:%llu", m.name, &m.priority, &epoch) < 2)
-            return verb_wrong("NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]", what);
-        if (told && strcmp(m.name, p->config.member) == 0)
+            return verb_error("NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]", what);
+        if (has_files_state && strcmp(m.name, p->config.member) == 0)
             m.incarnation = p->config.incarnation;
         while (k < p->member_count && strcmp(p->members[k].name, m.name) != 0)
             k++;
         if (k == LEASE_MEMBERS_MAX)
-            return verb_wrong("too many members", what);
+            return verb_error("too many members", what);
         m.heartbeat = k < p->member_count ? p->members[k].heartbeat + 1 : 1;
         m.epoch_seen = epoch;
         p->members[k] = m;
@@ -117,13 +117,13 @@ static int verb_ask(struct play *p, char *words[], unsigned count, const char **
                             .request = {.id = 1, .reason = LEASE_REASON_STEP_DOWN}};
 
     if (kind < 0 || count != (kind == 1 || kind == 2 ? 2 : 1))
-        return verb_wrong("step-down, switchover MEMBER, hold TIME or unhold", what);
+        return verb_error("step-down, switchover MEMBER, hold TIME or unhold", what);
     if (kind == 1) {
         e.request.reason = LEASE_REASON_SWITCHOVER;
         snprintf(e.request.target, sizeof e.request.target, "%s", words[1]);
     }
     if (kind == 2 && parse_duration_ns(words[1], &e.request.hold_ns) < 0)
-        return verb_wrong("how long?", what);
+        return verb_error("how long?", what);
     if (kind >= 2)
         e.request.kind = kind == 2 ? LEASE_REQUEST_HOLD : LEASE_REQUEST_UNHOLD;
     play_feed(p, &e);
@@ -132,12 +132,12 @@ static int verb_ask(struct play *p, char *words[], unsigned count, const char **
 
 static int verb_precheck(struct play *p, char *words[], unsigned count, const char **what)
 {
-    static const char *const says[] = {"no", "yes", NULL};
-    int n = count == 1 ? verb_choose(words[0], says) : -1;
+    static const char *const values[] = {"no", "yes", NULL};
+    int n = count == 1 ? verb_choose(words[0], values) : -1;
     struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = n == 1}};
 
     if (n < 0)
-        return verb_wrong("yes or no", what);
+        return verb_error("yes or no", what);
     play_feed(p, &e);
     return 0;
 }
@@ -165,13 +165,13 @@ static int verb_settings(struct play *p, char *words[], unsigned count, const ch
 /* no [EPOCH]: about an earlier start than the one that leads. */
 static int verb_health(struct play *p, char *words[], unsigned count, const char **what)
 {
-    static const char *const says[] = {"no", "yes", NULL};
-    int n = count == 1 || count == 2 ? verb_choose(words[0], says) : -1;
+    static const char *const values[] = {"no", "yes", NULL};
+    int n = count == 1 || count == 2 ? verb_choose(words[0], values) : -1;
     struct lease_event e = {.type = LEASE_EVENT_HEALTH,
                             .health = {.epoch = p->lease.own.epoch, .healthy = n == 1}};
 
     if (n < 0 || (count == 2 && parse_u64(words[1], &e.health.epoch) < 0))
-        return verb_wrong("yes or no, and of which epoch", what);
+        return verb_error("yes or no, and of which epoch", what);
     play_feed(p, &e);
     return 0;
 }
@@ -192,7 +192,7 @@ static int verb_stop(struct play *p, char *words[], unsigned count, const char *
 
     (void)words;
     if (count != 0)
-        return verb_wrong("stop stands alone", what);
+        return verb_error("stop stands alone", what);
     play_feed(p, &e);
     return 0;
 }
@@ -202,9 +202,9 @@ static int verb_run(struct play *p, char *words[], unsigned count, const char **
     uint64_t fast, slow;
 
     if (verb_times(words, count, &fast, &slow) < 0)
-        return verb_wrong("run TIME [slow=TIME]", what);
+        return verb_error("run TIME [slow=TIME]", what);
     return play_run(p, fast, slow) < 0
-               ? verb_wrong("the core asks to be woken again and again without time going on", what)
+               ? verb_error("the core asks to be woken again and again without time going on", what)
                : 0;
 }
 
@@ -214,7 +214,7 @@ static int verb_tick(struct play *p, char *words[], unsigned count, const char *
 
     (void)words;
     if (count != 0)
-        return verb_wrong("tick stands alone", what);
+        return verb_error("tick stands alone", what);
     play_feed(p, &e);
     return 0;
 }
@@ -224,7 +224,7 @@ static int verb_event(struct play *p, char *words[], unsigned count, const char 
 {
     static struct trace_event t;
     struct lease_commands commands;
-    int r = count > 0 ? verb_parse(words[0], words + 1, count - 1, &t, what) : verb_wrong("event LINE", what);
+    int r = count > 0 ? verb_parse(words[0], words + 1, count - 1, &t, what) : verb_error("event LINE", what);
 
     if (r < 0)
         return r;
@@ -234,14 +234,14 @@ static int verb_event(struct play *p, char *words[], unsigned count, const char 
         p->started = true;
     }
     lease_step(&p->lease, &t.event, &commands);
-    play_say_commands(p, &commands);
+    play_print_commands(p, &commands);
     return 0;
 }
 
 /* wait: time passes without wake-ups. run: the core wakes and the world answers. tick: one step. */
 static const struct {
     const char *name;
-    int (*play)(struct play *p, char *words[], unsigned count, const char **ret_what);
+    int (*play)(struct play *p, char *words[], unsigned count, const char **ret_error);
     bool early; /* it may come before start */
 } verbs[] = {
     {"config", verb_config, true},  {"start", verb_start, true},        {"row", verb_row, true},
@@ -261,24 +261,24 @@ int play_line(struct play *p, const char *line, const char **what)
     unsigned count = 0;
 
     if (snprintf(copy, sizeof copy, "%s", line) >= (int)sizeof copy)
-        return verb_wrong("the line is too long", what);
+        return verb_error("the line is too long", what);
     for (char *w = strtok_r(copy, " ", &save); w; w = strtok_r(NULL, " ", &save)) {
         if (count == WORDS_MAX)
-            return verb_wrong("too many words", what);
+            return verb_error("too many words", what);
         words[count++] = w;
     }
     for (unsigned i = 0; count > 0 && i < sizeof verbs / sizeof verbs[0]; i++) {
         if (strcmp(words[0], verbs[i].name) != 0)
             continue;
         if (!p->started && !verbs[i].early)
-            return verb_wrong("start comes first", what);
+            return verb_error("start comes first", what);
         if (p->lease.exited && verbs[i].play != verb_config)
-            return verb_wrong("the member has ended", what);
+            return verb_error("the member has ended", what);
         int r = verbs[i].play(p, words + 1, count - 1, what);
 
         if (r == 0 && p->started)
-            play_say_summary(p);
+            play_print_summary(p);
         return r;
     }
-    return verb_wrong("there is no such verb", what);
+    return verb_error("there is no such verb", what);
 }

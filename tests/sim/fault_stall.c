@@ -3,18 +3,18 @@
 #include "profile.h"
 #include "world.h"
 
-bool troubled(const struct world *w, const struct host *h, enum fault fault)
+bool fault_active(const struct world *w, const struct host *h, enum fault fault)
 {
-    return w->now < h->trouble_until[fault];
+    return w->now < h->fault_until[fault];
 }
 
 /* Does the controller wait for the database by now? Its promote hook then hangs, and its health fails. */
-bool stall_blocks_controller(const struct world *w, uint64_t patience_ns)
+bool fault_stall_blocks_controller(const struct world *w, uint64_t patience_ns)
 {
     return w->now < w->db.write_stall_until && w->now >= w->db.write_stall_since + patience_ns;
 }
 
-static uint64_t length(struct world *w)
+static uint64_t draw_duration(struct world *w)
 {
     return random_below(w, chance(w, 90) ? 5 * w->options.timing.ttl_ns : 150 * S);
 }
@@ -38,10 +38,10 @@ static bool cluster_settled(const struct world *w)
 static bool stall_writes(struct world *w, bool ddl)
 {
     struct database *db = &w->db;
-    uint64_t until = w->now + length(w), apart_ns = chance(w, 50) ? 30 * S : 0;
+    uint64_t until = w->now + draw_duration(w), apart_ns = chance(w, 50) ? 30 * S : 0;
     uint64_t from = w->now > db->write_stall_until ? w->now : db->write_stall_until;
 
-    if (until <= from || (w->options.profile->reigns_last && !cluster_settled(w)))
+    if (until <= from || (w->options.profile->stable_leader && !cluster_settled(w)))
         return false;
     trace(w, "db", "until %.1f", (double)until / 1e9);
     if (from == w->now)
@@ -57,25 +57,26 @@ static bool stall_writes(struct world *w, bool ddl)
         extend(&n->blocked_until, until + random_below(w, apart_ns));
     }
     for (unsigned i = 0; i < w->options.members; i++)
-        if (w->hosts[i].controller.answers_at > w->now)
-            w->hosts[i].controller.answers_at += until - from;
+        if (w->hosts[i].controller.healthy_at > w->now)
+            w->hosts[i].controller.healthy_at += until - from;
     return true;
 }
 
 /* The node is cut off while its applier is blocked. It goes on answering with its old row and view. */
 static bool evict(struct world *w, struct host *h, unsigned node)
 {
-    uint64_t how_long = length(w);
+    uint64_t duration_ns = draw_duration(w);
 
     trace(w, "db", "node %u", node);
-    db_view(w, node);
-    extend(&w->db.nodes[node].blocked_until, w->now + how_long);
+    database_applied(w, node);
+    extend(&w->db.nodes[node].blocked_until, w->now + duration_ns);
     for (unsigned i = 0; i < w->db.count; i++)
         w->db.cut[node][i] = i != node;
     if (chance(w, 30)) /* so that its row stays the current one */
-        h->trouble_until[FAULT_LEASE_HANGS] = w->now + how_long;
-    db_members_changed(w, chance(w, 50) ? db_stall(w) : 300 * MS);
-    schedule(w, how_long + random_below(w, 2 * w->options.timing.ttl_ns), EV_UNDO, FAULT_PARTITION, 0, 0, 0);
+        h->fault_until[FAULT_LEASE_HANGS] = w->now + duration_ns;
+    database_members_changed(w, chance(w, 50) ? database_stall_ns(w) : 300 * MS);
+    schedule(w, duration_ns + random_below(w, 2 * w->options.timing.ttl_ns), EV_UNDO, FAULT_PARTITION, 0, 0,
+             0);
     return true;
 }
 
@@ -86,14 +87,14 @@ static bool delay_pulse(struct world *w, struct host *h)
 
     w->target = h;
     if (!h->controller.alive || !l->holding || !lease_stalled(l) || lease_hold_left_ns(l) != 0 ||
-        !fault_hurt(w, FAULT_SIDECAR_PAUSE))
+        !fault_inject(w, FAULT_SIDECAR_PAUSE))
         return false;
     uint64_t left_ns = l->deadline_ns - l->now.fast_ns - lease_timing_demote_lead_ns(&l->config.timing);
 
-    h->disturbed_until = h->sidecar.paused_until = w->now + left_ns / 100 * 98;
+    h->next_delay_at = h->sidecar.paused_until = w->now + left_ns / 100 * 98;
     for (unsigned i = 0; i < w->options.members; i++)
         if (i != h->index)
-            extend(&w->hosts[i].trouble_until[FAULT_SLOW], h->sidecar.paused_until);
+            extend(&w->hosts[i].fault_until[FAULT_SLOW], h->sidecar.paused_until);
     return true;
 }
 
@@ -105,7 +106,7 @@ static bool replace_sidecar(struct world *w)
     if ((w->options.downgraded & 1u << host) == 0)
         return false;
     w->target = &w->hosts[host];
-    return fault_hurt(w, FAULT_SIDECAR_KILL);
+    return fault_inject(w, FAULT_SIDECAR_KILL);
 }
 
 /* An operator sets stall_timeout to 0, or back. */
@@ -122,7 +123,7 @@ static bool reload(struct world *w, struct host *h)
                      .stop_timeout_ns = c->stop_timeout_ns,
                      .stall_timeout_ns = c->stall_timeout_ns != 0 ? 0 : w->options.stall_timeout_ns}};
 
-    if (!h->sidecar.alive || h->sidecar.released || sidecar_held_up(h, w->now))
+    if (!h->sidecar.alive || h->sidecar.released || sidecar_blocked_until(h, w->now))
         return false;
     sidecar_feed(w, h, &e);
     return true;
@@ -137,10 +138,10 @@ static bool lose_leader(struct world *w, struct host *h)
     w->db.paused_until = w->db.write_stall_until = 0;
     w->check->leader_lost_at = w->now;
     w->target = h;
-    return fault_hurt(w, FAULT_HOST_CRASH);
+    return fault_inject(w, FAULT_HOST_CRASH);
 }
 
-bool fault_in_stall(struct world *w, struct host *h, enum fault fault)
+bool fault_stall_inject(struct world *w, struct host *h, enum fault fault)
 {
     unsigned node = (unsigned)random_below(w, w->db.count);
 
@@ -155,21 +156,21 @@ bool fault_in_stall(struct world *w, struct host *h, enum fault fault)
     case FAULT_DOWNGRADE: return replace_sidecar(w);
     case FAULT_RELOAD: return reload(w, h);
     case FAULT_LEADER_LOST: return lose_leader(w, h);
-    case FAULT_PULSE_REFUSED: w->db.nodes[node].no_pulse_until = w->now + length(w) / 2; return true;
+    case FAULT_PULSE_REFUSED: w->db.nodes[node].no_pulse_until = w->now + draw_duration(w) / 2; return true;
     case FAULT_ARBITRATOR:
         if (!w->options.arbitrator)
             return false;
         w->db.arbitrator = !w->db.arbitrator;
-        db_members_changed(w, 300 * MS);
+        database_members_changed(w, 300 * MS);
         return true;
     case FAULT_LEASE_HANGS:
     case FAULT_DENIED:
     case FAULT_SLOW:
     case FAULT_RECONNECTS:
     case FAULT_PULSE_UNREADABLE:
-        h->trouble_until[fault] = w->now + length(w);
-        trace(w, "fault", "%s, until %.1f", host_name(h->index), (double)h->trouble_until[fault] / 1e9);
+        h->fault_until[fault] = w->now + draw_duration(w);
+        trace(w, "fault", "%s, until %.1f", host_name(h->index), (double)h->fault_until[fault] / 1e9);
         return true;
-    default: return fault_in_database(w, fault);
+    default: return fault_database_inject(w, fault);
     }
 }
