@@ -9,7 +9,7 @@
 #include "cli/setup.h"
 #include "db/cluster.h"
 #include "db/login.h"
-#include "doctor/judge.h"
+#include "doctor/check.h"
 #include "util/address.h"
 #include "util/cleanup.h"
 
@@ -233,7 +233,7 @@ static int find_ttl(struct blocking *db, struct setup *s)
         r = query_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)", 0,
                        options + strlen(options), TABLE_CELL_MAX);
 
-    s->ttl_s = judge_stall_ns(options, &stall_ns) ? judge_ttl_needed_s(&defaults, stall_ns) : 0;
+    s->ttl_s = doctor_stall_ns(options, &stall_ns) ? doctor_ttl_needed_s(&defaults, stall_ns) : 0;
     if (s->ttl_s == 0)
         s->ttl_s = 20;
     if (s->ttl_s < TTL_MIN_S)

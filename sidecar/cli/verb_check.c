@@ -11,8 +11,8 @@
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
 #include "cli/sandbox.h"
-#include "doctor/judge.h"
-#include "doctor/look.h"
+#include "doctor/check.h"
+#include "doctor/collect.h"
 #include "hook/hook.h"
 #include "util/parse.h"
 
@@ -23,7 +23,7 @@ static int exit_code(const struct findings *f, bool unreadable_password)
     case FINDING_WARN: return unreadable_password ? CHECK_UNKNOWN : CHECK_WARN;
     case FINDING_OK:
     case FINDING_SKIP:
-    case FINDING_LATER:
+    case FINDING_NOTICE:
     case FINDING_LEVELS: break;
     }
     return unreadable_password ? CHECK_UNKNOWN : CHECK_OK;
@@ -44,7 +44,7 @@ static void format_summary(const struct findings *f, bool json, char *buf, size_
     const struct finding *first = findings_first(f);
 
     snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->counts[FINDING_FAIL],
-             f->counts[FINDING_WARN] + f->counts[FINDING_LATER], f->counts[FINDING_OK],
+             f->counts[FINDING_WARN] + f->counts[FINDING_NOTICE], f->counts[FINDING_OK],
              json ? "well" : "passed", f->counts[FINDING_SKIP], json ? "not looked at" : "skipped");
     if (first)
         snprintf(buf + strlen(buf), size - strlen(buf), ": %s%s%s: %s", first->topic,
@@ -172,17 +172,17 @@ static void check_files(const struct cli_options *o, const struct config *c, str
 static void collect_facts(const struct cli_options *o, const struct config *c, const char *password,
                           struct doctor_facts *facts)
 {
-    struct look_login login = {.config = c, .password = password, .limit_ns = o->timeout_ns / 2};
+    struct doctor_login login = {.config = c, .password = password, .limit_ns = o->timeout_ns / 2};
 
     facts->config = c;
-    look_host(facts);
-    look_certificates(facts);
-    look_nodes(&login, facts);
+    doctor_collect_host(facts);
+    doctor_collect_certificates(facts);
+    doctor_collect_nodes(&login, facts);
     login.limit_ns = o->timeout_ns / 4;
-    look_database(&login, facts);
-    look_http(facts);
+    doctor_collect_database(&login, facts);
+    doctor_collect_http(facts);
     if (o->hooks)
-        look_check_hook(facts);
+        doctor_collect_check_hook(facts);
 }
 
 int verb_check(const struct cli_options *o)
@@ -214,10 +214,10 @@ int verb_check(const struct cli_options *o)
             access_password_read(config.password_file, password);
         collect_facts(o, &config, password, &facts);
         explicit_bzero(password, sizeof password);
-        judge_all(&facts, &f);
+        doctor_check_all(&facts, &f);
     }
     int code = print_result(o, config.name, &f, unreadable_password);
 
-    look_deinit(&facts);
+    doctor_facts_deinit(&facts);
     return code;
 }

@@ -11,8 +11,8 @@
 #include "cli/setup.h"
 #include "cli/stray_command.h"
 #include "controller/unit.h"
-#include "doctor/judge.h"
-#include "doctor/look.h"
+#include "doctor/check.h"
+#include "doctor/collect.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/wordlist.h"
@@ -287,16 +287,16 @@ static void warn_about_stalls(const struct config *c)
     static struct doctor_facts facts;
     static struct findings findings;
     char password[ACCESS_PASSWORD_MAX + 1] = "";
-    const struct look_login login = {.config = c, .password = password, .limit_ns = PROBE_NS};
+    const struct doctor_login login = {.config = c, .password = password, .limit_ns = PROBE_NS};
 
     if (c->password_file[0] && access_password_read(c->password_file, password) != ACCESS_OK)
         return;
     facts.config = c;
-    look_nodes(&login, &facts);
-    look_database(&login, &facts);
+    doctor_collect_nodes(&login, &facts);
+    doctor_collect_database(&login, &facts);
     explicit_bzero(password, sizeof password);
     doctor_check_stall_setup(&facts, &findings);
-    look_deinit(&facts);
+    doctor_facts_deinit(&facts);
     for (size_t i = 0; i < findings.count; i++) {
         const struct finding *one = &findings.list[i];
 

@@ -210,7 +210,7 @@ static int show(const struct cli_options *o, const json_t *s)
 /* Explains why the status is old. */
 static void explain_stale_status(const struct config *c, const json_t *s, long long age_s)
 {
-    if (status_file_no_room(c->run_dir))
+    if (status_file_disk_full(c->run_dir))
         fprintf(stderr,
                 "galera-lease: this is %lld s old because run_dir %s is full: the sidecar (pid %lld) cannot "
                 "write, but may still lead or follow correctly. Free some space there (check the size of "

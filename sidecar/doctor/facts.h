@@ -49,7 +49,7 @@ struct doctor_node {
     bool reached; /* connected, and the session set up */
     unsigned error;
     char error_text[DOCTOR_TEXT_MAX];
-    struct worker_facts said;
+    struct worker_facts server;
     size_t value_count; /* global variables and status */
     struct {
         char name[48], text[96];
@@ -66,13 +66,13 @@ struct doctor_node {
      * Why no member can lead through this node although it answers: a lease write is not replicated, is
      * refused or gets no answer (2013), or the node is in another cluster. 0: no such problem, or not tested.
      */
-    unsigned kept_error;
-    char kept_text[DOCTOR_TEXT_MAX];
+    unsigned unusable_error;
+    char unusable_reason[DOCTOR_TEXT_MAX];
 };
 
 /* Read through one usable endpoint: the first whose rows are current, if there is one. */
 struct doctor_database {
-    bool looked;
+    bool connected;
     const char *endpoint;
     bool lease_found;
     unsigned lease_error; /* error of the lease query; 0: none */
@@ -82,14 +82,14 @@ struct doctor_database {
     struct freshness freshness;
     struct rows_member *members; /* malloc'ed */
     size_t member_count;
-    bool *http_away;      /* malloc'ed, per member: its HTTP port is unreachable */
-    bool held_longer;     /* a hold is on: the row has another ttl */
-    uint64_t unrenewed_s; /* since the lease was renewed last, or made */
+    bool *http_unreachable; /* malloc'ed, per member: its HTTP port is unreachable */
+    bool on_hold;           /* a hold is on: the row has another ttl */
+    uint64_t unrenewed_s;   /* since the lease was renewed last, or made */
     uint64_t open_alarms;
     struct crash_loop crash_loop;
-    bool accepted;               /* the database says which cluster the leases belong to */
+    bool cluster_recorded;       /* the database says which cluster the leases belong to */
     struct schema_report schema; /* compared with this program's schema */
-    bool tables_asked;
+    bool tables_read;
     size_t table_count;
     struct {
         char name[64], engine[32];
@@ -104,32 +104,37 @@ struct doctor_unit {
     char name[UNIT_NAME_SIZE];
     char state[64], active[64]; /* as systemctl is-enabled and is-active say; empty: not known */
     bool gated;                 /* its drop-in lets only the lease start it */
-    bool reload;                /* systemd has not read its newest files */
+    bool needs_reload;          /* systemd has not read its newest files */
     bool outdated;              /* enable would write another drop-in */
     bool unloaded;              /* masked, not installed, or with a bad setting */
     enum startable startable;
     struct start_problem start_problem; /* why not */
 };
 
-enum doctor_check { DOCTOR_CHECK_NOT_ASKED, DOCTOR_CHECK_RUNS, DOCTOR_CHECK_STOPPED, DOCTOR_CHECK_UNHEALTHY };
+enum doctor_hook_result {
+    DOCTOR_HOOK_NOT_RUN,
+    DOCTOR_HOOK_RUNNING,
+    DOCTOR_HOOK_STOPPED,
+    DOCTOR_HOOK_UNHEALTHY
+};
 
 /* This host. */
 struct doctor_host {
-    bool sidecar;                     /* a sidecar of this lease runs here, going by its pid */
-    bool answers;                     /* ... and has written its status lately */
-    bool no_room;                     /* run_dir is too full for the status file */
+    bool sidecar_running;             /* a sidecar of this lease runs here, going by its pid */
+    bool responsive;                  /* ... and has written its status lately */
+    bool run_dir_full;                /* run_dir is too full for the status file */
     bool state_full, state_read_only; /* state_dir, if it is there */
     char role[64];                    /* from the status file */
-    char why[DOCTOR_TEXT_MAX], action[DOCTOR_ACTION_MAX]; /* why it does not lead, and what to do */
-    char unhealthy[DOCTOR_TEXT_MAX]; /* the leader's health_url error; empty: healthy, or not asked */
-    bool starting;                   /* the controller has given no good answer yet */
-    char log[CONFIG_PATH_MAX + 16];  /* the controller's log, with the process hook */
-    char printed[DOCTOR_TEXT_MAX];   /* ... and its last line; empty: none */
-    long long age_s, pid;            /* from the status file */
+    char reason[DOCTOR_TEXT_MAX], action[DOCTOR_ACTION_MAX]; /* why it does not lead, and what to do */
+    char unhealthy[DOCTOR_TEXT_MAX];   /* the leader's health_url error; empty: healthy, or not asked */
+    bool starting;                     /* the controller has given no good answer yet */
+    char log[CONFIG_PATH_MAX + 16];    /* the controller's log, with the process hook */
+    char last_output[DOCTOR_TEXT_MAX]; /* ... and its last line; empty: none */
+    long long age_s, pid;              /* from the status file */
     bool guardian_up, regression;
-    struct config_watchdog watchdog;      /* as the running sidecar reports it */
-    struct config_watchdog next_watchdog; /* as this build and this configuration would find it */
-    bool guardian_file, launcher_file;    /* both can be run */
+    struct config_watchdog watchdog;               /* as the running sidecar reports it */
+    struct config_watchdog next_watchdog;          /* as this build and this configuration would find it */
+    bool guardian_executable, launcher_executable; /* both can be run */
     char libexec_dir[CONFIG_PATH_MAX];
     bool old_build; /* the sidecar's program has been replaced since it started */
     size_t unit_count;
@@ -139,9 +144,9 @@ struct doctor_host {
     bool other_units;                         /* the sidecar runs with another controller_unit */
     char former_member[UNIT_NAME_SIZE];       /* has our drop-in, but is not configured; empty: none */
     char stopped_requirement[UNIT_NAME_SIZE]; /* systemd/dependencies.h; empty: none */
-    enum doctor_check check;
+    enum doctor_hook_result check;
     char check_text[DOCTOR_TEXT_MAX]; /* details, if unhealthy */
-    uint64_t check_took_ns;
+    uint64_t check_elapsed_ns;
 };
 
 enum doctor_certificate_use {
@@ -178,7 +183,7 @@ const char *doctor_value(const struct doctor_node *node, const char *name);
  * Can a sidecar use the node? It must be reached, Primary, synced and writable, accept statements, and have a
  * known schema.
  */
-bool doctor_usable(const struct doctor_facts *facts, const struct doctor_node *node);
+bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_node *node);
 
 /* A finding about one endpoint is a failure only when no endpoint is left. */
 bool doctor_any_usable(const struct doctor_facts *facts);

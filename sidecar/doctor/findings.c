@@ -5,7 +5,7 @@
 
 #include "util/parse.h"
 
-static void take(char *buf, size_t size, const char *text)
+static void copy_sanitised(char *buf, size_t size, const char *text)
 {
     snprintf(buf, size, "%s", text ? text : "");
     parse_sanitise(buf);
@@ -19,16 +19,16 @@ void findings_add(struct findings *f, enum finding_level level, const char *topi
     f->counts[level]++;
     if (f->count == FINDINGS_MAX)
         return;
-    struct finding *one = &f->list[f->count++];
+    struct finding *finding = &f->list[f->count++];
 
-    one->level = level;
-    one->topic = topic;
-    take(one->where, sizeof one->where, where);
-    take(one->fix, sizeof one->fix, fix);
+    finding->level = level;
+    finding->topic = topic;
+    copy_sanitised(finding->where, sizeof finding->where, where);
+    copy_sanitised(finding->fix, sizeof finding->fix, fix);
     va_start(args, format);
-    vsnprintf(one->text, sizeof one->text, format, args);
+    vsnprintf(finding->text, sizeof finding->text, format, args);
     va_end(args);
-    parse_sanitise(one->text);
+    parse_sanitise(finding->text);
 }
 
 enum finding_level findings_worst(const struct findings *f)
@@ -37,7 +37,7 @@ enum finding_level findings_worst(const struct findings *f)
         return FINDING_FAIL;
     if (f->counts[FINDING_WARN] > 0)
         return FINDING_WARN;
-    return f->counts[FINDING_LATER] > 0 ? FINDING_LATER : FINDING_OK;
+    return f->counts[FINDING_NOTICE] > 0 ? FINDING_NOTICE : FINDING_OK;
 }
 
 const struct finding *findings_first(const struct findings *f)

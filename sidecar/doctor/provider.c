@@ -35,7 +35,7 @@ bool provider_value(const char *options, const char *key, char *buf, size_t size
 }
 
 /* Returns 0 or 1; -1: not a boolean. */
-static int switched(const char *value)
+static int parse_boolean(const char *value)
 {
     static const char *const words[] = {"false", "true", "no", "yes", "off", "on", "0", "1"};
 
@@ -45,9 +45,10 @@ static int switched(const char *value)
     return -1;
 }
 
-bool provider_same(const char *value, const char *wanted)
+bool provider_value_equals(const char *value, const char *wanted)
 {
-    return strcasecmp(value, wanted) == 0 || (switched(wanted) >= 0 && switched(value) == switched(wanted));
+    return strcasecmp(value, wanted) == 0 ||
+           (parse_boolean(wanted) >= 0 && parse_boolean(value) == parse_boolean(wanted));
 }
 
 static uint64_t unit_ns(char letter, bool time)
@@ -62,7 +63,7 @@ static uint64_t unit_ns(char letter, bool time)
 }
 
 /* Parses one part, such as "12.5S", and advances @text. */
-static bool one_part(const char **text, bool time, uint64_t *sum_ns)
+static bool parse_component(const char **text, bool time, uint64_t *sum_ns)
 {
     uint64_t whole = 0, fraction = 0, scale = 1, unit;
     const char *c = *text;
@@ -85,7 +86,7 @@ static bool one_part(const char **text, bool time, uint64_t *sum_ns)
     return *sum_ns < UINT64_C(8000000000000000000);
 }
 
-bool provider_duration_ns(const char *text, uint64_t *ret_ns)
+bool provider_parse_duration(const char *text, uint64_t *ret_ns)
 {
     char seconds[VALUE_MAX];
     uint64_t sum = 0;
@@ -103,7 +104,7 @@ bool provider_duration_ns(const char *text, uint64_t *ret_ns)
             text++;
             continue;
         }
-        if (!one_part(&text, time, &sum))
+        if (!parse_component(&text, time, &sum))
             return false;
         some = true;
     }
@@ -116,7 +117,7 @@ bool provider_time_ns(const char *options, const char *key, uint64_t *ret_ns)
 {
     char value[VALUE_MAX];
 
-    return provider_value(options, key, value, sizeof value) && provider_duration_ns(value, ret_ns);
+    return provider_value(options, key, value, sizeof value) && provider_parse_duration(value, ret_ns);
 }
 
 void provider_format(uint64_t ns, char *buf, size_t size)

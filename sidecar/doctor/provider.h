@@ -8,10 +8,10 @@
 bool provider_value(const char *options, const char *key, char *buf, size_t size);
 
 /* Does @value mean @wanted? Galera treats true, yes, on and 1 as equal, and likewise their opposites. */
-bool provider_same(const char *value, const char *wanted);
+bool provider_value_equals(const char *value, const char *wanted);
 
 /* Parses Galera's ISO 8601 durations (PT5S, PT0.25S, PT1M30S, P1D) or seconds (2.5). false: invalid. */
-bool provider_duration_ns(const char *text, uint64_t *ret_ns);
+bool provider_parse_duration(const char *text, uint64_t *ret_ns);
 
 /* The value of @key, as a duration. */
 bool provider_time_ns(const char *options, const char *key, uint64_t *ret_ns);

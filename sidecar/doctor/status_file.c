@@ -11,7 +11,7 @@
 
 #define TEXT_MAX 32768
 
-static long long number_of(const json_t *o, const char *key)
+static long long status_integer(const json_t *o, const char *key)
 {
     return json_integer_value(json_object_get(o, key));
 }
@@ -24,13 +24,13 @@ json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret
     snprintf(path, sizeof path, "%s/status.json", c->run_dir);
     json_t *s =
         fsio_read(path, text, sizeof text, NULL) < 0 ? NULL : json_loads(text, JSON_REJECT_DUPLICATES, NULL);
-    long long pid = number_of(s, "pid");
+    long long pid = status_integer(s, "pid");
 
     if (pid <= 0 || pid > INT32_MAX || (kill((pid_t)pid, 0) < 0 && errno != EPERM)) {
         json_decref(s);
         return NULL;
     }
-    *ret_age_s = (long long)time(NULL) - number_of(s, "written");
+    *ret_age_s = (long long)time(NULL) - status_integer(s, "written");
     /* The file is old after three missed renewals. A wall clock that was set back does not make it old. */
     *ret_answers = *ret_age_s <= (long long)(3 * c->timing.renew_ns / LEASE_NS_PER_S) + 2;
     return s;
@@ -43,11 +43,11 @@ const char *status_file_text(const json_t *status, const char *key)
     return text ? text : "";
 }
 
-bool status_file_no_room(const char *folder)
+bool status_file_disk_full(const char *directory)
 {
     struct statvfs v;
 
-    if (statvfs(folder, &v) < 0)
+    if (statvfs(directory, &v) < 0)
         return false;
     uint64_t blocks = geteuid() == 0 ? v.f_bfree : v.f_bavail; /* some are kept for root */
 

@@ -15,4 +15,4 @@ json_t *status_file_read(const struct config *config, long long *ret_age_s, bool
 const char *status_file_text(const json_t *status, const char *key);
 
 /* Is @folder full? Then even a healthy sidecar cannot write there. */
-bool status_file_no_room(const char *folder);
+bool status_file_disk_full(const char *directory);

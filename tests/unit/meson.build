@@ -23,7 +23,7 @@ unit_tests = {
   'delivery_queue': {'deps': [notify_dep]},
   'departure': {'deps': [cli_dep]},
   'doctor': {'deps': [doctor_dep],
-    'sources': ['doctor/main.c', 'doctor/kit.c', 'doctor/verdicts.c', 'doctor/provider.c', 'doctor/stall.c',
+    'sources': ['doctor/main.c', 'doctor/fixture.c', 'doctor/findings.c', 'doctor/provider.c', 'doctor/stall.c',
       'doctor/watchdog.c']},
   'drift': {'deps': [monitor_dep, util_dep]},
   'feed': {'deps': [device_dep]},

@@ -1,7 +1,7 @@
 /* The doctor: what it says of what it has found. */
-#include "kit.h"
+#include "fixture.h"
 
 int main(void)
 {
-    return doctor_verdicts() + doctor_provider() + doctor_stall() + doctor_watchdog();
+    return doctor_findings_tests() + doctor_provider_tests() + doctor_stall_tests() + doctor_watchdog_tests();
 }

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "doctor/provider.h"
-#include "kit.h"
+#include "fixture.h"
 
 /* For every ttl, the doctor accepts the timeouts that it recommends. */
-static void test_recommends_what_it_accepts(void **state)
+static void test_recommended_times_pass_the_check(void **state)
 {
     char options[512], value[32];
 
@@ -14,29 +14,29 @@ static void test_recommends_what_it_accepts(void **state)
     for (unsigned s = 3; s <= 120; s++) {
         uint64_t stall;
 
-        healthy();
-        ttl(s);
-        if (!judge_evs_needed(lease_timing_silent_ns(&config.timing), options, sizeof options)) {
+        fixture_reset();
+        set_ttl(s);
+        if (!doctor_evs_needed(lease_timing_silent_ns(&config.timing), options, sizeof options)) {
             assert_true(s < 4);
             continue;
         }
-        snprintf(x.nodes[0].provider, sizeof x.nodes[0].provider,
+        snprintf(facts.nodes[0].provider, sizeof facts.nodes[0].provider,
                  "%s;gmcast.peer_timeout = PT1S; pc.ignore_quorum = false; pc.ignore_sb = false; "
                  "repl.causal_read_timeout = PT30S; repl.commit_order = 3; ",
                  options);
-        strcpy(x.nodes[1].provider, x.nodes[0].provider);
-        strcpy(x.nodes[2].provider, x.nodes[0].provider);
-        judge_times(&x, &f);
-        if (findings_worst(&f) != FINDING_OK)
-            print_all();
-        assert_int_equal(findings_worst(&f), FINDING_OK);
-        assert_true(judge_stall_ns(x.nodes[0].provider, &stall));
-        assert_in_range(judge_ttl_needed_s(&config, stall), 1, s);
+        strcpy(facts.nodes[1].provider, facts.nodes[0].provider);
+        strcpy(facts.nodes[2].provider, facts.nodes[0].provider);
+        doctor_check_times(&facts, &findings);
+        if (findings_worst(&findings) != FINDING_OK)
+            print_findings();
+        assert_int_equal(findings_worst(&findings), FINDING_OK);
+        assert_true(doctor_stall_ns(facts.nodes[0].provider, &stall));
+        assert_in_range(doctor_ttl_needed_s(&config, stall), 1, s);
         assert_true(provider_value(options, "evs.suspect_timeout", value, sizeof value));
     }
 }
 
-static void test_durations(void **state)
+static void test_iso_durations_are_parsed(void **state)
 {
     static const struct {
         const char *text;
@@ -71,7 +71,7 @@ static void test_durations(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        bool ok = provider_duration_ns(texts[i].text, &ns);
+        bool ok = provider_parse_duration(texts[i].text, &ns);
 
         if (ok != (texts[i].ms != UINT64_MAX) || (ok && ns != texts[i].ms * LEASE_NS_PER_MS))
             fail_msg("%s", texts[i].text);
@@ -82,7 +82,7 @@ static void test_durations(void **state)
     assert_string_equal(text, "PT10S");
 }
 
-static void test_provider_values(void **state)
+static void test_provider_values_are_found_by_key(void **state)
 {
     char v[16];
 
@@ -100,12 +100,12 @@ static void test_provider_values(void **state)
     assert_false(provider_value("a = 0123456789012345678901234567890", "a", v, sizeof v));
 }
 
-int doctor_provider(void)
+int doctor_provider_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_recommends_what_it_accepts),
-        cmocka_unit_test(test_durations),
-        cmocka_unit_test(test_provider_values),
+        cmocka_unit_test(test_recommended_times_pass_the_check),
+        cmocka_unit_test(test_iso_durations_are_parsed),
+        cmocka_unit_test(test_provider_values_are_found_by_key),
     };
 
     return cmocka_run_group_tests_name("provider", tests, NULL, NULL);

@@ -1,26 +1,26 @@
 /* What check reports during a write stall, and before one. */
 #include <string.h>
 
-#include "kit.h"
+#include "fixture.h"
 
 /* The level of the first finding that has @text in its text or its fix; FINDING_LEVELS: none. */
 static enum finding_level level_of(const char *text)
 {
-    memset(&f, 0, sizeof f);
-    judge_all(&x, &f);
-    for (size_t i = 0; i < f.count; i++)
-        if (strstr(f.list[i].text, text) || strstr(f.list[i].fix, text))
-            return f.list[i].level;
+    memset(&findings, 0, sizeof findings);
+    doctor_check_all(&facts, &findings);
+    for (size_t i = 0; i < findings.count; i++)
+        if (strstr(findings.list[i].text, text) || strstr(findings.list[i].fix, text))
+            return findings.list[i].level;
     return FINDING_LEVELS;
 }
 
 static void stall(enum holder_evidence evidence)
 {
-    healthy();
-    x.database.freshness = (struct freshness){.stale_ms = 7200000, .evidence = evidence};
+    fixture_reset();
+    facts.database.freshness = (struct freshness){.stale_ms = 7200000, .evidence = evidence};
     for (size_t i = 0; i < 3; i++) {
-        x.nodes[i].freshness = x.database.freshness;
-        members[i].seen_ms += x.database.freshness.stale_ms;
+        facts.nodes[i].freshness = facts.database.freshness;
+        members[i].seen_ms += facts.database.freshness.stale_ms;
     }
 }
 
@@ -28,10 +28,10 @@ static void test_stall_with_pulses_is_one_warning(void **state)
 {
     (void)state;
     stall(EVIDENCE_PULSE);
-    x.nodes[0].kept_error = 2013;
-    strcpy(x.host.unhealthy, "no answer");
+    facts.nodes[0].unusable_error = 2013;
+    strcpy(facts.host.unhealthy, "no answer");
     assert_int_equal(level_of("writes are stalled; node1 keeps leading"), FINDING_WARN);
-    assert_int_equal(f.counts[FINDING_WARN] + f.counts[FINDING_FAIL], 1);
+    assert_int_equal(findings.counts[FINDING_WARN] + findings.counts[FINDING_FAIL], 1);
 }
 
 static void test_stall_without_pulses_fails(void **state)
@@ -39,20 +39,20 @@ static void test_stall_without_pulses_fails(void **state)
     (void)state;
     stall(EVIDENCE_NONE);
     assert_int_equal(level_of("node1 leads until its lease runs out"), FINDING_FAIL);
-    strcpy(x.host.role, "follower");
+    strcpy(facts.host.role, "follower");
     assert_int_equal(level_of("unknown whether node1 still leads"), FINDING_FAIL);
-    assert_int_equal(f.counts[FINDING_WARN] + f.counts[FINDING_FAIL], 1);
+    assert_int_equal(findings.counts[FINDING_WARN] + findings.counts[FINDING_FAIL], 1);
 }
 
 static void test_forget_is_advised_only_after_long_silence(void **state)
 {
     (void)state;
-    healthy();
+    fixture_reset();
     members[2].seen_ms = 600000;
     assert_int_equal(level_of("forget"), FINDING_LEVELS);
     members[2].seen_ms = 7200000;
     assert_int_equal(level_of("forget --member node3"), FINDING_WARN);
-    x.nodes[2].freshness.stale_ms = 7200000;
+    facts.nodes[2].freshness.stale_ms = 7200000;
     assert_int_equal(level_of("forget"), FINDING_LEVELS);
     assert_int_equal(level_of("this node is behind"), FINDING_WARN);
 }
@@ -60,29 +60,29 @@ static void test_forget_is_advised_only_after_long_silence(void **state)
 /* The warning has its remedy and names hold. Afterwards the facts are healthy again. */
 static void assert_unprotected(const char *cause, const char *remedy)
 {
-    assert_int_equal(level_of(cause), FINDING_LATER);
-    const struct finding *last = &f.list[f.count - 1];
+    assert_int_equal(level_of(cause), FINDING_NOTICE);
+    const struct finding *last = &findings.list[findings.count - 1];
 
     assert_non_null(strstr(last->fix, remedy));
     assert_non_null(strstr(last->fix, "galera-lease hold"));
-    healthy();
+    fixture_reset();
 }
 
 static void test_missing_protection_keeps_the_exit_code(void **state)
 {
     (void)state;
-    healthy();
-    x.node_count = 1;
+    fixture_reset();
+    facts.node_count = 1;
     assert_unprotected("reaches 1 of the cluster's 3", "the local socket is not enough");
-    x.node_count = 2;
+    facts.node_count = 2;
     assert_unprotected("reaches 2 of", "garbd");
-    x.nodes[2].said.instance = x.nodes[1].said.instance;
+    facts.nodes[2].server.instance = facts.nodes[1].server.instance;
     assert_unprotected("reaches 2 of", "not a proxy");
-    x.nodes[2].reached = false;
+    facts.nodes[2].reached = false;
     assert_unprotected("reaches 2 of", "reachable");
-    x.database.schema.behind = true;
+    facts.database.schema.behind = true;
     assert_unprotected("controller: the schema is from an earlier version", "galera-lease init");
-    x.database.pulse_readable = false;
+    facts.database.pulse_readable = false;
     assert_unprotected("pulse table", "galera-lease init");
     members[1].member.reads_pulse = false;
     assert_int_equal(level_of("forget"), FINDING_LEVELS);
@@ -90,34 +90,34 @@ static void test_missing_protection_keeps_the_exit_code(void **state)
     members[1].member.reads_pulse = false;
     strcpy(members[1].role, "ended");
     assert_unprotected("last heartbeat", "forget --member node2");
-    x.nodes[1].pulse_refused = true;
-    x.nodes[1].pulse_error = 1142;
+    facts.nodes[1].pulse_refused = true;
+    facts.nodes[1].pulse_error = 1142;
     assert_unprotected("refuses pulses", "galera-lease init");
-    x.database.freshness.evidence = EVIDENCE_RENEWAL;
+    facts.database.freshness.evidence = EVIDENCE_RENEWAL;
     assert_unprotected("not ready to pulse", "leader's host");
-    x.node_count = 2;
+    facts.node_count = 2;
     config.stall_timeout_ns = 0;
     assert_int_equal(level_of("stall_timeout is 0"), FINDING_SKIP);
-    assert_int_equal(findings_worst(&f), FINDING_OK);
+    assert_int_equal(findings_worst(&findings), FINDING_OK);
 }
 
 static void test_mark_that_prevents_a_takeover_fails(void **state)
 {
     (void)state;
-    healthy();
-    x.database.row.marked = true;
+    fixture_reset();
+    facts.database.row.marked = true;
     assert_int_equal(level_of("the pulse cannot be read"), FINDING_FAIL);
-    x.database.row.pulse = 1;
+    facts.database.row.pulse = 1;
     members[0].seen_ms = 60000;
     members[1].member.reads_pulse = false;
     assert_int_equal(level_of("--i-stopped-it"), FINDING_LEVELS);
     members[2].member.reads_pulse = false;
     assert_int_equal(level_of("--i-stopped-it"), FINDING_FAIL);
-    x.database.freshness.evidence = EVIDENCE_RENEWAL;
+    facts.database.freshness.evidence = EVIDENCE_RENEWAL;
     assert_int_equal(level_of("--i-stopped-it"), FINDING_LEVELS);
 }
 
-int doctor_stall(void)
+int doctor_stall_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stall_with_pulses_is_one_warning),

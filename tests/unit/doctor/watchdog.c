@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "kit.h"
+#include "fixture.h"
 
 static void load(const char *times)
 {
@@ -80,7 +80,7 @@ static void test_advice_for_the_default_times(void **state)
     assert_non_null(strstr(advice, "margin = \"9300ms\" and ttl = \"35s\""));
 }
 
-static void test_no_times_help(void **state)
+static void test_advice_when_no_times_fit(void **state)
 {
     char advice[CONFIG_ADVICE_MAX];
 
@@ -96,46 +96,46 @@ static void test_no_times_help(void **state)
 
 static void assert_finding(enum finding_level level, const char *text, const char *fix)
 {
-    memset(&f, 0, sizeof f);
-    judge_watchdog(&x, &f);
-    assert_int_equal(f.count, 1);
-    assert_int_equal(f.list[0].level, level);
-    assert_non_null(strstr(f.list[0].text, text));
-    assert_string_equal(f.list[0].fix, fix);
+    memset(&findings, 0, sizeof findings);
+    doctor_check_watchdog(&facts, &findings);
+    assert_int_equal(findings.count, 1);
+    assert_int_equal(findings.list[0].level, level);
+    assert_non_null(strstr(findings.list[0].text, text));
+    assert_string_equal(findings.list[0].fix, fix);
 }
 
 /* After an upgrade, the running sidecar still accepts the device. */
 static void test_check_warns_before_the_restart(void **state)
 {
     (void)state;
-    healthy();
+    fixture_reset();
     strcpy(config.watchdog, "required");
-    x.host.next_watchdog = (struct config_watchdog){"slow", "times"};
+    facts.host.next_watchdog = (struct config_watchdog){"slow", "times"};
     assert_finding(FINDING_FAIL, "after a restart of the sidecar: slow", "times");
-    x.host.sidecar = false;
+    facts.host.sidecar_running = false;
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
     strcpy(config.watchdog, "automatic");
     assert_finding(FINDING_WARN, "This host is not reset", "times");
 }
 
 /* Only the guardian has opened the device. */
-static void test_check_repeats_the_sidecar(void **state)
+static void test_check_reports_the_sidecars_fault(void **state)
 {
     (void)state;
-    healthy();
+    fixture_reset();
     strcpy(config.watchdog, "required");
-    x.host.watchdog = (struct config_watchdog){"slow", "times"};
+    facts.host.watchdog = (struct config_watchdog){"slow", "times"};
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
 }
 
-int doctor_watchdog(void)
+int doctor_watchdog_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_advised_times_fit),
         cmocka_unit_test(test_advice_for_the_default_times),
-        cmocka_unit_test(test_no_times_help),
+        cmocka_unit_test(test_advice_when_no_times_fit),
         cmocka_unit_test(test_check_warns_before_the_restart),
-        cmocka_unit_test(test_check_repeats_the_sidecar),
+        cmocka_unit_test(test_check_reports_the_sidecars_fault),
     };
 
     return cmocka_run_group_tests_name("watchdog", tests, NULL, NULL);

@@ -3,13 +3,13 @@
 #include <string.h>
 
 #include "db/member_status.h"
-#include "doctor/judge.h"
+#include "doctor/check.h"
 
 static bool leads_here(const struct doctor_facts *facts)
 {
     const struct doctor_host *h = &facts->host;
 
-    return h->sidecar && h->answers && strcmp(h->role, "leader") == 0 &&
+    return h->sidecar_running && h->responsive && strcmp(h->role, "leader") == 0 &&
            facts->database.row.state == LEASE_ROW_HELD &&
            strcmp(facts->database.row.holder, facts->config->member) == 0;
 }

@@ -1,7 +1,7 @@
 /* Certificates that expire soon: those in our files, and those that the database servers present. */
 #include <time.h>
 
-#include "doctor/judge.h"
+#include "doctor/check.h"
 
 #define WARN_S (INT64_C(14) * 86400)
 
@@ -26,7 +26,7 @@ static const struct {
                             "from that CA, then remove the old one from this file"},
 };
 
-static void judge_one(const struct doctor_certificate *c, int64_t now, struct findings *f)
+static void check_expiry(const struct doctor_certificate *c, int64_t now, struct findings *f)
 {
     time_t expires = (time_t)c->expires;
     char date[32] = "";
@@ -42,7 +42,7 @@ static void judge_one(const struct doctor_certificate *c, int64_t now, struct fi
                  uses[c->use].effect);
 }
 
-void judge_certificates(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_certificates(const struct doctor_facts *facts, struct findings *f)
 {
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
@@ -53,8 +53,8 @@ void judge_certificates(const struct doctor_facts *facts, struct findings *f)
         if (!strptime(doctor_value(n, "Ssl_server_not_after"), "%b %d %T %Y", &tm))
             continue;
         server.expires = timegm(&tm);
-        judge_one(&server, facts->now, f);
+        check_expiry(&server, facts->now, f);
     }
     for (size_t i = 0; i < facts->certificate_count; i++)
-        judge_one(&facts->certificates[i], facts->now, f);
+        check_expiry(&facts->certificates[i], facts->now, f);
 }

@@ -10,7 +10,7 @@
 #include "db/cluster.h"
 #include "db/schema.h"
 #include "db/version.h"
-#include "doctor/judge.h"
+#include "doctor/check.h"
 #include "doctor/provider.h"
 #include "util/parse.h"
 
@@ -22,26 +22,26 @@ const char *doctor_value(const struct doctor_node *n, const char *name)
     return "";
 }
 
-static bool is(const struct doctor_node *n, const char *name, const char *text)
+static bool value_equals(const struct doctor_node *n, const char *name, const char *text)
 {
     return strcmp(doctor_value(n, name), text) == 0;
 }
 
-bool doctor_usable(const struct doctor_facts *facts, const struct doctor_node *n)
+bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_node *n)
 {
-    if (!n->reached || n->said.schema != SCHEMA_VERSION || !n->said.writable ||
-        n->kept_error == WORKER_ERROR_OTHER_CLUSTER)
+    if (!n->reached || n->server.schema != SCHEMA_VERSION || !n->server.writable ||
+        n->unusable_error == WORKER_ERROR_OTHER_CLUSTER)
         return false;
-    if (!n->said.galera)
+    if (!n->server.galera)
         return facts->config->standalone;
-    return n->said.primary && n->said.synced && !is(n, "wsrep_ready", "OFF") &&
-           (is(n, "wsrep_reject_queries", "NONE") || is(n, "wsrep_reject_queries", ""));
+    return n->server.primary && n->server.synced && !value_equals(n, "wsrep_ready", "OFF") &&
+           (value_equals(n, "wsrep_reject_queries", "NONE") || value_equals(n, "wsrep_reject_queries", ""));
 }
 
 bool doctor_any_usable(const struct doctor_facts *facts)
 {
     for (size_t i = 0; i < facts->node_count; i++)
-        if (doctor_usable(facts, &facts->nodes[i]))
+        if (doctor_node_usable(facts, &facts->nodes[i]))
             return true;
     return false;
 }
@@ -54,7 +54,7 @@ static enum finding_level level(const struct doctor_facts *facts)
 
 /* ---- endpoints ---- */
 
-static const char *remedy(const struct doctor_node *n)
+static const char *connect_advice(const struct doctor_node *n)
 {
     const char *advice = advice_for_connect(n->error);
 
@@ -62,17 +62,17 @@ static const char *remedy(const struct doctor_node *n)
                   : "check that mariadbd runs there, and that this host can reach its port or socket";
 }
 
-static void judge_unreached(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
+static void check_unreached(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
 {
-    findings_add(f, level(facts), "endpoint", n->endpoint, remedy(n),
+    findings_add(f, level(facts), "endpoint", n->endpoint, connect_advice(n),
                  "a sidecar cannot use it: %s (error %u)",
                  n->error_text[0] ? n->error_text : "no answer in time", n->error);
 }
 
-static void judge_version(const struct doctor_node *n, struct findings *f)
+static void check_version(const struct doctor_node *n, struct findings *f)
 {
     const char *wanted = VERSION_OLDEST;
-    enum version_result result = version_check(n->said.version, &wanted);
+    enum version_result result = version_check(n->server.version, &wanted);
     char action[64];
 
     switch (result) {
@@ -80,74 +80,74 @@ static void judge_version(const struct doctor_node *n, struct findings *f)
     case VERSION_OLD:
         snprintf(action, sizeof action, "upgrade it to %s or later", wanted);
         findings_add(f, FINDING_WARN, "version", n->endpoint, action,
-                     "MariaDB %s has known bugs that affect leases; they are fixed in %s", n->said.version,
+                     "MariaDB %s has known bugs that affect leases; they are fixed in %s", n->server.version,
                      wanted);
         break;
     case VERSION_FOREIGN:
         findings_add(f, FINDING_WARN, "version", n->endpoint, "use MariaDB " VERSION_OLDEST " or later",
                      "\"%s\" is not a known MariaDB version: galera-lease is tested with MariaDB only",
-                     n->said.version);
+                     n->server.version);
         break;
     }
 }
 
-static void judge_state(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
+static void check_state(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
 {
     size_t before = f->counts[FINDING_WARN] + f->counts[FINDING_FAIL];
 
-    if (n->said.wsrep_off && !facts->config->standalone) {
+    if (n->server.wsrep_off && !facts->config->standalone) {
         findings_add(f, level(facts), "replication", n->endpoint,
                      "SET GLOBAL wsrep_on = ON, and look at init_connect",
                      "wsrep_on is OFF for sessions: writes on this node do not reach the cluster, so no "
                      "member leads through it");
         return;
     }
-    if (n->kept_error == WORKER_ERROR_OTHER_CLUSTER && cluster_lacks_uuid(&n->said)) {
+    if (n->unusable_error == WORKER_ERROR_OTHER_CLUSTER && cluster_lacks_uuid(&n->server)) {
         findings_add(f, level(facts), "cluster", n->endpoint, CLUSTER_LACKS_UUID_ADVICE,
                      CLUSTER_LACKS_UUID_TEXT);
         return;
     }
-    if (n->kept_error == WORKER_ERROR_OTHER_CLUSTER) {
+    if (n->unusable_error == WORKER_ERROR_OTHER_CLUSTER) {
         findings_add(f, level(facts), "cluster", n->endpoint,
                      "if this node should be in the old cluster: stop it, remove its grastate.dat and start "
                      "it as a joining node. If the new cluster replaces the old one and the old nodes are "
                      "stopped: galera-lease init --accept-cluster",
-                     "%s", n->kept_text);
+                     "%s", n->unusable_reason);
         return;
     }
-    if (!n->said.galera && !facts->config->standalone) {
+    if (!n->server.galera && !facts->config->standalone) {
         findings_add(f, FINDING_FAIL, "quorum", n->endpoint,
                      "remove it from endpoints, or set wsrep_on=ON and a provider there",
                      "this server is not a member of a Galera cluster (or wsrep_on is off)");
         return;
     }
-    if (n->said.galera && !n->said.primary)
+    if (n->server.galera && !n->server.primary)
         findings_add(f, level(facts), "quorum", n->endpoint,
                      "bring the other nodes back; if the whole cluster is down, bootstrap it by hand",
                      "it is in a component that is %s: without a quorum no member can lead through it",
-                     n->said.status[0] ? n->said.status : "not Primary");
-    else if (n->said.galera && !n->said.synced)
+                     n->server.status[0] ? n->server.status : "not Primary");
+    else if (n->server.galera && !n->server.synced)
         findings_add(f, level(facts), "quorum", n->endpoint,
                      "wait until it has caught up (a donor, too), or remove it from endpoints",
                      "it is %s, not Synced: its data may be stale",
                      doctor_value(n, "wsrep_local_state_comment"));
-    if (!n->said.writable)
+    if (!n->server.writable)
         findings_add(f, level(facts), "quorum", n->endpoint,
                      "SET GLOBAL read_only = 0, once it may be written to",
                      "read_only is on: a lease cannot be written through it");
-    if (n->said.galera && !is(n, "wsrep_reject_queries", "NONE") &&
+    if (n->server.galera && !value_equals(n, "wsrep_reject_queries", "NONE") &&
         doctor_value(n, "wsrep_reject_queries")[0])
         findings_add(f, level(facts), "quorum", n->endpoint, "SET GLOBAL wsrep_reject_queries = NONE",
                      "wsrep_reject_queries is %s: it rejects statements",
                      doctor_value(n, "wsrep_reject_queries"));
     if (f->counts[FINDING_WARN] + f->counts[FINDING_FAIL] == before)
-        findings_add(f, FINDING_OK, "endpoint", n->endpoint, NULL, "%s%s%s, version %s", n->said.node_name,
-                     n->said.node_name[0] ? " is " : "",
-                     n->said.galera ? "Primary and Synced" : "a server without Galera", n->said.version);
+        findings_add(f, FINDING_OK, "endpoint", n->endpoint, NULL, "%s%s%s, version %s", n->server.node_name,
+                     n->server.node_name[0] ? " is " : "",
+                     n->server.galera ? "Primary and Synced" : "a server without Galera", n->server.version);
 }
 
 /* R9: if the epoch cannot be read on the controller's node, the controller never starts on this host. */
-static void judge_controller_endpoint(const struct doctor_facts *facts, struct findings *f)
+static void check_controller_endpoint(const struct doctor_facts *facts, struct findings *f)
 {
     const char *endpoint = config_controller_endpoint(facts->config);
 
@@ -157,10 +157,10 @@ static void judge_controller_endpoint(const struct doctor_facts *facts, struct f
         if (strcmp(n->endpoint, endpoint) != 0)
             continue;
         if (!n->reached && n->error == ER_ACCESS_DENIED_ERROR)
-            findings_add(f, FINDING_FAIL, "endpoint", endpoint, remedy(n),
+            findings_add(f, FINDING_FAIL, "endpoint", endpoint, connect_advice(n),
                          "the controller of this host uses this node, and it refuses the sidecar's login. "
                          "Open connections keep working; after a restart this member is not elected");
-        else if (!n->reached || (n->said.galera && !n->said.primary))
+        else if (!n->reached || (n->server.galera && !n->server.primary))
             findings_add(f, FINDING_WARN, "endpoint", endpoint,
                          "bring that database node back; if the controller uses another one, name it in "
                          "controller_endpoint",
@@ -168,19 +168,19 @@ static void judge_controller_endpoint(const struct doctor_facts *facts, struct f
     }
 }
 
-void judge_endpoints(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f)
 {
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
 
         if (!n->reached) {
-            judge_unreached(facts, n, f);
+            check_unreached(facts, n, f);
             continue;
         }
-        judge_state(facts, n, f);
-        judge_version(n, f);
+        check_state(facts, n, f);
+        check_version(n, f);
     }
-    judge_controller_endpoint(facts, f);
+    check_controller_endpoint(facts, f);
     if (facts->node_count == 1 && !facts->config->standalone)
         findings_add(f, FINDING_WARN, "endpoint", NULL, "list all nodes of the cluster in endpoints",
                      "there is one endpoint only: when that node goes down, this host cannot lead");
@@ -189,21 +189,21 @@ void judge_endpoints(const struct doctor_facts *facts, struct findings *f)
 /* ---- where writes go ---- */
 
 /* A wrong table engine is not included: the schema check reports it. */
-static bool filtered(const struct doctor_node *n)
+static bool is_not_replicated(const struct doctor_node *n)
 {
-    return n->kept_error == WORKER_ERROR_NOT_REPLICATED;
+    return n->unusable_error == WORKER_ERROR_NOT_REPLICATED;
 }
 
 /* The node answers reads, but does not accept a write of the lease. */
-static bool refused(const struct doctor_node *n)
+static bool refuses_writes(const struct doctor_node *n)
 {
-    return n->kept_error && !filtered(n) && n->kept_error != WORKER_ERROR_ENGINE &&
-           n->kept_error != WORKER_ERROR_OTHER_CLUSTER;
+    return n->unusable_error && !is_not_replicated(n) && n->unusable_error != WORKER_ERROR_ENGINE &&
+           n->unusable_error != WORKER_ERROR_OTHER_CLUSTER;
 }
 
-static void judge_refused(const struct doctor_node *n, bool any, struct findings *f)
+static void check_refused(const struct doctor_node *n, bool any, struct findings *f)
 {
-    if (n->kept_error == 2013)
+    if (n->unusable_error == 2013)
         findings_add(f, any ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
                      "SHOW PROCESSLIST on every node: DDL, flow control (wsrep_flow_control_paused) or a "
                      "full disk on one "
@@ -211,34 +211,35 @@ static void judge_refused(const struct doctor_node *n, bool any, struct findings
                      "it answers reads, but a write had no answer in time: no member can take or keep the "
                      "lease through it");
     else
-        findings_add(
-            f, any ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint, advice_for(n->kept_error),
-            "it answers reads, but refuses a write of the lease: %s (error %u)", n->kept_text, n->kept_error);
+        findings_add(f, any ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
+                     advice_for(n->unusable_error),
+                     "it answers reads, but refuses a write of the lease: %s (error %u)", n->unusable_reason,
+                     n->unusable_error);
 }
 
-void judge_replication(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_replication(const struct doctor_facts *facts, struct findings *f)
 {
     bool any = false;
 
     for (size_t i = 0; i < facts->node_count; i++)
-        any = any || (doctor_usable(facts, &facts->nodes[i]) && !filtered(&facts->nodes[i]) &&
-                      !refused(&facts->nodes[i]));
+        any = any || (doctor_node_usable(facts, &facts->nodes[i]) && !is_not_replicated(&facts->nodes[i]) &&
+                      !refuses_writes(&facts->nodes[i]));
     for (size_t i = 0; i < facts->node_count; i++)
-        if (refused(&facts->nodes[i]) && facts->database.freshness.evidence != EVIDENCE_PULSE)
-            judge_refused(&facts->nodes[i], any, f);
+        if (refuses_writes(&facts->nodes[i]) && facts->database.freshness.evidence != EVIDENCE_PULSE)
+            check_refused(&facts->nodes[i], any, f);
     for (size_t i = 0; i < facts->node_count; i++)
-        if (filtered(&facts->nodes[i]))
+        if (is_not_replicated(&facts->nodes[i]))
             findings_add(f, any ? FINDING_WARN : FINDING_FAIL, "replication", facts->nodes[i].endpoint,
                          "remove galera_lease from binlog_ignore_db in that server's configuration, or add "
                          "it to binlog_do_db; then restart the server",
-                         "%s", facts->nodes[i].kept_text);
+                         "%s", facts->nodes[i].unusable_reason);
 }
 
 /* ---- the cluster ---- */
 
-static bool same_history(const struct doctor_node *a, const struct doctor_node *b)
+static bool same_cluster_uuid(const struct doctor_node *a, const struct doctor_node *b)
 {
-    return is(a, "wsrep_cluster_state_uuid", doctor_value(b, "wsrep_cluster_state_uuid"));
+    return value_equals(a, "wsrep_cluster_state_uuid", doctor_value(b, "wsrep_cluster_state_uuid"));
 }
 
 /* Both views must be steady together for this long: nodes learn of a change at different times. */
@@ -258,25 +259,26 @@ static bool same_view(const struct doctor_view *v, const struct doctor_view *w)
 }
 
 /* Two halves of a split cluster may have the same size and conf_id. Only counting the servers shows that. */
-static bool too_many(const struct doctor_facts *facts, const struct doctor_node *first)
+static bool servers_exceed_size(const struct doctor_facts *facts, const struct doctor_node *first)
 {
     size_t servers = 0;
 
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
-        bool again = false;
+        bool duplicate = false;
 
         for (size_t j = 0; j < i; j++)
-            again = again || (facts->nodes[j].reached && facts->nodes[j].said.instance == n->said.instance);
-        servers += !again && same_history(first, n) && both_steady(&first->view, &n->view) &&
+            duplicate = duplicate ||
+                        (facts->nodes[j].reached && facts->nodes[j].server.instance == n->server.instance);
+        servers += !duplicate && same_cluster_uuid(first, n) && both_steady(&first->view, &n->view) &&
                    same_view(&first->view, &n->view);
     }
     return servers > first->view.size;
 }
 
 /* Compares the nodes of one cluster. False: there are two components, and each may have a leader. */
-static bool judge_one_component(const struct doctor_facts *facts, const struct doctor_node *first,
-                                struct findings *f)
+static bool check_single_component(const struct doctor_facts *facts, const struct doctor_node *first,
+                                   struct findings *f)
 {
     static const char fix[] =
         "check again in half a minute, while no DDL runs: a node that was frozen or cut off may not know "
@@ -286,12 +288,12 @@ static bool judge_one_component(const struct doctor_facts *facts, const struct d
     bool one = true;
 
     for (size_t i = 0; i < facts->node_count && !first->view.steady; i++)
-        if (same_history(first, &facts->nodes[i]) && facts->nodes[i].view.steady)
+        if (same_cluster_uuid(first, &facts->nodes[i]) && facts->nodes[i].view.steady)
             first = &facts->nodes[i];
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
 
-        if (!same_history(first, n) || !both_steady(&first->view, &n->view) ||
+        if (!same_cluster_uuid(first, n) || !both_steady(&first->view, &n->view) ||
             same_view(&first->view, &n->view))
             continue;
         findings_add(f, FINDING_FAIL, "cluster", n->endpoint, fix,
@@ -300,7 +302,7 @@ static bool judge_one_component(const struct doctor_facts *facts, const struct d
                      n->view.size, n->view.conf_id, first->endpoint, first->view.size, first->view.conf_id);
         one = false;
     }
-    if (one && too_many(facts, first)) {
+    if (one && servers_exceed_size(facts, first)) {
         findings_add(f, FINDING_FAIL, "cluster", NULL, fix,
                      "more servers say that they are Primary than the %" PRIu64
                      " node(s) of their component: there are two components, and each may have a leader",
@@ -312,14 +314,14 @@ static bool judge_one_component(const struct doctor_facts *facts, const struct d
 
 /* False: the nodes disagree, but one of them was changing or lagging. That proves neither one component nor
  * two. */
-static bool judge_views_agree(const struct doctor_facts *facts, const struct doctor_node *first,
+static bool check_views_agree(const struct doctor_facts *facts, const struct doctor_node *first,
                               struct findings *f)
 {
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
 
-        if (!n->said.primary || !same_history(first, n) || n->view.size == 0 || first->view.size == 0 ||
-            same_view(&first->view, &n->view))
+        if (!n->server.primary || !same_cluster_uuid(first, n) || n->view.size == 0 ||
+            first->view.size == 0 || same_view(&first->view, &n->view))
             continue;
         findings_add(f, FINDING_WARN, "cluster", n->endpoint, "check again in half a minute",
                      "it sees %" PRIu64 " node(s) and %s sees %" PRIu64
@@ -330,7 +332,7 @@ static bool judge_views_agree(const struct doctor_facts *facts, const struct doc
     return true;
 }
 
-static void judge_same_cluster(const struct doctor_facts *facts, struct findings *f)
+static void check_same_cluster(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_node *first = NULL;
     bool differ = false;
@@ -339,38 +341,39 @@ static void judge_same_cluster(const struct doctor_facts *facts, struct findings
         const struct doctor_node *n = &facts->nodes[i];
         const char *uuid = doctor_value(n, "wsrep_cluster_state_uuid");
 
-        if (!n->reached || !n->said.galera || uuid[0] == '\0' || !n->said.primary ||
-            n->kept_error == WORKER_ERROR_OTHER_CLUSTER) /* reported with the endpoint; it has no leader */
+        if (!n->reached || !n->server.galera || uuid[0] == '\0' || !n->server.primary ||
+            n->unusable_error ==
+                WORKER_ERROR_OTHER_CLUSTER) /* reported with the endpoint; it has no leader */
             continue;
         for (size_t j = 0; j < i; j++)
-            if (facts->nodes[j].reached && facts->nodes[j].said.instance == n->said.instance)
+            if (facts->nodes[j].reached && facts->nodes[j].server.instance == n->server.instance)
                 findings_add(f, FINDING_WARN, "cluster", n->endpoint, "list each node only once",
                              "this is the same server as %s: it adds no redundancy",
                              facts->nodes[j].endpoint);
         if (!first) {
             first = n;
-        } else if (!is(first, "wsrep_cluster_state_uuid", uuid)) {
+        } else if (!value_equals(first, "wsrep_cluster_state_uuid", uuid)) {
             findings_add(f, FINDING_FAIL, "cluster", n->endpoint, "remove the endpoints of the wrong cluster",
                          "it belongs to another cluster (%s) than %s (%s): each would have a leader", uuid,
                          first->endpoint, doctor_value(first, "wsrep_cluster_state_uuid"));
             differ = true;
         }
     }
-    if (first && (!judge_one_component(facts, first, f) || !judge_views_agree(facts, first, f)))
+    if (first && (!check_single_component(facts, first, f) || !check_views_agree(facts, first, f)))
         return;
     if (first && !differ)
         findings_add(f, FINDING_OK, "cluster", NULL, NULL,
                      "all endpoints that answer belong to one cluster of %s node(s)",
                      doctor_value(first, "wsrep_cluster_size"));
-    if (first && is(first, "wsrep_cluster_size", "1"))
+    if (first && value_equals(first, "wsrep_cluster_size", "1"))
         findings_add(f, FINDING_WARN, "cluster", NULL, "use three nodes",
                      "the cluster has one node: when it is down, nobody leads");
-    if (first && is(first, "wsrep_cluster_size", "2"))
+    if (first && value_equals(first, "wsrep_cluster_size", "2"))
         findings_add(f, FINDING_WARN, "cluster", NULL, "add a third node, or an arbitrator (garbd)",
                      "the cluster has two nodes: the loss of either can leave the other without a quorum");
 }
 
-static void judge_versions_agree(const struct doctor_facts *facts, struct findings *f)
+static void check_versions_agree(const struct doctor_facts *facts, struct findings *f)
 {
     static const char *const names[] = {"version", "wsrep_provider_version"};
     const struct doctor_node *first = NULL;
@@ -378,10 +381,10 @@ static void judge_versions_agree(const struct doctor_facts *facts, struct findin
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
 
-        if (!n->reached || !n->said.galera)
+        if (!n->reached || !n->server.galera)
             continue;
         for (size_t k = 0; first && k < 2; k++)
-            if (!is(first, names[k], doctor_value(n, names[k])))
+            if (!value_equals(first, names[k], doctor_value(n, names[k])))
                 findings_add(f, FINDING_WARN, "version", n->endpoint,
                              "finish the upgrade: run the same version on every node", "%s %s here, %s at %s",
                              k == 0 ? "MariaDB" : "the Galera provider is", doctor_value(n, names[k]),
@@ -393,8 +396,8 @@ static void judge_versions_agree(const struct doctor_facts *facts, struct findin
                      doctor_value(first, "wsrep_provider_version"));
 }
 
-void judge_cluster(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_cluster(const struct doctor_facts *facts, struct findings *f)
 {
-    judge_same_cluster(facts, f);
-    judge_versions_agree(facts, f);
+    check_same_cluster(facts, f);
+    check_versions_agree(facts, f);
 }

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "doctor/judge.h"
+#include "doctor/check.h"
 
 #define INIT "run galera-lease init with this configuration"
 
@@ -19,7 +19,8 @@ static size_t warn(struct findings *f, const char *where, const char *cause, con
     snprintf(fix, sizeof fix,
              "%s. Until then, before each long schema change: galera-lease hold --for TIME --reason TEXT",
              remedy);
-    findings_add(f, FINDING_LATER, "stall", where, fix, "a long write stall stops the controller: %s", cause);
+    findings_add(f, FINDING_NOTICE, "stall", where, fix, "a long write stall stops the controller: %s",
+                 cause);
     return 1;
 }
 
@@ -50,7 +51,7 @@ static size_t check_pulse(const struct doctor_node *n, struct findings *f)
 
     if (!n->pulse_refused)
         return 0;
-    if (!n->said.writable)
+    if (!n->server.writable)
         return warn(f, n->endpoint, "read_only is on, so this node refuses pulses",
                     "SET GLOBAL read_only = 0");
     if (n->pulse_error == 0)
@@ -67,12 +68,12 @@ static size_t check_pulse(const struct doctor_node *n, struct findings *f)
 
 static bool in_cluster(const struct doctor_node *n)
 {
-    return n->reached && n->said.galera && n->said.primary;
+    return n->reached && n->server.galera && n->server.primary;
 }
 
 static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
 {
-    size_t answers = 0, nodes = 0;
+    size_t reachable = 0, nodes = 0;
     uint64_t size = 0;
     char cause[DOCTOR_TEXT_MAX];
 
@@ -83,16 +84,16 @@ static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
         if (!in_cluster(n))
             continue;
         for (size_t j = 0; j < i; j++)
-            repeated = repeated ||
-                       (in_cluster(&facts->nodes[j]) && facts->nodes[j].said.instance == n->said.instance);
-        answers++;
+            repeated = repeated || (in_cluster(&facts->nodes[j]) &&
+                                    facts->nodes[j].server.instance == n->server.instance);
+        reachable++;
         nodes += !repeated;
         size = n->view.size > size ? n->view.size : size;
     }
     if (nodes >= size)
         return 0;
     snprintf(cause, sizeof cause, "this host reaches %zu of the cluster's %" PRIu64 " nodes", nodes, size);
-    if (answers < facts->node_count && facts->node_count - answers + nodes >= size)
+    if (reachable < facts->node_count && facts->node_count - reachable + nodes >= size)
         return warn(f, NULL, cause, "make all endpoints reachable from this host");
     if (facts->node_count == 1 && strncmp(facts->nodes[0].endpoint, "unix:", 5) == 0)
         return warn(f, NULL, cause,
@@ -103,7 +104,7 @@ static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
                 "arbitrator (garbd) takes no pulses: replace it with a database node");
 }
 
-static bool wanted(const struct doctor_facts *facts)
+static bool protection_enabled(const struct doctor_facts *facts)
 {
     return !facts->config->standalone && facts->config->stall_timeout_ns != 0 && facts->database.lease_found;
 }
@@ -112,7 +113,7 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
 {
     const struct doctor_database *d = &facts->database;
 
-    if (!wanted(facts))
+    if (!protection_enabled(facts))
         return 0;
     size_t count = facts->config->priority > 0 ? check_roster(facts, f) : 0;
 
@@ -132,7 +133,8 @@ void doctor_check_stall_protection(const struct doctor_facts *facts, struct find
     if (!facts->config->standalone && facts->config->stall_timeout_ns == 0)
         findings_add(f, FINDING_SKIP, "stall", NULL, NULL,
                      "stall_timeout is 0: run galera-lease hold before each long schema change");
-    if (!wanted(facts) || doctor_check_stall_setup(facts, f) > 0 || d->freshness.evidence != EVIDENCE_RENEWAL)
+    if (!protection_enabled(facts) || doctor_check_stall_setup(facts, f) > 0 ||
+        d->freshness.evidence != EVIDENCE_RENEWAL)
         return;
     if (d->row.marked)
         findings_add(f, FINDING_OK, "stall", NULL, NULL, "%s would keep leading through a write stall",

@@ -2,8 +2,8 @@
  * The doctor's facts for a healthy lease with three nodes and three members. x holds the facts, f the
  * findings. faults.h has the faults.
  */
-#ifndef TEST_DOCTOR_KIT_H
-#define TEST_DOCTOR_KIT_H
+#ifndef TEST_DOCTOR_FIXTURE_H
+#define TEST_DOCTOR_FIXTURE_H
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,28 +12,28 @@
 
 #include <cmocka.h>
 
-#include "doctor/judge.h"
+#include "doctor/check.h"
 
-extern struct doctor_facts x;
+extern struct doctor_facts facts;
 extern struct config config;
-extern struct findings f;
+extern struct findings findings;
 extern struct rows_member members[3];
 
 /* Resets all of the above to the healthy state. */
-void healthy(void);
+void fixture_reset(void);
 /* What @n says of its variable @name. */
-void set(struct doctor_node *n, const char *name, const char *text);
+void set_value(struct doctor_node *n, const char *name, const char *text);
 /* One more line of SHOW GRANTS. */
-void grant(const char *text);
+void add_grant(const char *text);
 /* The lease's ttl, and the times that follow from it. */
-void ttl(unsigned s);
+void set_ttl(unsigned s);
 /* Prints all findings, to explain a failed test. */
-void print_all(void);
+void print_findings(void);
 
 /* One function per test file. Each returns the number of failed tests. */
-int doctor_verdicts(void);
-int doctor_provider(void);
-int doctor_stall(void);
-int doctor_watchdog(void);
+int doctor_findings_tests(void);
+int doctor_provider_tests(void);
+int doctor_stall_tests(void);
+int doctor_watchdog_tests(void);
 
 #endif

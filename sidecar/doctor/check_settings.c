@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "doctor/judge.h"
+#include "doctor/check.h"
 #include "doctor/provider.h"
 #include "util/parse.h"
 
 static const struct {
     const char *name, *wanted; /* a name with a dot is a provider option */
     enum finding_level level;
-    const char *means, *fix; /* fix NULL: set the provider option at run time */
+    const char *effect, *fix; /* fix NULL: set the provider option at run time */
 } settings[] = {
     {"pc.ignore_sb", "false", FINDING_FAIL,
      "both halves of a split cluster keep running, and each has a leader", NULL},
@@ -50,7 +50,7 @@ static void provider_fix(const struct doctor_node *n, const char *name, const ch
              value);
 }
 
-static void judge_setting(const struct doctor_node *n, size_t i, struct findings *f)
+static void check_setting(const struct doctor_node *n, size_t i, struct findings *f)
 {
     char value[96] = "", fix[FINDINGS_TEXT_MAX];
 
@@ -60,17 +60,17 @@ static void judge_setting(const struct doctor_node *n, size_t i, struct findings
         snprintf(value, sizeof value, "%s", doctor_value(n, settings[i].name));
     if (value[0] == '\0')
         findings_add(f, FINDING_SKIP, "setting", n->endpoint, NULL, "%s could not be read", settings[i].name);
-    else if (!provider_same(value, settings[i].wanted)) {
+    else if (!provider_value_equals(value, settings[i].wanted)) {
         provider_fix(n, settings[i].name, settings[i].wanted, fix, sizeof fix);
         findings_add(f, settings[i].level, "setting", n->endpoint, settings[i].fix ? settings[i].fix : fix,
-                     "%s is %s, not %s: %s", settings[i].name, value, settings[i].wanted, settings[i].means);
+                     "%s is %s, not %s: %s", settings[i].name, value, settings[i].wanted, settings[i].effect);
     }
 }
 
 /*
  * Spare connections are used at least every few seconds. They are useless if the server closes them sooner.
  */
-static void judge_wait_timeout(const struct doctor_facts *facts, const struct doctor_node *n,
+static void check_wait_timeout(const struct doctor_facts *facts, const struct doctor_node *n,
                                struct findings *f)
 {
     uint64_t seconds, wanted = 3 * facts->config->timing.ttl_ns / LEASE_NS_PER_S + 1;
@@ -82,29 +82,30 @@ static void judge_wait_timeout(const struct doctor_facts *facts, const struct do
                      seconds);
 }
 
-void judge_settings(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_settings(const struct doctor_facts *facts, struct findings *f)
 {
-    size_t before = f->count, looked = 0;
+    size_t before = f->count, checked = 0;
 
     for (size_t n = 0; n < facts->node_count; n++) {
         if (!facts->nodes[n].reached)
             continue;
-        for (size_t i = 0; facts->nodes[n].said.galera && i < sizeof settings / sizeof settings[0]; i++)
-            judge_setting(&facts->nodes[n], i, f);
-        judge_wait_timeout(facts, &facts->nodes[n], f);
-        looked += facts->nodes[n].said.galera;
+        for (size_t i = 0; facts->nodes[n].server.galera && i < sizeof settings / sizeof settings[0]; i++)
+            check_setting(&facts->nodes[n], i, f);
+        check_wait_timeout(facts, &facts->nodes[n], f);
+        checked += facts->nodes[n].server.galera;
     }
-    if (looked > 0 && f->count == before)
+    if (checked > 0 && f->count == before)
         findings_add(f, FINDING_OK, "setting", NULL, NULL,
                      "quorum rules, commit order, log flushing and wait_timeout are correct on %zu node(s)",
-                     looked);
+                     checked);
 }
 
 /* ---- clocks ---- */
 
 #define OFFSET_MAX_US 2000000 /* matters only for the times in the history */
 
-static void judge_offset(const struct doctor_node *n, int64_t offset_us, int64_t error_us, struct findings *f)
+static void check_clock_offset(const struct doctor_node *n, int64_t offset_us, int64_t error_us,
+                               struct findings *f)
 {
     if (llabs(offset_us) - error_us > OFFSET_MAX_US)
         findings_add(f, FINDING_WARN, "clock", n->endpoint, "run a time service (chrony) on every host",
@@ -119,24 +120,24 @@ static void judge_offset(const struct doctor_node *n, int64_t offset_us, int64_t
 }
 
 /* Uses two readings, 0.6 s apart. Reports a wrong rate only if it is certain. */
-static void judge_rate(const struct doctor_node *n, struct findings *f)
+static void check_clock_rate(const struct doctor_node *n, struct findings *f)
 {
     const struct doctor_sample *a = &n->samples[0], *b = &n->samples[1];
-    double moved = (double)(b->server_us - a->server_us) * 1e3, most, least;
+    double moved = (double)(b->server_us - a->server_us) * 1e3, max_rate, min_rate;
 
     if (b->before_ns <= a->after_ns)
         return;
-    most = moved / (double)(b->before_ns - a->after_ns);
-    least = moved / (double)(b->after_ns - a->before_ns);
-    if (least > 1.0 + 1.0 / LEASE_EPSILON_DIVISOR || most < 1.0 - 1.0 / LEASE_EPSILON_DIVISOR)
+    max_rate = moved / (double)(b->before_ns - a->after_ns);
+    min_rate = moved / (double)(b->after_ns - a->before_ns);
+    if (min_rate > 1.0 + 1.0 / LEASE_EPSILON_DIVISOR || max_rate < 1.0 - 1.0 / LEASE_EPSILON_DIVISOR)
         findings_add(f, FINDING_WARN, "clock", n->endpoint,
                      "check that host's time service: its clock may have just been set, or is being slewed",
                      "its clock ran at %.2f to %.2f times the rate of this host's during the check: a lease "
                      "tolerates 1 %%",
-                     least, most);
+                     min_rate, max_rate);
 }
 
-void judge_clocks(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_clocks(const struct doctor_facts *facts, struct findings *f)
 {
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
@@ -144,8 +145,8 @@ void judge_clocks(const struct doctor_facts *facts, struct findings *f)
 
         if (!n->reached || n->sample_count == 0)
             continue;
-        judge_offset(n, s->server_us - s->wall_us, (int64_t)(s->after_ns - s->before_ns) / 2000, f);
+        check_clock_offset(n, s->server_us - s->wall_us, (int64_t)(s->after_ns - s->before_ns) / 2000, f);
         if (n->sample_count > 1)
-            judge_rate(n, f);
+            check_clock_rate(n, f);
     }
 }

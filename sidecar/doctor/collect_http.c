@@ -8,13 +8,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "doctor/look.h"
+#include "doctor/collect.h"
 #include "hook/hook.h"
 
 #define LIMIT_NS LEASE_NS_PER_S
 
 /* Returns a connecting socket, or -1 with errno. Numeric addresses only: a name lookup has no time limit. */
-static int begin(const struct rows_member *m)
+static int start_connect(const struct rows_member *m)
 {
     const struct addrinfo wanted = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
     struct addrinfo *found = NULL;
@@ -36,7 +36,7 @@ static int begin(const struct rows_member *m)
     return fd;
 }
 
-static bool connected(int fd)
+static bool is_connected(int fd)
 {
     int error = 0;
     socklen_t size = sizeof error;
@@ -45,7 +45,7 @@ static bool connected(int fd)
 }
 
 /* Waits until every port has answered, or until the time limit. */
-static void await(struct pollfd *fds, bool *away, size_t count)
+static void wait_for_connects(struct pollfd *fds, bool *unreachable, size_t count)
 {
     uint64_t end = hook_now_ns() + LIMIT_NS;
 
@@ -56,7 +56,7 @@ static void await(struct pollfd *fds, bool *away, size_t count)
         for (size_t i = 0; i < count; i++) {
             open += fds[i].fd >= 0;
             if (fds[i].fd >= 0 && fds[i].revents) {
-                away[i] = !connected(fds[i].fd);
+                unreachable[i] = !is_connected(fds[i].fd);
                 close(fds[i].fd);
                 fds[i].fd = -1;
                 open--;
@@ -71,7 +71,7 @@ static void await(struct pollfd *fds, bool *away, size_t count)
             close(fds[i].fd);
 }
 
-void look_http(struct doctor_facts *facts)
+void doctor_collect_http(struct doctor_facts *facts)
 {
     struct doctor_database *d = &facts->database;
     const char *listen = facts->config->http_listen;
@@ -81,18 +81,18 @@ void look_http(struct doctor_facts *facts)
         return;
     struct pollfd *fds = calloc(d->member_count + 1, sizeof *fds);
 
-    d->http_away = calloc(d->member_count + 1, sizeof *d->http_away);
-    for (size_t i = 0; fds && d->http_away && i < d->member_count; i++) {
+    d->http_unreachable = calloc(d->member_count + 1, sizeof *d->http_unreachable);
+    for (size_t i = 0; fds && d->http_unreachable && i < d->member_count; i++) {
         const struct rows_member *m = &d->members[i];
         bool other = strcmp(m->member.name, facts->config->member) != 0;
 
         fds[i] = (struct pollfd){.fd = -1, .events = POLLOUT};
         if (!other || m->http_port == 0 || m->address[0] == '\0')
             continue;
-        fds[i].fd = begin(m);
-        d->http_away[i] = fds[i].fd >= 0 || errno != EAGAIN; /* until it answers */
+        fds[i].fd = start_connect(m);
+        d->http_unreachable[i] = fds[i].fd >= 0 || errno != EAGAIN; /* until it answers */
     }
-    if (fds && d->http_away)
-        await(fds, d->http_away, d->member_count);
+    if (fds && d->http_unreachable)
+        wait_for_connects(fds, d->http_unreachable, d->member_count);
     free(fds);
 }

@@ -7,7 +7,7 @@
 #include "db/pulse.h"
 #include "db/statement.h"
 #include "db/blocking.h"
-#include "doctor/look.h"
+#include "doctor/collect.h"
 #include "util/cleanup.h"
 
 #define ERROR_NO_ANSWER 2013 /* the connector's code for a lost connection */
@@ -19,7 +19,7 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
 
-        if (!doctor_usable(facts, n))
+        if (!doctor_node_usable(facts, n))
             continue;
         if (n->freshness.stale_ms == 0)
             return n;
@@ -31,7 +31,7 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 /* Constant names keep the server from opening other tables. There is a pulse table for each lease. */
 #define OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%'"
 
-static void ask_tables(struct blocking *db, struct doctor_database *d)
+static void query_tables(struct blocking *db, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
@@ -43,7 +43,7 @@ static void ask_tables(struct blocking *db, struct doctor_database *d)
                        " AND table_type = 'BASE TABLE'",
                        &t, &error) != BLOCKING_OK)
         return;
-    d->tables_asked = true;
+    d->tables_read = true;
     for (size_t i = 0; i < t->rows && d->table_count < DOCTOR_TABLES_MAX; i++) {
         table_sanitise(d->tables[d->table_count].name, sizeof d->tables[0].name, table_text(t, i, 0));
         table_sanitise(d->tables[d->table_count].engine, sizeof d->tables[0].engine, table_text(t, i, 1));
@@ -51,7 +51,7 @@ static void ask_tables(struct blocking *db, struct doctor_database *d)
     }
 }
 
-static void ask_rights(struct blocking *db, struct doctor_database *d)
+static void query_grants(struct blocking *db, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *role = NULL, *grants = NULL;
     struct blocking_error error;
@@ -65,7 +65,7 @@ static void ask_rights(struct blocking *db, struct doctor_database *d)
             table_sanitise(d->grants[d->grant_count++], DOCTOR_GRANT_MAX, table_text(grants, i, 0));
 }
 
-static void ask_notices(struct blocking *db, const char *lease, struct doctor_database *d)
+static void query_lease_summary(struct blocking *db, const char *lease, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
@@ -86,7 +86,7 @@ static void ask_notices(struct blocking *db, const char *lease, struct doctor_da
         return;
     table_u64(t, 0, 0, &d->open_alarms);
     table_u64(t, 0, 2, &d->unrenewed_s);
-    d->held_longer = table_u64(t, 0, 1, &held) && held > 0;
+    d->on_hold = table_u64(t, 0, 1, &held) && held > 0;
 }
 
 static bool pulse_readable(struct blocking *db, const char *lease)
@@ -99,7 +99,7 @@ static bool pulse_readable(struct blocking *db, const char *lease)
     return blocking_query(db, false, sql, &t, &error) == BLOCKING_OK && table_cell(t, 0, 0);
 }
 
-static void ask_lease(struct blocking *db, const struct config *c, struct doctor_database *d)
+static void query_lease(struct blocking *db, const struct config *c, struct doctor_database *d)
 {
     const char *lease = c->name;
     struct blocking_error error = {0};
@@ -116,7 +116,7 @@ static void ask_lease(struct blocking *db, const struct config *c, struct doctor
     }
 }
 
-void look_database(const struct look_login *l, struct doctor_facts *facts)
+void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *facts)
 {
     const struct doctor_node *n = choose_node(facts);
     struct doctor_database *d = &facts->database;
@@ -138,24 +138,24 @@ void look_database(const struct look_login *l, struct doctor_facts *facts)
     if (blocking_open(&k, &db, &error) != BLOCKING_OK)
         return;
     d->endpoint = n->endpoint;
-    d->looked = true;
-    ask_rights(db, d);
-    ask_tables(db, d);
+    d->connected = true;
+    query_grants(db, d);
+    query_tables(db, d);
     schema_report(db, &d->schema);
-    ask_notices(db, l->config->name, d);
+    query_lease_summary(db, l->config->name, d);
     cluster_read_accepted(db, accepted);
-    d->accepted = accepted[0] != '\0';
-    ask_lease(db, l->config, d);
+    d->cluster_recorded = accepted[0] != '\0';
+    query_lease(db, l->config, d);
     blocking_crash_loop(db, l->config->name,
                         crash_loop_window(&l->config->timing, l->config->restart_window_ns), &d->crash_loop,
                         &error);
 }
 
-void look_deinit(struct doctor_facts *facts)
+void doctor_facts_deinit(struct doctor_facts *facts)
 {
     free(facts->database.members);
-    free(facts->database.http_away);
-    facts->database.http_away = NULL;
+    free(facts->database.http_unreachable);
+    facts->database.http_unreachable = NULL;
     facts->database.members = NULL;
     facts->database.member_count = 0;
 }

@@ -3,38 +3,39 @@
  * Collects the facts and changes nothing: no statement writes, no hook but `check` runs, and systemd is only
  * queried.
  *
- * Thread: the caller's. look_nodes() starts one thread per endpoint and joins them before it returns.
+ * Thread: the caller's. doctor_collect_nodes() starts one thread per endpoint and joins them before it
+ * returns.
  */
 #include "doctor/facts.h"
 
 /* How to log in, as a sidecar of @config would. @password NULL: none. */
-struct look_login {
+struct doctor_login {
     const struct config *config;
     const char *password;
     uint64_t limit_ns; /* for everything asked through one connection */
 };
 
 /* Queries all endpoints in parallel, so a silent endpoint does not delay the others. */
-void look_nodes(const struct look_login *login, struct doctor_facts *facts);
+void doctor_collect_nodes(const struct doctor_login *login, struct doctor_facts *facts);
 
 /* Reads the contents of the database through one usable endpoint. */
-void look_database(const struct look_login *login, struct doctor_facts *facts);
+void doctor_collect_database(const struct doctor_login *login, struct doctor_facts *facts);
 
 /*
  * Tries the HTTP ports of the other members, if this member also serves HTTP to other hosts. Blocks for one
  * second at most.
  */
-void look_http(struct doctor_facts *facts);
+void doctor_collect_http(struct doctor_facts *facts);
 
 /* Sidecar, guardian, launcher, unit. */
-void look_host(struct doctor_facts *facts);
+void doctor_collect_host(struct doctor_facts *facts);
 
-void look_certificates(struct doctor_facts *facts);
+void doctor_collect_certificates(struct doctor_facts *facts);
 
 /* Runs the check hook. Blocks for check_budget at most. */
-void look_check_hook(struct doctor_facts *facts);
+void doctor_collect_check_hook(struct doctor_facts *facts);
 
-void look_deinit(struct doctor_facts *facts);
+void doctor_facts_deinit(struct doctor_facts *facts);
 
-/* A part of look_host(). */
-void look_units(struct doctor_facts *facts);
+/* A part of doctor_collect_host(). */
+void doctor_collect_units(struct doctor_facts *facts);

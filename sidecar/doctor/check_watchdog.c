@@ -1,5 +1,5 @@
 /* The watchdog: for the sidecar that runs, and for the one that starts next. */
-#include "doctor/judge.h"
+#include "doctor/check.h"
 
 static void report(const struct config *c, const struct config_watchdog *w, const char *when,
                    struct findings *f)
@@ -13,12 +13,12 @@ static void report(const struct config *c, const struct config_watchdog *w, cons
         needed ? "This member does not lead" : "This host is not reset if its controller cannot be stopped");
 }
 
-void judge_watchdog(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_watchdog(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
     const struct config_watchdog *now = &h->watchdog, *next = &h->next_watchdog;
 
-    if (!h->sidecar || !h->answers) {
+    if (!h->sidecar_running || !h->responsive) {
         if (next->fault[0])
             report(facts->config, next, "", f);
     } else if (next->advice[0]) {

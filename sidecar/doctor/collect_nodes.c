@@ -10,7 +10,7 @@
 #include "db/blocking.h"
 #include "db/advice.h"
 #include "db/pulse.h"
-#include "doctor/look.h"
+#include "doctor/collect.h"
 #include "util/cleanup.h"
 #include "util/thread.h"
 
@@ -18,14 +18,14 @@
 #define CLOCK_PAUSE_NS (600 * LEASE_NS_PER_MS)
 
 /* Endpoints of one server take turns with their test writes. Otherwise both could be admitted, and stay. */
-struct server_turn {
+struct server_mutex {
     _Atomic uint64_t instance; /* 0: unused */
     pthread_mutex_t lock;
 };
 
-struct asking {
-    struct server_turn *turns; /* shared; as many as there are endpoints */
-    const struct look_login *login;
+struct node_probe {
+    struct server_mutex *mutexes; /* shared; as many as there are endpoints */
+    const struct doctor_login *login;
     struct doctor_node *node;
     struct thread thread;
     bool started;
@@ -47,7 +47,7 @@ static int64_t wall_us(void)
     return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
 }
 
-static void ask_values(struct blocking *db, struct doctor_node *n, const char *sql)
+static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
@@ -62,7 +62,7 @@ static void ask_values(struct blocking *db, struct doctor_node *n, const char *s
 }
 
 /* Reads the options in pieces, because they may exceed the size limit of a cell. */
-static void ask_provider(struct blocking *db, struct doctor_node *n)
+static void query_provider_options(struct blocking *db, struct doctor_node *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
@@ -79,7 +79,7 @@ static void ask_provider(struct blocking *db, struct doctor_node *n)
 }
 
 /* Reads the view once. It is not steady if a condition is not met or the query fails. */
-static struct doctor_view ask_view(struct blocking *db)
+static struct doctor_view query_view(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct doctor_view v = {.from_ns = monotonic_ns()};
@@ -109,7 +109,7 @@ static struct doctor_view ask_view(struct blocking *db)
     return v;
 }
 
-static struct doctor_view between(const struct doctor_view *first, const struct doctor_view *second)
+static struct doctor_view merge_views(const struct doctor_view *first, const struct doctor_view *second)
 {
     return (struct doctor_view){.steady = first->steady && second->steady &&
                                           first->conf_id == second->conf_id && first->size == second->size,
@@ -119,7 +119,7 @@ static struct doctor_view between(const struct doctor_view *first, const struct 
                                 .to_ns = second->from_ns};
 }
 
-static void ask_clock(struct blocking *db, struct doctor_node *n)
+static void query_clock(struct blocking *db, struct doctor_node *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct doctor_sample s = {.before_ns = monotonic_ns(), .wall_us = wall_us()};
@@ -139,7 +139,7 @@ static void ask_clock(struct blocking *db, struct doctor_node *n)
 /*
  * Accepts any node that allows a login, even without a quorum. Rights, schema and rules are judged elsewhere.
  */
-static int open_node(const struct look_login *l, const struct doctor_node *n, bool as_sidecar,
+static int open_node(const struct doctor_login *l, const struct doctor_node *n, bool as_sidecar,
                      struct blocking **ret, struct blocking_error *ret_error)
 {
     struct access_endpoint endpoint;
@@ -166,34 +166,34 @@ static int open_node(const struct look_login *l, const struct doctor_node *n, bo
 }
 
 /* Tests only writable nodes: a node without a quorum would block. */
-static void ask_replication(const struct look_login *l, struct doctor_node *n)
+static void probe_replication(const struct doctor_login *l, struct doctor_node *n)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct blocking_error error = {0};
 
-    if (!n->said.galera || !n->said.primary || !n->said.synced || !n->said.writable)
+    if (!n->server.galera || !n->server.primary || !n->server.synced || !n->server.writable)
         return;
     if (open_node(l, n, true, &db, &error) == BLOCKING_OK)
         blocking_check_replication(db, l->limit_ns / 4, &error);
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
         error.error != WORKER_ERROR_OTHER_CLUSTER && !advice_for(error.error))
         return; /* no error, or a temporary error */
-    n->kept_error = error.error;
-    snprintf(n->kept_text, sizeof n->kept_text, "%s", error.text);
+    n->unusable_error = error.error;
+    snprintf(n->unusable_reason, sizeof n->unusable_reason, "%s", error.text);
 }
 
-static pthread_mutex_t *server_lock(struct server_turn *turn, uint64_t instance)
+static pthread_mutex_t *server_lock(struct server_mutex *mutex, uint64_t instance)
 {
-    for (;; turn++) {
+    for (;; mutex++) {
         uint64_t found = 0;
 
-        if (atomic_compare_exchange_strong(&turn->instance, &found, instance) || found == instance)
-            return &turn->lock;
+        if (atomic_compare_exchange_strong(&mutex->instance, &found, instance) || found == instance)
+            return &mutex->lock;
     }
 }
 
 /* The leader's survey. It changes nothing. */
-static void test_pulse(struct blocking *db, const char *lease, struct doctor_node *n)
+static void probe_pulse(struct blocking *db, const char *lease, struct doctor_node *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
@@ -217,12 +217,12 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
         return;
     n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
     if (c->stall_timeout_ns != 0)
-        test_pulse(db, c->name, n);
+        probe_pulse(db, c->name, n);
 }
 
-static void ask_node(void *userdata)
+static void probe_node(void *userdata)
 {
-    struct asking *a = userdata;
+    struct node_probe *a = userdata;
     struct doctor_node *n = a->node;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     uint64_t pause_ns = a->login->limit_ns / 4 < CLOCK_PAUSE_NS ? a->login->limit_ns / 4 : CLOCK_PAUSE_NS;
@@ -235,56 +235,58 @@ static void ask_node(void *userdata)
     if (r != BLOCKING_OK)
         return;
     n->reached = true;
-    n->said = *blocking_facts(db);
-    ask_clock(db, n);
-    struct doctor_view first = ask_view(db);
+    n->server = *blocking_facts(db);
+    query_clock(db, n);
+    struct doctor_view first = query_view(db);
 
-    ask_values(
+    query_values(
         db, n,
         "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'read_only', 'wait_timeout', 'wsrep_on', "
         "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', 'slave_run_triggers_for_rbr', "
         "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight')");
-    ask_values(db, n,
-               "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "
-               "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready')");
-    ask_values(db, n, "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'");
-    ask_provider(db, n);
+    query_values(
+        db, n,
+        "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "
+        "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready')");
+    query_values(db, n, "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'");
+    query_provider_options(db, n);
     nanosleep(&(struct timespec){.tv_sec = (time_t)(pause_ns / LEASE_NS_PER_S),
                                  .tv_nsec = (long)(pause_ns % LEASE_NS_PER_S)},
               NULL);
     if (n->sample_count == 1)
-        ask_clock(db, n);
-    struct doctor_view second = ask_view(db);
+        query_clock(db, n);
+    struct doctor_view second = query_view(db);
 
-    n->view = between(&first, &second);
-    if (n->said.primary)
+    n->view = merge_views(&first, &second);
+    if (n->server.primary)
         read_stall_facts(db, a->login->config, n);
     db = blocking_close(db); /* one connection at a time */
     if (n->freshness.stale_ms > 0)
         return; /* the test write would only hang */
-    pthread_mutex_t *lock = server_lock(a->turns, n->said.instance);
+    pthread_mutex_t *lock = server_lock(a->mutexes, n->server.instance);
 
     pthread_mutex_lock(lock);
-    ask_replication(a->login, n);
+    probe_replication(a->login, n);
     pthread_mutex_unlock(lock);
 }
 
-void look_nodes(const struct look_login *l, struct doctor_facts *facts)
+void doctor_collect_nodes(const struct doctor_login *l, struct doctor_facts *facts)
 {
-    struct asking asking[CONFIG_ENDPOINTS_MAX];
-    struct server_turn turns[CONFIG_ENDPOINTS_MAX];
+    struct node_probe node_probe[CONFIG_ENDPOINTS_MAX];
+    struct server_mutex mutexes[CONFIG_ENDPOINTS_MAX];
 
     for (size_t i = 0; i < CONFIG_ENDPOINTS_MAX; i++)
-        turns[i] = (struct server_turn){.lock = PTHREAD_MUTEX_INITIALIZER};
+        mutexes[i] = (struct server_mutex){.lock = PTHREAD_MUTEX_INITIALIZER};
     facts->node_count = l->config->endpoint_count;
     for (size_t i = 0; i < facts->node_count; i++) {
         facts->nodes[i].endpoint = l->config->endpoints[i];
-        asking[i] = (struct asking){.turns = turns, .login = l, .node = &facts->nodes[i]};
-        asking[i].started = thread_start(&asking[i].thread, ask_node, &asking[i], THREAD_DEFAULT_STACK) == 0;
-        if (!asking[i].started)
-            ask_node(&asking[i]);
+        node_probe[i] = (struct node_probe){.mutexes = mutexes, .login = l, .node = &facts->nodes[i]};
+        node_probe[i].started =
+            thread_start(&node_probe[i].thread, probe_node, &node_probe[i], THREAD_DEFAULT_STACK) == 0;
+        if (!node_probe[i].started)
+            probe_node(&node_probe[i]);
     }
     for (size_t i = 0; i < facts->node_count; i++)
-        if (asking[i].started)
-            thread_end(&asking[i].thread, THREAD_FOREVER);
+        if (node_probe[i].started)
+            thread_end(&node_probe[i].thread, THREAD_FOREVER);
 }

@@ -5,44 +5,44 @@
 
 #include "db/advice.h"
 #include "db/schema.h"
-#include "doctor/judge.h"
+#include "doctor/check.h"
 
 #define INIT "run galera-lease init with this configuration"
 
 /* ---- schema and tables ---- */
 
-static void judge_version(const struct doctor_node *n, struct findings *f)
+static void check_version(const struct doctor_node *n, struct findings *f)
 {
-    if (n->said.schema == SCHEMA_VERSION)
+    if (n->server.schema == SCHEMA_VERSION)
         return;
-    if (n->said.schema == WORKER_SCHEMA_NONE)
+    if (n->server.schema == WORKER_SCHEMA_NONE)
         findings_add(f, FINDING_FAIL, "schema", n->endpoint, INIT,
                      "there is no schema galera_lease, or the account may not see it");
     else
         findings_add(
             f, FINDING_FAIL, "schema", n->endpoint, "run the same version of galera-lease on every host",
-            "the schema has version %u, this program knows %u", n->said.schema, (unsigned)SCHEMA_VERSION);
+            "the schema has version %u, this program knows %u", n->server.schema, (unsigned)SCHEMA_VERSION);
 }
 
 /*
  * Fallback if the schema cannot report its parts: checks the tables that the account may see. The lease query
  * finds a missing view, and the check of the rights finds a missing procedure.
  */
-static size_t judge_tables_there(const struct doctor_database *d, struct findings *f)
+static size_t check_tables_exist(const struct doctor_database *d, struct findings *f)
 {
     static const char *const names[] = {"lease", "member", "request", "event", "writer", "schema_version"};
     size_t missing = 0;
 
-    if (!d->tables_asked) {
+    if (!d->tables_read) {
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL, "the query for the tables timed out");
         return 1;
     }
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        bool there = false;
+        bool exists = false;
 
         for (size_t j = 0; j < d->table_count; j++)
-            there = there || strcmp(d->tables[j].name, names[i]) == 0;
-        if (there)
+            exists = exists || strcmp(d->tables[j].name, names[i]) == 0;
+        if (exists)
             continue;
         missing++;
         findings_add(f, FINDING_FAIL, "schema", names[i], INIT,
@@ -52,37 +52,37 @@ static size_t judge_tables_there(const struct doctor_database *d, struct finding
 }
 
 /* The lease works with SQL code of an earlier version. A missing part may be needed at the next takeover. */
-static size_t judge_parts(const struct schema_report *r, struct findings *f)
+static size_t check_schema_objects(const struct schema_report *r, struct findings *f)
 {
     if (!r->known)
-        findings_add(f, FINDING_LATER, "schema", NULL, INIT,
+        findings_add(f, FINDING_NOTICE, "schema", NULL, INIT,
                      "the schema is from an earlier version of galera-lease, or parts of it are missing");
     if (r->missing_count > 0)
         findings_add(f, FINDING_FAIL, "schema", NULL, INIT, "%u part(s) are missing: %s", r->missing_count,
                      r->missing);
     if (r->outdated_count > 0)
-        findings_add(f, r->behind ? FINDING_LATER : FINDING_WARN, "schema", NULL, INIT,
+        findings_add(f, r->behind ? FINDING_NOTICE : FINDING_WARN, "schema", NULL, INIT,
                      "%u part(s) are from an earlier version of galera-lease: %s", r->outdated_count,
                      r->outdated);
     return !r->known + r->missing_count + r->outdated_count;
 }
 
 /* No warning: a schema of an earlier version has no such row, and all works. */
-static void judge_accepted(const struct doctor_facts *facts, struct findings *f)
+static void check_cluster_recorded(const struct doctor_facts *facts, struct findings *f)
 {
-    if (!facts->database.accepted && !facts->config->standalone)
+    if (!facts->database.cluster_recorded && !facts->config->standalone)
         findings_add(
             f, FINDING_SKIP, "cluster", NULL, NULL,
             "the database does not say which cluster the lease belongs to (or the account may not read "
             "it), so a member could lead on a restored copy: galera-lease init adds it");
 }
 
-static void judge_tables(const struct doctor_database *d, struct findings *f)
+static void check_tables(const struct doctor_database *d, struct findings *f)
 {
-    size_t good = 0, wrong = judge_parts(&d->schema, f);
+    size_t good = 0, wrong = check_schema_objects(&d->schema, f);
 
-    if (!d->tables_asked || !d->schema.known || d->schema.behind)
-        wrong += judge_tables_there(d, f);
+    if (!d->tables_read || !d->schema.known || d->schema.behind)
+        wrong += check_tables_exist(d, f);
     for (size_t i = 0; i < d->table_count; i++) {
         if (strcasecmp(d->tables[i].engine, "InnoDB") != 0)
             findings_add(f, FINDING_FAIL, "schema", d->tables[i].name, "ALTER TABLE ... ENGINE = InnoDB",
@@ -102,7 +102,7 @@ static void judge_tables(const struct doctor_database *d, struct findings *f)
                      (unsigned)SCHEMA_VERSION, good);
 }
 
-static void judge_lease(const struct doctor_facts *facts, struct findings *f)
+static void check_lease(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     uint64_t ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS;
@@ -128,7 +128,7 @@ static void judge_lease(const struct doctor_facts *facts, struct findings *f)
             "the lease row has epoch %" PRIu64 ", the epoch table %" PRIu64
             ": guarded work is refused until the next start",
             d->row.version.epoch, d->row.epoch_table);
-    if (d->row.state != LEASE_ROW_FREE && !d->held_longer && d->row.ttl_ms != ttl_ms)
+    if (d->row.state != LEASE_ROW_FREE && !d->on_hold && d->row.ttl_ms != ttl_ms)
         findings_add(f, FINDING_WARN, "lease", NULL, "set the same ttl on every host",
                      "the leader's ttl is %" PRIu32 " ms, this configuration's %" PRIu64 " ms", d->row.ttl_ms,
                      ttl_ms);
@@ -145,19 +145,19 @@ static void judge_lease(const struct doctor_facts *facts, struct findings *f)
             "%" PRIu64 " alarm(s) are not acknowledged", d->open_alarms);
 }
 
-void judge_schema(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
 {
     for (size_t i = 0; i < facts->node_count; i++)
-        if (facts->nodes[i].reached && (!facts->nodes[i].said.galera || facts->nodes[i].said.primary))
-            judge_version(&facts->nodes[i], f);
-    if (!facts->database.looked) {
+        if (facts->nodes[i].reached && (!facts->nodes[i].server.galera || facts->nodes[i].server.primary))
+            check_version(&facts->nodes[i], f);
+    if (!facts->database.connected) {
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
                      "no endpoint is usable: tables, lease, rights and members are not checked");
         return;
     }
-    judge_tables(&facts->database, f);
-    judge_accepted(facts, f);
-    judge_lease(facts, f);
+    check_tables(&facts->database, f);
+    check_cluster_recorded(facts, f);
+    check_lease(facts, f);
 }
 
 /* ---- rights ---- */
@@ -200,7 +200,7 @@ static const struct need {
 enum scope { SCOPE_NONE, SCOPE_OBJECT, SCOPE_SCHEMA, SCOPE_ALL };
 
 /* The scope of "GRANT ... ON `galera_lease`.`x` TO ...". @object gets the name of the object. */
-static enum scope scope_of(const char *grant, char *object, size_t size)
+static enum scope grant_scope(const char *grant, char *object, size_t size)
 {
     const char *on = strstr(grant, " ON ");
 
@@ -224,7 +224,7 @@ static enum scope scope_of(const char *grant, char *object, size_t size)
 }
 
 /* Does the list before ON grant @right for @column or for all columns? "UPDATE (`a`, `b`), INSERT" */
-static bool lists(const char *grant, const char *right, const char *column)
+static bool grant_includes(const char *grant, const char *right, const char *column)
 {
     const char *end = strstr(grant, " ON ");
     char quoted[72];
@@ -246,18 +246,18 @@ static bool lists(const char *grant, const char *right, const char *column)
     return false;
 }
 
-static bool granted(const struct doctor_database *d, const struct need *need)
+static bool is_granted(const struct doctor_database *d, const struct need *need)
 {
     char object[72];
 
     for (size_t i = 0; i < d->grant_count; i++) {
-        enum scope scope = scope_of(d->grants[i], object, sizeof object);
+        enum scope scope = grant_scope(d->grants[i], object, sizeof object);
 
         if (scope == SCOPE_NONE || (scope == SCOPE_OBJECT && strcmp(object, need->object) != 0))
             continue;
         if (scope != SCOPE_OBJECT && strncmp(d->grants[i], "GRANT ALL PRIVILEGES ", 21) == 0)
             return true;
-        if (lists(d->grants[i], need->right, need->column))
+        if (grant_includes(d->grants[i], need->right, need->column))
             return true;
     }
     return false;
@@ -271,7 +271,7 @@ static bool has_role(const struct doctor_database *d)
     return false;
 }
 
-static size_t judge_too_few(const struct doctor_database *d, struct findings *f)
+static size_t check_missing_grants(const struct doctor_database *d, struct findings *f)
 {
     char missing[500] = "";
     size_t count = 0, listed = sizeof needed / sizeof needed[0];
@@ -280,7 +280,7 @@ static size_t judge_too_few(const struct doctor_database *d, struct findings *f)
         struct need need =
             i < listed ? needed[i] : (struct need){"EXECUTE", action_specs[i - listed].procedure, NULL};
 
-        if (granted(d, &need))
+        if (is_granted(d, &need))
             continue;
         count++;
         snprintf(missing + strlen(missing), sizeof missing - strlen(missing), "%s%s on %s%s%s%s",
@@ -294,13 +294,13 @@ static size_t judge_too_few(const struct doctor_database *d, struct findings *f)
     return count;
 }
 
-static size_t judge_too_many(const struct doctor_database *d, struct findings *f)
+static size_t check_excess_grants(const struct doctor_database *d, struct findings *f)
 {
     char object[72];
     size_t count = 0;
 
     for (size_t i = 0; i < d->grant_count; i++) {
-        enum scope scope = scope_of(d->grants[i], object, sizeof object);
+        enum scope scope = grant_scope(d->grants[i], object, sizeof object);
         const char *what = NULL;
 
         if (strncmp(d->grants[i], "GRANT USAGE ON ", 15) == 0)
@@ -315,8 +315,9 @@ static size_t judge_too_many(const struct doctor_database *d, struct findings *f
                  strstr(d->grants[i], " ON PROCEDURE ") == NULL)
             what = "rights on guard";
         else if (scope == SCOPE_OBJECT && strcmp(object, "writer") == 0 &&
-                 (lists(d->grants[i], "INSERT", NULL) || lists(d->grants[i], "UPDATE", NULL) ||
-                  lists(d->grants[i], "DELETE", NULL)))
+                 (grant_includes(d->grants[i], "INSERT", NULL) ||
+                  grant_includes(d->grants[i], "UPDATE", NULL) ||
+                  grant_includes(d->grants[i], "DELETE", NULL)))
             what = "rights to write to writer";
         if (!what)
             continue;
@@ -328,7 +329,7 @@ static size_t judge_too_many(const struct doctor_database *d, struct findings *f
 }
 
 /* "... WITH MAX_UPDATES_PER_HOUR 100": a sidecar writes several times a second. */
-static void judge_limits(const struct doctor_database *d, struct findings *f)
+static void check_limits(const struct doctor_database *d, struct findings *f)
 {
     static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_UPDATES_PER_HOUR ",
                                          "MAX_CONNECTIONS_PER_HOUR "};
@@ -345,18 +346,18 @@ static void judge_limits(const struct doctor_database *d, struct findings *f)
         }
 }
 
-void judge_grants(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_grants(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
 
-    if (!d->looked)
+    if (!d->connected)
         return;
     if (d->grant_count == 0) {
         findings_add(f, FINDING_SKIP, "rights", NULL, NULL,
                      "SHOW GRANTS answered nothing: the rights are not looked at");
         return;
     }
-    judge_limits(d, f);
+    check_limits(d, f);
     if (has_role(d) && d->role[0] == '\0') {
         findings_add(f, FINDING_FAIL, "rights", NULL,
                      INIT ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account",
@@ -364,7 +365,7 @@ void judge_grants(const struct doctor_facts *facts, struct findings *f)
                      "rights do not apply");
         return;
     }
-    if (judge_too_few(d, f) + judge_too_many(d, f) == 0)
+    if (check_missing_grants(d, f) + check_excess_grants(d, f) == 0)
         findings_add(f, FINDING_OK, "rights", NULL, NULL,
                      "the account has the rights that a sidecar needs, and no more");
 }

@@ -3,18 +3,20 @@
 #include <string.h>
 
 #include "faults.h"
-#include "kit.h"
+#include "fixture.h"
 
 static const struct {
     const char *name;
-    void (*spoil)(void);
+    void (*inject)(void);
     enum finding_level level;
-    const char *topic, *says, *fix; /* fix NULL: none */
+    const char *topic, *text, *fix; /* fix NULL: none */
 } cases[] = {
 #define CASE(name) #name, name
-    {CASE(one_away), FINDING_WARN, "endpoint", "refused (error 2002)", "check that mariadbd runs there"},
-    {CASE(all_away), FINDING_FAIL, "endpoint", "refused (error 2002)", "check that mariadbd runs there"},
-    {CASE(all_away), FINDING_SKIP, "schema", "no endpoint is usable", NULL},
+    {CASE(one_unreachable), FINDING_WARN, "endpoint", "refused (error 2002)",
+     "check that mariadbd runs there"},
+    {CASE(all_unreachable), FINDING_FAIL, "endpoint", "refused (error 2002)",
+     "check that mariadbd runs there"},
+    {CASE(all_unreachable), FINDING_SKIP, "schema", "no endpoint is usable", NULL},
     {CASE(all_silent), FINDING_FAIL, "endpoint", "no answer in time", "hangs"},
     {CASE(password), FINDING_FAIL, "endpoint", "Access denied (error 1045)", "password_file"},
     {CASE(one_endpoint), FINDING_WARN, "endpoint", "one endpoint only", "all nodes"},
@@ -46,7 +48,7 @@ static const struct {
     {CASE(same_node), FINDING_WARN, "cluster", "the same server as 10.0.0.2:3306", "once"},
     {CASE(two_nodes), FINDING_WARN, "cluster", "has two nodes", "garbd"},
     {CASE(half_is_behind), FINDING_WARN, "cluster", "the membership is changing", "check again"},
-    {CASE(looked_at_one_after_the_other), FINDING_WARN, "cluster", "the membership is changing",
+    {CASE(views_read_at_different_times), FINDING_WARN, "cluster", "the membership is changing",
      "check again"},
     {CASE(bootstrapped_twice), FINDING_FAIL, "cluster",
      "Primary in a component of 3 node(s) (change 5), and unix:/s in another, of 1 (change 6): each may have "
@@ -54,7 +56,7 @@ static const struct {
      "bootstrapped twice"},
     {CASE(bootstrapped_twice_and_a_donor), FINDING_FAIL, "cluster", "and 10.0.0.2:3306 in another, of 1 ",
      "bootstrapped twice"},
-    {CASE(twice_one_and_the_same), FINDING_OK, "cluster", "one cluster of 1 node(s)", NULL},
+    {CASE(same_single_node_twice), FINDING_OK, "cluster", "one cluster of 1 node(s)", NULL},
     {CASE(bootstrapped_twice_alike), FINDING_FAIL, "cluster", "than the 2 node(s) of their component",
      "bootstrapped twice"},
     {CASE(ignore_sb), FINDING_FAIL, "setting", "pc.ignore_sb is true",
@@ -67,7 +69,7 @@ static const struct {
     {CASE(applier_triggers), FINDING_FAIL, "setting", "slave_run_triggers_for_rbr is YES", "= NO"},
     {CASE(desync), FINDING_WARN, "setting", "wsrep_desync is ON", "= OFF"},
     {CASE(wait_short), FINDING_WARN, "setting", "wait_timeout is 30 s", "wait_timeout = 28800"},
-    {CASE(unsaid), FINDING_SKIP, "setting", "binlog_format could not be read", NULL},
+    {CASE(setting_unreadable), FINDING_SKIP, "setting", "binlog_format could not be read", NULL},
     {CASE(short_ttl), FINDING_FAIL, "times", "up to 6500ms", "ttl = \"10s\" or more"},
     {CASE(short_ttl), FINDING_FAIL, "times", "ttl 6s tolerates a silence of only 4174ms",
      "evs.suspect_timeout=PT1.4S;evs.keepalive_period=PT0.35S;evs.inactive_check_period=PT0.35S;"
@@ -82,12 +84,13 @@ static const struct {
     {CASE(slow_suspicion), FINDING_FAIL, "times", "suspect_timeout 14s", "ttl = \"35s\""},
     {CASE(slow_suspicion), FINDING_WARN, "times",
      "differ from those of unix:/s: evs.suspect_timeout 5s, there 14s", "same"},
-    {CASE(trap), FINDING_FAIL, "times", "install_timeout 2s leaves no time to retry", "a third"},
+    {CASE(install_timeout_too_short), FINDING_FAIL, "times", "install_timeout 2s leaves no time to retry",
+     "a third"},
     {CASE(slow_retrans), FINDING_WARN, "times", "join_retrans_period 1800ms is too long", "half"},
     {CASE(rare_keepalive), FINDING_WARN, "times", "a single lost message", "proportions"},
     {CASE(inactive_first), FINDING_WARN, "times", "before it is suspected", "proportions"},
-    {CASE(differ), FINDING_WARN, "times", "evs.suspect_timeout 6s, there 5s", "every node"},
-    {CASE(differ), FINDING_OK, "times", "up to 7500ms", NULL},
+    {CASE(times_differ), FINDING_WARN, "times", "evs.suspect_timeout 6s, there 5s", "every node"},
+    {CASE(times_differ), FINDING_OK, "times", "up to 7500ms", NULL},
     {CASE(peer), FINDING_WARN, "times", "gmcast.peer_timeout 11s is longer", "lower"},
     {CASE(causal), FINDING_WARN, "times", "repl.causal_read_timeout 100ms", "PT30S"},
     {CASE(no_provider), FINDING_SKIP, "times", "could not be read", NULL},
@@ -104,10 +107,10 @@ static const struct {
      "cannot be read: The user specified as a definer does not exist (error 1449)", "run galera-lease init"},
     {CASE(tables_silent), FINDING_SKIP, "schema", "the tables timed out", NULL},
     {CASE(table_gone), FINDING_FAIL, "schema", "the table is missing", "run galera-lease init"},
-    {CASE(old_schema), FINDING_LATER, "schema", "from an earlier version of galera-lease, or parts",
+    {CASE(old_schema), FINDING_NOTICE, "schema", "from an earlier version of galera-lease, or parts",
      "run galera-lease init"},
     {CASE(part_gone), FINDING_FAIL, "schema", "1 part(s) are missing: VIEW leader", "run galera-lease init"},
-    {CASE(part_outdated), FINDING_LATER, "schema", "earlier version of galera-lease: PROCEDURE ask",
+    {CASE(part_outdated), FINDING_NOTICE, "schema", "earlier version of galera-lease: PROCEDURE ask",
      "run galera-lease init"},
     {CASE(epochs_differ), FINDING_FAIL, "lease", "epoch 42, the epoch table 43", "edited"},
     {CASE(other_ttl), FINDING_WARN, "lease", "the leader's ttl is 6000 ms", "same ttl"},
@@ -126,8 +129,8 @@ static const struct {
     {CASE(on_guard), FINDING_WARN, "rights", "rights on guard", "REVOKE"},
     {CASE(on_writer), FINDING_WARN, "rights", "write to writer", "REVOKE"},
     {CASE(no_grants), FINDING_SKIP, "rights", "answered nothing", NULL},
-    {CASE(double_name), FINDING_FAIL, "members", "uses this member's name (\"10.0.0.9\", here \"10.0.0.1\")",
-     "its own name"},
+    {CASE(duplicate_name), FINDING_FAIL, "members",
+     "uses this member's name (\"10.0.0.9\", here \"10.0.0.1\")", "its own name"},
     {CASE(name_without_sidecar), FINDING_WARN, "members", "was seen 0.9 s ago", "its own name"},
     {CASE(unseen), FINDING_WARN, "members", "not seen since 2026-01-02 03:04:05", "start its sidecar"},
     {CASE(unseen_for_a_shorter_ttl), FINDING_WARN, "members", "not seen since 2026-01-02 03:04:05",
@@ -135,15 +138,16 @@ static const struct {
     {CASE(no_http), FINDING_WARN, "http", "HTTP port 10.0.0.2:8008 cannot be reached", "http_listen"},
     {CASE(drift), FINDING_WARN, "members", "differ from the leader's", "the same"},
     {CASE(same_address), FINDING_WARN, "members", "same address as node2: 10.0.0.2", "address"},
-    {CASE(nobody), FINDING_WARN, "members", "nobody leads; 3 member(s) alive", "galera-lease list"},
-    {CASE(nobody_can), FINDING_WARN, "members", "it cannot lead now: The disk is full.",
+    {CASE(no_leader), FINDING_WARN, "members", "nobody leads; 3 member(s) alive", "galera-lease list"},
+    {CASE(no_eligible_member), FINDING_WARN, "members", "it cannot lead now: The disk is full.",
      "galera-lease status"},
     {CASE(stopped), FINDING_WARN, "members", "the lease is stopped", "galera-lease start"},
     {CASE(stopping), FINDING_WARN, "members", "has not confirmed the stop", "repeat galera-lease stop"},
     {CASE(retired), FINDING_WARN, "members", "may run on node2", "galera-lease enable on node2"},
-    {CASE(nobody_for_long), FINDING_FAIL, "members", "nobody leads; 3 member(s) alive", "galera-lease list"},
-    {CASE(nobody_lives), FINDING_FAIL, "members", "nobody leads; 0 member(s) alive", "start the sidecars"},
-    {CASE(odd_hook), FINDING_FAIL, "members",
+    {CASE(no_leader_for_long), FINDING_FAIL, "members", "nobody leads; 3 member(s) alive",
+     "galera-lease list"},
+    {CASE(no_live_member), FINDING_FAIL, "members", "nobody leads; 0 member(s) alive", "start the sidecars"},
+    {CASE(check_hook_error), FINDING_FAIL, "members",
      "0 member(s) alive; this one says: It stops its controller: exit code 9", "run the check hook by hand"},
     {CASE(controller_ended), FINDING_WARN, "members", "controller: cmon: no such table",
      "read /var/log/cmon.log"},
@@ -158,7 +162,7 @@ static const struct {
     {CASE(writes_hang), FINDING_FAIL, "replication", "a write had no answer in time", "SHOW PROCESSLIST"},
     {CASE(limited), FINDING_FAIL, "rights",
      "has a limit, MAX_UPDATES_PER_HOUR 100: ", "MAX_UPDATES_PER_HOUR 0"},
-    {CASE(own_node_away), FINDING_WARN, "endpoint", "until it answers, this member is not elected",
+    {CASE(own_node_unreachable), FINDING_WARN, "endpoint", "until it answers, this member is not elected",
      "controller_endpoint"},
     {CASE(one_cut_off), FINDING_WARN, "endpoint", "until it answers, this member is not elected",
      "controller_endpoint"},
@@ -175,7 +179,7 @@ static const struct {
      "install"},
     {CASE(no_launcher), FINDING_FAIL, "guardian", "galera-lease-launch is missing or not executable",
      "install"},
-    {CASE(went_back), FINDING_WARN, "sidecar", "went back", "alarm ack"},
+    {CASE(epoch_regressed), FINDING_WARN, "sidecar", "went back", "alarm ack"},
     {CASE(unit_enabled), FINDING_FAIL, "unit", "is enabled: it starts at boot",
      "systemctl disable cmon.service"},
     {CASE(unit_runtime), FINDING_FAIL, "unit", "is enabled-runtime", "systemctl disable"},
@@ -190,7 +194,7 @@ static const struct {
     {CASE(unit_runs_without_sidecar), FINDING_FAIL, "unit", "is active, and this member", "systemctl stop"},
     {CASE(unit_runs_on_leader), FINDING_OK, "unit", "is disabled", NULL},
     {CASE(unit_stopped_on_follower), FINDING_OK, "unit", "is disabled", NULL},
-    {CASE(unit_unasked), FINDING_SKIP, "unit", "systemctl: not checked", NULL},
+    {CASE(unit_state_unknown), FINDING_SKIP, "unit", "systemctl: not checked", NULL},
     {CASE(runs_on_leader), FINDING_OK, "hooks", "runs, and this member leads", NULL},
     {CASE(stopped_on_follower), FINDING_OK, "hooks", "nothing runs, and this member does not lead", NULL},
     {CASE(runs_on_follower), FINDING_FAIL, "hooks", "runs, but this member is follower",
@@ -207,104 +211,113 @@ static const struct {
 static const struct {
     const char *name;
     void (*change)(void);
-} well[] = {{CASE(other_words)},          {CASE(held_longer)},
-            {CASE(only_the_other_can)},   {CASE(nothing_accepted)},
-            {CASE(table_right)},          {CASE(guard_procedure)},
-            {CASE(double_gone)},          {CASE(ended)},
-            {CASE(clock_maybe_fast)},     {CASE(clock_maybe_off)},
-            {CASE(unit_disabled)},        {CASE(stopped_on_follower)},
-            {CASE(runs_on_leader)},       {CASE(tuned_ttl)},
-            {CASE(hook_while_promoting)}, {CASE(no_provider)},
-            {CASE(unit_runs_on_leader)},  {CASE(unit_stopped_on_follower)}};
+} harmless_changes[] = {{CASE(boolean_synonyms)},
+                        {CASE(on_hold)},
+                        {CASE(only_other_member_eligible)},
+                        {CASE(nothing_accepted)},
+                        {CASE(table_right)},
+                        {CASE(guard_procedure)},
+                        {CASE(duplicate_gone)},
+                        {CASE(ended)},
+                        {CASE(clock_maybe_fast)},
+                        {CASE(clock_maybe_off)},
+                        {CASE(unit_disabled)},
+                        {CASE(stopped_on_follower)},
+                        {CASE(runs_on_leader)},
+                        {CASE(tuned_ttl)},
+                        {CASE(hook_while_promoting)},
+                        {CASE(no_provider)},
+                        {CASE(unit_runs_on_leader)},
+                        {CASE(unit_stopped_on_follower)}};
 
 static bool found(size_t i)
 {
-    for (size_t j = 0; j < f.count; j++) {
-        const struct finding *one = &f.list[j];
+    for (size_t j = 0; j < findings.count; j++) {
+        const struct finding *one = &findings.list[j];
 
         if (one->level == cases[i].level && strcmp(one->topic, cases[i].topic) == 0 &&
-            strstr(one->text, cases[i].says) &&
+            strstr(one->text, cases[i].text) &&
             (cases[i].fix ? strstr(one->fix, cases[i].fix) != NULL : one->fix[0] == '\0'))
             return true;
     }
     return false;
 }
 
-static void test_healthy(void **state)
+static void test_healthy_lease_has_no_warning(void **state)
 {
     (void)state;
-    healthy();
-    judge_all(&x, &f);
-    if (findings_worst(&f) != FINDING_OK)
-        print_all();
-    assert_int_equal(findings_worst(&f), FINDING_OK);
-    assert_null(findings_first(&f));
-    assert_int_equal(f.counts[FINDING_SKIP], 1); /* no controller_unit */
-    for (size_t i = 0; i < sizeof well / sizeof well[0]; i++) {
-        healthy();
-        well[i].change();
-        judge_all(&x, &f);
-        if (findings_worst(&f) != FINDING_OK) {
-            print_all();
-            fail_msg("%s is no reason to warn", well[i].name);
+    fixture_reset();
+    doctor_check_all(&facts, &findings);
+    if (findings_worst(&findings) != FINDING_OK)
+        print_findings();
+    assert_int_equal(findings_worst(&findings), FINDING_OK);
+    assert_null(findings_first(&findings));
+    assert_int_equal(findings.counts[FINDING_SKIP], 1); /* no controller_unit */
+    for (size_t i = 0; i < sizeof harmless_changes / sizeof harmless_changes[0]; i++) {
+        fixture_reset();
+        harmless_changes[i].change();
+        doctor_check_all(&facts, &findings);
+        if (findings_worst(&findings) != FINDING_OK) {
+            print_findings();
+            fail_msg("%s is no reason to warn", harmless_changes[i].name);
         }
     }
 }
 
-static void test_cases(void **state)
+static void test_each_fault_has_its_finding_and_fix(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        healthy();
-        judge_all(&x, &f);
+        fixture_reset();
+        doctor_check_all(&facts, &findings);
         assert_false(found(i)); /* a healthy lease must not have this finding */
-        healthy();
-        cases[i].spoil();
-        judge_all(&x, &f);
+        fixture_reset();
+        cases[i].inject();
+        doctor_check_all(&facts, &findings);
         if (!found(i)) {
-            print_all();
+            print_findings();
             fail_msg("%s: not said: %s %s: %s", cases[i].name, finding_level_name(cases[i].level),
-                     cases[i].topic, cases[i].says);
+                     cases[i].topic, cases[i].text);
         }
         /* Every problem has a fix, and no other finding has one. */
-        for (size_t j = 0; j < f.count; j++)
-            assert_int_equal(f.list[j].fix[0] != '\0', f.list[j].level >= FINDING_LATER);
+        for (size_t j = 0; j < findings.count; j++)
+            assert_int_equal(findings.list[j].fix[0] != '\0', findings.list[j].level >= FINDING_NOTICE);
     }
 }
 
 /* Everything works after an upgrade of only the package, so monitoring must not raise an alert. */
-static void test_an_older_schema_is_no_alarm(void **state)
+static void test_older_schema_is_only_a_notice(void **state)
 {
     (void)state;
-    healthy();
+    fixture_reset();
     old_schema();
-    judge_all(&x, &f);
-    assert_int_equal(findings_worst(&f), FINDING_LATER);
-    assert_string_equal(findings_first(&f)->topic, "schema");
-    assert_string_equal(finding_level_name(FINDING_LATER), "WARN");
+    doctor_check_all(&facts, &findings);
+    assert_int_equal(findings_worst(&findings), FINDING_NOTICE);
+    assert_string_equal(findings_first(&findings)->topic, "schema");
+    assert_string_equal(finding_level_name(FINDING_NOTICE), "WARN");
 }
 
 /* Text from servers and files is printed to a terminal, so it must be sanitized. */
-static void test_findings_are_clean_and_bounded(void **state)
+static void test_findings_are_sanitised_and_bounded(void **state)
 {
     (void)state;
-    memset(&f, 0, sizeof f);
+    memset(&findings, 0, sizeof findings);
     for (size_t i = 0; i < FINDINGS_MAX + 5; i++)
-        findings_add(&f, FINDING_FAIL, "x", "a\033[31m", "b\n", "c\007%s", "d\x80");
-    assert_int_equal(f.count, FINDINGS_MAX);
-    assert_int_equal(f.counts[FINDING_FAIL], FINDINGS_MAX + 5);
-    assert_string_equal(f.list[0].where, "a?[31m");
-    assert_string_equal(f.list[0].text, "c?d?");
-    assert_string_equal(f.list[0].fix, "b?");
+        findings_add(&findings, FINDING_FAIL, "x", "a\033[31m", "b\n", "c\007%s", "d\x80");
+    assert_int_equal(findings.count, FINDINGS_MAX);
+    assert_int_equal(findings.counts[FINDING_FAIL], FINDINGS_MAX + 5);
+    assert_string_equal(findings.list[0].where, "a?[31m");
+    assert_string_equal(findings.list[0].text, "c?d?");
+    assert_string_equal(findings.list[0].fix, "b?");
 }
 
-int doctor_verdicts(void)
+int doctor_findings_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_healthy),
-        cmocka_unit_test(test_cases),
-        cmocka_unit_test(test_an_older_schema_is_no_alarm),
-        cmocka_unit_test(test_findings_are_clean_and_bounded),
+        cmocka_unit_test(test_healthy_lease_has_no_warning),
+        cmocka_unit_test(test_each_fault_has_its_finding_and_fix),
+        cmocka_unit_test(test_older_schema_is_only_a_notice),
+        cmocka_unit_test(test_findings_are_sanitised_and_bounded),
     };
 
     return cmocka_run_group_tests_name("verdicts", tests, NULL, NULL);

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "doctor/look.h"
+#include "doctor/collect.h"
 #include "systemd/dependencies.h"
 #include "systemd/drop_in.h"
 #include "systemd/inspect.h"
@@ -18,7 +18,7 @@
 #define UNIT_LIMIT_MS 3000
 
 /* Reads the output; false: it did not end within the time limit. */
-static bool read_within(int fd, char *buf, size_t size)
+static bool read_with_timeout(int fd, char *buf, size_t size)
 {
     struct pollfd p = {.fd = fd, .events = POLLIN};
     size_t length = 0;
@@ -55,7 +55,7 @@ static bool run_systemctl(const char *unit, char *buf, size_t size)
     posix_spawn_file_actions_destroy(&actions);
     close(fds[1]);
     if (ok) {
-        ok = read_within(fds[0], buf, size);
+        ok = read_with_timeout(fds[0], buf, size);
         if (!ok)
             kill(pid, SIGKILL);
         while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
@@ -71,13 +71,13 @@ static bool run_systemctl(const char *unit, char *buf, size_t size)
  */
 static void read_file_state(const char *unit, char *state, size_t size)
 {
-    char said[512];
+    char output[512];
 
-    if (!run_systemctl(unit, said, sizeof said))
+    if (!run_systemctl(unit, output, sizeof output))
         return;
-    for (size_t end = strlen(said); end > 0 && said[end - 1] == '\n'; end--)
-        said[end - 1] = '\0';
-    const char *line = strrchr(said, '\n'), *word = line ? line + 1 : said;
+    for (size_t end = strlen(output); end > 0 && output[end - 1] == '\n'; end--)
+        output[end - 1] = '\0';
+    const char *line = strrchr(output, '\n'), *word = line ? line + 1 : output;
 
     if (strstr(word, "No such file"))
         word = "not-found";
@@ -101,7 +101,7 @@ static void copy_members(const struct config *c, struct manager *m, const struct
         struct doctor_unit *d = &h->units[h->unit_count++];
 
         *d = (struct doctor_unit){.gated = drop_in_state(u) != DROP_IN_NONE,
-                                  .reload = u->need_daemon_reload,
+                                  .needs_reload = u->need_daemon_reload,
                                   .outdated = !drop_in_up_to_date(&settings, set, u)};
         snprintf(d->name, sizeof d->name, "%s", u->id);
         snprintf(d->state, sizeof d->state, "%s", u->unit_file_state[0] ? u->unit_file_state : u->load_state);
@@ -111,7 +111,7 @@ static void copy_members(const struct config *c, struct manager *m, const struct
     }
 }
 
-void look_units(struct doctor_facts *facts)
+void doctor_collect_units(struct doctor_facts *facts)
 {
     const struct config *c = facts->config;
     struct doctor_host *h = &facts->host;

@@ -5,9 +5,9 @@
 
 #include "db/bar.h"
 #include "db/member_status.h"
-#include "doctor/judge.h"
+#include "doctor/check.h"
 
-static char sign_of(const struct doctor_facts *facts, const struct rows_member *m)
+static char member_state(const struct doctor_facts *facts, const struct rows_member *m)
 {
     const struct member_context member_context = {.row = &facts->database.row,
                                                   .ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS,
@@ -16,25 +16,25 @@ static char sign_of(const struct doctor_facts *facts, const struct rows_member *
     return member_status_sign(&member_context, m);
 }
 
-static bool seen(const struct doctor_facts *facts, const struct rows_member *m)
+static bool is_alive(const struct doctor_facts *facts, const struct rows_member *m)
 {
     return !rows_member_silent(m, facts->config->timing.ttl_ns / LEASE_NS_PER_MS, &facts->database.row);
 }
 
 /* Two live sidecars with the same name share one row. A foreign address in the row shows the duplicate. */
-static void judge_own_name(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
+static void check_own_name(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
 {
     static const char fix[] = "give each host its own name: member = \"...\"";
     const struct config *c = facts->config;
 
-    if (!seen(facts, m))
+    if (!is_alive(facts, m))
         return;
     if (strcmp(m->address, c->address) != 0)
         findings_add(f, FINDING_FAIL, "members", m->member.name, fix,
                      "a live sidecar with another address uses this member's name (\"%s\", here \"%s\"): the "
                      "sidecar that starts later exits",
                      m->address, c->address);
-    else if (!facts->host.sidecar)
+    else if (!facts->host.sidecar_running)
         findings_add(f, FINDING_WARN, "members", m->member.name, fix,
                      "no sidecar runs here, but this member was seen %.1f s ago: its sidecar has just "
                      "exited, or another host uses its name",
@@ -46,11 +46,11 @@ static bool may_be_gone(const struct doctor_facts *facts, const struct rows_memb
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
 
-        if (n->freshness.stale_ms > 0 || (n->said.galera && !n->said.synced))
+        if (n->freshness.stale_ms > 0 || (n->server.galera && !n->server.synced))
             return false;
     }
     return m->seen_ms > DOCTOR_FORGET_AFTER_MS &&
-           !(facts->host.sidecar && strcmp(m->member.name, facts->config->member) == 0);
+           !(facts->host.sidecar_running && strcmp(m->member.name, facts->config->member) == 0);
 }
 
 static bool cannot_start(const struct rows_member *m)
@@ -58,32 +58,32 @@ static bool cannot_start(const struct rows_member *m)
     return strncmp(m->why_not, ROWS_CANNOT_START, strlen(ROWS_CANNOT_START)) == 0;
 }
 
-static void judge_member(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
+static void check_member(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     char fix[FINDINGS_TEXT_MAX];
 
     if (strcmp(m->member.name, facts->config->member) == 0)
-        judge_own_name(facts, m, f);
+        check_own_name(facts, m, f);
     snprintf(
         fix, sizeof fix,
         "start its sidecar, or check that host; if it will not come back: galera-lease forget --member %s",
         m->member.name);
-    if (strcmp(m->role, "ended") != 0 && sign_of(facts, m) == '-')
+    if (strcmp(m->role, "ended") != 0 && member_state(facts, m) == '-')
         findings_add(f, FINDING_WARN, "members", m->member.name,
                      may_be_gone(facts, m)
                          ? fix
                          : "start its sidecar, or check that host. If the sidecar runs, its database node "
                            "may be a donor or behind: galera-lease status there",
                      "not seen since %s (UTC)", m->seen_at);
-    if (d->http_away && d->http_away[m - d->members] && seen(facts, m))
+    if (d->http_unreachable && d->http_unreachable[m - d->members] && is_alive(facts, m))
         findings_add(f, FINDING_WARN, "http", m->member.name,
                      "let this host reach that port, or check http_listen there (a loopback address works "
                      "only on that host)",
                      "its HTTP port %s:%u cannot be reached from here: /redirect and load balancers on this "
                      "host will not work correctly",
                      m->address, m->http_port);
-    if (seen(facts, m) && cannot_start(m))
+    if (is_alive(facts, m) && cannot_start(m))
         findings_add(f, FINDING_WARN, "members", m->member.name,
                      "run galera-lease status on that host: it prints the remedy", "it is not elected. %s",
                      m->why_not);
@@ -92,8 +92,8 @@ static void judge_member(const struct doctor_facts *facts, const struct rows_mem
                      "make the controller's files the same on every host",
                      "its controller's files differ from the leader's");
     for (size_t i = 0; i < d->member_count && &d->members[i] != m; i++)
-        if (m->address[0] && strcmp(m->address, d->members[i].address) == 0 && seen(facts, m) &&
-            seen(facts, &d->members[i]))
+        if (m->address[0] && strcmp(m->address, d->members[i].address) == 0 && is_alive(facts, m) &&
+            is_alive(facts, &d->members[i]))
             findings_add(f, FINDING_WARN, "members", m->member.name,
                          "on each host, set address to the address of its own controller",
                          "it has the same address as %s: %s", d->members[i].member.name, m->address);
@@ -103,7 +103,7 @@ static void judge_member(const struct doctor_facts *facts, const struct rows_mem
 #define TAKEOVER_TTLS 3
 
 /* Will the lease stay without a leader until an operator acts? */
-static bool lasts(const struct doctor_facts *facts, size_t live)
+static bool needs_operator(const struct doctor_facts *facts, size_t live)
 {
     uint64_t ttl_s = facts->config->timing.ttl_ns / LEASE_NS_PER_S;
 
@@ -113,29 +113,29 @@ static bool lasts(const struct doctor_facts *facts, size_t live)
 /*
  * Reports each member's own reason. The local sidecar comes first: it may be unable to write to the database.
  */
-static void judge_nobody(const struct doctor_facts *facts, size_t live, struct findings *f)
+static void report_no_leader(const struct doctor_facts *facts, size_t live, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     const struct doctor_host *h = &facts->host;
-    bool own = h->sidecar && h->answers && h->why[0];
+    bool own = h->sidecar_running && h->responsive && h->reason[0];
     char fix[sizeof h->log + 64];
 
-    findings_add(f, lasts(facts, live) ? FINDING_FAIL : FINDING_WARN, "members", NULL,
+    findings_add(f, needs_operator(facts, live) ? FINDING_FAIL : FINDING_WARN, "members", NULL,
                  own && h->action[0] ? h->action
                  : own || live > 0   ? "galera-lease list says why each member does not lead"
                                      : "start the sidecars",
                  "nobody leads; %zu member(s) alive%s%s", live, own ? "; this one says: " : "",
-                 own ? h->why : "");
+                 own ? h->reason : "");
     snprintf(fix, sizeof fix, "read %s if the controller should run here", h->log);
-    if (own && h->printed[0])
+    if (own && h->last_output[0])
         findings_add(f, FINDING_WARN, "members", NULL, fix, "the last output of this host's controller: %s",
-                     h->printed);
+                     h->last_output);
     for (size_t i = 0; i < d->member_count; i++) {
         const struct rows_member *m = &d->members[i];
         bool stopping = strcmp(m->role, "boot") == 0 || strcmp(m->role, "fenced") == 0,
-             said = own && strcmp(m->member.name, facts->config->member) == 0;
+             reported = own && strcmp(m->member.name, facts->config->member) == 0;
 
-        if (!said && !cannot_start(m) && seen(facts, m) && (m->member.priority == 0 || stopping) &&
+        if (!reported && !cannot_start(m) && is_alive(facts, m) && (m->member.priority == 0 || stopping) &&
             m->why_not[0])
             findings_add(f, FINDING_WARN, "members", m->member.name,
                          "run galera-lease status on that host for details", "it cannot lead now: %s",
@@ -144,7 +144,7 @@ static void judge_nobody(const struct doctor_facts *facts, size_t live, struct f
 }
 
 /* A stop is meant to end, so it is a warning. So is a retirement: no member takes over. */
-static void judge_bar(const struct lease_row *row, struct findings *f)
+static void check_bar(const struct lease_row *row, struct findings *f)
 {
     char text[BAR_TEXT_SIZE], advice[BAR_TEXT_SIZE];
 
@@ -166,31 +166,31 @@ static bool leads_here(const struct doctor_facts *facts, const struct rows_membe
 {
     const struct doctor_host *h = &facts->host;
 
-    return h->sidecar && h->answers && strcmp(h->role, "leader") == 0 &&
+    return h->sidecar_running && h->responsive && strcmp(h->role, "leader") == 0 &&
            strcmp(m->member.name, facts->config->member) == 0;
 }
 
-void judge_members(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     const struct rows_member *leader = NULL;
     size_t live = 0, able = 0;
 
-    if (!d->looked || !d->lease_found)
+    if (!d->connected || !d->lease_found)
         return;
     for (size_t i = 0; i < d->member_count; i++) {
         const struct rows_member *m = &d->members[i];
 
-        judge_member(facts, m, f);
-        live += seen(facts, m);
-        if ((sign_of(facts, m) == 'l' || leads_here(facts, m)) && d->row.state != LEASE_ROW_FREE &&
+        check_member(facts, m, f);
+        live += is_alive(facts, m);
+        if ((member_state(facts, m) == 'l' || leads_here(facts, m)) && d->row.state != LEASE_ROW_FREE &&
             strcmp(d->row.holder, m->member.name) == 0)
             leader = m;
         else
-            able += seen(facts, m) && m->member.priority > 0;
+            able += is_alive(facts, m) && m->member.priority > 0;
     }
     if (bar_is_set(&d->row)) {
-        judge_bar(&d->row, f);
+        check_bar(&d->row, f);
         return;
     }
     if (d->freshness.stale_ms > 0)
@@ -200,7 +200,7 @@ void judge_members(const struct doctor_facts *facts, struct findings *f)
                      "%s leads with epoch %" PRIu64 "; %zu member(s) alive", leader->member.name,
                      d->row.version.epoch, live);
     else
-        judge_nobody(facts, live, f);
+        report_no_leader(facts, live, f);
     if (leader && able == 0)
         findings_add(f, FINDING_WARN, "members", NULL,
                      "start another member's sidecar; if one runs already, galera-lease list says why it "

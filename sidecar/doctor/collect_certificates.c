@@ -4,7 +4,7 @@
 #include <openssl/x509.h>
 #include <time.h>
 
-#include "doctor/look.h"
+#include "doctor/collect.h"
 
 static int64_t expiry_of(const X509 *certificate)
 {
@@ -35,7 +35,7 @@ static bool is_superseded(const STACK_OF(X509_INFO) * all, const X509 *ca, int64
 }
 
 /* Finds the certificate that expires first. config_load() reports a file that cannot be read. */
-static void look_file(struct doctor_facts *facts, enum doctor_certificate_use use, const char *path)
+static void read_certificates(struct doctor_facts *facts, enum doctor_certificate_use use, const char *path)
 {
     BIO *file = path[0] ? BIO_new_file(path, "rb") : NULL;
     STACK_OF(X509_INFO) *all = file ? PEM_X509_INFO_read_bio(file, NULL, NULL, (void *)"") : NULL;
@@ -57,7 +57,7 @@ static void look_file(struct doctor_facts *facts, enum doctor_certificate_use us
     ERR_clear_error();
 }
 
-void look_certificates(struct doctor_facts *facts)
+void doctor_collect_certificates(struct doctor_facts *facts)
 {
     const struct config *c = facts->config;
     struct access_tls tls;
@@ -65,11 +65,11 @@ void look_certificates(struct doctor_facts *facts)
     facts->now = time(NULL);
     config_tls(c, &tls);
     if (tls.ca[0]) {
-        look_file(facts, CERTIFICATE_DATABASE_CA, c->tls_ca);
-        look_file(facts, CERTIFICATE_CLIENT, c->tls_cert);
+        read_certificates(facts, CERTIFICATE_DATABASE_CA, c->tls_ca);
+        read_certificates(facts, CERTIFICATE_CLIENT, c->tls_cert);
     }
-    look_file(facts, CERTIFICATE_HTTP, c->http_tls_cert);
-    look_file(facts, CERTIFICATE_WEB_CA, c->health_ca);
+    read_certificates(facts, CERTIFICATE_HTTP, c->http_tls_cert);
+    read_certificates(facts, CERTIFICATE_WEB_CA, c->health_ca);
     for (size_t i = 0; i < c->webhooks.count; i++)
-        look_file(facts, CERTIFICATE_WEB_CA, c->webhooks.list[i].ca_file);
+        read_certificates(facts, CERTIFICATE_WEB_CA, c->webhooks.list[i].ca_file);
 }

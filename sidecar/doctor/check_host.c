@@ -2,21 +2,21 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "doctor/judge.h"
+#include "doctor/check.h"
 #include "util/parse.h"
 
-static void judge_files(const struct doctor_facts *facts, struct findings *f)
+static void check_files(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
-    if (!h->guardian_file || !h->launcher_file)
+    if (!h->guardian_executable || !h->launcher_executable)
         findings_add(f, FINDING_FAIL, "guardian", h->libexec_dir, "reinstall it, or fix libexec_dir",
                      "%s is missing or not executable: the sidecar does not start",
-                     h->guardian_file ? "galera-lease-launch" : "galera-lease-guardian");
+                     h->guardian_executable ? "galera-lease-launch" : "galera-lease-guardian");
 }
 
 /* R7: what must survive a crash is written before a start, and erased before the lease is given back. */
-static void judge_state_dir(const struct doctor_facts *facts, struct findings *f)
+static void check_state_dir(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
@@ -31,11 +31,11 @@ static void judge_state_dir(const struct doctor_facts *facts, struct findings *f
 }
 
 /* The status file is old. Do not advise a restart of a leader that only could not write the file. */
-static void judge_silent(const struct doctor_facts *facts, struct findings *f)
+static void report_unresponsive(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
-    if (h->no_room)
+    if (h->run_dir_full)
         findings_add(f, FINDING_FAIL, "sidecar", facts->config->run_dir,
                      "free some space there, then check again; a restart does not help. If controller.log is "
                      "growing, set LOG of the process hook to another file",
@@ -51,18 +51,19 @@ static void judge_silent(const struct doctor_facts *facts, struct findings *f)
                      h->pid, h->age_s);
 }
 
-static void judge_sidecar(const struct doctor_facts *facts, struct findings *f)
+static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
-    bool said = facts->database.looked || !h->why[0]; /* judge_nobody() reports the reason */
+    bool reason_reported =
+        facts->database.connected || !h->reason[0]; /* report_no_leader() reports the reason */
 
-    if (!h->sidecar) {
+    if (!h->sidecar_running) {
         findings_add(f, FINDING_WARN, "sidecar", NULL, "start it: galera-lease run with this configuration",
                      "no sidecar of lease %s runs on this host", facts->config->name);
         return;
     }
-    if (!h->answers) {
-        judge_silent(facts, f);
+    if (!h->responsive) {
+        report_unresponsive(facts, f);
         return;
     }
     if (h->regression)
@@ -79,59 +80,62 @@ static void judge_sidecar(const struct doctor_facts *facts, struct findings *f)
                      "the sidecar runs without its guardian: it does not lead");
     else
         findings_add(f, FINDING_OK, "sidecar", NULL, NULL, "it runs as %s, and its guardian runs%s%s",
-                     h->role, said ? "" : ". Why it does not lead: ", said ? "" : h->why);
+                     h->role,
+                     reason_reported ? "" : ". Why it does not lead: ", reason_reported ? "" : h->reason);
 }
 
-static bool leads(const struct doctor_host *h)
+static bool is_leader(const struct doctor_host *h)
 {
-    return h->sidecar && h->answers && strcmp(h->role, "leader") == 0;
+    return h->sidecar_running && h->responsive && strcmp(h->role, "leader") == 0;
 }
 
 /* Is the sidecar between leader and follower? Then the controller may or may not run. */
-static bool changes(const struct doctor_host *h)
+static bool in_transition(const struct doctor_host *h)
 {
-    return h->sidecar && h->answers && strcmp(h->role, "leader") != 0 && strcmp(h->role, "follower") != 0;
+    return h->sidecar_running && h->responsive && strcmp(h->role, "leader") != 0 &&
+           strcmp(h->role, "follower") != 0;
 }
 
 /* Does the result of the check hook match the sidecar's role? */
-static void judge_check(const struct doctor_facts *facts, struct findings *f)
+static void check_hook_result(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
     const char *hook = facts->config->check;
-    bool changing = changes(h);
+    bool changing = in_transition(h);
     char took[32], budget[32];
 
-    if (h->sidecar && !h->answers && (h->check == DOCTOR_CHECK_RUNS || h->check == DOCTOR_CHECK_STOPPED)) {
+    if (h->sidecar_running && !h->responsive &&
+        (h->check == DOCTOR_HOOK_RUNNING || h->check == DOCTOR_HOOK_STOPPED)) {
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member's role is unknown: the check hook's result is not compared with it");
         return;
     }
     switch (h->check) {
-    case DOCTOR_CHECK_NOT_ASKED: return;
-    case DOCTOR_CHECK_UNHEALTHY:
+    case DOCTOR_HOOK_NOT_RUN: return;
+    case DOCTOR_HOOK_UNHEALTHY:
         findings_add(
             f, FINDING_FAIL, "hooks", hook,
             "run it by hand and fix the error that it prints; exit code 0 means running, 3 means stopped",
             "the check hook reports neither \"running\" nor \"stopped\": %s", h->check_text);
         return;
-    case DOCTOR_CHECK_RUNS:
+    case DOCTOR_HOOK_RUNNING:
         if (changing)
             break;
-        if (!h->sidecar)
+        if (!h->sidecar_running)
             findings_add(f, FINDING_WARN, "hooks", hook,
                          "note that the sidecar will stop this controller when the sidecar starts",
                          "the check hook says that a controller runs here, but no sidecar runs");
-        else if (!leads(h))
+        else if (!is_leader(h))
             findings_add(f, FINDING_FAIL, "hooks", hook, "stop that controller; if none runs, fix the hook",
                          "the check hook says that the controller runs, but this member is %s", h->role);
         else
             findings_add(f, FINDING_OK, "hooks", hook, NULL,
                          "the check hook says that the controller runs, and this member leads");
         break;
-    case DOCTOR_CHECK_STOPPED:
+    case DOCTOR_HOOK_STOPPED:
         if (changing)
             break;
-        if (leads(h))
+        if (is_leader(h))
             findings_add(f, FINDING_FAIL, "hooks", hook,
                          "check the controller's own log; if the controller does run, fix the hook",
                          "the check hook says that nothing runs, but this member leads");
@@ -144,22 +148,22 @@ static void judge_check(const struct doctor_facts *facts, struct findings *f)
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member is %s right now: the check hook's result is not compared with its role",
                      h->role);
-    if (2 * h->check_took_ns > facts->config->timing.check_budget_ns) {
-        format_duration(h->check_took_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS, took, sizeof took);
+    if (2 * h->check_elapsed_ns > facts->config->timing.check_budget_ns) {
+        format_duration(h->check_elapsed_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS, took, sizeof took);
         format_duration(facts->config->timing.check_budget_ns, budget, sizeof budget);
         findings_add(f, FINDING_WARN, "hooks", hook, "make the check hook faster, or raise check_budget",
                      "the check hook took %s of its check_budget of %s", took, budget);
     }
 }
 
-static void judge_health(const struct doctor_facts *facts, struct findings *f)
+static void check_health(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
     if (h->unhealthy[0] && facts->database.freshness.evidence == EVIDENCE_PULSE)
         findings_add(f, FINDING_SKIP, "health_url", facts->config->health_url, NULL,
                      "its failure does not count while writes are stalled: %s", h->unhealthy);
-    else if (h->sidecar && h->answers && h->unhealthy[0])
+    else if (h->sidecar_running && h->responsive && h->unhealthy[0])
         findings_add(f, h->starting ? FINDING_WARN : FINDING_FAIL, "health_url", facts->config->health_url,
                      "check the controller's own log; if the controller is healthy, fix health_url, "
                      "health_text or health_ca",
@@ -167,30 +171,30 @@ static void judge_health(const struct doctor_facts *facts, struct findings *f)
                      h->starting ? " (it has just started)" : "", h->unhealthy);
 }
 
-void judge_host(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_host(const struct doctor_facts *facts, struct findings *f)
 {
-    judge_files(facts, f);
-    judge_state_dir(facts, f);
-    judge_watchdog(facts, f);
-    judge_sidecar(facts, f);
-    judge_units(facts, f);
-    judge_check(facts, f);
-    judge_health(facts, f);
+    check_files(facts, f);
+    check_state_dir(facts, f);
+    doctor_check_watchdog(facts, f);
+    check_sidecar(facts, f);
+    doctor_check_units(facts, f);
+    check_hook_result(facts, f);
+    check_health(facts, f);
 }
 
-void judge_all(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_all(const struct doctor_facts *facts, struct findings *f)
 {
     doctor_check_stall(facts, f); /* first, so that the summary names it */
-    judge_endpoints(facts, f);
-    judge_replication(facts, f);
-    judge_cluster(facts, f);
-    judge_settings(facts, f);
-    judge_times(facts, f);
-    judge_clocks(facts, f);
-    judge_certificates(facts, f);
-    judge_schema(facts, f);
-    judge_grants(facts, f);
-    judge_members(facts, f);
-    judge_host(facts, f);
+    doctor_check_endpoints(facts, f);
+    doctor_check_replication(facts, f);
+    doctor_check_cluster(facts, f);
+    doctor_check_settings(facts, f);
+    doctor_check_times(facts, f);
+    doctor_check_clocks(facts, f);
+    doctor_check_certificates(facts, f);
+    doctor_check_schema(facts, f);
+    doctor_check_grants(facts, f);
+    doctor_check_members(facts, f);
+    doctor_check_host(facts, f);
     doctor_check_stall_protection(facts, f);
 }

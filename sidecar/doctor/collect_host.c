@@ -6,7 +6,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "doctor/look.h"
+#include "doctor/collect.h"
 #include "doctor/status_file.h"
 #include "hook/hook.h"
 #include "util/fsio.h"
@@ -19,20 +19,20 @@ static void copy_text(const json_t *s, const char *key, char *buf, size_t size)
     parse_sanitise(buf);
 }
 
-static void look_status(struct doctor_facts *facts)
+static void read_status(struct doctor_facts *facts)
 {
     struct doctor_host *h = &facts->host;
-    json_t *s = status_file_read(facts->config, &h->age_s, &h->answers);
+    json_t *s = status_file_read(facts->config, &h->age_s, &h->responsive);
 
-    h->sidecar = s != NULL;
-    h->no_room = status_file_no_room(facts->config->run_dir);
+    h->sidecar_running = s != NULL;
+    h->run_dir_full = status_file_disk_full(facts->config->run_dir);
     h->pid = json_integer_value(json_object_get(s, "pid"));
     h->guardian_up = json_is_true(json_object_get(s, "guardian"));
     h->regression = json_is_true(json_object_get(s, "regression"));
     h->other_units = json_object_get(s, "units") &&
                      strcmp(status_file_text(s, "units"), facts->config->controller_unit) != 0;
     copy_text(s, "role", h->role, sizeof h->role);
-    copy_text(s, "why_not_leader", h->why, sizeof h->why);
+    copy_text(s, "why_not_leader", h->reason, sizeof h->reason);
     copy_text(s, "action", h->action, sizeof h->action);
     copy_text(json_object_get(s, "watchdog"), "fault", h->watchdog.fault, sizeof h->watchdog.fault);
     copy_text(json_object_get(s, "watchdog"), "advice", h->watchdog.advice, sizeof h->watchdog.advice);
@@ -58,7 +58,7 @@ static void find_log(const char *run_dir, char *buf, size_t size)
 }
 
 /* What the controller of the process hook printed last. */
-static void look_log(struct doctor_facts *facts)
+static void read_last_output(struct doctor_facts *facts)
 {
     char text[4096];
 
@@ -76,8 +76,8 @@ static void look_log(struct doctor_facts *facts)
     text[n > 0 ? n : 0] = '\0';
     const char *line = strrchr(text, '\n');
 
-    snprintf(facts->host.printed, sizeof facts->host.printed, "%s", line ? line + 1 : text);
-    parse_sanitise(facts->host.printed);
+    snprintf(facts->host.last_output, sizeof facts->host.last_output, "%s", line ? line + 1 : text);
+    parse_sanitise(facts->host.last_output);
 }
 
 static void executable_path(const struct doctor_facts *facts, const char *name, char *buf, size_t size)
@@ -85,35 +85,35 @@ static void executable_path(const struct doctor_facts *facts, const char *name, 
     snprintf(buf, size, "%s/%s", facts->host.libexec_dir, name);
 }
 
-static void look_files(struct doctor_facts *facts)
+static void probe_executables(struct doctor_facts *facts)
 {
     struct doctor_host *h = &facts->host;
     char path[CONFIG_PATH_MAX + 32];
 
     snprintf(h->libexec_dir, sizeof h->libexec_dir, "%s", config_libexec_dir(facts->config));
     executable_path(facts, "galera-lease-guardian", path, sizeof path);
-    h->guardian_file = access(path, X_OK) == 0;
+    h->guardian_executable = access(path, X_OK) == 0;
     executable_path(facts, "galera-lease-launch", path, sizeof path);
-    h->launcher_file = access(path, X_OK) == 0;
+    h->launcher_executable = access(path, X_OK) == 0;
 }
 
 /* The sidecar writes to state_dir before each start of the controller. It creates a missing folder itself. */
-static void look_state_dir(struct doctor_facts *facts)
+static void probe_state_dir(struct doctor_facts *facts)
 {
     struct statvfs v;
 
-    facts->host.state_full = status_file_no_room(facts->config->state_dir);
+    facts->host.state_full = status_file_disk_full(facts->config->state_dir);
     facts->host.state_read_only = statvfs(facts->config->state_dir, &v) == 0 && (v.f_flag & ST_RDONLY) != 0;
 }
 
-void look_host(struct doctor_facts *facts)
+void doctor_collect_host(struct doctor_facts *facts)
 {
-    look_status(facts);
-    facts->host.old_build = facts->host.answers && program_replaced(facts->host.pid);
-    look_log(facts);
-    look_files(facts);
-    look_state_dir(facts);
-    look_units(facts);
+    read_status(facts);
+    facts->host.old_build = facts->host.responsive && program_replaced(facts->host.pid);
+    read_last_output(facts);
+    probe_executables(facts);
+    probe_state_dir(facts);
+    doctor_collect_units(facts);
     config_watchdog_probe(facts->config, &facts->host.next_watchdog);
 }
 
@@ -127,41 +127,41 @@ static void keep_first_line(void *userdata, const char *line)
         snprintf(text, DOCTOR_TEXT_MAX, "%s", line);
 }
 
-void look_check_hook(struct doctor_facts *facts)
+void doctor_collect_check_hook(struct doctor_facts *facts)
 {
-    static const uint8_t nobody[LEASE_NONCE_SIZE];
+    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
     const struct config *c = facts->config;
     struct doctor_host *h = &facts->host;
     char launcher[CONFIG_PATH_MAX + 32], line[DOCTOR_TEXT_MAX] = "";
-    struct hook_facts said = {.lease = c->name,
-                              .member = c->member,
-                              .role = h->role,
-                              .reason = "doctor",
-                              .previous = "",
-                              .run_dir = c->run_dir,
-                              .state_dir = c->state_dir,
-                              .libexec_dir = config_libexec_dir(c),
-                              .promote_cgroup = "",
-                              .unit = c->controller_unit,
-                              .nonce = nobody};
+    struct hook_facts hook_facts = {.lease = c->name,
+                                    .member = c->member,
+                                    .role = h->role,
+                                    .reason = "doctor",
+                                    .previous = "",
+                                    .run_dir = c->run_dir,
+                                    .state_dir = c->state_dir,
+                                    .libexec_dir = config_libexec_dir(c),
+                                    .promote_cgroup = "",
+                                    .unit = c->controller_unit,
+                                    .nonce = no_nonce};
     struct hook_spec spec = {.kind = HOOK_CHECK,
                              .path = c->check,
                              .launcher = launcher,
                              .page_fd = -1,
                              .budget_ns = c->timing.check_budget_ns};
-    uint64_t begun = hook_now_ns();
+    uint64_t start_ns = hook_now_ns();
 
     executable_path(facts, "galera-lease-launch", launcher, sizeof launcher);
-    enum hook_outcome outcome = hook_run_blocking(&spec, &said, keep_first_line, line);
+    enum hook_outcome outcome = hook_run_blocking(&spec, &hook_facts, keep_first_line, line);
 
-    h->check_took_ns = hook_now_ns() - begun;
-    h->check = outcome == HOOK_OK        ? DOCTOR_CHECK_RUNS
-               : outcome == HOOK_STOPPED ? DOCTOR_CHECK_STOPPED
-                                         : DOCTOR_CHECK_UNHEALTHY;
+    h->check_elapsed_ns = hook_now_ns() - start_ns;
+    h->check = outcome == HOOK_OK        ? DOCTOR_HOOK_RUNNING
+               : outcome == HOOK_STOPPED ? DOCTOR_HOOK_STOPPED
+                                         : DOCTOR_HOOK_UNHEALTHY;
     if (outcome == HOOK_TIMED_OUT)
         snprintf(h->check_text, sizeof h->check_text, "no answer within check_budget");
     else if (outcome == HOOK_NOT_RUN)
         snprintf(h->check_text, sizeof h->check_text, "it cannot be run");
-    else if (h->check == DOCTOR_CHECK_UNHEALTHY)
+    else if (h->check == DOCTOR_HOOK_UNHEALTHY)
         snprintf(h->check_text, sizeof h->check_text, "%s", line[0] ? line : "it failed without output");
 }

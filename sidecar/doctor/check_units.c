@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "doctor/judge.h"
+#include "doctor/check.h"
 #include "util/wordlist.h"
 
 #define FIX_SIZE (UNIT_NAME_SIZE + 128)
@@ -13,7 +13,7 @@ static void check_active(const struct doctor_host *h, const struct doctor_unit *
     char fix[FIX_SIZE];
 
     if (!wordlist_has("active activating reloading", u->active) ||
-        (h->sidecar && h->answers && strcmp(h->role, "follower") != 0))
+        (h->sidecar_running && h->responsive && strcmp(h->role, "follower") != 0))
         return;
     snprintf(fix, sizeof fix, "systemctl stop %s", u->name);
     findings_add(f, FINDING_FAIL, "unit", u->name, fix,
@@ -27,12 +27,12 @@ static void check_gate(const struct doctor_facts *facts, const struct doctor_uni
 
     snprintf(fix, sizeof fix, "%sgalera-lease enable --lease %s",
              facts->host.old_build ? "restart the sidecar, and then: " : "", facts->config->name);
-    if (u->reload)
+    if (u->needs_reload)
         findings_add(f, FINDING_FAIL, "unit", u->name, "systemctl daemon-reload",
                      "systemd has not read the newest files of the controller's unit: the unit might start "
                      "without the lease");
     else if (u->outdated && facts->host.old_drop_in)
-        findings_add(f, FINDING_LATER, "unit", u->name, fix,
+        findings_add(f, FINDING_NOTICE, "unit", u->name, fix,
                      "its drop-in is from an earlier version: a second ExecReload= command fails under it");
     else if (u->outdated)
         findings_add(f, FINDING_WARN, "unit", u->name, fix,
@@ -56,7 +56,7 @@ static void check_obstacle(const struct doctor_facts *facts, const struct doctor
         findings_add(f, FINDING_FAIL, "unit", u->name, o->remedy,
                      "%s: the controller cannot start here, so this member is not elected", o->reason);
     else if (u->startable != STARTABLE_YES)
-        findings_add(f, FINDING_LATER, "unit", u->name, o->remedy,
+        findings_add(f, FINDING_NOTICE, "unit", u->name, o->remedy,
                      "%s: the unit fails here, unless its start provides that program", o->reason);
 }
 
@@ -93,7 +93,7 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
 
     for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
         if (p->acceptable && facts->config->controller_accept_risk)
-            findings_add(f, FINDING_LATER, "unit", p->unit, p->remedy, "accepted risk: it %s", p->reason);
+            findings_add(f, FINDING_NOTICE, "unit", p->unit, p->remedy, "accepted risk: it %s", p->reason);
         else
             findings_add(f, h->old_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy, "it %s",
                          p->reason);
@@ -116,7 +116,7 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
             "controller_unit has changed since the sidecar started: it would not stop the new units");
 }
 
-void judge_units(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_units(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 

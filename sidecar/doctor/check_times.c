@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "doctor/judge.h"
+#include "doctor/check.h"
 #include "doctor/provider.h"
 #include "util/parse.h"
 
-#define TOPIC            "times"
-#define TTL_MAX_S        3600
-#define SUSPECT_LEAST_NS (LEASE_NS_PER_S / 2) /* below that a busy network throws healthy nodes out */
+#define TOPIC          "times"
+#define TTL_MAX_S      3600
+#define SUSPECT_MIN_NS (LEASE_NS_PER_S / 2) /* below that a busy network throws healthy nodes out */
 
 static const char *const keys[] = {"evs.suspect_timeout",       "evs.inactive_timeout",
                                    "evs.inactive_check_period", "evs.keepalive_period",
@@ -29,23 +29,23 @@ static bool read_evs(const char *provider, struct evs *ret)
     return true;
 }
 
-static uint64_t stall(const struct evs *e)
+static uint64_t stall_duration(const struct evs *e)
 {
     return e->ns[SUSPECT] + e->ns[INACTIVE_CHECK] + e->ns[RETRANS];
 }
 
-bool judge_stall_ns(const char *provider, uint64_t *ret_ns)
+bool doctor_stall_ns(const char *provider, uint64_t *ret_ns)
 {
     struct evs e;
 
     if (!read_evs(provider, &e))
         return false;
-    *ret_ns = stall(&e);
+    *ret_ns = stall_duration(&e);
     return true;
 }
 
 /* Adds 10 %, because a renewal must still succeed after the stall. */
-uint64_t judge_ttl_needed_s(const struct config *c, uint64_t stall_ns)
+uint64_t doctor_ttl_needed_s(const struct config *c, uint64_t stall_ns)
 {
     struct lease_timing t;
 
@@ -59,7 +59,7 @@ uint64_t judge_ttl_needed_s(const struct config *c, uint64_t stall_ns)
 }
 
 /* In the proportions that were measured: 1s, 0.25s, 0.25s, 3s, 3s and 0.3s survive with ttl 6s. */
-bool judge_evs_needed(uint64_t silent_ns, char *buf, size_t size)
+bool doctor_evs_needed(uint64_t silent_ns, char *buf, size_t size)
 {
     const uint64_t tenth = LEASE_NS_PER_S / 10;
     uint64_t suspect = (silent_ns / 3 + tenth / 2) / tenth * tenth; /* writes stop for half of the silence */
@@ -69,7 +69,7 @@ bool judge_evs_needed(uint64_t silent_ns, char *buf, size_t size)
                                         "evs.install_timeout",       "evs.join_retrans_period"};
     char value[32];
 
-    if (suspect < SUSPECT_LEAST_NS)
+    if (suspect < SUSPECT_MIN_NS)
         return false;
     buf[0] = '\0';
     for (size_t i = 0; i < sizeof ns / sizeof ns[0]; i++) {
@@ -81,7 +81,7 @@ bool judge_evs_needed(uint64_t silent_ns, char *buf, size_t size)
 
 /* ---- problems that no ttl can fix ---- */
 
-static void judge_trap(const struct doctor_node *n, const struct evs *e, struct findings *f)
+static void check_retransmission(const struct doctor_node *n, const struct evs *e, struct findings *f)
 {
     char install[32], retrans[32], suspect[32];
 
@@ -103,12 +103,12 @@ static void judge_trap(const struct doctor_node *n, const struct evs *e, struct 
                      retrans, suspect);
 }
 
-static void judge_order(const struct doctor_node *n, const struct evs *e, struct findings *f)
+static void check_proportions(const struct doctor_node *n, const struct evs *e, struct findings *f)
 {
     static const struct {
         int less, more;
         uint64_t times;
-        const char *means;
+        const char *effect;
     } rules[] = {
         {KEEPALIVE, SUSPECT, 3, "a node is suspected after a single lost message"},
         {INACTIVE_CHECK, SUSPECT, 1, "a silent node is noticed late"},
@@ -124,15 +124,16 @@ static void judge_order(const struct doctor_node *n, const struct evs *e, struct
         findings_add(f, FINDING_WARN, TOPIC, n->endpoint,
                      "keep the evs.* times in the same proportions as Galera's defaults",
                      "%s %s does not fit %s %s: %s", keys[rules[i].less], less, keys[rules[i].more], more,
-                     rules[i].means);
+                     rules[i].effect);
     }
 }
 
 /* ---- against the ttl ---- */
 
-static void remedy(const struct config *c, uint64_t stall_ns, uint64_t silent_ns, char *buf, size_t size)
+static void format_ttl_advice(const struct config *c, uint64_t stall_ns, uint64_t silent_ns, char *buf,
+                              size_t size)
 {
-    uint64_t ttl_s = judge_ttl_needed_s(c, stall_ns);
+    uint64_t ttl_s = doctor_ttl_needed_s(c, stall_ns);
     char evs[400], ttl[32];
 
     format_duration(c->timing.ttl_ns, ttl, sizeof ttl);
@@ -140,7 +141,7 @@ static void remedy(const struct config *c, uint64_t stall_ns, uint64_t silent_ns
         snprintf(buf, size, "set ttl = \"%" PRIu64 "s\" or more on every host", ttl_s);
     else
         snprintf(buf, size, "shorten the budgets: no ttl is long enough for them");
-    if (judge_evs_needed(silent_ns, evs, sizeof evs))
+    if (doctor_evs_needed(silent_ns, evs, sizeof evs))
         snprintf(buf + strlen(buf), size - strlen(buf),
                  "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
                  "restart the nodes one by one (evs.inactive_check_period changes only when a node starts)",
@@ -149,14 +150,14 @@ static void remedy(const struct config *c, uint64_t stall_ns, uint64_t silent_ns
         snprintf(buf + strlen(buf), size - strlen(buf), "; no evs.* times are safe for ttl %s", ttl);
 }
 
-static void judge_silence(const struct config *c, const char *endpoint, const struct evs *e,
-                          struct findings *f)
+static void check_ttl_survives_stall(const struct config *c, const char *endpoint, const struct evs *e,
+                                     struct findings *f)
 {
     const struct lease_timing *t = &c->timing;
-    uint64_t stops = stall(e), silent = lease_timing_silent_ns(t);
+    uint64_t stall_length_ns = stall_duration(e), silent = lease_timing_silent_ns(t);
     char sum[192], ns[6][32], fix[FINDINGS_TEXT_MAX];
 
-    format_duration(stops, ns[0], sizeof ns[0]);
+    format_duration(stall_length_ns, ns[0], sizeof ns[0]);
     format_duration(e->ns[SUSPECT], ns[1], sizeof ns[1]);
     format_duration(e->ns[INACTIVE_CHECK], ns[2], sizeof ns[2]);
     format_duration(e->ns[RETRANS], ns[3], sizeof ns[3]);
@@ -167,22 +168,22 @@ static void judge_silence(const struct config *c, const char *endpoint, const st
         "a node that dies stops all writes for up to %s (evs.suspect_timeout %s + inactive_check_period %s + "
         "join_retrans_period %s)",
         ns[0], ns[1], ns[2], ns[3]);
-    if (silent < stops) {
-        remedy(c, stops, silent, fix, sizeof fix);
+    if (silent < stall_length_ns) {
+        format_ttl_advice(c, stall_length_ns, silent, fix, sizeof fix);
         findings_add(f, FINDING_FAIL, TOPIC, endpoint, fix,
                      "%s, but ttl %s tolerates a silence of only %s: the controller is stopped each time",
                      sum, ns[5], ns[4]);
         return;
     }
-    uint64_t ttl_s = judge_ttl_needed_s(c, stops);
+    uint64_t ttl_s = doctor_ttl_needed_s(c, stall_length_ns);
 
     findings_add(f, FINDING_OK, TOPIC, endpoint, NULL,
                  "%s, and ttl %s tolerates a silence of %s; these values allow a ttl of %" PRIu64 "s", sum,
                  ns[5], ns[4], ttl_s);
 }
 
-static void judge_others(const struct config *c, const char *endpoint, const struct evs *e,
-                         struct findings *f)
+static void check_peer_and_causal_timeouts(const struct config *c, const char *endpoint, const struct evs *e,
+                                           struct findings *f)
 {
     uint64_t silent = lease_timing_silent_ns(&c->timing);
     char given[32], wanted[32];
@@ -206,7 +207,7 @@ static void judge_others(const struct config *c, const char *endpoint, const str
     }
 }
 
-static void judge_differences(const struct doctor_node *a, const struct evs *ea, const struct doctor_node *b,
+static void check_nodes_agree(const struct doctor_node *a, const struct evs *ea, const struct doctor_node *b,
                               const struct evs *eb, struct findings *f)
 {
     char text[400] = "", one[32], other[32];
@@ -226,7 +227,7 @@ static void judge_differences(const struct doctor_node *a, const struct evs *ea,
             "its times differ from those of %s: %s", a->endpoint, text);
 }
 
-void judge_times(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_times(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_node *first = NULL, *slowest = NULL;
     struct evs e, of_first, of_slowest;
@@ -234,25 +235,25 @@ void judge_times(const struct doctor_facts *facts, struct findings *f)
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
 
-        if (!n->reached || !n->said.galera)
+        if (!n->reached || !n->server.galera)
             continue;
         if (!read_evs(n->provider, &e)) {
             findings_add(f, FINDING_SKIP, TOPIC, n->endpoint, NULL,
                          "wsrep_provider_options could not be read: its times are not checked");
             continue;
         }
-        judge_trap(n, &e, f);
-        judge_order(n, &e, f);
+        check_retransmission(n, &e, f);
+        check_proportions(n, &e, f);
         if (first)
-            judge_differences(first, &of_first, n, &e, f);
+            check_nodes_agree(first, &of_first, n, &e, f);
         else
             first = n, of_first = e;
-        if (!slowest || stall(&e) > stall(&of_slowest))
+        if (!slowest || stall_duration(&e) > stall_duration(&of_slowest))
             slowest = n, of_slowest = e;
     }
     if (!slowest)
         return;
     /* Use the values of the slowest node: the other nodes wait for it. */
-    judge_silence(facts->config, slowest->endpoint, &of_slowest, f);
-    judge_others(facts->config, slowest->endpoint, &of_slowest, f);
+    check_ttl_survives_stall(facts->config, slowest->endpoint, &of_slowest, f);
+    check_peer_and_causal_timeouts(facts->config, slowest->endpoint, &of_slowest, f);
 }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "db/schema.h"
-#include "kit.h"
+#include "fixture.h"
 
 #define PROVIDER                                                                                             \
     "base_host = 10.0.0.1; evs.causal_keepalive_period = PT1S; evs.inactive_check_period = PT0.5S; "         \
@@ -12,12 +12,12 @@
     "gmcast.peer_timeout = PT3S; pc.ignore_quorum = false; pc.ignore_sb = false; pc.weight = 1; "            \
     "repl.causal_read_timeout = PT30S; repl.commit_order = 3; "
 
-struct doctor_facts x;
+struct doctor_facts facts;
 struct config config;
-struct findings f;
+struct findings findings;
 struct rows_member members[3];
 
-void set(struct doctor_node *n, const char *name, const char *text)
+void set_value(struct doctor_node *n, const char *name, const char *text)
 {
     size_t i = 0;
 
@@ -45,26 +45,26 @@ static void healthy_node(size_t i)
                                             {"binlog_format", "ROW"},
                                             {"slave_run_triggers_for_rbr", "NO"},
                                             {"innodb_flush_log_at_trx_commit", "1"}};
-    struct doctor_node *n = &x.nodes[i];
+    struct doctor_node *n = &facts.nodes[i];
 
     *n = (struct doctor_node){
         .endpoint = endpoints[i],
         .reached = true,
-        .said = {.instance = 7 + i,
-                 .galera = true,
-                 .primary = true,
-                 .writable = true,
-                 .synced = true,
-                 .schema = SCHEMA_VERSION,
-                 .status = "Primary",
-                 .version = "10.11.14-MariaDB"},
+        .server = {.instance = 7 + i,
+                   .galera = true,
+                   .primary = true,
+                   .writable = true,
+                   .synced = true,
+                   .schema = SCHEMA_VERSION,
+                   .status = "Primary",
+                   .version = "10.11.14-MariaDB"},
         .provider = PROVIDER,
         .view = {true, 5, 3, 1000000000, 2000000000},
         .sample_count = 2,
         .samples = {{1000000000, 1001000000, 5000000, 5000400}, {2000000000, 2001000000, 6000000, 6000300}}};
-    snprintf(n->said.node_name, sizeof n->said.node_name, "n%zu", i + 1);
+    snprintf(n->server.node_name, sizeof n->server.node_name, "n%zu", i + 1);
     for (size_t v = 0; v < sizeof values / sizeof values[0]; v++)
-        set(n, values[v][0], values[v][1]);
+        set_value(n, values[v][0], values[v][1]);
 }
 
 /* What SHOW GRANTS says after `init` (measured). */
@@ -104,38 +104,38 @@ static const char *const grants[] = {
     "SET DEFAULT ROLE `galera_lease_sidecar` FOR `sidecar`@`localhost`",
 };
 
-void grant(const char *text)
+void add_grant(const char *text)
 {
-    snprintf(x.database.grants[x.database.grant_count++], DOCTOR_GRANT_MAX, "%s", text);
+    snprintf(facts.database.grants[facts.database.grant_count++], DOCTOR_GRANT_MAX, "%s", text);
 }
 
 static void healthy_database(void)
 {
-    x.database = (struct doctor_database){.looked = true,
-                                          .endpoint = "unix:/s",
-                                          .lease_found = true,
-                                          .row = {.version = {.epoch = 42},
-                                                  .epoch_table = 42,
-                                                  .ttl_ms = 20000,
-                                                  .state = LEASE_ROW_HELD,
-                                                  .holder = "node1"},
-                                          .members = members,
-                                          .member_count = 3,
-                                          .accepted = true,
-                                          .pulse_readable = true,
-                                          .schema = {.known = true},
-                                          .tables_asked = true,
-                                          .table_count = 7,
-                                          .tables = {{"lease", "InnoDB", true},
-                                                     {"member", "InnoDB", true},
-                                                     {"request", "InnoDB", true},
-                                                     {"event", "InnoDB", true},
-                                                     {"writer", "InnoDB", true},
-                                                     {"schema_version", "InnoDB", true},
-                                                     {"cluster", "InnoDB", true}},
-                                          .role = "galera_lease_sidecar"};
+    facts.database = (struct doctor_database){.connected = true,
+                                              .endpoint = "unix:/s",
+                                              .lease_found = true,
+                                              .row = {.version = {.epoch = 42},
+                                                      .epoch_table = 42,
+                                                      .ttl_ms = 20000,
+                                                      .state = LEASE_ROW_HELD,
+                                                      .holder = "node1"},
+                                              .members = members,
+                                              .member_count = 3,
+                                              .cluster_recorded = true,
+                                              .pulse_readable = true,
+                                              .schema = {.known = true},
+                                              .tables_read = true,
+                                              .table_count = 7,
+                                              .tables = {{"lease", "InnoDB", true},
+                                                         {"member", "InnoDB", true},
+                                                         {"request", "InnoDB", true},
+                                                         {"event", "InnoDB", true},
+                                                         {"writer", "InnoDB", true},
+                                                         {"schema_version", "InnoDB", true},
+                                                         {"cluster", "InnoDB", true}},
+                                              .role = "galera_lease_sidecar"};
     for (size_t i = 0; i < sizeof grants / sizeof grants[0]; i++)
-        grant(grants[i]);
+        add_grant(grants[i]);
     for (size_t i = 0; i < 3; i++) {
         members[i] = (struct rows_member){.member = {.priority = 100, .reads_pulse = true},
                                           .seen_ms = 900,
@@ -146,7 +146,7 @@ static void healthy_database(void)
     }
 }
 
-void healthy(void)
+void fixture_reset(void)
 {
     memset(&config, 0, sizeof config);
     lease_timing_defaults(20 * LEASE_NS_PER_S, &config.timing);
@@ -156,34 +156,35 @@ void healthy(void)
     strcpy(config.member, "node1");
     strcpy(config.address, "10.0.0.1");
     strcpy(config.check, "/hooks/check");
-    memset(&x, 0, sizeof x);
-    memset(&f, 0, sizeof f);
-    x.config = &config;
-    x.node_count = 3;
+    memset(&facts, 0, sizeof facts);
+    memset(&findings, 0, sizeof findings);
+    facts.config = &config;
+    facts.node_count = 3;
     for (size_t i = 0; i < 3; i++) {
         healthy_node(i);
-        strcpy(config.endpoints[config.endpoint_count++], x.nodes[i].endpoint);
+        strcpy(config.endpoints[config.endpoint_count++], facts.nodes[i].endpoint);
     }
     healthy_database();
-    x.host = (struct doctor_host){.sidecar = true,
-                                  .answers = true,
-                                  .role = "leader",
-                                  .pid = 77,
-                                  .guardian_up = true,
-                                  .guardian_file = true,
-                                  .launcher_file = true,
-                                  .libexec_dir = "/libexec"};
+    facts.host = (struct doctor_host){.sidecar_running = true,
+                                      .responsive = true,
+                                      .role = "leader",
+                                      .pid = 77,
+                                      .guardian_up = true,
+                                      .guardian_executable = true,
+                                      .launcher_executable = true,
+                                      .libexec_dir = "/libexec"};
 }
 
-void ttl(unsigned s)
+void set_ttl(unsigned s)
 {
     lease_timing_defaults(s * LEASE_NS_PER_S, &config.timing);
-    x.database.row.ttl_ms = s * 1000;
+    facts.database.row.ttl_ms = s * 1000;
 }
 
-void print_all(void)
+void print_findings(void)
 {
-    for (size_t i = 0; i < f.count; i++)
-        print_message("  %s %s %s: %s | %s\n", finding_level_name(f.list[i].level), f.list[i].topic,
-                      f.list[i].where, f.list[i].text, f.list[i].fix);
+    for (size_t i = 0; i < findings.count; i++)
+        print_message("  %s %s %s: %s | %s\n", finding_level_name(findings.list[i].level),
+                      findings.list[i].topic, findings.list[i].where, findings.list[i].text,
+                      findings.list[i].fix);
 }

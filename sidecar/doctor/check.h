@@ -1,0 +1,50 @@
+#pragma once
+/* Turns facts into verdicts, each with a reason and a fix. Pure: no clock, no file, no database. */
+#include "doctor/facts.h"
+#include "doctor/findings.h"
+
+/* A member whose only node gives or gets a state transfer can be silent for long. */
+#define DOCTOR_FORGET_AFTER_MS (UINT64_C(3600) * 1000)
+
+void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_replication(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_cluster(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_settings(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_times(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_clocks(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_certificates(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_schema(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_grants(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_members(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_host(const struct doctor_facts *facts, struct findings *f);
+
+/* A write stall or a lagging node, now; or a mark that prevents a takeover. */
+void doctor_check_stall(const struct doctor_facts *facts, struct findings *f);
+
+/* Would the leader keep leading through a write stall? */
+void doctor_check_stall_protection(const struct doctor_facts *facts, struct findings *f);
+
+/* The part of it that does not depend on the current leader. Returns the number of warnings. */
+size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct findings *f);
+
+/* All of the above. */
+void doctor_check_all(const struct doctor_facts *facts, struct findings *f);
+
+/*
+ * The longest write stall when a node dies: the time to suspect the node, to notice that, and to agree on it
+ * (measured: 6.0 to 6.4 s with 5 + 0.5 + 1, 1.1 to 2.2 s with 1 + 0.25 + 1). false: unknown.
+ */
+bool doctor_stall_ns(const char *provider, uint64_t *ret_ns);
+
+/*
+ * The shortest ttl, in whole seconds, that survives a silence of @stall_ns. Times that @config sets
+ * explicitly stay unchanged. 0: no such ttl.
+ */
+uint64_t doctor_ttl_needed_s(const struct config *config, uint64_t stall_ns);
+
+/* Provider options that limit the stall after a node's death to @silent_ns; false: no safe values exist. */
+bool doctor_evs_needed(uint64_t silent_ns, char *buf, size_t size);
+
+/* Parts of doctor_check_host(). */
+void doctor_check_watchdog(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_units(const struct doctor_facts *facts, struct findings *f);
