@@ -11,45 +11,45 @@ static void remember_epoch(struct lease *l, uint64_t epoch)
 /* R8: an open claim must end above every epoch that others remember. An equal epoch is not enough. */
 static void raise_claim_epoch(struct lease *l, uint64_t epoch)
 {
-    if (l->claim_open && !l->claim_resume && epoch >= l->claim_epoch && epoch <= LEASE_EPOCH_MAX)
-        l->claim_epoch = epoch + 1;
+    if (l->claim.open && !l->claim.resume && epoch >= l->claim.epoch && epoch <= LEASE_EPOCH_MAX)
+        l->claim.epoch = epoch + 1;
 }
 
 static void apply_start(struct lease *l, const struct lease_saved_state *m, struct lease_commands *out)
 {
     lease_assert(!l->started);
     l->started = true;
-    l->name_previous = m->incarnation;
+    l->name.previous = m->incarnation;
     remember_epoch(l, m->epoch_seen);
     remember_epoch(l, m->epoch); /* the file has both epochs, and we may not have written it */
-    l->epoch_saved = l->epoch_seen;
-    l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
-    l->poll_fast_ns = l->now.fast_ns;
-    l->guardian_failed_fast_ns = l->now.fast_ns; /* no guardian runs yet */
-    l->owes_stop = !m->rebooted && !nonce_is_zero(&m->nonce);
+    l->disk.epoch = l->epoch_seen;
+    l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    l->election.poll_fast_ns = l->now.fast_ns;
+    l->guardian.failed_fast_ns = l->now.fast_ns; /* no guardian runs yet */
+    l->stop.owed = !m->rebooted && !nonce_is_zero(&m->nonce);
     adoption_begin(l, m);
     if (m->rebooted) /* nothing to resume, but there may be a lease that only we can release early */
-        l->dead_nonce = l->left_nonce = m->nonce;
+        l->abandoned.rebooted_nonce = l->abandoned.nonce = m->nonce;
     if (m->rebooted || nonce_is_zero(&m->nonce) || m->remaining_ns == 0 || m->epoch == 0 ||
         m->epoch > LEASE_EPOCH_MAX) {
-        l->saved_erased = true;
+        l->disk.erased = true;
         return;
     }
     /* R7: maybe a resume. Whatever runs is fenced at the stored deadline in any case. */
-    l->boot_resume = true;
-    l->boot_unfinished = m->unfinished;
+    l->resume.pending = true;
+    l->resume.unfinished = m->unfinished;
     l->own.epoch = m->epoch;
     l->own.nonce = m->nonce;
-    l->boot_next = m->next;
+    l->resume.next_nonce = m->next;
     l->deadline_ns = add_ns(l->now.fast_ns, min_u64(m->remaining_ns, LEASE_HOLD_MAX_NS));
-    l->saved_deadline_ns = l->deadline_ns;
+    l->disk.deadline_ns = l->deadline_ns;
     deadline_arm(l, out, m->epoch, &m->nonce);
 }
 
 /* R8: remember the epochs of every answer, even if we no longer wait for that answer. */
 static void remember_row_epochs(struct lease *l, const struct lease_row *row)
 {
-    if (!nonce_equal(&row->version.nonce, &l->claim_nonce))
+    if (!nonce_equal(&row->version.nonce, &l->claim.nonce))
         raise_claim_epoch(l, max_u64(row->version.epoch, row->epoch_table));
     remember_epoch(l, row->version.epoch);
     remember_epoch(l, row->epoch_table);
@@ -57,7 +57,7 @@ static void remember_row_epochs(struct lease *l, const struct lease_row *row)
 
 static void apply_read(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
-    if (e->read.answer == LEASE_RESULT_OK)
+    if (e->read.result == LEASE_RESULT_OK)
         remember_row_epochs(l, &e->read.row);
     if (l->op.id == 0 || l->op.is_write || e->read.op != l->op.id)
         return; /* we no longer wait for this answer */
@@ -65,21 +65,21 @@ static void apply_read(struct lease *l, const struct lease_event *e, struct leas
 
     l->op.id = 0;
     if (e->read.non_primary)
-        l->quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
-    if (e->read.answer == LEASE_RESULT_NO_ROW) {
-        if (!l->row_missing)
+        l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
+    if (e->read.result == LEASE_RESULT_NO_ROW) {
+        if (!l->watch.row_missing)
             lease_emit_note(l, out, LEASE_NOTE_NO_ROW, LEASE_REASON_ROW_MISSING);
-        l->row_missing = true;
-        l->row_known = false;
+        l->watch.row_missing = true;
+        l->watch.row_known = false;
         /* A row that comes back was re-created: it is watched like a held one (R4). */
-        l->quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
+        l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
     }
-    if (e->read.answer == LEASE_RESULT_OK) {
+    if (e->read.result == LEASE_RESULT_OK) {
         watch_pulse(l, e, &op);
         watch_row(l, e, &e->read.row);
-        l->row_may_lag = !op.causal && l->row.version.epoch < l->epoch_seen;
+        l->watch.may_lag = !op.causal && l->row.version.epoch < l->epoch_seen;
     }
-    settle_result(l, out, &op, e->read.answer, &e->read.row);
+    settle_result(l, out, &op, e->read.result, &e->read.row);
 }
 
 static void apply_write(struct lease *l, const struct lease_event *e, struct lease_commands *out)
@@ -92,52 +92,52 @@ static void apply_write(struct lease *l, const struct lease_event *e, struct lea
     if (e->write.denied)
         roster_denied(l);
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
-        l->settle = true; /* R16: only a read shows a bar */
-    settle_result(l, out, &op, e->write.answer, NULL);
+        l->writes.unsettled = true; /* R16: only a read shows a bar */
+    settle_result(l, out, &op, e->write.result, NULL);
 }
 
 static void apply_guardian(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
-    switch (e->guardian.news) {
-    case LEASE_GUARDIAN_UP: l->guardian_up = true; break;
+    switch (e->guardian.kind) {
+    case LEASE_GUARDIAN_UP: l->guardian.up = true; break;
     case LEASE_GUARDIAN_DOWN:
-        l->guardian_up = false;
-        if (sub_ns(l->now.fast_ns, l->guardian_failed_fast_ns) > 3 * l->config.timing.ttl_ns)
-            l->guardian_failures = 0;
-        l->guardian_failures++;
-        l->guardian_failed_fast_ns = l->now.fast_ns;
+        l->guardian.up = false;
+        if (sub_ns(l->now.fast_ns, l->guardian.failed_fast_ns) > 3 * l->config.timing.ttl_ns)
+            l->guardian.failures = 0;
+        l->guardian.failures++;
+        l->guardian.failed_fast_ns = l->now.fast_ns;
         break;
-    case LEASE_GUARDIAN_FENCING: l->fencing = true; break;
+    case LEASE_GUARDIAN_FENCING: l->guardian.fencing = true; break;
     case LEASE_GUARDIAN_STOPPED:
-        if (!l->fencing || e->guardian.epoch != l->armed_epoch)
+        if (!l->guardian.fencing || e->guardian.epoch != l->guardian.epoch)
             return;
-        l->fencing = false;
-        l->armed = false;
-        if (!l->controller_stopped)
+        l->guardian.fencing = false;
+        l->guardian.armed = false;
+        if (!l->controller.stopped)
             lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
         stop_record(l);
-        if (l->stop != LEASE_STOP_NONE)
-            l->stop = LEASE_STOP_CONFIRMED;
-        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->armed_epoch;
+        if (l->stop.phase != LEASE_STOP_NONE)
+            l->stop.phase = LEASE_STOP_CONFIRMED;
+        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
         break;
     }
 }
 
 static void apply_saved(struct lease *l, const struct lease_event *e)
 {
-    if (l->save_id == 0 || e->saved.id != l->save_id)
+    if (l->save.id == 0 || e->saved.id != l->save.id)
         return;
-    l->save_id = 0;
+    l->save.id = 0;
     if (!e->saved.ok) {
-        l->attempt_fast_ns = add_ns(l->now.fast_ns, l->config.timing.ttl_ns / 20);
+        l->next_send_fast_ns = add_ns(l->now.fast_ns, l->config.timing.ttl_ns / 20);
         if (l->role == LEASE_FENCED) /* we cannot release, so check whether the lease is gone */
-            l->settle = true;
+            l->writes.unsettled = true;
         return;
     }
-    l->epoch_saved = max_u64(l->epoch_saved, l->save_epoch);
-    l->saved_deadline_ns = l->save_deadline_ns;
-    if (l->save_erases)
-        l->saved_erased = true;
+    l->disk.epoch = max_u64(l->disk.epoch, l->save.epoch);
+    l->disk.deadline_ns = l->save.deadline_ns;
+    if (l->save.erases)
+        l->disk.erased = true;
 }
 
 static bool event_lists(const struct lease_event *e, const char *name)
@@ -185,7 +185,7 @@ static void apply_members(struct lease *l, const struct lease_event *e)
         remember_epoch(l, m->epoch_seen);
         if (strncmp(m->name, l->config.member, sizeof m->name) == 0 &&
             nonce_equal(&m->incarnation, &l->config.incarnation))
-            l->drifted = m->drifted;
+            l->election.drifted = m->drifted;
         if (!p)
             continue;
         if (p->member.heartbeat != m->heartbeat || !nonce_equal(&p->member.incarnation, &m->incarnation))
@@ -212,29 +212,29 @@ static void apply_hold(struct lease *l, const struct lease_event *e)
 {
     bool hold = e->request.kind == LEASE_REQUEST_HOLD;
 
-    l->hold_until_fast_ns = hold ? add_ns(l->now.fast_ns, min_u64(e->request.hold_ns, LEASE_HOLD_MAX_NS)) : 0;
-    l->hold_request = hold ? e->request.id : 0;
+    l->hold.until_fast_ns = hold ? add_ns(l->now.fast_ns, min_u64(e->request.hold_ns, LEASE_HOLD_MAX_NS)) : 0;
+    l->hold.request = hold ? e->request.id : 0;
     if (hold)
-        l->hold_confirmed = false;
-    l->retry = true;
+        l->hold.confirmed = false;
+    l->writes.retry = true;
 }
 
 static void apply_request(struct lease *l, const struct lease_event *e)
 {
     bool can = l->role == LEASE_LEADER || l->role == LEASE_PROMOTING;
 
-    if (!can || l->handover)
+    if (!can || l->handover.active)
         return;
     if (e->request.kind != LEASE_REQUEST_LEAVE) {
         apply_hold(l, e);
         return;
     }
-    l->handover = true;
-    l->handover_sent = false;
-    l->leave_reason = e->request.reason;
-    memcpy(l->target, e->request.target, sizeof l->target);
-    l->target[LEASE_NAME_MAX] = '\0';
-    l->leave_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+    l->handover.active = true;
+    l->handover.announced = false;
+    l->handover.reason = e->request.reason;
+    memcpy(l->handover.target, e->request.target, sizeof l->handover.target);
+    l->handover.target[LEASE_NAME_MAX] = '\0';
+    l->handover.due_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
 /* New settings apply from the next decision. Failure and restart counts are kept. */
@@ -257,8 +257,9 @@ static void apply_health(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER || e->health.epoch != l->own.epoch)
         return;
-    l->health_failures = e->health.healthy ? 0 : l->health_failures + !stall_in_grace(l);
-    l->health_good = l->starting && e->health.healthy;
+    l->controller.health_failures =
+        e->health.healthy ? 0 : l->controller.health_failures + !stall_in_grace(l);
+    l->startup.health_good = l->startup.active && e->health.healthy;
 }
 
 /* A running check may have looked before the process ended, so schedule another check. */
@@ -266,13 +267,13 @@ static void apply_ended(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER)
         return;
-    l->check_fast_ns = l->now.fast_ns;
-    if (l->starting && !e->ended.left) { /* forget earlier bad answers; new bad answers count */
-        l->starting_ended = true;
-        l->check_failures = l->health_failures = 0;
+    l->controller.check_fast_ns = l->now.fast_ns;
+    if (l->startup.active && !e->ended.left) { /* forget earlier bad answers; new bad answers count */
+        l->startup.ended = true;
+        l->controller.check_failures = l->controller.health_failures = 0;
     }
     if (e->ended.dead) /* R9: no check is asked, because what is left may pass it */
-        l->controller_dead = true;
+        l->controller.dead = true;
 }
 
 void apply_event(struct lease *l, const struct lease_event *e, struct lease_commands *out)
@@ -283,10 +284,10 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_READ: apply_read(l, e, out); break;
     case LEASE_EVENT_WRITE: apply_write(l, e, out); break;
     case LEASE_EVENT_HOOK:
-        if (l->hook_id != 0 && e->hook.id == l->hook_id) {
-            l->hook_id = 0;
-            l->hook_ready = true;
-            l->hook_result = e->hook.result;
+        if (l->hook.id != 0 && e->hook.id == l->hook.id) {
+            l->hook.id = 0;
+            l->hook.ended = true;
+            l->hook.result = e->hook.result;
         }
         break;
     case LEASE_EVENT_GUARDIAN: apply_guardian(l, e, out); break;
@@ -297,11 +298,11 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
         check_own_name(l, e, out);
         break;
     case LEASE_EVENT_REQUEST: apply_request(l, e); break;
-    case LEASE_EVENT_FITNESS: l->fit = e->fitness.fit; break;
+    case LEASE_EVENT_FITNESS: l->election.fit = e->fitness.fit; break;
     case LEASE_EVENT_SETTINGS: apply_settings(l, e); break;
     case LEASE_EVENT_HEALTH: apply_health(l, e); break;
     case LEASE_EVENT_ENDED: apply_ended(l, e); break;
     case LEASE_EVENT_PROBE: roster_apply_probe(l, e, out); break;
-    case LEASE_EVENT_STOP: l->stop_wanted = true; break;
+    case LEASE_EVENT_STOP: l->shutting_down = true; break;
     }
 }

@@ -16,16 +16,16 @@ uint64_t lease_adoption_wait_ns(const struct lease_timing *t)
 void adoption_begin(struct lease *l, const struct lease_saved_state *m)
 {
     /* A controller of the previous sidecar has an old epoch, or is incomplete. R7 decides about it. */
-    if (!m->adopt || l->owes_stop || m->unfinished)
+    if (!m->adopt || l->stop.owed || m->unfinished)
         return;
-    l->adoption = LEASE_ADOPTION_CHECKING;
-    l->adopt_until_fast_ns = add_ns(l->now.fast_ns, lease_adoption_wait_ns(&l->config.timing));
+    l->adoption.state = LEASE_ADOPTION_CHECKING;
+    l->adoption.until_fast_ns = add_ns(l->now.fast_ns, lease_adoption_wait_ns(&l->config.timing));
 }
 
-static void refuse(struct lease *l, struct lease_commands *out, enum lease_adoption refusal)
+static void refuse(struct lease *l, struct lease_commands *out, enum lease_adoption_state refusal)
 {
-    l->adoption = refusal;
-    l->adopt_until_fast_ns = 0;
+    l->adoption.state = refusal;
+    l->adoption.until_fast_ns = 0;
     lease_emit_note(l, out, LEASE_NOTE_NOT_ADOPTED, l->reason);
 }
 
@@ -42,21 +42,21 @@ static bool other_member_alive(const struct lease *l)
 }
 
 /* LEASE_ADOPTION_NONE: the controller may run on for now. */
-static enum lease_adoption find_refusal(const struct lease *l)
+static enum lease_adoption_state find_refusal(const struct lease *l)
 {
-    if (l->stop_wanted || l->fencing)
+    if (l->shutting_down || l->guardian.fencing)
         return LEASE_ADOPTION_INTERRUPTED;
     if (watch_barred(l))
         return LEASE_ADOPTION_BARRED;
-    if (l->row_known && l->row.state != LEASE_ROW_FREE)
+    if (l->watch.row_known && l->row.state != LEASE_ROW_FREE)
         return LEASE_ADOPTION_CONTESTED;
     if (other_member_alive(l) && !watch_only_we_may_claim(l))
         return LEASE_ADOPTION_CONTESTED;
     if (l->config.priority == 0)
         return LEASE_ADOPTION_UNELECTABLE;
-    if (l->now.fast_ns < l->adopt_until_fast_ns)
+    if (l->now.fast_ns < l->adoption.until_fast_ns)
         return LEASE_ADOPTION_NONE;
-    if (!l->row_known)
+    if (!l->watch.row_known)
         return LEASE_ADOPTION_UNREAD;
     return follow_electable(l) ? LEASE_ADOPTION_UNCLAIMED : LEASE_ADOPTION_UNELECTABLE;
 }
@@ -64,17 +64,17 @@ static enum lease_adoption find_refusal(const struct lease *l)
 /* False: the controller does not run, or its check keeps failing. */
 static bool drive_check(struct lease *l, struct lease_commands *out)
 {
-    if (l->hook_id != 0 && l->now.fast_ns < l->hook_until_fast_ns)
+    if (l->hook.id != 0 && l->now.fast_ns < l->hook.until_fast_ns)
         return true;
-    if (l->hook_id != 0 || l->hook_ready) {
-        enum lease_hook_result result = l->hook_ready ? l->hook_result : LEASE_HOOK_FAILED;
+    if (l->hook.id != 0 || l->hook.ended) {
+        enum lease_hook_result result = l->hook.ended ? l->hook.result : LEASE_HOOK_FAILED;
 
         lease_kill_hook(l, out);
         if (result == LEASE_HOOK_DONE) {
-            l->adoption = LEASE_ADOPTION_WAITING;
+            l->adoption.state = LEASE_ADOPTION_WAITING;
             return true;
         }
-        if (result == LEASE_HOOK_STOPPED || ++l->check_failures >= l->config.check_failures)
+        if (result == LEASE_HOOK_STOPPED || ++l->controller.check_failures >= l->config.check_failures)
             return false;
     }
     lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
@@ -84,19 +84,19 @@ static bool drive_check(struct lease *l, struct lease_commands *out)
 /* We do not wait for our turn (R11): another winner would start a second controller. */
 static bool may_claim(const struct lease *l)
 {
-    return l->adoption == LEASE_ADOPTION_WAITING && l->row_known && follow_electable(l) && l->guardian_up &&
-           l->name == LEASE_NAME_OURS && l->now.slow_ns >= watch_takeable_slow_ns(l);
+    return l->adoption.state == LEASE_ADOPTION_WAITING && l->watch.row_known && follow_electable(l) &&
+           l->guardian.up && l->name.state == LEASE_NAME_OURS && l->now.slow_ns >= watch_takeable_slow_ns(l);
 }
 
 /* The claim may land although we never hear of it. So the guardian gets its deadline first (R1, R5). */
 static void claim_running(struct lease *l, struct lease_commands *out)
 {
     acquire_open_claim(l, out);
-    l->adoption = LEASE_ADOPTION_CLAIMING;
-    l->adopt_until_fast_ns = 0;
-    l->owes_stop = true;
+    l->adoption.state = LEASE_ADOPTION_CLAIMING;
+    l->adoption.until_fast_ns = 0;
+    l->stop.owed = true;
     l->deadline_ns = add_ns(l->now.fast_ns, lease_timing_valid_ns(l->config.timing.ttl_ns));
-    deadline_arm(l, out, l->claim_epoch, &l->claim_nonce);
+    deadline_arm(l, out, l->claim.epoch, &l->claim.nonce);
     lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_ADOPT);
     send_write(l, out, LEASE_WRITE_ACQUIRE);
 }
@@ -104,11 +104,12 @@ static void claim_running(struct lease *l, struct lease_commands *out)
 /* In BOOT. False: no adoption is under way, and the ordinary boot decides. */
 bool adoption_decide(struct lease *l, struct lease_commands *out)
 {
-    if (l->adopt_until_fast_ns == 0)
+    if (l->adoption.until_fast_ns == 0)
         return false;
-    enum lease_adoption refusal = find_refusal(l);
+    enum lease_adoption_state refusal = find_refusal(l);
 
-    if (refusal == LEASE_ADOPTION_NONE && l->adoption == LEASE_ADOPTION_CHECKING && !drive_check(l, out))
+    if (refusal == LEASE_ADOPTION_NONE && l->adoption.state == LEASE_ADOPTION_CHECKING &&
+        !drive_check(l, out))
         refusal = LEASE_ADOPTION_NOT_RUNNING;
     if (refusal != LEASE_ADOPTION_NONE) {
         refuse(l, out, refusal);
@@ -116,10 +117,10 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
     }
     if (!send_allowed(l))
         return true;
-    if (may_claim(l) && l->row_read_fast_ns == l->now.fast_ns) { /* R4: only on a fresh read */
+    if (may_claim(l) && l->watch.read_fast_ns == l->now.fast_ns) { /* R4: only on a fresh read */
         claim_running(l, out);
-    } else if (may_claim(l) || l->now.fast_ns >= l->poll_fast_ns) {
-        l->poll_fast_ns = add_ns(l->now.fast_ns, l->config.timing.poll_ns);
+    } else if (may_claim(l) || l->now.fast_ns >= l->election.poll_fast_ns) {
+        l->election.poll_fast_ns = add_ns(l->now.fast_ns, l->config.timing.poll_ns);
         send_read(l, out, true, false); /* causal: a lagging node would hide a holder */
     }
     return true;
@@ -128,23 +129,23 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
 /* Takes the place of the promote hook. */
 void adoption_lead(struct lease *l, struct lease_commands *out)
 {
-    if (l->armed_epoch != l->own.epoch) /* raised since the claim (R8) */
+    if (l->guardian.epoch != l->own.epoch) /* raised since the claim (R8) */
         deadline_arm(l, out, l->own.epoch, &l->own.nonce);
-    l->adoption = LEASE_ADOPTION_DONE;
+    l->adoption.state = LEASE_ADOPTION_DONE;
     lead_begin(l, out, LEASE_REASON_ADOPT);
-    l->check_fast_ns = l->now.fast_ns; /* the last check was before the wait */
+    l->controller.check_fast_ns = l->now.fast_ns; /* the last check was before the wait */
 }
 
 /* Every other way out of ACQUIRING stops the controller. A later claim must start it again. */
 void adoption_check_failed(struct lease *l, struct lease_commands *out)
 {
-    if (l->adoption == LEASE_ADOPTION_CLAIMING && l->role != LEASE_ACQUIRING)
-        refuse(l, out, l->stop_wanted ? LEASE_ADOPTION_INTERRUPTED : LEASE_ADOPTION_UNCLAIMED);
+    if (l->adoption.state == LEASE_ADOPTION_CLAIMING && l->role != LEASE_ACQUIRING)
+        refuse(l, out, l->shutting_down ? LEASE_ADOPTION_INTERRUPTED : LEASE_ADOPTION_UNCLAIMED);
 }
 
 const char *lease_adoption_refusal(const struct lease *l)
 {
-    switch (l->adoption) {
+    switch (l->adoption.state) {
     case LEASE_ADOPTION_CONTESTED: return "another member has the lease, or may take it";
     case LEASE_ADOPTION_UNREAD: return "the lease cannot be read";
     case LEASE_ADOPTION_UNCLAIMED: return "the lease could not be claimed";
@@ -163,6 +164,7 @@ const char *lease_adoption_refusal(const struct lease *l)
 
 uint64_t lease_adoption_watch_ns(const struct lease *l)
 {
-    return l->adopt_until_fast_ns != 0 && l->row_known ? sub_ns(watch_takeable_slow_ns(l), l->now.slow_ns)
-                                                       : 0;
+    return l->adoption.until_fast_ns != 0 && l->watch.row_known
+               ? sub_ns(watch_takeable_slow_ns(l), l->now.slow_ns)
+               : 0;
 }

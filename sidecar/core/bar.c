@@ -18,27 +18,27 @@ static bool bars(const struct lease *l, const struct lease_row *row)
 
 bool watch_barred(const struct lease *l)
 {
-    return l->row_known && bars(l, &l->row);
+    return l->watch.row_known && bars(l, &l->row);
 }
 
 bool watch_only_we_may_claim(const struct lease *l)
 {
-    return l->row_known && l->row.retired && !watch_barred(l);
+    return l->watch.row_known && l->row.retired && !watch_barred(l);
 }
 
 /* Call before @row replaces the last one. */
 void watch_bar(struct lease *l, const struct lease_row *row)
 {
     if (row->state != LEASE_ROW_FREE)
-        l->unbarred_slow_ns = 0;
+        l->watch.unbarred_slow_ns = 0;
     else if (watch_barred(l) && !bars(l, row))
-        l->unbarred_slow_ns = l->now.slow_ns;
+        l->watch.unbarred_slow_ns = l->now.slow_ns;
 }
 
 /* R11: the end of a bar is not announced. So the first candidate may see it a whole poll after us. */
 uint64_t turn_after_bar_slow_ns(const struct lease *l, unsigned rank)
 {
-    if (l->unbarred_slow_ns == 0 || rank == 0 || watch_only_we_may_claim(l))
+    if (l->watch.unbarred_slow_ns == 0 || rank == 0 || watch_only_we_may_claim(l))
         return 0;
-    return add_ns(l->unbarred_slow_ns, l->config.timing.poll_ns + rank * RANK_STEP_NS);
+    return add_ns(l->watch.unbarred_slow_ns, l->config.timing.poll_ns + rank * RANK_STEP_NS);
 }

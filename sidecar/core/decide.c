@@ -7,15 +7,15 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
 {
     if (!l->holding || !send_allowed(l))
         return false;
-    if (l->settle) {
+    if (l->writes.unsettled) {
         send_read(l, out, true, false);
         return true;
     }
-    bool due = l->now.fast_ns >= add_ns(l->renewed_fast_ns, l->config.timing.renew_ns);
+    bool due = l->now.fast_ns >= add_ns(l->writes.renewed_fast_ns, l->config.timing.renew_ns);
 
     if (deadline_shorten_saved(l, out) && !due)
         return false;
-    if (!due && !l->retry && l->deadline_ns != 0 && (!l->handover || l->handover_sent))
+    if (!due && !l->writes.retry && l->deadline_ns != 0 && (!l->handover.active || l->handover.announced))
         return false;
     send_write(l, out, LEASE_WRITE_RENEW);
     return true;
@@ -23,12 +23,12 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
 
 static void begin_handover(struct lease *l, enum lease_reason reason)
 {
-    if (l->handover)
+    if (l->handover.active)
         return;
-    l->handover = true;
-    l->handover_sent = false;
-    l->leave_reason = reason;
-    l->leave_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+    l->handover.active = true;
+    l->handover.announced = false;
+    l->handover.reason = reason;
+    l->handover.due_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
 bool deadline_demote_due(const struct lease *l)
@@ -39,14 +39,14 @@ bool deadline_demote_due(const struct lease *l)
 /* Once the row announces the handover, followers need one poll to notice; then the controller is stopped. */
 static bool handover_due(struct lease *l)
 {
-    if (!l->handover)
+    if (!l->handover.active)
         return false;
-    if (l->handover_sent) {
-        uint64_t noticed = add_ns(l->renewed_fast_ns, l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+    if (l->handover.announced) {
+        uint64_t noticed = add_ns(l->writes.renewed_fast_ns, l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 
-        l->leave_fast_ns = min_u64(l->leave_fast_ns, noticed);
+        l->handover.due_fast_ns = min_u64(l->handover.due_fast_ns, noticed);
     }
-    return l->now.fast_ns >= l->leave_fast_ns;
+    return l->now.fast_ns >= l->handover.due_fast_ns;
 }
 
 /*
@@ -55,30 +55,30 @@ static bool handover_due(struct lease *l)
  */
 uint64_t deadline_unguarded_fast_ns(const struct lease *l)
 {
-    return add_ns(l->guardian_failed_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
+    return add_ns(l->guardian.failed_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
 }
 
 bool deadline_unguarded(const struct lease *l)
 {
-    return l->guardian_failures >= GUARDIAN_DEATHS_MAX ||
-           (!l->guardian_up && l->now.fast_ns >= deadline_unguarded_fast_ns(l));
+    return l->guardian.failures >= GUARDIAN_DEATHS_MAX ||
+           (!l->guardian.up && l->now.fast_ns >= deadline_unguarded_fast_ns(l));
 }
 
 /* Reasons to stop leading or promoting that do not depend on the controller. True if the role changed. */
 static bool must_leave(struct lease *l, struct lease_commands *out)
 {
-    if (l->fencing) {
+    if (l->guardian.fencing) {
         leave_fence(l, out, LEASE_REASON_GUARDIAN);
     } else if (deadline_demote_due(l)) {
         leave_demote(l, out, LEASE_REASON_DEADLINE);
     } else if (deadline_unguarded(l)) {
-        l->guardian_failures = 0;
-        l->handover = true;
+        l->guardian.failures = 0;
+        l->handover.active = true;
         leave_demote(l, out, LEASE_REASON_GUARDIAN);
     } else if (l->epoch_seen > l->own.epoch) {
         l->regression = true;
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_HIGHER_EPOCH);
-        l->restart = true;
+        l->restart.wanted = true;
         leave_demote(l, out, LEASE_REASON_HIGHER_EPOCH);
     } else {
         return false;
@@ -94,11 +94,11 @@ static uint64_t restart_pause_ns(uint32_t used)
 
 static void handle_controller_failure(struct lease *l, struct lease_commands *out)
 {
-    l->restart = l->restarts_used < l->config.restarts;
-    if (l->restart)
-        l->restart_fast_ns = add_ns(l->now.fast_ns, restart_pause_ns(l->restarts_used++));
+    l->restart.wanted = l->restart.used < l->config.restarts;
+    if (l->restart.wanted)
+        l->restart.due_fast_ns = add_ns(l->now.fast_ns, restart_pause_ns(l->restart.used++));
     else
-        l->handover = true; /* no announcement to wait for: nothing runs any more */
+        l->handover.active = true; /* no announcement to wait for: nothing runs any more */
     leave_demote(l, out, LEASE_REASON_UNHEALTHY);
 }
 
@@ -108,21 +108,22 @@ static void handle_controller_failure(struct lease *l, struct lease_commands *ou
  */
 static bool in_start_grace(const struct lease *l)
 {
-    return l->starting && !l->starting_ended &&
+    return l->startup.active && !l->startup.ended &&
            sub_ns(l->now.fast_ns, l->role_since_fast_ns) <
                l->config.start_timeout_ns + l->stall.start_pause_ns;
 }
 
 static void watch_start(struct lease *l, struct lease_commands *out)
 {
-    if (!l->starting)
+    if (!l->startup.active)
         return;
-    if (l->check_good && (l->health_good || !l->config.has_health_url)) {
-        l->starting = false;
-        if (l->starting_noted)
+    if (l->startup.check_good && (l->startup.health_good || !l->config.has_health_url)) {
+        l->startup.active = false;
+        if (l->startup.noted)
             lease_emit_note(l, out, LEASE_NOTE_STARTED, l->reason);
-    } else if (!l->starting_noted && l->check_failures + l->health_failures > 0 && in_start_grace(l)) {
-        l->starting_noted = true;
+    } else if (!l->startup.noted && l->controller.check_failures + l->controller.health_failures > 0 &&
+               in_start_grace(l)) {
+        l->startup.noted = true;
         lease_emit_note(l, out, LEASE_NOTE_STARTING, l->reason);
     }
 }
@@ -130,7 +131,9 @@ static void watch_start(struct lease *l, struct lease_commands *out)
 /* Check hook and health URL have separate counts. A success resets only its own count. */
 static bool failure_limit_reached(const struct lease *l)
 {
-    uint32_t most = l->check_failures > l->health_failures ? l->check_failures : l->health_failures;
+    uint32_t most = l->controller.check_failures > l->controller.health_failures
+                        ? l->controller.check_failures
+                        : l->controller.health_failures;
 
     return most > 0 && most >= l->config.check_failures;
 }
@@ -138,44 +141,46 @@ static bool failure_limit_reached(const struct lease *l)
 /* True: the controller is stopped. */
 static bool apply_check_result(struct lease *l, struct lease_commands *out)
 {
-    if (l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns) {
+    if (l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
         lease_kill_hook(l, out);
-        l->hook_ready = true;
-        l->hook_result = LEASE_HOOK_FAILED;
+        l->hook.ended = true;
+        l->hook.result = LEASE_HOOK_FAILED;
     }
-    if (!l->hook_ready)
+    if (!l->hook.ended)
         return false;
-    l->hook_ready = false;
-    if (l->hook_result == LEASE_HOOK_STOPPED)
+    l->hook.ended = false;
+    if (l->hook.result == LEASE_HOOK_STOPPED)
         return true;
-    bool good = l->hook_result == LEASE_HOOK_DONE;
+    bool good = l->hook.result == LEASE_HOOK_DONE;
 
-    l->check_failures = good ? 0 : l->check_failures + !stall_in_grace(l);
-    l->check_good = l->starting && good;
-    if (good && l->health_failures == 0 && !l->starting &&
+    l->controller.check_failures = good ? 0 : l->controller.check_failures + !stall_in_grace(l);
+    l->startup.check_good = l->startup.active && good;
+    if (good && l->controller.health_failures == 0 && !l->startup.active &&
         sub_ns(l->now.fast_ns, l->role_since_fast_ns) >= l->config.restart_window_ns) {
-        l->restarts_used = 0;
-        l->promote_failures = 0;
+        l->restart.used = 0;
+        l->controller.promote_failures = 0;
     }
     return false;
 }
 
 static bool controller_has_failed(struct lease *l, struct lease_commands *out)
 {
-    if (l->controller_dead || apply_check_result(l, out))
+    if (l->controller.dead || apply_check_result(l, out))
         return true;
     watch_start(l, out);
     if (stall_in_grace(l) &&
         failure_limit_reached(l)) { /* the stall may have caused the last failure (R15) */
-        l->check_failures = (uint32_t)min_u64(l->check_failures, l->config.check_failures - 1);
-        l->health_failures = (uint32_t)min_u64(l->health_failures, l->config.check_failures - 1);
+        l->controller.check_failures =
+            (uint32_t)min_u64(l->controller.check_failures, l->config.check_failures - 1);
+        l->controller.health_failures =
+            (uint32_t)min_u64(l->controller.health_failures, l->config.check_failures - 1);
     }
     if (!failure_limit_reached(l) || in_start_grace(l) || stall_suspected(l))
         return false;
-    if (l->starting && !l->starting_ended) {
+    if (l->startup.active && !l->startup.ended) {
         lease_emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
         /* A restart on this host would take just as long, so let another member try. */
-        l->restarts_used = l->config.restarts;
+        l->restart.used = l->config.restarts;
     }
     return true;
 }
@@ -184,18 +189,18 @@ static void lead_decide_leader(struct lease *l, struct lease_commands *out)
 {
     if (must_leave(l, out))
         return;
-    if (l->stop_wanted)
+    if (l->shutting_down)
         begin_handover(l, LEASE_REASON_SHUTDOWN);
     if (handover_due(l)) {
-        leave_demote(l, out, l->leave_reason);
+        leave_demote(l, out, l->handover.reason);
         return;
     }
     if (controller_has_failed(l, out)) {
         handle_controller_failure(l, out);
         return;
     }
-    if (l->hook_id == 0 && l->now.fast_ns >= l->check_fast_ns) {
-        l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
+        l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
         lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
     }
     send_renewal_if_due(l, out);
@@ -204,12 +209,12 @@ static void lead_decide_leader(struct lease *l, struct lease_commands *out)
 /* Earlier failed checks do not count against this start. */
 void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason reason)
 {
-    l->check_failures = 0;
-    l->health_failures = 0;
-    l->starting = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
-    l->starting_noted = l->starting_ended = l->check_good = l->health_good = false;
-    l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
-    l->controller_dead = false;
+    l->controller.check_failures = 0;
+    l->controller.health_failures = 0;
+    l->startup.active = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
+    l->startup.noted = l->startup.ended = l->startup.check_good = l->startup.health_good = false;
+    l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    l->controller.dead = false;
     l->stall.start_pause_ns = sub_ns(l->stall.grace_fast_ns, l->now.fast_ns);
     lease_set_role(l, out, LEASE_LEADER, reason);
 }
@@ -218,23 +223,23 @@ static void lead_decide_promoting(struct lease *l, struct lease_commands *out)
 {
     if (must_leave(l, out))
         return;
-    if (l->stop_wanted || l->handover) {
-        enum lease_reason reason = l->stop_wanted ? LEASE_REASON_SHUTDOWN : l->leave_reason;
+    if (l->shutting_down || l->handover.active) {
+        enum lease_reason reason = l->shutting_down ? LEASE_REASON_SHUTDOWN : l->handover.reason;
 
-        l->handover = true;
+        l->handover.active = true;
         leave_demote(l, out, reason);
         return;
     }
-    bool hung = l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns && !stall_suspected(l);
+    bool hung = l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns && !stall_suspected(l);
 
-    if (hung || (l->hook_ready && l->hook_result != LEASE_HOOK_DONE)) {
-        l->promote_failures++;
-        l->handover = true;
+    if (hung || (l->hook.ended && l->hook.result != LEASE_HOOK_DONE)) {
+        l->controller.promote_failures++;
+        l->handover.active = true;
         leave_demote(l, out, LEASE_REASON_PROMOTE_FAILED);
         return;
     }
-    if (l->hook_ready) {
-        l->hook_ready = false;
+    if (l->hook.ended) {
+        l->hook.ended = false;
         lead_begin(l, out, l->reason);
     }
     send_renewal_if_due(l, out);
@@ -248,21 +253,21 @@ void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
     c->guard.epoch = epoch;
     c->guard.deadline_ns = l->deadline_ns;
     c->guard.nonce = *nonce;
-    l->armed = true;
-    l->armed_epoch = epoch;
+    l->guardian.armed = true;
+    l->guardian.epoch = epoch;
 }
 
 /* R5, R9: the guardian is armed before the hook starts. */
 static void promote(struct lease *l, struct lease_commands *out)
 {
-    if (l->adoption == LEASE_ADOPTION_CLAIMING) {
+    if (l->adoption.state == LEASE_ADOPTION_CLAIMING) {
         adoption_lead(l, out);
         return;
     }
     deadline_arm(l, out, l->own.epoch, &l->own.nonce);
-    l->controller_stopped = false;
-    l->owes_stop = true;
-    l->stop = LEASE_STOP_NONE;
+    l->controller.stopped = false;
+    l->stop.owed = true;
+    l->stop.phase = LEASE_STOP_NONE;
     lease_set_role(l, out, LEASE_PROMOTING, l->reason);
     lease_start_hook(l, out, LEASE_HOOK_PROMOTE, l->config.timing.promote_budget_ns);
 }
@@ -270,15 +275,16 @@ static void promote(struct lease *l, struct lease_commands *out)
 /* We hold the lease and no controller of ours runs yet: what is missing before the promote hook? */
 static void prepare_start(struct lease *l, struct lease_commands *out)
 {
-    switch (l->start) {
+    switch (l->start_phase) {
     case LEASE_START_CLAIM:
     case LEASE_START_RENEW:
-        if (l->claim_resume)
-            l->start = LEASE_START_CHECK;
+        if (l->claim.resume)
+            l->start_phase = LEASE_START_CHECK;
         else /* The epoch is new only if the claim was confirmed in time. A late claim may have hit a row that
                 went back. A resume leaves the epoch of an earlier start (R8, R9). */
-            l->start = l->start == LEASE_START_CLAIM && l->own.epoch == l->claim_epoch ? LEASE_START_SAVE
-                                                                                       : LEASE_START_BUMP;
+            l->start_phase = l->start_phase == LEASE_START_CLAIM && l->own.epoch == l->claim.epoch
+                                 ? LEASE_START_SAVE
+                                 : LEASE_START_BUMP;
         break;
     case LEASE_START_CHECK:
     case LEASE_START_BUMP:
@@ -286,25 +292,25 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
     case LEASE_START_VERIFY:
     case LEASE_START_READY: break;
     }
-    if (l->start == LEASE_START_CHECK) {
+    if (l->start_phase == LEASE_START_CHECK) {
         resume_check(l, out);
         if (l->role != LEASE_ACQUIRING)
             return;
     }
-    if (l->start > LEASE_START_BUMP && l->epoch_seen > l->own.epoch)
-        l->start = LEASE_START_BUMP; /* R8: a member remembers a higher epoch */
-    if (l->start == LEASE_START_BUMP && send_allowed(l) && !l->settle)
+    if (l->start_phase > LEASE_START_BUMP && l->epoch_seen > l->own.epoch)
+        l->start_phase = LEASE_START_BUMP; /* R8: a member remembers a higher epoch */
+    if (l->start_phase == LEASE_START_BUMP && send_allowed(l) && !l->writes.unsettled)
         send_write(l, out, LEASE_WRITE_BUMP);
-    if (l->start == LEASE_START_SAVE) {
-        if (l->save_id == 0 && l->epoch_saved >= l->own.epoch && !l->saved_erased)
-            l->start = LEASE_START_VERIFY;
-        else if (l->save_id == 0 && l->now.fast_ns >= l->attempt_fast_ns)
+    if (l->start_phase == LEASE_START_SAVE) {
+        if (l->save.id == 0 && l->disk.epoch >= l->own.epoch && !l->disk.erased)
+            l->start_phase = LEASE_START_VERIFY;
+        else if (l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns)
             send_save(l, out, true, false);
     }
-    if (l->start == LEASE_START_VERIFY && send_allowed(l) && !l->settle)
+    if (l->start_phase == LEASE_START_VERIFY && send_allowed(l) && !l->writes.unsettled)
         send_read(l, out, true, true);
-    if (l->start == LEASE_START_READY && l->guardian_up && !l->fencing && !l->settle &&
-        !roster_delays_start(l, out))
+    if (l->start_phase == LEASE_START_READY && l->guardian.up && !l->guardian.fencing &&
+        !l->writes.unsettled && !roster_delays_start(l, out))
         promote(l, out);
 }
 
@@ -313,23 +319,24 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
 {
     uint64_t give_up_fast_ns = add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
 
-    if (!l->claim_open || (l->controller_stopped && (l->stop_wanted || l->now.fast_ns >= give_up_fast_ns))) {
-        if (l->op.id != 0 && l->op.is_write && l->claim_open)
+    if (!l->claim.open ||
+        (l->controller.stopped && (l->shutting_down || l->now.fast_ns >= give_up_fast_ns))) {
+        if (l->op.id != 0 && l->op.is_write && l->claim.open)
             return; /* wait for the claim's answer or time-out */
         leave_fence(l, out, LEASE_REASON_LOST);
         return;
     }
-    if (!l->controller_stopped && (l->stop_wanted || deadline_demote_due(l))) {
-        leave_demote(l, out, l->stop_wanted ? LEASE_REASON_SHUTDOWN : LEASE_REASON_DEADLINE);
+    if (!l->controller.stopped && (l->shutting_down || deadline_demote_due(l))) {
+        leave_demote(l, out, l->shutting_down ? LEASE_REASON_SHUTDOWN : LEASE_REASON_DEADLINE);
         return;
     }
     if (!send_allowed(l))
         return;
-    if (l->settle)
+    if (l->writes.unsettled)
         send_read(l, out, true, false);
-    else if (l->claim_resume)
+    else if (l->claim.resume)
         send_write(l, out, LEASE_WRITE_RESUME);
-    else if (watch_barred(l) && !l->controller_stopped) /* R16: the adoption has failed */
+    else if (watch_barred(l) && !l->controller.stopped) /* R16: the adoption has failed */
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
     else if (!watch_barred(l) && l->now.slow_ns >= watch_takeable_slow_ns(l))
         send_write(l, out, LEASE_WRITE_ACQUIRE);
@@ -339,14 +346,14 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
 
 static void acquire_decide(struct lease *l, struct lease_commands *out)
 {
-    if (l->fencing && !l->controller_stopped) {
+    if (l->guardian.fencing && !l->controller.stopped) {
         leave_fence(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
-    bool adopts = l->adoption == LEASE_ADOPTION_CLAIMING;
+    bool adopts = l->adoption.state == LEASE_ADOPTION_CLAIMING;
 
     if (adopts && deadline_unguarded(l)) {
-        l->guardian_failures = 0;
+        l->guardian.failures = 0;
         leave_demote(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
@@ -362,20 +369,20 @@ static void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;
     }
-    bool unconfirmed = l->deadline_ns == 0 || (l->start == LEASE_START_RENEW && l->retry);
-    bool late = (l->controller_stopped || adopts) &&
+    bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry);
+    bool late = (l->controller.stopped || adopts) &&
                 l->now.fast_ns >= add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
 
-    bool guardian_unstable = l->guardian_failures >= GUARDIAN_DEATHS_MAX;
+    bool guardian_unstable = l->guardian.failures >= GUARDIAN_DEATHS_MAX;
 
-    if (l->stop_wanted || late || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {
-        enum lease_reason reason = l->stop_wanted      ? LEASE_REASON_SHUTDOWN
+    if (l->shutting_down || late || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {
+        enum lease_reason reason = l->shutting_down    ? LEASE_REASON_SHUTDOWN
                                    : guardian_unstable ? LEASE_REASON_GUARDIAN
                                    : late              ? LEASE_REASON_UNVERIFIED
                                                        : LEASE_REASON_DEADLINE;
 
         if (guardian_unstable)
-            l->guardian_failures = 0;
+            l->guardian.failures = 0;
         leave_demote(l, out, reason);
         return;
     }
@@ -386,7 +393,7 @@ static void acquire_decide(struct lease *l, struct lease_commands *out)
 
 bool lease_starting(const struct lease *l)
 {
-    return l->role == LEASE_LEADER && l->starting && l->starting_noted;
+    return l->role == LEASE_LEADER && l->startup.active && l->startup.noted;
 }
 
 void decide(struct lease *l, struct lease_commands *out)

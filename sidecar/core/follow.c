@@ -17,7 +17,7 @@ static uint64_t row_ttl(const struct lease_row *row)
  */
 uint64_t watch_distrust_ns(const struct lease *l)
 {
-    return lease_timing_watch_ns(max_u64(l->config.timing.ttl_ns, l->held_ttl_ns));
+    return lease_timing_watch_ns(max_u64(l->config.timing.ttl_ns, l->watch.held_ttl_ns));
 }
 
 static bool never_held(const struct lease *l)
@@ -33,7 +33,7 @@ static bool row_recreated(const struct lease *l, const struct lease_row *row)
 {
     if (row->version.epoch != 0 && row->version.counter == 0)
         return true;
-    return l->row_known && row->version.epoch == l->row.version.epoch &&
+    return l->watch.row_known && row->version.epoch == l->row.version.epoch &&
            row->version.counter < l->row.version.counter && row->state == LEASE_ROW_FREE;
 }
 
@@ -43,7 +43,7 @@ static bool row_recreated(const struct lease *l, const struct lease_row *row)
  */
 static bool row_changed(const struct lease *l, const struct lease_row *row)
 {
-    if (!l->row_known || !version_equal(&row->version, &l->row.version))
+    if (!l->watch.row_known || !version_equal(&row->version, &l->row.version))
         return true;
     return row->epoch_table > max_u64(l->row.epoch_table, l->row.version.epoch);
 }
@@ -71,78 +71,82 @@ static bool other_member_led(const struct lease *l, const struct lease_row *row)
  */
 void watch_forget_held_ttl(struct lease *l)
 {
-    l->held_ttl_ns = 0;
+    l->watch.held_ttl_ns = 0;
     uint64_t watched = add_ns(l->now.slow_ns, watch_distrust_ns(l));
 
-    l->instance_ok_slow_ns = min_u64(l->instance_ok_slow_ns, watched);
-    l->quorum_ok_slow_ns = min_u64(l->quorum_ok_slow_ns, watched);
+    l->watch.instance_ok_slow_ns = min_u64(l->watch.instance_ok_slow_ns, watched);
+    l->watch.quorum_ok_slow_ns = min_u64(l->watch.quorum_ok_slow_ns, watched);
 }
 
 /* The lease of our "earlier boot" is still being renewed. So our state file is a copy: erase its lease. */
 static void discard_copied_state(struct lease *l)
 {
-    l->dead_nonce = l->left_nonce = (struct lease_nonce){{0}};
-    l->saved_erased = false;
+    l->abandoned.rebooted_nonce = l->abandoned.nonce = (struct lease_nonce){{0}};
+    l->disk.erased = false;
 }
 
 void watch_row(struct lease *l, const struct lease_event *e, const struct lease_row *row)
 {
     uint64_t now = l->now.slow_ns;
 
-    if (e->read.instance != l->instance) {
+    if (e->read.instance != l->watch.instance) {
         /* A server that was just started may have lost commits that were acknowledged. */
-        l->instance = e->read.instance;
-        l->instance_ok_slow_ns = add_ns(now, sub_ns(watch_distrust_ns(l), e->read.instance_up_ns));
+        l->watch.instance = e->read.instance;
+        l->watch.instance_ok_slow_ns = add_ns(now, sub_ns(watch_distrust_ns(l), e->read.instance_up_ns));
     }
     /* A handover is renewed while its stop is unconfirmed (R6). That does not restart quick polling. */
-    if (!l->row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
+    if (!l->watch.row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
         row->state != l->row.state) {
         if (row->state != LEASE_ROW_HELD) {
-            l->quick_until_fast_ns =
+            l->election.quick_until_fast_ns =
                 add_ns(l->now.fast_ns,
                        add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
             /* The handover may end before the next planned read. */
-            l->poll_fast_ns = min_u64(l->poll_fast_ns, add_ns(l->now.fast_ns, QUICK_POLL_NS));
+            l->election.poll_fast_ns =
+                min_u64(l->election.poll_fast_ns, add_ns(l->now.fast_ns, QUICK_POLL_NS));
         }
     }
     if (stepped_down(l) && other_member_led(l, row))
-        l->backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
+        l->election.backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
     if (stepped_down(l) && row->version.epoch >= l->epoch_seen && strcmp(row->target, l->config.member) == 0)
-        l->backoff_fast_ns = 0; /* R11: we have named ourselves, because no other member could lead */
-    if (l->row_known && !nonce_is_zero(&l->dead_nonce) && nonce_equal(&row->version.nonce, &l->dead_nonce) &&
+        l->election.backoff_fast_ns =
+            0; /* R11: we have named ourselves, because no other member could lead */
+    if (l->watch.row_known && !nonce_is_zero(&l->abandoned.rebooted_nonce) &&
+        nonce_equal(&row->version.nonce, &l->abandoned.rebooted_nonce) &&
         !version_equal(&row->version, &l->row.version))
         discard_copied_state(l);
     if (row_changed(l, row)) {
         if (row_recreated(l, row))
-            l->quorum_ok_slow_ns = max_u64(l->quorum_ok_slow_ns, add_ns(now, watch_distrust_ns(l)));
-        else if (l->row_known && row->state == LEASE_ROW_FREE && row->version.epoch >= l->epoch_seen &&
+            l->watch.quorum_ok_slow_ns =
+                max_u64(l->watch.quorum_ok_slow_ns, add_ns(now, watch_distrust_ns(l)));
+        else if (l->watch.row_known && row->state == LEASE_ROW_FREE && row->version.epoch >= l->epoch_seen &&
                  row->version.counter > l->row.version.counter)
             watch_forget_held_ttl(l);
-        l->row_since_slow_ns = now;
-        l->row_ttl_ns = l->config.timing.ttl_ns; /* at least: a ttl edited by hand may be too short */
+        l->watch.since_slow_ns = now;
+        l->watch.ttl_ns = l->config.timing.ttl_ns; /* at least: a ttl edited by hand may be too short */
     }
     /* A member started above all known epochs. The next regression raises a new alarm (R8). */
-    if (l->row_known && row->version.epoch > l->row.version.epoch && row->version.epoch >= l->epoch_seen &&
-        row->state == LEASE_ROW_HELD)
+    if (l->watch.row_known && row->version.epoch > l->row.version.epoch &&
+        row->version.epoch >= l->epoch_seen && row->state == LEASE_ROW_HELD)
         l->regression = false;
-    l->row_ttl_ns = max_u64(l->row_ttl_ns, row_ttl(row));
+    l->watch.ttl_ns = max_u64(l->watch.ttl_ns, row_ttl(row));
     if (row->version.epoch >= l->epoch_seen && row->state != LEASE_ROW_FREE)
-        l->held_ttl_ns = row_ttl(row);
+        l->watch.held_ttl_ns = row_ttl(row);
     watch_bar(l, row);
     l->row = *row;
     l->row.retired_by[LEASE_NAME_MAX] = '\0';
     l->row.holder[LEASE_NAME_MAX] = '\0';
     l->row.target[LEASE_NAME_MAX] = '\0';
-    l->row_known = true;
-    l->row_missing = false;
+    l->watch.row_known = true;
+    l->watch.row_missing = false;
     /* The row has another nonce now. Even if the row goes back, we must not release it. */
-    if (!nonce_equal(&row->version.nonce, &l->left_nonce))
-        l->left_nonce = (struct lease_nonce){{0}};
-    l->left_tried = false;
-    l->row_read_fast_ns = l->now.fast_ns;
-    l->row_suspect =
-        row->state == LEASE_ROW_FREE && !never_held(l) &&
-        (row->version.epoch < l->epoch_seen || now < l->instance_ok_slow_ns || now < l->quorum_ok_slow_ns);
+    if (!nonce_equal(&row->version.nonce, &l->abandoned.nonce))
+        l->abandoned.nonce = (struct lease_nonce){{0}};
+    l->abandoned.release_sent = false;
+    l->watch.read_fast_ns = l->now.fast_ns;
+    l->watch.suspect = row->state == LEASE_ROW_FREE && !never_held(l) &&
+                       (row->version.epoch < l->epoch_seen || now < l->watch.instance_ok_slow_ns ||
+                        now < l->watch.quorum_ok_slow_ns);
 }
 
 /*
@@ -154,8 +158,9 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
  */
 uint64_t watch_trusted_slow_ns(const struct lease *l)
 {
-    uint64_t trusted = max_u64(l->row_since_slow_ns, max_u64(l->instance_ok_slow_ns, l->quorum_ok_slow_ns));
-    uint64_t distrusted = add_ns(l->row_since_slow_ns, watch_distrust_ns(l));
+    uint64_t trusted =
+        max_u64(l->watch.since_slow_ns, max_u64(l->watch.instance_ok_slow_ns, l->watch.quorum_ok_slow_ns));
+    uint64_t distrusted = add_ns(l->watch.since_slow_ns, watch_distrust_ns(l));
 
     return l->row.version.epoch < l->epoch_seen ? max_u64(trusted, distrusted) : trusted;
 }
@@ -164,22 +169,22 @@ uint64_t watch_trusted_slow_ns(const struct lease *l)
 uint64_t watch_takeable_slow_ns(const struct lease *l)
 {
     uint64_t trusted = watch_trusted_slow_ns(l);
-    uint64_t watched = add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->row_ttl_ns));
+    uint64_t watched = add_ns(l->watch.since_slow_ns, lease_timing_watch_ns(l->watch.ttl_ns));
 
     if (l->row.version.epoch < l->epoch_seen)
         return max_u64(trusted, watched);
     if (l->row.state != LEASE_ROW_FREE)
         return max_u64(trusted, watched);
-    return never_held(l) ? l->row_since_slow_ns : trusted;
+    return never_held(l) ? l->watch.since_slow_ns : trusted;
 }
 
 bool lease_waiting(const struct lease *l, uint64_t *ret_stood_ns, uint64_t *ret_left_ns)
 {
     uint64_t now = l->now.slow_ns;
 
-    *ret_stood_ns = sub_ns(now, l->row_since_slow_ns);
+    *ret_stood_ns = sub_ns(now, l->watch.since_slow_ns);
     *ret_left_ns = sub_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), now);
-    return l->role == LEASE_FOLLOWER && l->row_known && l->row.state != LEASE_ROW_FREE &&
+    return l->role == LEASE_FOLLOWER && l->watch.row_known && l->row.state != LEASE_ROW_FREE &&
            *ret_stood_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen(l) && !watch_barred(l);
 }
 
@@ -191,8 +196,8 @@ bool lease_peer_alive(const struct lease *l, const struct lease_peer *p)
 
 static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
 {
-    if (m->drifted != l->drifted)
-        return l->drifted;
+    if (m->drifted != l->election.drifted)
+        return l->election.drifted;
     if (m->priority != l->config.priority)
         return m->priority > l->config.priority;
     return strcmp(m->name, l->config.member) < 0;
@@ -207,7 +212,7 @@ unsigned lease_rank(const struct lease *l)
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
         /* The last holder has failed or wants to leave, unless a stop ended its reign. */
-        bool left = strcmp(p->member.name, l->row.holder) == 0 && l->unbarred_slow_ns == 0;
+        bool left = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0;
         bool other = strcmp(p->member.name, l->config.member) != 0 && !left;
 
         if (other && p->member.priority != 0 && lease_peer_alive(l, p) && ranks_before_us(l, &p->member))
@@ -245,29 +250,29 @@ uint64_t follow_attempt_slow_ns(const struct lease *l)
  */
 static bool claim_obsolete(const struct lease *l)
 {
-    return !version_equal(&l->row.version, &l->claim_expected) &&
-           l->now.slow_ns >= add_ns(l->row_since_slow_ns, watch_distrust_ns(l));
+    return !version_equal(&l->row.version, &l->claim.expected) &&
+           l->now.slow_ns >= add_ns(l->watch.since_slow_ns, watch_distrust_ns(l));
 }
 
 /* For elections only. An unfit leader keeps leading, and a restart on this host is not an election. */
 bool follow_electable(const struct lease *l)
 {
-    return l->config.priority != 0 && l->fit && !(l->drifted && l->config.require_match);
+    return l->config.priority != 0 && l->election.fit && !(l->election.drifted && l->config.require_match);
 }
 
 bool follow_may_compete(const struct lease *l)
 {
-    return l->role == LEASE_FOLLOWER && l->row_known && !l->row_missing && follow_electable(l) &&
-           l->guardian_up && !l->fencing && l->controller_stopped && !l->stop_wanted &&
-           l->now.fast_ns >= l->backoff_fast_ns && l->saved_erased && l->name == LEASE_NAME_OURS &&
-           !watch_barred(l) &&
-           (!l->claim_open || version_equal(&l->row.version, &l->claim_expected) || claim_obsolete(l));
+    return l->role == LEASE_FOLLOWER && l->watch.row_known && !l->watch.row_missing && follow_electable(l) &&
+           l->guardian.up && !l->guardian.fencing && l->controller.stopped && !l->shutting_down &&
+           l->now.fast_ns >= l->election.backoff_fast_ns && l->disk.erased &&
+           l->name.state == LEASE_NAME_OURS && !watch_barred(l) &&
+           (!l->claim.open || version_equal(&l->row.version, &l->claim.expected) || claim_obsolete(l));
 }
 
 uint32_t lease_effective_priority(const struct lease *l)
 {
-    bool able = follow_electable(l) && l->guardian_up && !l->stop_wanted &&
-                l->now.fast_ns >= l->backoff_fast_ns && l->name == LEASE_NAME_OURS;
+    bool able = follow_electable(l) && l->guardian.up && !l->shutting_down &&
+                l->now.fast_ns >= l->election.backoff_fast_ns && l->name.state == LEASE_NAME_OURS;
 
     return able ? l->config.priority : 0;
 }
@@ -275,8 +280,8 @@ uint32_t lease_effective_priority(const struct lease *l)
 /* Kills a running check. Its result is unknown, so the next check is due at once. */
 static void cancel_check(struct lease *l, struct lease_commands *out)
 {
-    if (l->hook_id != 0)
-        l->check_fast_ns = l->now.fast_ns;
+    if (l->hook.id != 0)
+        l->controller.check_fast_ns = l->now.fast_ns;
     lease_kill_hook(l, out);
 }
 
@@ -289,20 +294,20 @@ void acquire_open_claim(struct lease *l, struct lease_commands *out)
         l->regression = true;
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_REGRESSION);
     }
-    if (!l->claim_open || claim_obsolete(l)) { /* R3: an unsettled nonce is tried again, not replaced */
-        l->claim_open = true;
-        l->claim_resume = false;
-        l->retry_limit_ns = 0;
-        l->claim_expected = l->row.version;
-        memcpy(l->claim_nonce.bytes, l->entropy, sizeof l->claim_nonce.bytes);
-        l->claim_epoch = new_epoch;
-    } else if (l->claim_resume) { /* too late to resume: acquire with a new epoch */
-        l->claim_resume = false;
-        l->claim_epoch = new_epoch;
+    if (!l->claim.open || claim_obsolete(l)) { /* R3: an unsettled nonce is tried again, not replaced */
+        l->claim.open = true;
+        l->claim.resume = false;
+        l->writes.retry_limit_ns = 0;
+        l->claim.expected = l->row.version;
+        memcpy(l->claim.nonce.bytes, l->entropy, sizeof l->claim.nonce.bytes);
+        l->claim.epoch = new_epoch;
+    } else if (l->claim.resume) { /* too late to resume: acquire with a new epoch */
+        l->claim.resume = false;
+        l->claim.epoch = new_epoch;
     }
-    l->start = LEASE_START_CLAIM;
-    l->settle = false;
-    memcpy(l->previous, l->row.holder, sizeof l->previous);
+    l->start_phase = LEASE_START_CLAIM;
+    l->writes.unsettled = false;
+    memcpy(l->claim.previous, l->row.holder, sizeof l->claim.previous);
 }
 
 static void claim(struct lease *l, struct lease_commands *out)
@@ -321,9 +326,9 @@ static void claim(struct lease *l, struct lease_commands *out)
  */
 static void extend_confirmation(struct lease *l)
 {
-    l->check_failures = 0;
-    l->check_fast_ns =
-        max_u64(l->check_fast_ns, add_ns(l->now.fast_ns, l->config.timing.check_interval_ns / 2));
+    l->controller.check_failures = 0;
+    l->controller.check_fast_ns =
+        max_u64(l->controller.check_fast_ns, add_ns(l->now.fast_ns, l->config.timing.check_interval_ns / 2));
 }
 
 /*
@@ -333,23 +338,23 @@ static void extend_confirmation(struct lease *l)
 bool stop_recheck_fails(struct lease *l, struct lease_commands *out, bool *ret_runs)
 {
     *ret_runs = false;
-    if (l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns) {
+    if (l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
         lease_kill_hook(l, out);
-        l->hook_ready = true;
-        l->hook_result = LEASE_HOOK_FAILED;
+        l->hook.ended = true;
+        l->hook.result = LEASE_HOOK_FAILED;
     }
-    if (l->hook_ready) {
-        l->hook_ready = false;
-        if (l->hook_result == LEASE_HOOK_STOPPED)
+    if (l->hook.ended) {
+        l->hook.ended = false;
+        if (l->hook.result == LEASE_HOOK_STOPPED)
             extend_confirmation(l);
         else
-            *ret_runs = l->hook_result == LEASE_HOOK_DONE;
-        if (*ret_runs ||
-            (l->hook_result == LEASE_HOOK_FAILED && ++l->check_failures >= l->config.check_failures))
+            *ret_runs = l->hook.result == LEASE_HOOK_DONE;
+        if (*ret_runs || (l->hook.result == LEASE_HOOK_FAILED &&
+                          ++l->controller.check_failures >= l->config.check_failures))
             return true;
     }
-    if (l->hook_id == 0 && l->now.fast_ns >= l->check_fast_ns) {
-        l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
+        l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
         lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
     }
     return false;
@@ -368,7 +373,7 @@ static bool is_next(const struct lease *l)
 static uint64_t quick_poll_ns(const struct lease *l)
 {
     uint64_t window = add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing));
-    uint64_t elapsed = sub_ns(add_ns(l->now.fast_ns, window), l->quick_until_fast_ns);
+    uint64_t elapsed = sub_ns(add_ns(l->now.fast_ns, window), l->election.quick_until_fast_ns);
     bool release_due = elapsed < l->config.timing.poll_ns + 2 * ANNOUNCE_SLACK_NS;
 
     return l->row.state == LEASE_ROW_HANDOVER && release_due ? RELEASE_POLL_NS : QUICK_POLL_NS;
@@ -376,18 +381,18 @@ static uint64_t quick_poll_ns(const struct lease *l)
 
 static void poll_row(struct lease *l, struct lease_commands *out)
 {
-    if (!send_allowed(l) || l->now.fast_ns < l->poll_fast_ns)
+    if (!send_allowed(l) || l->now.fast_ns < l->election.poll_fast_ns)
         return;
     /* Poll quickly only if we could take over: the row needs no watch, and we may compete. */
-    bool quick = l->row_known && l->row.state != LEASE_ROW_HELD && !l->row_suspect && follow_may_compete(l) &&
-                 l->now.fast_ns < l->quick_until_fast_ns && is_next(l);
+    bool quick = l->watch.row_known && l->row.state != LEASE_ROW_HELD && !l->watch.suspect &&
+                 follow_may_compete(l) && l->now.fast_ns < l->election.quick_until_fast_ns && is_next(l);
 
-    l->poll_fast_ns = add_ns(l->now.fast_ns, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
+    l->election.poll_fast_ns = add_ns(l->now.fast_ns, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
     /* A plain read can show the release before its commit is complete. Galera would then refuse our claim. */
     bool release_due = quick && quick_poll_ns(l) == RELEASE_POLL_NS;
     /* R8: only a causal read tells a row that went back from a node that lags. */
-    bool behind =
-        l->row_known && l->row.version.epoch < l->epoch_seen && l->now.slow_ns >= follow_attempt_slow_ns(l);
+    bool behind = l->watch.row_known && l->row.version.epoch < l->epoch_seen &&
+                  l->now.slow_ns >= follow_attempt_slow_ns(l);
 
     send_read(l, out, release_due || behind, false);
 }
@@ -398,8 +403,8 @@ static void poll_row(struct lease *l, struct lease_commands *out)
  */
 static bool late_claim_landed(const struct lease *l)
 {
-    return send_allowed(l) && l->row_known && l->row.state != LEASE_ROW_FREE && !l->fencing &&
-           l->claim_open && nonce_equal(&l->row.version.nonce, &l->claim_nonce) &&
+    return send_allowed(l) && l->watch.row_known && l->row.state != LEASE_ROW_FREE && !l->guardian.fencing &&
+           l->claim.open && nonce_equal(&l->row.version.nonce, &l->claim.nonce) &&
            l->now.slow_ns >= watch_trusted_slow_ns(l);
 }
 
@@ -410,9 +415,9 @@ static bool late_claim_landed(const struct lease *l)
  */
 static bool rebooted_holder_expired(const struct lease *l)
 {
-    uint64_t watched = add_ns(l->row_since_slow_ns, lease_timing_watch_ns(l->config.timing.ttl_ns));
+    uint64_t watched = add_ns(l->watch.since_slow_ns, lease_timing_watch_ns(l->config.timing.ttl_ns));
 
-    return !nonce_equal(&l->left_nonce, &l->dead_nonce) ||
+    return !nonce_equal(&l->abandoned.nonce, &l->abandoned.rebooted_nonce) ||
            (l->now.slow_ns >= watched && watch_pulse_expired(l, watched));
 }
 
@@ -422,9 +427,9 @@ static bool rebooted_holder_expired(const struct lease *l)
  */
 static bool abandoned_lease_in_row(const struct lease *l)
 {
-    return l->row_known && l->row.state != LEASE_ROW_FREE && l->saved_erased && !l->left_tried &&
-           !nonce_is_zero(&l->left_nonce) && nonce_equal(&l->row.version.nonce, &l->left_nonce) &&
-           rebooted_holder_expired(l);
+    return l->watch.row_known && l->row.state != LEASE_ROW_FREE && l->disk.erased &&
+           !l->abandoned.release_sent && !nonce_is_zero(&l->abandoned.nonce) &&
+           nonce_equal(&l->row.version.nonce, &l->abandoned.nonce) && rebooted_holder_expired(l);
 }
 
 void follow_decide(struct lease *l, struct lease_commands *out)
@@ -432,31 +437,33 @@ void follow_decide(struct lease *l, struct lease_commands *out)
     bool writing = l->op.id != 0 && l->op.is_write;
     bool runs;
 
-    if (l->guardian_failures >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
-        l->guardian_failures = 0;
-        l->backoff_fast_ns = max_u64(l->backoff_fast_ns, add_ns(l->now.fast_ns, l->config.timing.ttl_ns));
+    if (l->guardian.failures >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
+        l->guardian.failures = 0;
+        l->election.backoff_fast_ns =
+            max_u64(l->election.backoff_fast_ns, add_ns(l->now.fast_ns, l->config.timing.ttl_ns));
     }
-    if (l->stop_wanted && !writing && l->save_id == 0 && !l->fencing && !abandoned_lease_in_row(l)) {
+    if (l->shutting_down && !writing && l->save.id == 0 && !l->guardian.fencing &&
+        !abandoned_lease_in_row(l)) {
         leave_exit(l, out);
         return;
     }
-    if (!l->saved_erased && l->save_id == 0 && l->now.fast_ns >= l->attempt_fast_ns &&
+    if (!l->disk.erased && l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns &&
         !leave_keeps_saved_state(l))
         send_save(l, out, true, true);
-    if (!l->fencing && stop_recheck_fails(l, out, &runs)) {
+    if (!l->guardian.fencing && stop_recheck_fails(l, out, &runs)) {
         if (runs)
             lease_emit_note(l, out, LEASE_NOTE_ROGUE, LEASE_REASON_ROGUE);
-        l->controller_stopped = false;
+        l->controller.stopped = false;
         leave_demote(l, out, runs ? LEASE_REASON_ROGUE : LEASE_REASON_UNHEALTHY);
         return;
     }
     if (late_claim_landed(l) && !follow_electable(l)) { /* R11: we may not lead, so release the lease */
-        l->claim_open = false;
-        l->left_nonce = l->claim_nonce;
+        l->claim.open = false;
+        l->abandoned.nonce = l->claim.nonce;
     }
     if (late_claim_landed(l)) { /* the lease is ours: renew or release it */
-        l->start = LEASE_START_CLAIM;
-        l->settle = true;
+        l->start_phase = LEASE_START_CLAIM;
+        l->writes.unsettled = true;
         cancel_check(l, out);
         lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_FREE);
         send_read(l, out, true, false);
@@ -465,7 +472,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
     if (send_allowed(l) && abandoned_lease_in_row(l) && stop_is_fresh(l)) {
         l->own = l->row.version;
         send_write(l, out, LEASE_WRITE_RELEASE);
-        l->left_tried = true; /* its answer may be lost, and a hold lasts for hours */
+        l->abandoned.release_sent = true; /* its answer may be lost, and a hold lasts for hours */
         lease_forget(l);
         return;
     }
@@ -474,12 +481,12 @@ void follow_decide(struct lease *l, struct lease_commands *out)
          * R4: only a fresh read proves that the row is still unchanged. In a network partition, a claim based
          * on an old read could land whenever that version returns (lost commits, manual edit).
          */
-        if (l->row_read_fast_ns == l->now.fast_ns && !l->row_may_lag &&
+        if (l->watch.read_fast_ns == l->now.fast_ns && !l->watch.may_lag &&
             watch_pulse_expired(l, watch_takeable_slow_ns(l))) {
             claim(l, out);
             return;
         }
-        l->poll_fast_ns = l->now.fast_ns;
+        l->election.poll_fast_ns = l->now.fast_ns;
     }
     poll_row(l, out);
 }

@@ -18,9 +18,9 @@ static const struct lease_member *own_row(const struct lease *l, const struct le
 
 static void accept_name(struct lease *l, bool take)
 {
-    l->name = LEASE_NAME_OURS;
-    l->name_take = take;
-    l->name_seen_slow_ns = 0;
+    l->name.state = LEASE_NAME_OURS;
+    l->name.overwrite = take;
+    l->name.other_slow_ns = 0;
 }
 
 static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
@@ -30,29 +30,29 @@ static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
         accept_name(l, true);
         return;
     }
-    l->name = LEASE_NAME_DUPLICATE;
-    l->name_take = false;
-    l->stop_wanted = true;
+    l->name.state = LEASE_NAME_DUPLICATE;
+    l->name.overwrite = false;
+    l->shutting_down = true;
 }
 
 void check_own_name(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     const struct lease_member *m = own_row(l, e);
 
-    if (nonce_is_zero(&l->config.incarnation) || l->name == LEASE_NAME_DUPLICATE)
+    if (nonce_is_zero(&l->config.incarnation) || l->name.state == LEASE_NAME_DUPLICATE)
         return;
-    if (!m || nonce_is_zero(&m->incarnation) || nonce_equal(&m->incarnation, &l->name_previous)) {
+    if (!m || nonce_is_zero(&m->incarnation) || nonce_equal(&m->incarnation, &l->name.previous)) {
         accept_name(l, true);
     } else if (nonce_equal(&m->incarnation, &l->config.incarnation)) {
         accept_name(l, false);
-    } else if (l->name_seen_slow_ns == 0) {
-        l->name_take = false;
-        l->name_seen = m->incarnation;
-        l->name_seen_heartbeat = m->heartbeat;
-        l->name_seen_slow_ns = l->now.slow_ns;
-    } else if (l->name_seen_heartbeat != m->heartbeat || !nonce_equal(&l->name_seen, &m->incarnation)) {
+    } else if (l->name.other_slow_ns == 0) {
+        l->name.overwrite = false;
+        l->name.other = m->incarnation;
+        l->name.other_heartbeat = m->heartbeat;
+        l->name.other_slow_ns = l->now.slow_ns;
+    } else if (l->name.other_heartbeat != m->heartbeat || !nonce_equal(&l->name.other, &m->incarnation)) {
         handle_duplicate_name(l, out);
-    } else if (sub_ns(l->now.slow_ns, l->name_seen_slow_ns) >
+    } else if (sub_ns(l->now.slow_ns, l->name.other_slow_ns) >
                lease_timing_peer_timeout_ns(&l->config.timing)) {
         accept_name(l, true);
     }
@@ -62,7 +62,7 @@ enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *l)
 {
     if (nonce_is_zero(&l->config.incarnation))
         return LEASE_HEARTBEAT_OVERWRITE;
-    if (l->name == LEASE_NAME_UNKNOWN)
+    if (l->name.state == LEASE_NAME_UNKNOWN)
         return LEASE_HEARTBEAT_WAIT;
-    return l->name_take ? LEASE_HEARTBEAT_OVERWRITE : LEASE_HEARTBEAT_IF_OURS;
+    return l->name.overwrite ? LEASE_HEARTBEAT_OVERWRITE : LEASE_HEARTBEAT_IF_OURS;
 }

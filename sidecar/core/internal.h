@@ -56,7 +56,7 @@ static inline uint64_t sub_ns(uint64_t a, uint64_t b)
 /* A claim was sent, and is neither answered nor out of time. */
 static inline bool claim_under_way(const struct lease *l)
 {
-    return l->op.id != 0 && l->op.is_write && l->claim_open;
+    return l->op.id != 0 && l->op.is_write && l->claim.open;
 }
 
 /* lease.c */

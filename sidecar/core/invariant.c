@@ -7,28 +7,28 @@ static void check_acting(const struct lease *l)
 
     if (!acting)
         return;
-    lease_assert(l->holding && l->armed && !l->controller_stopped);
-    lease_assert(l->own.epoch != 0 && l->armed_epoch == l->own.epoch);
+    lease_assert(l->holding && l->guardian.armed && !l->controller.stopped);
+    lease_assert(l->own.epoch != 0 && l->guardian.epoch == l->own.epoch);
     lease_assert(l->now.fast_ns < deadline_demote_point(l)); /* R5 */
-    lease_assert(l->epoch_saved >= l->own.epoch);            /* R8: remembered before promote */
+    lease_assert(l->disk.epoch >= l->own.epoch);             /* R8: remembered before promote */
 }
 
 static void check_idle(const struct lease *l)
 {
     if (l->role == LEASE_FOLLOWER)
-        lease_assert(l->controller_stopped && !l->holding && l->stop == LEASE_STOP_NONE);
+        lease_assert(l->controller.stopped && !l->holding && l->stop.phase == LEASE_STOP_NONE);
     if (!l->holding) /* R15: only a holder pulses */
         lease_assert(!l->probe.pulse && l->roster.endpoints == 0);
-    if (l->stop == LEASE_STOP_CONFIRMED)
-        lease_assert(l->controller_stopped);
-    if (!l->controller_stopped && l->started && l->role == LEASE_DEMOTING)
-        lease_assert(l->stop != LEASE_STOP_NONE);
+    if (l->stop.phase == LEASE_STOP_CONFIRMED)
+        lease_assert(l->controller.stopped);
+    if (!l->controller.stopped && l->started && l->role == LEASE_DEMOTING)
+        lease_assert(l->stop.phase != LEASE_STOP_NONE);
 }
 
 static void check_write(const struct lease *l, const struct lease_command *c)
 {
     if (c->write.kind == LEASE_WRITE_RELEASE)
-        lease_assert(l->controller_stopped && l->saved_erased); /* R6, R7 */
+        lease_assert(l->controller.stopped && l->disk.erased); /* R6, R7 */
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
         lease_assert(!watch_barred(l)); /* R16 */
     lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
@@ -45,7 +45,7 @@ static void check_commands(const struct lease *l, const struct lease_commands *o
         if (c->type == LEASE_COMMAND_HOOK && c->hook.hook == LEASE_HOOK_PROMOTE)
             lease_assert(l->role == LEASE_PROMOTING);
         if (c->type == LEASE_COMMAND_EXIT)
-            lease_assert((l->controller_stopped || !l->owes_stop) && !l->holding);
+            lease_assert((l->controller.stopped || !l->stop.owed) && !l->holding);
     }
 }
 
@@ -58,5 +58,5 @@ void invariant_check(const struct lease *l, const struct lease_commands *out)
     check_commands(l, out);
     lease_assert(wake.fast_ns > l->now.fast_ns && wake.slow_ns > l->now.slow_ns); /* no spinning */
     if (l->holding && l->deadline_ns != 0) /* R1: never later than the last send allows */
-        lease_assert(l->deadline_ns <= add_ns(l->now.fast_ns, l->ttl_sent_ns));
+        lease_assert(l->deadline_ns <= add_ns(l->now.fast_ns, l->writes.ttl_ns));
 }

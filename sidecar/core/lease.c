@@ -26,9 +26,9 @@ void lease_init(struct lease *l, const struct lease_config *config)
     l->config = *config;
     l->role = LEASE_BOOT;
     l->reason = LEASE_REASON_START;
-    l->fit = !config->prechecked;
-    l->drifted = config->require_match; /* until our member row says that the files match */
-    l->name = nonce_is_zero(&config->incarnation) ? LEASE_NAME_OURS : LEASE_NAME_UNKNOWN;
+    l->election.fit = !config->prechecked;
+    l->election.drifted = config->require_match; /* until our member row says that the files match */
+    l->name.state = nonce_is_zero(&config->incarnation) ? LEASE_NAME_OURS : LEASE_NAME_UNKNOWN;
 }
 
 struct lease_command *lease_emit(struct lease_commands *out, enum lease_command_type type)
@@ -55,9 +55,9 @@ void lease_emit_note(struct lease *l, struct lease_commands *out, enum lease_not
 
 uint32_t lease_next_id(struct lease *l)
 {
-    if (++l->next_id == 0)
-        l->next_id = 1;
-    return l->next_id;
+    if (++l->last_id == 0)
+        l->last_id = 1;
+    return l->last_id;
 }
 
 /* The one place where the role changes. */
@@ -121,34 +121,35 @@ static uint64_t wake_fast(const struct lease *l)
         wake =
             earlier(l, wake, add_ns(l->op.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing)));
     else
-        wake = earlier(l, wake, l->attempt_fast_ns);
-    if (l->hook_id != 0)
-        wake = earlier(l, wake, l->hook_until_fast_ns);
-    else if (is_follower || is_leader || l->stop == LEASE_STOP_CONFIRMED)
-        wake = earlier(l, wake, l->check_fast_ns);
+        wake = earlier(l, wake, l->next_send_fast_ns);
+    if (l->hook.id != 0)
+        wake = earlier(l, wake, l->hook.until_fast_ns);
+    else if (is_follower || is_leader || l->stop.phase == LEASE_STOP_CONFIRMED)
+        wake = earlier(l, wake, l->controller.check_fast_ns);
     if (l->holding && l->op.id == 0)
-        wake = earlier(l, wake, add_ns(l->renewed_fast_ns, l->config.timing.renew_ns));
+        wake = earlier(l, wake, add_ns(l->writes.renewed_fast_ns, l->config.timing.renew_ns));
     if (l->deadline_ns != 0) { /* also of a lease that is being resumed */
         wake = earlier(l, wake, deadline_demote_point(l));
         wake = earlier(l, wake, l->deadline_ns);
     }
-    if (l->stop_wanted && l->stop == LEASE_STOP_FENCE)
+    if (l->shutting_down && l->stop.phase == LEASE_STOP_FENCE)
         wake = earlier(l, wake, stop_fence_end_fast_ns(l));
-    if (!l->guardian_up && (is_leader || l->role == LEASE_PROMOTING || l->stop == LEASE_STOP_LONG_DEMOTE ||
-                            l->adoption == LEASE_ADOPTION_CLAIMING))
+    if (!l->guardian.up &&
+        (is_leader || l->role == LEASE_PROMOTING || l->stop.phase == LEASE_STOP_LONG_DEMOTE ||
+         l->adoption.state == LEASE_ADOPTION_CLAIMING))
         wake = earlier(l, wake, deadline_unguarded_fast_ns(l));
-    if (l->handover && is_leader)
-        wake = earlier(l, wake, l->leave_fast_ns);
-    if (l->restart)
-        wake = earlier(l, wake, l->restart_fast_ns);
+    if (l->handover.active && is_leader)
+        wake = earlier(l, wake, l->handover.due_fast_ns);
+    if (l->restart.wanted)
+        wake = earlier(l, wake, l->restart.due_fast_ns);
     if (l->op.id == 0 && (is_follower || l->role == LEASE_BOOT))
-        wake = earlier(l, wake, l->poll_fast_ns);
+        wake = earlier(l, wake, l->election.poll_fast_ns);
     if (is_follower)
-        wake = earlier(l, wake, l->backoff_fast_ns);
+        wake = earlier(l, wake, l->election.backoff_fast_ns);
     if (l->role == LEASE_ACQUIRING ||
-        (l->stop_wanted && deadline_outlasts_ttl(l))) /* gives up after one ttl */
+        (l->shutting_down && deadline_outlasts_ttl(l))) /* gives up after one ttl */
         wake = earlier(l, wake, add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns));
-    return earlier(l, wake, l->adopt_until_fast_ns);
+    return earlier(l, wake, l->adoption.until_fast_ns);
 }
 
 struct lease_now lease_next_wakeup(const struct lease *l)

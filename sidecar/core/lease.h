@@ -141,7 +141,7 @@ enum lease_start_phase {
 };
 
 /* Progress and outcome of an adoption (R14). */
-enum lease_adoption {
+enum lease_adoption_state {
     LEASE_ADOPTION_NONE,
     LEASE_ADOPTION_CHECKING, /* BOOT: does the controller run? */
     LEASE_ADOPTION_WAITING,  /* BOOT: it runs, and the row may not be claimed yet */
@@ -157,49 +157,197 @@ enum lease_adoption {
     LEASE_ADOPTION_BARRED,
 };
 
+struct lease_adoption {
+    enum lease_adoption_state state;
+    uint64_t until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
+};
+
+/* What the reads of the row have shown, and since when (R4). */
+struct lease_watch {
+    bool row_known, row_missing;
+    bool may_lag;                 /* the row is below a known epoch, and the read was not causal */
+    bool suspect;                 /* the row is free, but acknowledged commits may be missing */
+    uint64_t ttl_ns;              /* the larger ttl, if it was edited without a counter change */
+    uint64_t held_ttl_ns;         /* ttl of the last held row seen: its holder may act that long */
+    uint64_t read_fast_ns;        /* receipt of the last read */
+    uint64_t since_slow_ns;       /* receipt of the first read that showed this version */
+    uint64_t instance;            /* the server we read from ... */
+    uint64_t instance_ok_slow_ns; /* ... and when it will have been up for a whole watch */
+    uint64_t quorum_ok_slow_ns;   /* non-Primary was seen: no claim before this time */
+    uint64_t unbarred_slow_ns;    /* when we saw a stop or retirement of the free row end (R16); 0: none */
+};
+
+/* Our writes to the lease row (R1, R3). */
+struct lease_writes {
+    uint64_t counter_max, epoch_max; /* the highest values that we may have written */
+    uint64_t ttl_ns;                 /* of the last write sent */
+    uint64_t renewed_fast_ns;        /* when the last renewal was sent */
+    uint64_t retry_limit_ns;         /* fast; the latest deadline for a retry of an unknown write; 0: none */
+    bool retry;                      /* the last write was not confirmed: try again, don't wait for R */
+    bool unsettled;                  /* a causal read must show whether our writes were applied */
+};
+
+/* A claim (acquire or resume). No new nonce is drawn while it is open (R3). */
+struct lease_claim {
+    bool open; /* not settled yet */
+    bool resume;
+    struct lease_version expected;
+    struct lease_nonce nonce;
+    uint64_t epoch;
+    char previous[LEASE_NAME_MAX + 1]; /* the last holder, for the hooks */
+};
+
+/* A lease that we have left with a confirmed stop. We release it if the row still shows it. */
+struct lease_abandoned {
+    struct lease_nonce nonce;          /* zero: none */
+    struct lease_nonce rebooted_nonce; /* left by an earlier boot of this host; zero: none */
+    bool release_sent;                 /* repeat it only if a read still shows the nonce */
+};
+
+/* A hold (R12). */
+struct lease_hold {
+    uint64_t until_fast_ns; /* until then renewals request more than the configured ttl; 0: none */
+    uint64_t request;
+    bool confirmed;
+};
+
+/* The row of our name in the member table (R10). */
+struct lease_name {
+    enum lease_name_state state;
+    bool overwrite;              /* the next heartbeat may replace another incarnation */
+    struct lease_nonce previous; /* the sidecar before us on this host */
+    struct lease_nonce other;    /* a foreign incarnation in our row ... */
+    uint64_t other_heartbeat;    /* ... at this heartbeat ... */
+    uint64_t other_slow_ns;      /* ... which has not changed since; 0: none */
+};
+
+/* The durable save of the state file that is under way. */
+struct lease_save {
+    uint32_t id; /* 0: none */
+    bool erases; /* the deadline */
+    uint64_t epoch;
+    uint64_t deadline_ns;
+};
+
+/* What the state file has (R7, R8). */
+struct lease_disk {
+    uint64_t epoch;
+    uint64_t deadline_ns; /* fast; an upper bound; 0: none */
+    bool erased;          /* it has no deadline: a release may be sent */
+};
+
+/* What the previous sidecar on this host has left (R7). */
+struct lease_resume {
+    bool pending;                  /* BOOT: the state file gave us a nonce */
+    bool unfinished;               /* it ended during a promote */
+    struct lease_nonce next_nonce; /* of its own unanswered resume; zero: none */
+};
+
+struct lease_controller {
+    bool stopped;           /* confirmed, and nothing was started since */
+    bool dead;              /* the driver has reported its death; processes may be left */
+    uint64_t check_fast_ns; /* next interval check */
+    uint32_t check_failures, health_failures, promote_failures; /* consecutive */
+};
+
+/* From the end of the promote hook until the controller's first good result (R9). */
+struct lease_startup {
+    bool active;
+    bool noted;                   /* a failure was tolerated, and that was reported */
+    bool ended;                   /* the controller's processes ended: failures count now */
+    bool check_good, health_good; /* the last result of each */
+};
+
+/* The controller's stop (R5, R6). */
+struct lease_stop {
+    enum lease_stop_phase phase;
+    bool owed;              /* this or the previous sidecar started a controller; stop not confirmed */
+    uint64_t fence_fast_ns; /* when the fence under way was ordered */
+};
+
+/* A restart of the controller on this host. */
+struct lease_restart {
+    bool wanted; /* after this stop */
+    uint32_t used;
+    uint64_t due_fast_ns;
+};
+
+struct lease_handover {
+    bool active;    /* the row announces a release, or soon will */
+    bool announced; /* that write is confirmed */
+    enum lease_reason reason;
+    uint64_t due_fast_ns; /* when to demote: followers poll quickly by then */
+    char target[LEASE_NAME_MAX + 1];
+};
+
+/* The hook under way; one at a time. */
+struct lease_hook_run {
+    uint32_t id; /* 0: none */
+    enum lease_hook kind;
+    uint64_t until_fast_ns;
+    bool ended; /* its result has not been used yet */
+    enum lease_hook_result result;
+};
+
+struct lease_guardian {
+    bool up, armed, fencing;
+    uint32_t failures;
+    uint64_t epoch; /* that it is armed for, or fences */
+    uint64_t failed_fast_ns;
+};
+
+/* Whether and when this member competes (R11). */
+struct lease_election {
+    bool fit;     /* as the shell last reported */
+    bool drifted; /* our own row says that our files differ from the last leader's */
+    uint64_t poll_fast_ns, quick_until_fast_ns;
+    uint64_t backoff_fast_ns;  /* do not compete before */
+    uint64_t released_fast_ns; /* when we gave the lease away; 0: never */
+};
+
 struct lease {
     struct lease_config config;
     struct lease_now now;
     uint8_t entropy[LEASE_NONCE_SIZE];
-    bool started, stop_wanted, exited;
+    bool started, shutting_down, exited;
+    uint32_t last_id; /* of a statement, probe, hook or save */
 
     enum lease_role role;
     enum lease_reason reason;
     uint64_t role_since_fast_ns;
 
-    /* the row as last read, and how long it has been unchanged */
-    bool row_known, row_missing;
-    struct lease_row row;
-    uint64_t row_ttl_ns;          /* the larger ttl, if it was edited without a counter change */
-    uint64_t row_read_fast_ns;    /* receipt of the last read */
-    uint64_t row_since_slow_ns;   /* receipt of the first read that showed this version */
-    uint64_t held_ttl_ns;         /* ttl of the last held row seen: its holder may act that long */
-    bool row_may_lag;             /* it is below a known epoch, and the read was not causal */
-    bool row_suspect;             /* free, but acknowledged commits may be missing: watch it */
-    uint64_t instance;            /* the server we read from ... */
-    uint64_t instance_ok_slow_ns; /* ... and when it will have been up for a whole watch */
-    uint64_t quorum_ok_slow_ns;   /* non-Primary was seen: no claim before this time */
-    uint64_t unbarred_slow_ns;    /* when we saw a stop or retirement of the free row end (R16); 0: none */
+    /* the database */
+    struct lease_op op;
+    uint64_t next_send_fast_ns; /* send no statement before this time */
+    struct lease_row row;       /* as last read or written */
+    struct lease_watch watch;
+    uint64_t epoch_seen; /* ours and every member's (R8) */
+    bool regression;     /* alarm raised, and no start above all known epochs since */
 
     /* our own lease */
     bool holding; /* our nonce is, or may be, in the row */
     struct lease_version own;
-    uint64_t own_counter_max, own_epoch_max; /* the highest values that we may have written */
-    uint64_t ttl_sent_ns;                    /* of the last write sent */
-    uint64_t deadline_ns;                    /* fast; 0: none confirmed */
-    uint64_t retry_limit_ns;       /* fast; the latest deadline for a retry of an unknown write; 0: none */
-    uint64_t renewed_fast_ns;      /* when the last renewal was sent */
-    uint64_t attempt_fast_ns;      /* send no statement before this time */
-    bool retry;                    /* the last write was not confirmed: try again, don't wait for R */
-    bool settle;                   /* a causal read must show whether our writes were applied */
-    struct lease_nonce left_nonce; /* a lease we left, stop confirmed: release it if still in the row */
-    bool left_tried;               /* release sent; repeat only if a read still shows the nonce */
-    struct lease_nonce dead_nonce; /* left by an earlier boot of this host; zero: none */
+    uint64_t deadline_ns; /* fast; 0: none confirmed */
+    struct lease_writes writes;
+    struct lease_claim claim;
+    struct lease_hold hold;
+    struct lease_handover handover;
+    struct lease_abandoned abandoned;
 
-    /* a hold (R12): until when renewals ask for more than the configured ttl; 0: none */
-    uint64_t hold_until_fast_ns;
-    uint64_t hold_request;
-    bool hold_confirmed;
+    /* this host */
+    struct lease_save save;
+    struct lease_disk disk;
+    struct lease_resume resume;
+    struct lease_adoption adoption;
+    struct lease_guardian guardian;
+    struct lease_hook_run hook;
+
+    /* the controller */
+    struct lease_controller controller;
+    enum lease_start_phase start_phase;
+    struct lease_startup startup;
+    struct lease_stop stop;
+    struct lease_restart restart;
 
     /* write stalls (R15) */
     bool peers_read_pulse; /* all other members do */
@@ -209,79 +357,9 @@ struct lease {
     struct lease_stall stall;
     struct lease_pulse_watch pulse;
 
-    /* our name (R10) */
-    enum lease_name_state name;
-    bool name_take;
-    struct lease_nonce name_previous; /* the sidecar before us on this host */
-    struct lease_nonce name_seen;     /* a foreign incarnation in our row ... */
-    uint64_t name_seen_heartbeat;     /* ... at this heartbeat ... */
-    uint64_t name_seen_slow_ns;       /* ... which has not moved since; 0: none */
-
-    /* a claim (acquire or resume) that is not settled: no new nonce is drawn meanwhile (R3) */
-    bool claim_open;
-    bool claim_resume;
-    struct lease_version claim_expected;
-    struct lease_nonce claim_nonce;
-    uint64_t claim_epoch;
-
-    uint64_t epoch_seen;  /* ours and every member's (R8) */
-    uint64_t epoch_saved; /* what the disk has */
-    bool regression;      /* alarm raised, and no start above all known epochs since */
-    struct lease_op op;
-    uint32_t next_id;
-    uint32_t save_id;           /* the durable save that is awaited; 0: none */
-    bool save_erases;           /* ... and it erases the deadline */
-    uint64_t save_epoch;        /* ... and the epoch it remembers */
-    uint64_t save_deadline_ns;  /* ... and its deadline */
-    uint64_t saved_deadline_ns; /* fast; upper bound of the deadline on disk; 0: none */
-    bool saved_erased;          /* the disk has no deadline: a release may be sent (R7) */
-
-    enum lease_adoption adoption;
-    uint64_t adopt_until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
-
-    enum lease_start_phase start;
-    bool boot_resume;             /* BOOT: the state file gave us a nonce */
-    bool boot_unfinished;         /* ... of a start that was not finished */
-    struct lease_nonce boot_next; /* ... and the previous sidecar's resume nonce; zero: none */
-    enum lease_stop_phase stop;   /* progress of the controller's stop */
-    bool controller_stopped;      /* confirmed, and nothing was started since */
-    bool owes_stop;               /* this or the previous sidecar started a controller; stop not confirmed */
-    uint64_t fence_fast_ns;       /* when the fence under way was ordered */
-    bool restart;                 /* after this stop, start again in place, from restart_fast_ns on */
-    bool handover;                /* the row announces a release, or soon will */
-    bool handover_sent;
-    enum lease_reason leave_reason;
-    uint64_t leave_fast_ns; /* when to demote: followers poll quickly by then */
-    char target[LEASE_NAME_MAX + 1];
-    char previous[LEASE_NAME_MAX + 1];
-
-    uint32_t hook_id; /* running; 0: none */
-    enum lease_hook hook;
-    uint64_t hook_until_fast_ns;
-    bool hook_ready; /* the hook ended; its result waits for decide() */
-    enum lease_hook_result hook_result;
-    uint64_t check_fast_ns; /* next interval check */
-    uint32_t check_failures, restarts_used, promote_failures;
-    uint64_t restart_fast_ns;
-    uint32_t health_failures; /* consecutive health URL failures since the controller started */
-    bool controller_dead;     /* the driver has reported its death; processes may be left */
-
-    /* since the promote hook ended, until the first good answer */
-    bool starting;
-    bool starting_noted;          /* a bad answer was tolerated, and that was reported */
-    bool starting_ended;          /* the controller's processes ended: bad answers count now */
-    bool check_good, health_good; /* the last answer of each */
-
-    bool guardian_up, armed, fencing;
-    uint64_t armed_epoch;
-    uint32_t guardian_failures;
-    uint64_t guardian_failed_fast_ns;
-
-    bool fit;     /* as the shell last reported */
-    bool drifted; /* our own row says that our files differ from the last leader's */
-    uint64_t poll_fast_ns, quick_until_fast_ns;
-    uint64_t backoff_fast_ns;  /* do not compete before */
-    uint64_t released_fast_ns; /* when we gave the lease away; 0: never */
+    /* the members */
+    struct lease_name name;
+    struct lease_election election;
     struct lease_peer peers[LEASE_MEMBERS_MAX];
     uint32_t peer_count;
 };

@@ -3,29 +3,29 @@
 
 void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns)
 {
-    lease_assert(l->hook_id == 0);
+    lease_assert(l->hook.id == 0);
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_HOOK);
 
-    l->hook_id = lease_next_id(l);
-    l->hook = hook;
-    l->hook_ready = false;
-    l->hook_until_fast_ns = add_ns(l->now.fast_ns, budget_ns);
-    c->hook.id = l->hook_id;
+    l->hook.id = lease_next_id(l);
+    l->hook.kind = hook;
+    l->hook.ended = false;
+    l->hook.until_fast_ns = add_ns(l->now.fast_ns, budget_ns);
+    c->hook.id = l->hook.id;
     c->hook.hook = hook;
     c->hook.budget_ns = budget_ns;
-    c->hook.epoch = l->own.epoch != 0 ? l->own.epoch : l->armed_epoch;
+    c->hook.epoch = l->own.epoch != 0 ? l->own.epoch : l->guardian.epoch;
     c->hook.nonce = l->own.nonce;
     c->hook.reason = l->reason;
-    memcpy(c->hook.previous, l->previous, sizeof c->hook.previous);
+    memcpy(c->hook.previous, l->claim.previous, sizeof c->hook.previous);
 }
 
 void lease_kill_hook(struct lease *l, struct lease_commands *out)
 {
-    l->hook_ready = false;
-    if (l->hook_id == 0)
+    l->hook.ended = false;
+    if (l->hook.id == 0)
         return;
-    lease_emit(out, LEASE_COMMAND_HOOK_KILL)->hook_kill.id = l->hook_id;
-    l->hook_id = 0;
+    lease_emit(out, LEASE_COMMAND_HOOK_KILL)->hook_kill.id = l->hook.id;
+    l->hook.id = 0;
 }
 
 /*
@@ -40,7 +40,7 @@ static uint64_t long_demote_budget_ns(const struct lease *l)
 
     if (!l->holding || deadline_demote_due(l) || deadline_unguarded(l) || l->epoch_seen > l->own.epoch)
         return 0;
-    if (l->stop == LEASE_STOP_CONFIRMED) /* we did not start the controller that runs now (R13) */
+    if (l->stop.phase == LEASE_STOP_CONFIRMED) /* we did not start the controller that runs now (R13) */
         return 0;
     if (planned)
         return l->config.stop_timeout_ns;
@@ -60,7 +60,7 @@ void stop_begin(struct lease *l, struct lease_commands *out)
 
     if (!l->holding) /* we have no lease that could run out */
         budget = max_u64(budget, MIN_STOP_NS);
-    l->stop = own > budget ? LEASE_STOP_LONG_DEMOTE : LEASE_STOP_DEMOTE;
+    l->stop.phase = own > budget ? LEASE_STOP_LONG_DEMOTE : LEASE_STOP_DEMOTE;
     lease_start_hook(l, out, LEASE_HOOK_DEMOTE, own > budget ? own : budget);
 }
 
@@ -68,59 +68,60 @@ void stop_begin(struct lease *l, struct lease_commands *out)
 void stop_begin_fence(struct lease *l, struct lease_commands *out)
 {
     lease_kill_hook(l, out);
-    if (l->stop != LEASE_STOP_FENCE)
-        l->fence_fast_ns = l->now.fast_ns;
-    l->stop = LEASE_STOP_FENCE;
-    if (l->fencing)
+    if (l->stop.phase != LEASE_STOP_FENCE)
+        l->stop.fence_fast_ns = l->now.fast_ns;
+    l->stop.phase = LEASE_STOP_FENCE;
+    if (l->guardian.fencing)
         return;
-    if (!l->armed)
-        l->armed_epoch = max_u64(l->own.epoch, l->epoch_seen);
-    l->fencing = true;
-    lease_emit(out, LEASE_COMMAND_FENCE)->guard.epoch = l->armed_epoch;
+    if (!l->guardian.armed)
+        l->guardian.epoch = max_u64(l->own.epoch, l->epoch_seen);
+    l->guardian.fencing = true;
+    lease_emit(out, LEASE_COMMAND_FENCE)->guard.epoch = l->guardian.epoch;
 }
 
 /* Notes a confirmed stop. The confirmation is valid for one check interval. */
 void stop_record(struct lease *l)
 {
-    l->controller_stopped = true;
-    l->owes_stop = false;
-    l->check_failures = 0;
-    l->check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    l->controller.stopped = true;
+    l->stop.owed = false;
+    l->controller.check_failures = 0;
+    l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
 }
 
 static void confirm_stop(struct lease *l, struct lease_commands *out)
 {
-    l->stop = LEASE_STOP_CONFIRMED;
+    l->stop.phase = LEASE_STOP_CONFIRMED;
     stop_record(l);
     lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
-    if (l->armed) {
-        l->armed = false;
-        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->armed_epoch;
+    if (l->guardian.armed) {
+        l->guardian.armed = false;
+        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
     }
 }
 
 void stop_drive(struct lease *l, struct lease_commands *out)
 {
-    bool ended = l->hook_ready;
-    enum lease_hook_result result = l->hook_result;
+    bool ended = l->hook.ended;
+    enum lease_hook_result result = l->hook.result;
 
-    if (l->stop == LEASE_STOP_LONG_DEMOTE && !ended && long_demote_budget_ns(l) == 0) {
+    if (l->stop.phase == LEASE_STOP_LONG_DEMOTE && !ended && long_demote_budget_ns(l) == 0) {
         stop_begin(l, out); /* run the demote hook again, within D */
         return;
     }
-    if (l->stop != LEASE_STOP_LONG_DEMOTE && l->stop != LEASE_STOP_DEMOTE && l->stop != LEASE_STOP_CHECK)
+    if (l->stop.phase != LEASE_STOP_LONG_DEMOTE && l->stop.phase != LEASE_STOP_DEMOTE &&
+        l->stop.phase != LEASE_STOP_CHECK)
         return;
-    if (!ended && l->hook_id != 0 && l->now.fast_ns >= l->hook_until_fast_ns) {
+    if (!ended && l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
         lease_kill_hook(l, out);
         ended = true;
         result = LEASE_HOOK_FAILED; /* a hanging check is "not stopped" */
     }
     if (!ended)
         return;
-    l->hook_ready = false;
-    if (l->stop != LEASE_STOP_CHECK) {
+    l->hook.ended = false;
+    if (l->stop.phase != LEASE_STOP_CHECK) {
         /* Whatever the hook said, the check decides. */
-        l->stop = LEASE_STOP_CHECK;
+        l->stop.phase = LEASE_STOP_CHECK;
         lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
     } else if (result == LEASE_HOOK_STOPPED) {
         confirm_stop(l, out);
@@ -139,11 +140,11 @@ static bool stop_still_confirmed(struct lease *l, struct lease_commands *out)
     enum lease_reason original_reason = l->reason;
     bool runs;
 
-    if (l->fencing || !stop_recheck_fails(l, out, &runs))
+    if (l->guardian.fencing || !stop_recheck_fails(l, out, &runs))
         return true;
     if (runs)
         lease_emit_note(l, out, LEASE_NOTE_ROGUE, LEASE_REASON_ROGUE);
-    l->controller_stopped = false;
+    l->controller.stopped = false;
     l->reason = runs ? LEASE_REASON_ROGUE : LEASE_REASON_UNHEALTHY; /* for the hook */
     if (l->role == LEASE_FENCED)
         stop_begin_fence(l, out);
@@ -156,18 +157,19 @@ static bool stop_still_confirmed(struct lease *l, struct lease_commands *out)
 /* R6: a release needs a recent confirmation. stop_recheck_fails() checks again as soon as that expires. */
 bool stop_is_fresh(const struct lease *l)
 {
-    return l->hook_id == 0 && l->check_failures == 0 && l->now.fast_ns < l->check_fast_ns;
+    return l->hook.id == 0 && l->controller.check_failures == 0 &&
+           l->now.fast_ns < l->controller.check_fast_ns;
 }
 
 /* Give up leading: stop first, release (or start anew) afterwards. */
 void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason reason)
 {
-    bool stopped = l->controller_stopped;
+    bool stopped = l->controller.stopped;
 
     lease_set_role(l, out, LEASE_DEMOTING, reason);
     if (stopped) {
         lease_kill_hook(l, out);
-        l->stop = LEASE_STOP_CONFIRMED;
+        l->stop.phase = LEASE_STOP_CONFIRMED;
     } else {
         stop_begin(l, out);
     }
@@ -178,7 +180,7 @@ void leave_fence(struct lease *l, struct lease_commands *out, enum lease_reason 
 {
     if (l->role == LEASE_FENCED)
         return;
-    if (l->controller_stopped) { /* nothing runs: losing the lease is no emergency */
+    if (l->controller.stopped) { /* nothing runs: losing the lease is no emergency */
         lease_kill_hook(l, out);
         if (l->role != LEASE_DEMOTING) /* DEMOTING ends by itself in this step, and backs off (R9) */
             leave_to_follower(l, out);
@@ -194,22 +196,22 @@ void leave_fence(struct lease *l, struct lease_commands *out, enum lease_reason 
  */
 bool leave_keeps_saved_state(const struct lease *l)
 {
-    return l->stop_wanted && (!l->row_known || (l->claim_open && l->claim_resume));
+    return l->shutting_down && (!l->watch.row_known || (l->claim.open && l->claim.resume));
 }
 
 void leave_to_follower(struct lease *l, struct lease_commands *out)
 {
-    lease_assert(l->controller_stopped);
+    lease_assert(l->controller.stopped);
     if (l->holding)
-        l->left_nonce = l->own.nonce;
+        l->abandoned.nonce = l->own.nonce;
     lease_forget(l);
-    l->stop = LEASE_STOP_NONE;
-    l->restart = false;
-    l->boot_resume = false;
-    l->poll_fast_ns = l->now.fast_ns;
+    l->stop.phase = LEASE_STOP_NONE;
+    l->restart.wanted = false;
+    l->resume.pending = false;
+    l->election.poll_fast_ns = l->now.fast_ns;
     if (l->role != LEASE_FOLLOWER)
         lease_set_role(l, out, LEASE_FOLLOWER, l->reason);
-    if (!l->saved_erased && l->save_id == 0 && !leave_keeps_saved_state(l))
+    if (!l->disk.erased && l->save.id == 0 && !leave_keeps_saved_state(l))
         send_save(l, out, true, true);
 }
 
@@ -220,13 +222,13 @@ void leave_to_follower(struct lease *l, struct lease_commands *out)
  */
 static void release(struct lease *l, struct lease_commands *out)
 {
-    if (l->save_id != 0 || !send_allowed(l))
+    if (l->save.id != 0 || !send_allowed(l))
         return;
-    if (!l->saved_erased && deadline_outlasts_ttl(l) && l->row_read_fast_ns != l->now.fast_ns)
-        l->settle = true;
-    if (l->settle)
+    if (!l->disk.erased && deadline_outlasts_ttl(l) && l->watch.read_fast_ns != l->now.fast_ns)
+        l->writes.unsettled = true;
+    if (l->writes.unsettled)
         send_read(l, out, true, false);
-    else if (!l->saved_erased)
+    else if (!l->disk.erased)
         send_save(l, out, true, true);
     else if (stop_is_fresh(l))
         send_write(l, out, LEASE_WRITE_RELEASE);
@@ -239,7 +241,7 @@ static void back_off(struct lease *l)
 
     switch (l->reason) {
     case LEASE_REASON_PROMOTE_FAILED:
-        wait = ttl << (l->promote_failures < 4 ? l->promote_failures : 4);
+        wait = ttl << (l->controller.promote_failures < 4 ? l->controller.promote_failures : 4);
         break;
     case LEASE_REASON_UNVERIFIED:
     case LEASE_REASON_UNHEALTHY:
@@ -265,7 +267,7 @@ static void back_off(struct lease *l)
     case LEASE_REASONS: break;
     }
     if (wait != 0)
-        l->backoff_fast_ns = add_ns(l->now.fast_ns, wait);
+        l->election.backoff_fast_ns = add_ns(l->now.fast_ns, wait);
 }
 
 /*
@@ -276,22 +278,23 @@ static void back_off(struct lease *l)
 static bool give_up_release(struct lease *l, struct lease_commands *out)
 {
     bool writing = l->op.id != 0 && l->op.is_write;
-    bool answered = l->row_read_fast_ns == l->now.fast_ns;
+    bool answered = l->watch.read_fast_ns == l->now.fast_ns;
 
-    if (!l->stop_wanted || l->saved_erased || l->save_id != 0 || l->fencing || writing || answered ||
-        !deadline_outlasts_ttl(l) || l->now.fast_ns < add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns))
+    if (!l->shutting_down || l->disk.erased || l->save.id != 0 || l->guardian.fencing || writing ||
+        answered || !deadline_outlasts_ttl(l) ||
+        l->now.fast_ns < add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns))
         return false;
     send_save(l, out, false, false);
     lease_forget(l);
-    l->stop = LEASE_STOP_NONE;
-    l->restart = false;
+    l->stop.phase = LEASE_STOP_NONE;
+    l->restart.wanted = false;
     lease_set_role(l, out, LEASE_FOLLOWER, l->reason); /* the follower exits in this step */
     return true;
 }
 
 uint64_t stop_fence_end_fast_ns(const struct lease *l)
 {
-    return add_ns(l->fence_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
+    return add_ns(l->stop.fence_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
 }
 
 /*
@@ -300,8 +303,9 @@ uint64_t stop_fence_end_fast_ns(const struct lease *l)
  */
 bool leave_may_exit_unconfirmed(const struct lease *l)
 {
-    return l->stop_wanted && !l->owes_stop && !l->holding && l->stop == LEASE_STOP_FENCE && l->save_id == 0 &&
-           !(l->op.id != 0 && l->op.is_write) && l->now.fast_ns >= stop_fence_end_fast_ns(l);
+    return l->shutting_down && !l->stop.owed && !l->holding && l->stop.phase == LEASE_STOP_FENCE &&
+           l->save.id == 0 && !(l->op.id != 0 && l->op.is_write) &&
+           l->now.fast_ns >= stop_fence_end_fast_ns(l);
 }
 
 void leave_exit(struct lease *l, struct lease_commands *out)
@@ -313,14 +317,14 @@ void leave_exit(struct lease *l, struct lease_commands *out)
 
 void leave_decide_demoting(struct lease *l, struct lease_commands *out)
 {
-    if (l->fencing && l->stop != LEASE_STOP_CONFIRMED && l->stop != LEASE_STOP_FENCE) {
+    if (l->guardian.fencing && l->stop.phase != LEASE_STOP_CONFIRMED && l->stop.phase != LEASE_STOP_FENCE) {
         leave_fence(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
     if (l->now.fast_ns >= l->deadline_ns) /* R4: a later renewal may hide a lost takeover */
-        l->restart = false;
+        l->restart.wanted = false;
     stop_drive(l, out);
-    if (l->stop != LEASE_STOP_CONFIRMED) {
+    if (l->stop.phase != LEASE_STOP_CONFIRMED) {
         send_renewal_if_due(l, out); /* R6: no other member may start meanwhile */
         return;
     }
@@ -328,26 +332,26 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         return;
     bool in_time = l->holding && l->deadline_ns != 0 && l->now.fast_ns < deadline_demote_point(l);
 
-    if (l->restart && in_time && !l->stop_wanted && !l->handover && !l->fencing) {
+    if (l->restart.wanted && in_time && !l->shutting_down && !l->handover.active && !l->guardian.fencing) {
         /* Wait for a check that began during the pause: never start beside a rogue controller (R13). */
-        if (l->now.fast_ns < l->restart_fast_ns || l->hook_id != 0) {
+        if (l->now.fast_ns < l->restart.due_fast_ns || l->hook.id != 0) {
             send_renewal_if_due(l, out);
             return;
         }
-        l->restart = false;
-        l->stop = LEASE_STOP_NONE;
-        l->start = LEASE_START_BUMP;
+        l->restart.wanted = false;
+        l->stop.phase = LEASE_STOP_NONE;
+        l->start_phase = LEASE_START_BUMP;
         lease_set_role(l, out, LEASE_ACQUIRING, l->reason);
         return;
     }
-    if (l->stop_wanted && claim_under_way(l))
+    if (l->shutting_down && claim_under_way(l))
         return; /* wait for the claim's answer or time-out; release if it succeeded */
     if (!l->holding || l->deadline_ns == 0 || l->now.fast_ns >= l->deadline_ns) {
         back_off(l);
         leave_to_follower(l, out);
         return;
     }
-    l->restart = false;
+    l->restart.wanted = false;
     if (!give_up_release(l, out))
         release(l, out);
 }
@@ -355,7 +359,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
 /* FENCED ends once the stop is confirmed and the lease is seen gone. */
 void leave_decide_fenced(struct lease *l, struct lease_commands *out)
 {
-    if (l->stop != LEASE_STOP_CONFIRMED) {
+    if (l->stop.phase != LEASE_STOP_CONFIRMED) {
         send_renewal_if_due(l, out);
         return;
     }
@@ -363,9 +367,9 @@ void leave_decide_fenced(struct lease *l, struct lease_commands *out)
         return;
     bool over = l->deadline_ns == 0 || l->now.fast_ns >= l->deadline_ns;
 
-    if (l->stop_wanted && claim_under_way(l))
+    if (l->shutting_down && claim_under_way(l))
         return;
-    if (!l->holding || (l->stop_wanted && over)) {
+    if (!l->holding || (l->shutting_down && over)) {
         back_off(l);
         leave_to_follower(l, out);
         return;

@@ -218,7 +218,7 @@ struct lease_event {
         struct lease_saved_state start;
         struct {
             uint32_t op;
-            enum lease_result answer;
+            enum lease_result result;
             bool non_primary;        /* refused because the node has no quorum (1047) */
             uint64_t instance;       /* identity of the answering server's start; 0: none answered */
             uint64_t instance_up_ns; /* a lower bound of how long it had been up by then */
@@ -226,7 +226,7 @@ struct lease_event {
         } read;
         struct {
             uint32_t op;
-            enum lease_result answer;
+            enum lease_result result;
             bool denied; /* refused for a reason that waiting does not cure */
         } write;
         struct {
@@ -242,7 +242,7 @@ struct lease_event {
             enum lease_hook_result result;
         } hook;
         struct {
-            enum lease_guardian_event news;
+            enum lease_guardian_event kind;
             uint64_t epoch;
         } guardian;
         struct {

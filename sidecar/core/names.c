@@ -73,9 +73,9 @@ const char *lease_result_name(enum lease_result answer)
 /* A leader writes and does not read. If it has left no lease behind, its release was the last answer. */
 static uint64_t last_response_fast_ns(const struct lease *l)
 {
-    bool released = nonce_is_zero(&l->left_nonce) && l->reason != LEASE_REASON_ROGUE;
+    bool released = nonce_is_zero(&l->abandoned.nonce) && l->reason != LEASE_REASON_ROGUE;
 
-    return released ? max_u64(l->row_read_fast_ns, l->role_since_fast_ns) : l->row_read_fast_ns;
+    return released ? max_u64(l->watch.read_fast_ns, l->role_since_fast_ns) : l->watch.read_fast_ns;
 }
 
 const char *lease_why_not(const struct lease *l)
@@ -83,8 +83,8 @@ const char *lease_why_not(const struct lease *l)
     switch (l->role) {
     case LEASE_LEADER: return "";
     case LEASE_BOOT:
-        return l->adopt_until_fast_ns != 0 ? "It waits to take the lease for its running controller."
-                                           : "It is making sure that its controller is stopped.";
+        return l->adoption.until_fast_ns != 0 ? "It waits to take the lease for its running controller."
+                                              : "It is making sure that its controller is stopped.";
     case LEASE_ACQUIRING: return "It is taking the lease.";
     case LEASE_PROMOTING: return "Its promote hook is running.";
     case LEASE_DEMOTING: return "It is stopping its controller.";
@@ -92,32 +92,32 @@ const char *lease_why_not(const struct lease *l)
     case LEASE_FOLLOWER:
     case LEASE_ROLES: break;
     }
-    if (l->name == LEASE_NAME_DUPLICATE)
+    if (l->name.state == LEASE_NAME_DUPLICATE)
         return "Another live sidecar bears this member's name.";
-    if (l->stop_wanted)
+    if (l->shutting_down)
         return "It is shutting down.";
     if (l->config.priority == 0)
         return "Its priority is 0: it never leads.";
-    if (l->drifted && l->config.require_match)
+    if (l->election.drifted && l->config.require_match)
         return "Its files are not known to match the leader's: it does not lead.";
-    if (!l->guardian_up)
+    if (!l->guardian.up)
         return "Its guardian is not running.";
-    if (l->row_missing)
+    if (l->watch.row_missing)
         return "The lease row does not exist: run 'galera-lease init'.";
-    if (!l->row_known)
+    if (!l->watch.row_known)
         return LEASE_WHY_UNREAD;
     if (sub_ns(l->now.fast_ns, last_response_fast_ns(l)) > l->config.timing.ttl_ns)
         return LEASE_WHY_SILENT;
     if (watch_barred(l))
         return l->row.stopped ? LEASE_WHY_STOPPED : LEASE_WHY_RETIRED;
-    if (!l->fit)
+    if (!l->election.fit)
         return LEASE_WHY_UNFIT;
-    if (l->name == LEASE_NAME_UNKNOWN)
+    if (l->name.state == LEASE_NAME_UNKNOWN)
         return "It is making sure that no other live sidecar bears its name.";
-    if (l->now.fast_ns < l->backoff_fast_ns)
+    if (l->now.fast_ns < l->election.backoff_fast_ns)
         return "It backs off after a failed start or a step-down.";
     if (l->row.state == LEASE_ROW_FREE)
-        return l->row_suspect
+        return l->watch.suspect
                    ? "The lease is free, but commits may have been lost (a server has just started, or was "
                      "without a quorum): it is watched for a whole ttl."
                    : "The lease is free and about to be taken.";

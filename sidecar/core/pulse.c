@@ -6,8 +6,8 @@ void watch_pulse(struct lease *l, const struct lease_event *e, const struct leas
 {
     const struct lease_row *row = &e->read.row;
     struct lease_pulse_watch *watch = &l->pulse;
-    bool same_row = l->row_known && version_equal(&row->version, &l->row.version);
-    bool same_server = e->read.instance == l->instance;
+    bool same_row = l->watch.row_known && version_equal(&row->version, &l->row.version);
+    bool same_server = e->read.instance == l->watch.instance;
     bool comparable = same_row && same_server && row->pulse != 0 && l->row.pulse != 0;
 
     if (!same_row)
@@ -25,11 +25,11 @@ void watch_pulse(struct lease *l, const struct lease_event *e, const struct leas
 /* When the last possible pulse has run out, on the slow clock. 0: the row is not marked. */
 uint64_t watch_pulse_expiry_slow_ns(const struct lease *l)
 {
-    uint64_t ttl_ns = l->row.pulse_ttl_ms != 0 ? l->row.pulse_ttl_ms * LEASE_NS_PER_MS : l->row_ttl_ns;
+    uint64_t ttl_ns = l->row.pulse_ttl_ms != 0 ? l->row.pulse_ttl_ms * LEASE_NS_PER_MS : l->watch.ttl_ns;
 
     if (l->pulse.since_slow_ns == 0)
         return 0;
-    ttl_ns = max_u64(min_u64(ttl_ns, l->row_ttl_ns), l->config.timing.ttl_ns);
+    ttl_ns = max_u64(min_u64(ttl_ns, l->watch.ttl_ns), l->config.timing.ttl_ns);
     return add_ns(l->pulse.since_slow_ns, lease_timing_watch_ns(ttl_ns));
 }
 
@@ -48,6 +48,6 @@ bool watch_pulse_seen(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
 
-    return l->row_known && l->pulse.seen_slow_ns != 0 &&
+    return l->watch.row_known && l->pulse.seen_slow_ns != 0 &&
            l->now.slow_ns - l->pulse.seen_slow_ns <= t->renew_ns + t->poll_ns + t->ttl_ns / 5;
 }

@@ -143,7 +143,7 @@ static bool claim_is_near(const struct lease *l)
     if (l->role == LEASE_ACQUIRING)
         return true;
     if (l->role == LEASE_BOOT)
-        return l->row_known && l->row.state == LEASE_ROW_FREE && l->config.priority != 0;
+        return l->watch.row_known && l->row.state == LEASE_ROW_FREE && l->config.priority != 0;
     return follow_may_compete(l) &&
            (l->row.state == LEASE_ROW_HANDOVER ||
             add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= follow_attempt_slow_ns(l));

@@ -18,7 +18,7 @@ bool deadline_outlasts_ttl(const struct lease *l)
 
 bool send_allowed(const struct lease *l)
 {
-    return l->op.id == 0 && l->now.fast_ns >= l->attempt_fast_ns;
+    return l->op.id == 0 && l->now.fast_ns >= l->next_send_fast_ns;
 }
 
 void send_read(struct lease *l, struct lease_commands *out, bool causal, bool controller_endpoint)
@@ -40,12 +40,12 @@ static uint64_t fresh_epoch(const struct lease *l)
 {
     uint64_t highest = max_u64(l->epoch_seen, max_u64(l->row.version.epoch, l->row.epoch_table));
 
-    return max_u64(highest, max_u64(l->own.epoch, l->own_epoch_max)) + 1;
+    return max_u64(highest, max_u64(l->own.epoch, l->writes.epoch_max)) + 1;
 }
 
 uint64_t lease_hold_left_ns(const struct lease *l)
 {
-    return sub_ns(l->hold_until_fast_ns, l->now.fast_ns);
+    return sub_ns(l->hold.until_fast_ns, l->now.fast_ns);
 }
 
 /* R12: a hold is just a longer lease. Each renewal asks for the time that is left of the hold. */
@@ -58,7 +58,7 @@ static uint64_t wanted_ttl_ns(const struct lease *l)
 static uint32_t ttl_now_ms(const struct lease *l)
 {
     uint64_t promised =
-        l->saved_erased ? 0 : lease_timing_ttl_for_ns(sub_ns(l->saved_deadline_ns, l->now.fast_ns));
+        l->disk.erased ? 0 : lease_timing_ttl_for_ns(sub_ns(l->disk.deadline_ns, l->now.fast_ns));
 
     return (uint32_t)(max_u64(wanted_ttl_ns(l), promised) / LEASE_NS_PER_MS);
 }
@@ -70,18 +70,18 @@ static void fill_wanted(struct lease *l, enum lease_write kind, const struct lea
     w->version.counter++;
     w->ttl_ms = ttl_now_ms(l);
     w->hold_ms = (uint32_t)(lease_hold_left_ns(l) / LEASE_NS_PER_MS);
-    w->hold_request = w->hold_ms != 0 ? l->hold_request : 0;
-    w->state = l->handover ? LEASE_ROW_HANDOVER : LEASE_ROW_HELD;
+    w->hold_request = w->hold_ms != 0 ? l->hold.request : 0;
+    w->state = l->handover.active ? LEASE_ROW_HANDOVER : LEASE_ROW_HELD;
     memcpy(w->holder, l->config.member, sizeof w->holder);
-    if (l->handover || kind == LEASE_WRITE_RELEASE)
-        memcpy(w->target, l->target, sizeof w->target);
+    if (l->handover.active || kind == LEASE_WRITE_RELEASE)
+        memcpy(w->target, l->handover.target, sizeof w->target);
     switch (kind) {
     case LEASE_WRITE_ACQUIRE:
-        w->version.epoch = l->claim_epoch;
-        w->version.nonce = l->claim_nonce;
+        w->version.epoch = l->claim.epoch;
+        w->version.nonce = l->claim.nonce;
         w->state = LEASE_ROW_HELD;
         break;
-    case LEASE_WRITE_RESUME: w->version.nonce = l->claim_nonce; break;
+    case LEASE_WRITE_RESUME: w->version.nonce = l->claim.nonce; break;
     case LEASE_WRITE_RENEW: break;
     case LEASE_WRITE_BUMP: w->version.epoch = fresh_epoch(l); break;
     case LEASE_WRITE_RELEASE:
@@ -102,10 +102,10 @@ static void lower_deadline(struct lease *l, struct lease_commands *out, uint64_t
     if (l->deadline_ns == 0 || until >= l->deadline_ns)
         return;
     l->deadline_ns = until;
-    if (l->armed) {
+    if (l->guardian.armed) {
         struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
 
-        c->guard.epoch = l->armed_epoch;
+        c->guard.epoch = l->guardian.epoch;
         c->guard.deadline_ns = until;
     }
 }
@@ -113,7 +113,7 @@ static void lower_deadline(struct lease *l, struct lease_commands *out, uint64_t
 /* R1: the answer may be lost, so a shorter ttl shortens our own deadline before it is sent. */
 static void deadline_shorten(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
 {
-    if (new_ttl_ns < l->ttl_sent_ns)
+    if (new_ttl_ns < l->writes.ttl_ns)
         lower_deadline(l, out, add_ns(l->now.fast_ns, lease_timing_valid_ns(new_ttl_ns)));
 }
 
@@ -126,9 +126,9 @@ bool deadline_shorten_saved(struct lease *l, struct lease_commands *out)
 {
     uint64_t until = add_ns(l->now.fast_ns, lease_timing_valid_ns(wanted_ttl_ns(l)));
 
-    if (l->saved_erased || l->deadline_ns == 0 || l->saved_deadline_ns <= add_ns(until, LEASE_NS_PER_MS))
+    if (l->disk.erased || l->deadline_ns == 0 || l->disk.deadline_ns <= add_ns(until, LEASE_NS_PER_MS))
         return false;
-    if (l->save_id == 0) {
+    if (l->save.id == 0) {
         lower_deadline(l, out, until);
         send_save(l, out, true, false);
     }
@@ -138,7 +138,7 @@ bool deadline_shorten_saved(struct lease *l, struct lease_commands *out)
 void send_write(struct lease *l, struct lease_commands *out, enum lease_write kind)
 {
     bool claim = kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_RESUME;
-    struct lease_version expected = claim ? l->claim_expected : l->own;
+    struct lease_version expected = claim ? l->claim.expected : l->own;
     struct lease_row wanted = {0};
 
     fill_wanted(l, kind, &expected, &wanted);
@@ -147,7 +147,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
     if (kind != LEASE_WRITE_ACQUIRE && kind != LEASE_WRITE_RELEASE)
         deadline_shorten(l, out, ttl_ns);
     if (kind != LEASE_WRITE_RELEASE)
-        l->ttl_sent_ns = ttl_ns;
+        l->writes.ttl_ns = ttl_ns;
 
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_WRITE);
 
@@ -156,13 +156,13 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
                               .kind = kind,
                               .sent_fast_ns = l->now.fast_ns,
                               .wanted = wanted};
-    l->op.confirms_roster = wanted.marked && l->retry_limit_ns == 0; /* a new version */
+    l->op.confirms_roster = wanted.marked && l->writes.retry_limit_ns == 0; /* a new version */
     c->write.op = l->op.id;
     c->write.kind = kind;
     c->write.expected = expected;
     c->write.wanted = wanted;
     if (!claim)
-        l->renewed_fast_ns = l->now.fast_ns;
+        l->writes.renewed_fast_ns = l->now.fast_ns;
 }
 
 /* State file: what a restart needs to resume, or that there is nothing to resume (R7, R8). */
@@ -175,17 +175,17 @@ void send_save(struct lease *l, struct lease_commands *out, bool durable, bool e
     c->save.epoch_seen = l->epoch_seen;
     if (!erase) {
         c->save.nonce = l->own.nonce;
-        if (l->claim_open && l->claim_resume)
-            c->save.next = l->claim_nonce;
+        if (l->claim.open && l->claim.resume)
+            c->save.next = l->claim.nonce;
         c->save.epoch = l->own.epoch;
         c->save.deadline_ns = l->deadline_ns;
-        l->saved_erased = false;
-        l->saved_deadline_ns = max_u64(l->saved_deadline_ns, l->deadline_ns);
+        l->disk.erased = false;
+        l->disk.deadline_ns = max_u64(l->disk.deadline_ns, l->deadline_ns);
     }
     if (durable) {
-        l->save_deadline_ns = erase ? 0 : l->deadline_ns;
-        l->save_id = c->save.id;
-        l->save_erases = erase;
-        l->save_epoch = l->epoch_seen;
+        l->save.deadline_ns = erase ? 0 : l->deadline_ns;
+        l->save.id = c->save.id;
+        l->save.erases = erase;
+        l->save.epoch = l->epoch_seen;
     }
 }

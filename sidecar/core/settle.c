@@ -9,24 +9,24 @@
 static void delay_next_send(struct lease *l)
 {
     /* Try the next endpoint soon. The short pause avoids a busy loop if the database refuses at once. */
-    l->attempt_fast_ns = add_ns(l->now.fast_ns, max_u64(l->config.timing.ttl_ns / 100, QUICK_POLL_NS));
+    l->next_send_fast_ns = add_ns(l->now.fast_ns, max_u64(l->config.timing.ttl_ns / 100, QUICK_POLL_NS));
 }
 
 void lease_forget(struct lease *l)
 {
     l->holding = false;
-    l->settle = false;
+    l->writes.unsettled = false;
     l->deadline_ns = 0;
     memset(&l->own, 0, sizeof l->own);
-    memset(&l->boot_next, 0, sizeof l->boot_next);
-    l->own_counter_max = 0;
-    l->own_epoch_max = 0;
-    l->handover = false;
-    l->handover_sent = false;
-    memset(l->target, 0, sizeof l->target);
-    l->hold_until_fast_ns = 0;
-    l->hold_request = 0;
-    l->hold_confirmed = false;
+    memset(&l->resume.next_nonce, 0, sizeof l->resume.next_nonce);
+    l->writes.counter_max = 0;
+    l->writes.epoch_max = 0;
+    l->handover.active = false;
+    l->handover.announced = false;
+    memset(l->handover.target, 0, sizeof l->handover.target);
+    l->hold.until_fast_ns = 0;
+    l->hold.request = 0;
+    l->hold.confirmed = false;
     l->stall = (struct lease_stall){0};
     roster_drop(l);
 }
@@ -38,8 +38,8 @@ void lease_forget(struct lease *l)
  */
 static void may_have_landed(struct lease *l, const struct lease_version *v)
 {
-    l->own_counter_max = max_u64(l->own_counter_max, v->counter);
-    l->own_epoch_max = max_u64(l->own_epoch_max, v->epoch);
+    l->writes.counter_max = max_u64(l->writes.counter_max, v->counter);
+    l->writes.epoch_max = max_u64(l->writes.epoch_max, v->epoch);
 }
 
 /*
@@ -50,8 +50,9 @@ static void limit_retry(struct lease *l, const struct lease_op *op)
 {
     uint64_t until_ns = add_ns(op->sent_fast_ns, lease_timing_valid_ns(op->wanted.ttl_ms * LEASE_NS_PER_MS));
 
-    if (op->kind != LEASE_WRITE_RELEASE && (l->retry_limit_ns == 0 || until_ns < l->retry_limit_ns))
-        l->retry_limit_ns = until_ns;
+    if (op->kind != LEASE_WRITE_RELEASE &&
+        (l->writes.retry_limit_ns == 0 || until_ns < l->writes.retry_limit_ns))
+        l->writes.retry_limit_ns = until_ns;
 }
 
 static void apply_retry_limit(struct lease *l, const struct lease_op *op, uint64_t limit_ns)
@@ -59,22 +60,22 @@ static void apply_retry_limit(struct lease *l, const struct lease_op *op, uint64
     if (limit_ns == 0 || limit_ns >= l->deadline_ns)
         return;
     l->deadline_ns = limit_ns;
-    l->retry = true;
-    if (op->kind == LEASE_WRITE_ACQUIRE && l->role == LEASE_ACQUIRING && l->controller_stopped &&
+    l->writes.retry = true;
+    if (op->kind == LEASE_WRITE_ACQUIRE && l->role == LEASE_ACQUIRING && l->controller.stopped &&
         deadline_demote_due(l)) {
         l->deadline_ns = 0; /* as for a late claim, a renewal must confirm the lease */
-        l->start = LEASE_START_RENEW;
+        l->start_phase = LEASE_START_RENEW;
     }
 }
 
 static void accept_version(struct lease *l, const struct lease_version *v)
 {
     if (!version_equal(v, &l->own))
-        l->retry_limit_ns = 0; /* the next write has a new version */
+        l->writes.retry_limit_ns = 0; /* the next write has a new version */
     l->holding = true;
-    l->settle = false;
+    l->writes.unsettled = false;
     l->own = *v;
-    memset(&l->boot_next, 0, sizeof l->boot_next);
+    memset(&l->resume.next_nonce, 0, sizeof l->resume.next_nonce);
     may_have_landed(l, v);
 }
 
@@ -84,59 +85,59 @@ static void accept_version(struct lease *l, const struct lease_version *v)
  */
 static bool disk_lags(const struct lease *l)
 {
-    return sub_ns(l->deadline_ns, l->saved_deadline_ns) >= lease_timing_heartbeat_ns(&l->config.timing);
+    return sub_ns(l->deadline_ns, l->disk.deadline_ns) >= lease_timing_heartbeat_ns(&l->config.timing);
 }
 
 /* Gives a new deadline to the guardian and the disk. */
 void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save)
 {
-    if (l->armed && !l->fencing) {
+    if (l->guardian.armed && !l->guardian.fencing) {
         struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
 
-        c->guard.epoch = l->armed_epoch;
+        c->guard.epoch = l->guardian.epoch;
         c->guard.deadline_ns = l->deadline_ns;
     }
     /* Erased stays erased: a release may be on its way. */
-    if (!l->saved_erased && l->save_id == 0 && (must_save || disk_lags(l)))
+    if (!l->disk.erased && l->save.id == 0 && (must_save || disk_lags(l)))
         send_save(l, out, false, false);
 }
 
 static void handle_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)
 {
     bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
-    uint64_t limit_ns = l->retry_limit_ns;
+    uint64_t limit_ns = l->writes.retry_limit_ns;
 
     if (op->wanted.version.epoch > l->own.epoch)
         l->regression = false; /* above all known epochs: report the next regression again */
     if (claim) {
-        l->claim_open = false;
-        l->own_counter_max = 0;
-        l->own_epoch_max = 0;
-        memset(&l->left_nonce, 0, sizeof l->left_nonce);
+        l->claim.open = false;
+        l->writes.counter_max = 0;
+        l->writes.epoch_max = 0;
+        memset(&l->abandoned.nonce, 0, sizeof l->abandoned.nonce);
     }
     accept_version(l, &op->wanted.version);
-    l->retry = false;
-    if (op->kind == LEASE_WRITE_BUMP && l->start == LEASE_START_BUMP)
-        l->start = LEASE_START_SAVE;
+    l->writes.retry = false;
+    if (op->kind == LEASE_WRITE_BUMP && l->start_phase == LEASE_START_BUMP)
+        l->start_phase = LEASE_START_SAVE;
     l->deadline_ns =
         add_ns(op->sent_fast_ns, lease_timing_valid_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
     apply_retry_limit(l, op, limit_ns);
     l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns); /* a slow renewal keeps it (R15) */
-    l->renewed_fast_ns = op->sent_fast_ns;
+    l->writes.renewed_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
     l->row = op->wanted;
     l->row.epoch_table = op->wanted.version.epoch;
     l->pulse = (struct lease_pulse_watch){0};
-    l->row_known = true;
-    l->row_missing = false;
+    l->watch.row_known = true;
+    l->watch.row_missing = false;
     if (op->wanted.state == LEASE_ROW_HANDOVER)
-        l->handover_sent = true;
-    if (!l->hold_confirmed && op->wanted.hold_ms != 0 && op->wanted.hold_request == l->hold_request) {
-        l->hold_confirmed = true;
+        l->handover.announced = true;
+    if (!l->hold.confirmed && op->wanted.hold_ms != 0 && op->wanted.hold_request == l->hold.request) {
+        l->hold.confirmed = true;
         lease_emit_note(l, out, LEASE_NOTE_HOLD, LEASE_REASON_HOLD);
-    } else if (l->hold_confirmed && op->wanted.hold_ms == 0 &&
+    } else if (l->hold.confirmed && op->wanted.hold_ms == 0 &&
                op->wanted.ttl_ms <= l->config.timing.ttl_ns / LEASE_NS_PER_MS) {
-        l->hold_confirmed = false;
+        l->hold.confirmed = false;
         lease_emit_note(l, out, LEASE_NOTE_UNHOLD, LEASE_REASON_HOLD);
     }
     deadline_publish(l, out, op->kind != LEASE_WRITE_RENEW);
@@ -148,8 +149,8 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
 static void handle_release(struct lease *l, struct lease_commands *out)
 {
     lease_emit_note(l, out, LEASE_NOTE_RELEASED, l->reason);
-    l->released_fast_ns = l->now.fast_ns;
-    memset(&l->left_nonce, 0, sizeof l->left_nonce);
+    l->election.released_fast_ns = l->now.fast_ns;
+    memset(&l->abandoned.nonce, 0, sizeof l->abandoned.nonce);
     lease_forget(l);
     watch_forget_held_ttl(l);
 }
@@ -160,10 +161,10 @@ static void handle_release(struct lease *l, struct lease_commands *out)
  */
 static bool release_landed(const struct lease *l, const struct lease_row *row)
 {
-    return row && l->holding && l->stop == LEASE_STOP_CONFIRMED && l->saved_erased &&
+    return row && l->holding && l->stop.phase == LEASE_STOP_CONFIRMED && l->disk.erased &&
            row->state == LEASE_ROW_FREE && nonce_is_zero(&row->version.nonce) &&
            row->version.epoch == l->own.epoch && row->version.counter > l->own.counter &&
-           row->version.counter <= l->own_counter_max;
+           row->version.counter <= l->writes.counter_max;
 }
 
 static void settle_write(struct lease *l, struct lease_commands *out, const struct lease_op *op,
@@ -185,29 +186,29 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
      */
     bool reads_next = claim || (l->holding && l->deadline_ns == 0);
 
-    l->retry = true;
+    l->writes.retry = true;
     switch (result) {
     case LEASE_RESULT_OK:
         if (op->kind == LEASE_WRITE_RELEASE) {
             l->row = op->wanted;
-            l->row_since_slow_ns = l->now.slow_ns;
-            l->row_suspect = false;
+            l->watch.since_slow_ns = l->now.slow_ns;
+            l->watch.suspect = false;
             l->pulse = (struct lease_pulse_watch){0};
             handle_release(l, out);
         } else {
             handle_confirmed_write(l, out, op);
         }
         break;
-    case LEASE_RESULT_MISMATCH: l->settle = true; break;
+    case LEASE_RESULT_MISMATCH: l->writes.unsettled = true; break;
     case LEASE_RESULT_UNKNOWN:
         if (!claim && l->holding)
             may_have_landed(l, &op->wanted.version);
-        l->settle = l->settle || reads_next;
+        l->writes.unsettled = l->writes.unsettled || reads_next;
         delay_next_send(l);
         break;
     case LEASE_RESULT_REFUSED:
     case LEASE_RESULT_NO_ROW:
-        l->settle = l->settle || reads_next;
+        l->writes.unsettled = l->writes.unsettled || reads_next;
         delay_next_send(l);
         break;
     }
@@ -221,7 +222,8 @@ static void settle_lease(struct lease *l, struct lease_commands *out, const stru
     if (row && nonce_equal(&row->version.nonce, &l->own.nonce)) {
         bool back = row->version.counter < l->own.counter || row->version.epoch < l->own.epoch;
 
-        if (!back && row->version.counter <= l->own_counter_max && row->version.epoch <= l->own_epoch_max) {
+        if (!back && row->version.counter <= l->writes.counter_max &&
+            row->version.epoch <= l->writes.epoch_max) {
             accept_version(l, &row->version);
             return;
         }
@@ -235,7 +237,7 @@ static void settle_lease(struct lease *l, struct lease_commands *out, const stru
     if (lost == LEASE_REASON_REGRESSION)
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, lost);
     if (lost == LEASE_REASON_REGRESSION || lost == LEASE_REASON_TWIN)
-        l->left_nonce = (struct lease_nonce){{0}};
+        l->abandoned.nonce = (struct lease_nonce){{0}};
     lease_forget(l);
     leave_fence(l, out, lost);
 }
@@ -243,29 +245,29 @@ static void settle_lease(struct lease *l, struct lease_commands *out, const stru
 /* Handles a causal read during an open claim. The claim has won, may still land, or has failed (R3). */
 static void settle_claim(struct lease *l, const struct lease_row *row)
 {
-    l->settle = false;
-    if (row && l->claim_resume && resume_accepts_nonce(l, &row->version.nonce)) {
+    l->writes.unsettled = false;
+    if (row && l->claim.resume && resume_accepts_nonce(l, &row->version.nonce)) {
         /*
          * A renewal or resume of the previous sidecar landed late. We may still resume. Writes that expect
          * the older version can no longer land.
          */
-        l->claim_expected = row->version;
+        l->claim.expected = row->version;
         resume_handover(l); /* the late write may have announced a handover */
         return;
     }
-    if (row && nonce_equal(&row->version.nonce, &l->claim_nonce)) {
-        l->claim_open = false;
-        l->own_counter_max = 0;
-        l->own_epoch_max = 0;
+    if (row && nonce_equal(&row->version.nonce, &l->claim.nonce)) {
+        l->claim.open = false;
+        l->writes.counter_max = 0;
+        l->writes.epoch_max = 0;
         accept_version(l, &row->version); /* a read is no proof of holding: a renewal must be confirmed */
-        if (l->controller_stopped) /* after a resume, a running controller keeps the stored deadline (R5) */
+        if (l->controller.stopped) /* after a resume, a running controller keeps the stored deadline (R5) */
             l->deadline_ns = 0;
-        l->start = LEASE_START_RENEW;
+        l->start_phase = LEASE_START_RENEW;
         return;
     }
-    if (row && version_equal(&row->version, &l->claim_expected))
+    if (row && version_equal(&row->version, &l->claim.expected))
         return; /* may still land: the same nonce is tried again */
-    l->claim_open = false;
+    l->claim.open = false;
 }
 
 static void settle_read(struct lease *l, struct lease_commands *out, const struct lease_op *op,
@@ -278,27 +280,27 @@ static void settle_read(struct lease *l, struct lease_commands *out, const struc
     if (result == LEASE_RESULT_NO_ROW)
         row = NULL;
     if (op->controller_endpoint) {
-        if (row && l->start == LEASE_START_VERIFY && row->version.epoch == l->own.epoch &&
+        if (row && l->start_phase == LEASE_START_VERIFY && row->version.epoch == l->own.epoch &&
             nonce_equal(&row->version.nonce, &l->own.nonce) && row->epoch_table == l->own.epoch)
-            l->start = LEASE_START_READY; /* the controller's node shows the epoch */
+            l->start_phase = LEASE_START_READY; /* the controller's node shows the epoch */
         else
             delay_next_send(l);
         return;
     }
-    if (op->causal && l->settle) {
-        if (l->claim_open)
+    if (op->causal && l->writes.unsettled) {
+        if (l->claim.open)
             settle_claim(l, row);
         else if (release_landed(l, row))
             handle_release(l, out);
         else if (l->holding)
             settle_lease(l, out, row);
         else
-            l->settle = false;
+            l->writes.unsettled = false;
         return;
     }
-    if (row && l->claim_open && row->version.counter > l->claim_expected.counter &&
-        !nonce_equal(&row->version.nonce, &l->claim_nonce))
-        l->claim_open = false; /* the row is past the expected version: the claim can never land */
+    if (row && l->claim.open && row->version.counter > l->claim.expected.counter &&
+        !nonce_equal(&row->version.nonce, &l->claim.nonce))
+        l->claim.open = false; /* the row is past the expected version: the claim can never land */
 }
 
 void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
@@ -322,5 +324,5 @@ void settle_timeout(struct lease *l, struct lease_commands *out)
     c->cancel.op = op.id;
     l->op.id = 0;
     settle_result(l, out, &op, LEASE_RESULT_UNKNOWN, NULL);
-    l->attempt_fast_ns = l->now.fast_ns;
+    l->next_send_fast_ns = l->now.fast_ns;
 }

@@ -18,7 +18,7 @@ static bool timed_out(const struct lease *l)
 /* After the demote point a claim may be on its way, which no pulse can stop. */
 static bool may_pulse(const struct lease *l)
 {
-    return l->roster.endpoints != 0 && !l->controller_stopped && !timed_out(l) && !deadline_demote_due(l);
+    return l->roster.endpoints != 0 && !l->controller.stopped && !timed_out(l) && !deadline_demote_due(l);
 }
 
 /* LEASE_NEVER: no round is planned. */
@@ -36,8 +36,8 @@ static void pause_budgets(struct lease *l)
 
     l->stall.grace_fast_ns = max_u64(l->stall.grace_fast_ns, until_ns);
     if (l->role == LEASE_PROMOTING)
-        l->hook_until_fast_ns = add_ns(l->hook_until_fast_ns, pause_ns);
-    if (l->role == LEASE_LEADER && l->starting)
+        l->hook.until_fast_ns = add_ns(l->hook.until_fast_ns, pause_ns);
+    if (l->role == LEASE_LEADER && l->startup.active)
         l->stall.start_pause_ns += pause_ns;
 }
 
@@ -86,7 +86,7 @@ void stall_confirmed(struct lease *l, struct lease_commands *out, const struct l
 /* Sends the round or the survey that is due. A round replaces a running survey. */
 void stall_drive_probes(struct lease *l, struct lease_commands *out)
 {
-    if (l->stall.since_fast_ns != 0 && timed_out(l) && !l->stall.timeout_noted && !l->controller_stopped) {
+    if (l->stall.since_fast_ns != 0 && timed_out(l) && !l->stall.timeout_noted && !l->controller.stopped) {
         l->stall.timeout_noted = true;
         lease_emit_note(l, out, LEASE_NOTE_STALL_TIMEOUT, LEASE_REASON_NONE);
     }
@@ -109,7 +109,7 @@ bool stall_suspected(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
 
-    return may_pulse(l) && l->renewed_fast_ns > l->stall.confirmed_fast_ns &&
+    return may_pulse(l) && l->writes.renewed_fast_ns > l->stall.confirmed_fast_ns &&
            l->now.fast_ns < add_ns(overdue_fast_ns(l), t->renew_ns);
 }
 
@@ -128,5 +128,5 @@ uint64_t lease_stall_ns(const struct lease *l)
 {
     if (!lease_stalled(l))
         return 0;
-    return l->holding ? l->now.fast_ns - l->stall.since_fast_ns : l->now.slow_ns - l->row_since_slow_ns;
+    return l->holding ? l->now.fast_ns - l->stall.since_fast_ns : l->now.slow_ns - l->watch.since_slow_ns;
 }

@@ -206,7 +206,7 @@ static void flush_writes(struct node *n)
 static void end_run(struct node *n)
 {
     /* Nothing was started, and the check hook cannot confirm it: the guardian would try for ever. */
-    if (!n->lease.controller_stopped && !n->lease.owes_stop)
+    if (!n->lease.controller.stopped && !n->lease.stop.owed)
         guardian_process_kill(&n->guardian.process);
     members_send_heartbeat(n);
     status_write(n);
@@ -274,9 +274,9 @@ int daemon_run(struct config *c, const char *trace)
     }
     r = loop_run(n->loop);
     end_run(n);
-    if (n->lease.name == LEASE_NAME_DUPLICATE)
+    if (n->lease.name.state == LEASE_NAME_DUPLICATE)
         return EXIT_RUN_DOUBLE;
     if (n->schema_foreign)
         return EXIT_RUN_CONFIG;
-    return r < 0 || !n->lease.controller_stopped ? EXIT_RUN_FAILED : 0;
+    return r < 0 || !n->lease.controller.stopped ? EXIT_RUN_FAILED : 0;
 }

@@ -10,10 +10,10 @@ static void answer_refused(struct node *n, uint32_t op, bool is_write)
     if (is_write) {
         counters_write_answered(&n->counters, LEASE_RESULT_REFUSED, hook_now_ns());
         e.write.op = op;
-        e.write.answer = LEASE_RESULT_REFUSED;
+        e.write.result = LEASE_RESULT_REFUSED;
     } else {
         e.read.op = op;
-        e.read.answer = LEASE_RESULT_REFUSED;
+        e.read.result = LEASE_RESULT_REFUSED;
     }
     node_queue(n, &e);
 }

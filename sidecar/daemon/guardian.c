@@ -57,7 +57,7 @@ int guardian_init(struct node *n)
 static void on_guardian_end(void *userdata)
 {
     struct node *n = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_DOWN}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_DOWN}};
 
     loop_unwatch(n->loop, n->guardian.process.pidfd);
     int status = guardian_process_reap(&n->guardian.process);
@@ -79,7 +79,7 @@ static void on_guardian_end(void *userdata)
 void guardian_start(void *userdata)
 {
     struct node *n = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_UP}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_UP}};
     int r = guardian_process_start(&n->guardian.process);
 
     n->guardian.started_ns = hook_now_ns();
@@ -134,12 +134,12 @@ void guardian_on_report(void *userdata)
     monitors_watchdog(n);
     if (!page_fencing(n->guardian.page))
         return;
-    if (!n->lease.fencing) {
-        e.guardian.news = LEASE_GUARDIAN_FENCING;
+    if (!n->lease.guardian.fencing) {
+        e.guardian.kind = LEASE_GUARDIAN_FENCING;
         node_feed(n, &e);
     }
     if (page_stopped(n->guardian.page, &epoch)) {
-        e.guardian.news = LEASE_GUARDIAN_STOPPED;
+        e.guardian.kind = LEASE_GUARDIAN_STOPPED;
         e.guardian.epoch = epoch;
         node_feed(n, &e);
     }
@@ -152,7 +152,7 @@ static void leave_without_watchdog(struct node *n)
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
 
     if (!n->monitors.watchdog_missing || n->guardian.watchdog_logged == DEVICE_UNTRIED ||
-        n->lease.role != LEASE_LEADER || n->lease.handover)
+        n->lease.role != LEASE_LEADER || n->lease.handover.active)
         return;
     log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,
                 "lease=%s device=%s", n->config->name, n->config->watchdog_device);
@@ -195,7 +195,7 @@ void guardian_tick(struct node *n)
 
 static void queue_guardian_event(struct node *n, enum lease_guardian_event news)
 {
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = news}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = news}};
 
     node_queue(n, &e);
 }

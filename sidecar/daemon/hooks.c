@@ -267,7 +267,7 @@ static bool is_routine(struct node *n, const struct lease_command *c)
     if (c->hook.hook != LEASE_HOOK_CHECK || !n->hooks.check_works)
         return false;
     if (n->lease.role == LEASE_FOLLOWER)
-        return n->lease.check_failures == 0 && ++n->hooks.follower_checks % HOOK_EVERY != 0;
+        return n->lease.controller.check_failures == 0 && ++n->hooks.follower_checks % HOOK_EVERY != 0;
     return n->lease.role == LEASE_LEADER || n->lease.role == LEASE_DEMOTING;
 }
 
@@ -320,11 +320,11 @@ static void on_quick_check(void *userdata)
 
 void hooks_after_step(struct node *n)
 {
-    if (n->hooks.id == 0 || n->hooks.id != n->lease.hook_id ||
-        n->lease.hook_until_fast_ns <= n->hooks.until_fast_ns)
+    if (n->hooks.id == 0 || n->hooks.id != n->lease.hook.id ||
+        n->lease.hook.until_fast_ns <= n->hooks.until_fast_ns)
         return;
-    hook_extend_budget(&n->hooks.run, n->lease.hook_until_fast_ns - n->hooks.until_fast_ns);
-    n->hooks.until_fast_ns = n->lease.hook_until_fast_ns;
+    hook_extend_budget(&n->hooks.run, n->lease.hook.until_fast_ns - n->hooks.until_fast_ns);
+    n->hooks.until_fast_ns = n->lease.hook.until_fast_ns;
 }
 
 void hooks_kill(struct node *n, uint32_t id)

@@ -27,18 +27,18 @@ static void fill_leadership(const struct node *n, struct view *v)
     uint64_t lead_ns = lease_timing_demote_lead_ns(&l->config.timing);
 
     v->role = l->role;
-    v->leads = l->role == LEASE_LEADER && !l->handover && !l->fencing;
+    v->leads = l->role == LEASE_LEADER && !l->handover.active && !l->guardian.fencing;
     v->deadline_fast_ns = l->deadline_ns;
     v->lead_until_fast_ns = l->deadline_ns > lead_ns ? l->deadline_ns - lead_ns : 0;
     v->hold_left_ns = lease_hold_left_ns(l);
     v->epoch = l->own.epoch != 0 ? l->own.epoch : l->epoch_seen;
     v->epoch_seen = l->epoch_seen;
-    v->guardian_up = l->guardian_up;
+    v->guardian_up = l->guardian.up;
     v->watchdog_armed = guardian_watchdog_armed(n);
     snprintf(v->watchdog_fault, sizeof v->watchdog_fault, "%s", guardian_watchdog_fault_name(n));
     v->regression = l->regression;
-    v->unstopped = l->stop == LEASE_STOP_FENCE;
-    v->drifted = l->drifted;
+    v->unstopped = l->stop.phase == LEASE_STOP_FENCE;
+    v->drifted = l->election.drifted;
     v->health = monitors_health(n);
 }
 
@@ -50,7 +50,7 @@ static void fill_stall(const struct node *n, struct view *v)
 
     v->write_stall_ns = freshness.stale_ms * LEASE_NS_PER_MS;
     v->pulsing = freshness.evidence == EVIDENCE_PULSE;
-    v->pulse_unreadable = !l->holding && l->row_known && l->row.marked && l->row.pulse == 0;
+    v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
     v->stall_timeout_ns = l->config.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
     if (l->stall.deadline_ns > v->answered_fast_ns + valid_ns) /* a good round is an answer, too */
@@ -69,9 +69,9 @@ static void fill_holder(const struct node *n, struct view *v)
     const struct client_member_info *place = client_member_info(n->client, l->row.holder);
 
     v->row = l->row;
-    v->row_held = l->row_known && l->row.state == LEASE_ROW_HELD;
+    v->row_held = l->watch.row_known && l->row.state == LEASE_ROW_HELD;
     v->row_since_slow_ns = stall_status_holder_seen_ns(n);
-    v->row_ttl_ns = l->row_ttl_ns;
+    v->row_ttl_ns = l->watch.ttl_ns;
     v->holder_leads = place && (place->leads || v->pulsing) && strcmp(l->row.holder, n->config->member) != 0;
     set_place(v, place ? place->address : "", place ? place->port : 0);
     if (v->leads)

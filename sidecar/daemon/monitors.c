@@ -75,7 +75,7 @@ static bool start_blocked(const struct node *n)
 {
     const struct monitors *m = &n->monitors;
 
-    return (m->start_awaited_ns != 0 || m->start_problem.reason[0]) && n->lease.adopt_until_fast_ns == 0;
+    return (m->start_awaited_ns != 0 || m->start_problem.reason[0]) && n->lease.adoption.until_fast_ns == 0;
 }
 
 static bool is_fit(const struct node *n)

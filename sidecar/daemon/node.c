@@ -48,7 +48,7 @@ static void step(struct node *n, struct lease_event *event)
         subtract_elapsed(n, &event->start); /* after the clock sample that the deadline counts from */
     n->tracing.current_event = event;
     lease_step(&n->lease, event, &commands);
-    counters_fencing(&n->counters, n->lease.fencing, hook_now_ns());
+    counters_fencing(&n->counters, n->lease.guardian.fencing, hook_now_ns());
     http_view_step(n); /* /leader must say no before a hook or the guardian acts */
     tracing_step(&n->tracing, &n->lease, event, &commands);
     execute_commands(n, &commands);
@@ -204,7 +204,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_READ:
         e.type = LEASE_EVENT_READ;
         e.read.op = a->id;
-        e.read.answer = a->answer;
+        e.read.result = a->answer;
         e.read.non_primary = a->non_primary;
         e.read.instance = a->instance;
         e.read.instance_up_ns = a->instance_up_ns;
@@ -214,7 +214,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_WRITE:
         e.type = LEASE_EVENT_WRITE;
         e.write.op = a->id;
-        e.write.answer = a->answer;
+        e.write.result = a->answer;
         e.write.denied = a->denied;
         counters_write_answered(&n->counters, a->answer, hook_now_ns());
         node_feed(n, &e);

@@ -184,7 +184,7 @@ static void log_double(const struct node *n)
 
     get_host_names(n, here, sizeof here, &there);
     log_error("double",
-              n->lease.name == LEASE_NAME_DUPLICATE
+              n->lease.name.state == LEASE_NAME_DUPLICATE
                   ? "Another sidecar has this member's name. This one ends"
                   : "Another sidecar has this member's name. This one leads and keeps the name",
               "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
@@ -274,7 +274,7 @@ void report_note(struct node *n, const struct lease_command *c)
 /* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */
 void report_exit(const struct node *n)
 {
-    if (!n->lease.controller_stopped)
+    if (!n->lease.controller.stopped)
         log_error("unstopped",
                   "The sidecar ends as requested. It has started no controller, but its check hook never "
                   "confirmed that none runs",

@@ -20,7 +20,7 @@
 
 static bool accepts_requests(const struct node *n)
 {
-    return (n->lease.role == LEASE_LEADER || n->lease.role == LEASE_PROMOTING) && !n->lease.handover;
+    return (n->lease.role == LEASE_LEADER || n->lease.role == LEASE_PROMOTING) && !n->lease.handover.active;
 }
 
 /*
@@ -52,7 +52,7 @@ static void end_unconfirmed(struct node *n)
 {
     bool hold = n->requests.current.action == ACTION_HOLD || n->requests.current.action == ACTION_UNHOLD;
 
-    if (n->requests.state != REQUEST_EXECUTED || !hold || n->lease.hold_confirmed ||
+    if (n->requests.state != REQUEST_EXECUTED || !hold || n->lease.hold.confirmed ||
         lease_hold_left_ns(&n->lease) != 0)
         return;
     finish(n, n->requests.current.action == ACTION_HOLD

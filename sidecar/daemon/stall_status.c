@@ -50,7 +50,7 @@ uint64_t stall_status_holder_seen_ns(const struct node *n)
     const struct lease *l = &n->lease;
     uint64_t beat_ns = n->stall_status.holder_beat_slow_ns;
     uint64_t seen_ns =
-        l->pulse.seen_slow_ns > l->row_since_slow_ns ? l->pulse.seen_slow_ns : l->row_since_slow_ns;
+        l->pulse.seen_slow_ns > l->watch.since_slow_ns ? l->pulse.seen_slow_ns : l->watch.since_slow_ns;
 
     /* A much later heartbeat shows that we read the lease on a node that is behind. */
     return beat_ns > seen_ns + l->config.timing.renew_ns + l->config.timing.ttl_ns / 10 ? beat_ns : seen_ns;
@@ -77,9 +77,9 @@ struct freshness stall_status_freshness(const struct node *n)
 
     /* Reads answer, but neither our writes nor the holder's arrive. */
     uint64_t unseen_ns = l->now.slow_ns - stall_status_holder_seen_ns(n);
-    bool reads = l->row_known && l->now.fast_ns - l->row_read_fast_ns < t->ttl_ns;
+    bool reads = l->watch.row_known && l->now.fast_ns - l->watch.read_fast_ns < t->ttl_ns;
 
-    if (!l->holding && reads && written_ns != 0 && l->row_read_fast_ns > written_ns + overdue_ns &&
+    if (!l->holding && reads && written_ns != 0 && l->watch.read_fast_ns > written_ns + overdue_ns &&
         unseen_ns > overdue_ns)
         return (struct freshness){.stale_ms = (l->now.fast_ns - written_ns) / LEASE_NS_PER_MS};
     return (struct freshness){0};

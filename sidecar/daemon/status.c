@@ -30,7 +30,7 @@ void status_measure(struct node *n)
 /* Is a fence waiting on a check hook that returns an unexpected exit code? */
 static bool check_hook_misbehaves(const struct node *n)
 {
-    return n->hooks.check_code != 0 && n->lease.stop == LEASE_STOP_FENCE;
+    return n->hooks.check_code != 0 && n->lease.stop.phase == LEASE_STOP_FENCE;
 }
 
 /* The row is unchanged, but the holder has given another sign of life. */
@@ -39,7 +39,7 @@ static bool holder_seen(const struct node *n)
     const struct lease *l = &n->lease;
     uint64_t seen_ns = stall_status_holder_seen_ns(n);
 
-    return lease_stalled(l) || (seen_ns > l->row_since_slow_ns &&
+    return lease_stalled(l) || (seen_ns > l->watch.since_slow_ns &&
                                 l->now.slow_ns - seen_ns <= 2 * lease_timing_heartbeat_ns(&l->config.timing));
 }
 
@@ -69,7 +69,7 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
     }
     const struct poller_result *health = &n->monitors.healthy;
 
-    if (n->lease.now.fast_ns < n->lease.backoff_fast_ns && health->tag != 0 && !health->good) {
+    if (n->lease.now.fast_ns < n->lease.election.backoff_fast_ns && health->tag != 0 && !health->good) {
         snprintf(buf, size, "%s health_url said last: %s", why, health->text);
         return buf;
     }
@@ -92,7 +92,7 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
 static bool waits_long(const struct lease *l)
 {
     uint64_t ttl_ns = l->config.timing.ttl_ns, stood_ns, left_ns;
-    bool edited = l->role == LEASE_FOLLOWER && l->row_suspect && l->row.ttl_ms > TTL_MAX_MS;
+    bool edited = l->role == LEASE_FOLLOWER && l->watch.suspect && l->row.ttl_ms > TTL_MAX_MS;
     bool waits = lease_waiting(l, &stood_ns, &left_ns) || edited;
 
     return waits && stood_ns > ttl_ns && left_ns > 2 * ttl_ns;
@@ -194,7 +194,7 @@ static json_t *watchdog_status(const struct node *n)
 /* `enable` waits for this (cli/adopt.c). */
 static json_t *adoption_status(const struct lease *l)
 {
-    return json_pack("{s:b, s:s?, s:I}", "done", l->adoption == LEASE_ADOPTION_DONE, "refusal",
+    return json_pack("{s:b, s:s?, s:I}", "done", l->adoption.state == LEASE_ADOPTION_DONE, "refusal",
                      lease_adoption_refusal(l), "watch_left_ms",
                      (json_int_t)(lease_adoption_watch_ns(l) / LEASE_NS_PER_MS));
 }
@@ -218,7 +218,7 @@ void status_write(struct node *n)
         "why_not_leader", status_why_not(n, why, sizeof why), "epoch",
         (json_int_t)(l->own.epoch != 0 ? l->own.epoch : l->epoch_seen), "time_left_ms", left, "hold_left_ms",
         (json_int_t)(lease_hold_left_ns(l) / LEASE_NS_PER_MS), "holder",
-        l->row_known && l->row.state != LEASE_ROW_FREE ? l->row.holder : "", "guardian", l->guardian_up,
+        l->watch.row_known && l->row.state != LEASE_ROW_FREE ? l->row.holder : "", "guardian", l->guardian.up,
         "regression", l->regression, "last_error", n->errors.last, "guardian_pid",
         (int)n->guardian.process.pid, "loop_stall_max_us", (json_int_t)(n->status.stall_max_ns / 1000),
         "endpoints", endpoints(n), "loop_stall_own_max_us", (json_int_t)(n->status.stall_own_max_ns / 1000),
@@ -231,7 +231,7 @@ void status_write(struct node *n)
         return;
     json_object_set_new(status, "action", json_string(suggested_action(n, why, sizeof why)));
     json_object_set_new(status, "starting", json_boolean(lease_starting(l)));
-    json_object_set_new(status, "name_confirmed", json_boolean(l->name == LEASE_NAME_OURS));
+    json_object_set_new(status, "name_confirmed", json_boolean(l->name.state == LEASE_NAME_OURS));
     json_object_set_new(status, "rank", json_integer(lease_rank(l)));
     json_object_set_new(status, "last_error_at", json_integer(n->errors.last_at));
     json_object_set_new(status, "drift", json_string(n->monitors.drifted));
@@ -240,7 +240,7 @@ void status_write(struct node *n)
     json_object_set_new(status, "stall_protection", json_pack("s?", stall_status_protection(n)));
     if (health)
         json_object_set_new(status, "health_url", health);
-    if (l->adoption != LEASE_ADOPTION_NONE)
+    if (l->adoption.state != LEASE_ADOPTION_NONE)
         json_object_set_new(status, "adoption", adoption_status(l));
     if (config_wants_watchdog(n->config))
         json_object_set_new(status, "watchdog", watchdog_status(n));

@@ -24,7 +24,7 @@ static const struct field start[] = {{"epoch_seen", FIELD_U64, EVENT(start.epoch
                                      {NULL}};
 #define ROW(member) EVENT(read.row.member)
 static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
-                                           {"answer", FIELD_ENUM, EVENT(read.answer), fields_result_words},
+                                           {"answer", FIELD_ENUM, EVENT(read.result), fields_result_words},
                                            {"non_primary", FIELD_BOOL, EVENT(read.non_primary)},
                                            {"instance", FIELD_U64, EVENT(read.instance)},
                                            {"instance_up", FIELD_NS, EVENT(read.instance_up_ns)},
@@ -47,7 +47,7 @@ static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
                                            {"retired_by", FIELD_NAME, ROW(retired_by)},
                                            {NULL}};
 static const struct field write_fields[] = {{"op", FIELD_U32, EVENT(write.op)},
-                                            {"answer", FIELD_ENUM, EVENT(write.answer), fields_result_words},
+                                            {"answer", FIELD_ENUM, EVENT(write.result), fields_result_words},
                                             {"denied", FIELD_BOOL, EVENT(write.denied)},
                                             {NULL}};
 static const struct field probe[] = {{"id", FIELD_U32, EVENT(probe.id)},
@@ -59,7 +59,7 @@ static const struct field probe[] = {{"id", FIELD_U32, EVENT(probe.id)},
                                      {NULL}};
 static const struct field hook[] = {
     {"id", FIELD_U32, EVENT(hook.id)}, {"result", FIELD_ENUM, EVENT(hook.result), hook_result_words}, {NULL}};
-static const struct field guardian[] = {{"news", FIELD_ENUM, EVENT(guardian.news), guardian_words},
+static const struct field guardian[] = {{"news", FIELD_ENUM, EVENT(guardian.kind), guardian_words},
                                         {"epoch", FIELD_U64, EVENT(guardian.epoch)},
                                         {NULL}};
 static const struct field saved[] = {

@@ -110,17 +110,17 @@ int trace_summary_print(const struct lease *l, char *buf, size_t size)
     }
     if (lease_stalled(l))
         line_add(&line, " stalled");
-    if (l->claim_open)
+    if (l->claim.open)
         line_add(&line, " claim");
-    if (l->settle)
+    if (l->writes.unsettled)
         line_add(&line, " unsettled");
-    if (l->fencing)
+    if (l->guardian.fencing)
         line_add(&line, " fencing");
-    if (l->controller_stopped)
+    if (l->controller.stopped)
         line_add(&line, " stopped");
     if (l->regression)
         line_add(&line, " regression");
-    if (l->stop_wanted)
+    if (l->shutting_down)
         line_add(&line, " ending");
     return line.length;
 }

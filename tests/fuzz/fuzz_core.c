@@ -188,9 +188,9 @@ static void answer_write(struct world *w, struct input *in, struct lease_event *
 
     e->type = LEASE_EVENT_WRITE;
     e->write.op = how & 0x40 ? (uint32_t)(w->write.write.op - 1 + (how & 3)) : w->write.write.op;
-    e->write.answer = (enum lease_result)(how % (LEASE_RESULT_UNKNOWN + 1));
-    e->write.denied = e->write.answer == LEASE_RESULT_REFUSED && how & 0x20;
-    if (e->write.answer == LEASE_RESULT_OK || how & 0x80)
+    e->write.result = (enum lease_result)(how % (LEASE_RESULT_UNKNOWN + 1));
+    e->write.denied = e->write.result == LEASE_RESULT_REFUSED && how & 0x20;
+    if (e->write.result == LEASE_RESULT_OK || how & 0x80)
         w->row = w->write.write.wanted;
 }
 
@@ -200,8 +200,8 @@ static void answer_read(struct world *w, struct input *in, struct lease_event *e
 
     e->type = LEASE_EVENT_READ;
     e->read.op = how & 0x40 ? (uint32_t)(w->read.read.op - 1 + (how & 3)) : w->read.read.op;
-    e->read.answer = how & 0x20 ? (enum lease_result)(how % (LEASE_RESULT_UNKNOWN + 1)) : LEASE_RESULT_OK;
-    e->read.non_primary = e->read.answer == LEASE_RESULT_REFUSED && how & 0x80;
+    e->read.result = how & 0x20 ? (enum lease_result)(how % (LEASE_RESULT_UNKNOWN + 1)) : LEASE_RESULT_OK;
+    e->read.non_primary = e->read.result == LEASE_RESULT_REFUSED && how & 0x80;
     e->read.instance = 1 + (how >> 3 & 1);
     e->read.instance_up_ns = how & 0x10 ? take_duration(in, w->config.timing.ttl_ns) : UINT64_MAX / 4;
     take_row(w, in, &e->read.row);
@@ -287,8 +287,8 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
     case 10:
         how = take(in);
         e->type = LEASE_EVENT_GUARDIAN;
-        e->guardian.news = (enum lease_guardian_event)(how % 4);
-        e->guardian.epoch = how & 0x80 ? take_number(in, w->lease.armed_epoch) : w->lease.armed_epoch;
+        e->guardian.kind = (enum lease_guardian_event)(how % 4);
+        e->guardian.epoch = how & 0x80 ? take_number(in, w->lease.guardian.epoch) : w->lease.guardian.epoch;
         break;
     case 11: members(w, in, e); break;
     case 12: request(w, in, e); break;

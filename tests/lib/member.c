@@ -67,17 +67,17 @@ void member_event(struct member *m, struct lease_event *e)
         e->type = LEASE_EVENT_START;
     } else if (m->steps == 1) {
         e->type = LEASE_EVENT_GUARDIAN;
-    } else if (l->save_id != 0) {
+    } else if (l->save.id != 0) {
         e->type = LEASE_EVENT_SAVED;
-        e->saved.id = l->save_id;
+        e->saved.id = l->save.id;
         e->saved.ok = true;
     } else if (l->op.id != 0) {
         answer(m, e);
-    } else if (l->hook_id != 0) {
+    } else if (l->hook.id != 0) {
         e->type = LEASE_EVENT_HOOK;
-        e->hook.id = l->hook_id;
-        e->hook.result =
-            l->hook != LEASE_HOOK_CHECK || l->role == LEASE_LEADER ? LEASE_HOOK_DONE : LEASE_HOOK_STOPPED;
+        e->hook.id = l->hook.id;
+        e->hook.result = l->hook.kind != LEASE_HOOK_CHECK || l->role == LEASE_LEADER ? LEASE_HOOK_DONE
+                                                                                     : LEASE_HOOK_STOPPED;
     } else if (m->steps % 7 == 0) {
         members(m, e);
     } else {

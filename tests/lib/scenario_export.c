@@ -108,8 +108,8 @@ static void renumber(const struct lease *l, struct lease_event *e)
     switch (e->type) {
     case LEASE_EVENT_READ: e->read.op = l->op.is_write ? 0 : l->op.id; break;
     case LEASE_EVENT_WRITE: e->write.op = l->op.is_write ? l->op.id : 0; break;
-    case LEASE_EVENT_HOOK: e->hook.id = l->hook_id; break;
-    case LEASE_EVENT_SAVED: e->saved.id = l->save_id; break;
+    case LEASE_EVENT_HOOK: e->hook.id = l->hook.id; break;
+    case LEASE_EVENT_SAVED: e->saved.id = l->save.id; break;
     case LEASE_EVENT_PROBE: e->probe.id = l->probe.id; break;
     case LEASE_EVENT_START:
     case LEASE_EVENT_TICK:
@@ -130,8 +130,8 @@ static bool stale(const struct lease *l, const struct lease_event *e)
     return (e->type == LEASE_EVENT_READ && e->read.op != l->op.id) ||
            (e->type == LEASE_EVENT_PROBE && e->probe.id != l->probe.id) ||
            (e->type == LEASE_EVENT_WRITE && e->write.op != l->op.id) ||
-           (e->type == LEASE_EVENT_HOOK && e->hook.id != l->hook_id) ||
-           (e->type == LEASE_EVENT_SAVED && e->saved.id != l->save_id);
+           (e->type == LEASE_EVENT_HOOK && e->hook.id != l->hook.id) ||
+           (e->type == LEASE_EVENT_SAVED && e->saved.id != l->save.id);
 }
 
 static void print_event(const struct lease_event *e)

@@ -140,7 +140,7 @@ static void forget_in_world(struct world *w)
 
         if (!dies && !h->unattended)
             h->disk_epoch_seen = 0;
-        if (!ends_early && h->alive && !w->leases[i].stop_wanted)
+        if (!ends_early && h->alive && !w->leases[i].shutting_down)
             h->file = (struct state_file){0};
         if (w->left[FAULT_LOSS] == 0 && w->lost_epoch == 0)
             h->witness = h->witnessed = 0;

@@ -74,7 +74,7 @@ static void stall_times(struct lease *l, uint64_t fast)
     memset(&l->stall, 0, sizeof l->stall);
     if (l->config.stall_timeout_ns == 0)
         return;
-    bool unconfirmed = l->renewed_fast_ns > s.confirmed_fast_ns;
+    bool unconfirmed = l->writes.renewed_fast_ns > s.confirmed_fast_ns;
 
     age(&s.confirmed_fast_ns, fast, ttl); /* stall_timeout never comes, so a stall may have any length */
     due(&s.next_fast_ns, fast);
@@ -104,28 +104,33 @@ static void lease_times(struct lease *l, const struct host *h)
 {
     const struct lease_timing *t = &l->config.timing;
     const uint64_t fast = h->fast_ns, slow = h->slow_ns, more = TICK_NS / 10;
-    uint64_t *fast_due[] = {&l->attempt_fast_ns,     &l->leave_fast_ns,  &l->check_fast_ns,
-                            &l->hook_until_fast_ns,  &l->poll_fast_ns,   &l->backoff_fast_ns,
-                            &l->quick_until_fast_ns, &l->restart_fast_ns};
+    uint64_t *fast_due[] = {&l->next_send_fast_ns,
+                            &l->handover.due_fast_ns,
+                            &l->controller.check_fast_ns,
+                            &l->hook.until_fast_ns,
+                            &l->election.poll_fast_ns,
+                            &l->election.backoff_fast_ns,
+                            &l->election.quick_until_fast_ns,
+                            &l->restart.due_fast_ns};
 
     for (size_t i = 0; i < sizeof fast_due / sizeof fast_due[0]; i++)
         due(fast_due[i], fast);
-    due(&l->instance_ok_slow_ns, slow);
-    due(&l->quorum_ok_slow_ns, slow);
+    due(&l->watch.instance_ok_slow_ns, slow);
+    due(&l->watch.quorum_ok_slow_ns, slow);
     ends(&l->deadline_ns, fast);
-    ends(&l->retry_limit_ns, fast);
-    ends(&l->adopt_until_fast_ns, fast);
-    ends(&l->hold_until_fast_ns, fast);
-    ends(&l->save_deadline_ns, fast);
-    ends(&l->saved_deadline_ns, fast);
-    age(&l->row_since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + more);
-    age(&l->renewed_fast_ns, fast, t->renew_ns + t->poll_ns);
+    ends(&l->writes.retry_limit_ns, fast);
+    ends(&l->adoption.until_fast_ns, fast);
+    ends(&l->hold.until_fast_ns, fast);
+    ends(&l->save.deadline_ns, fast);
+    ends(&l->disk.deadline_ns, fast);
+    age(&l->watch.since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + more);
+    age(&l->writes.renewed_fast_ns, fast, t->renew_ns + t->poll_ns);
     age(&l->op.sent_fast_ns, fast, t->ttl_ns);
     age(&l->role_since_fast_ns, fast, t->ttl_ns + more);
-    age(&l->guardian_failed_fast_ns, fast, 3 * t->ttl_ns + more);
-    age(&l->fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + more);
-    l->row_read_fast_ns = 0; /* the next step is later */
-    l->released_fast_ns = 0; /* only for reports */
+    age(&l->guardian.failed_fast_ns, fast, 3 * t->ttl_ns + more);
+    age(&l->stop.fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + more);
+    l->watch.read_fast_ns = 0;        /* the next step is later */
+    l->election.released_fast_ns = 0; /* only for reports */
 }
 
 /* Clears the fields that are not read before their next write. */
@@ -135,60 +140,60 @@ static void forget(struct lease *l)
 
     memset(&l->now, 0, sizeof l->now);
     memset(l->entropy, 0, sizeof l->entropy);
-    memset(l->previous, 0, sizeof l->previous); /* for the hooks */
-    l->next_id = 0;
-    l->hook_id = l->hook_id != 0;
-    l->save_id = l->save_id != 0;
-    if (l->hook_id == 0) {
-        l->hook = 0;
-        l->hook_until_fast_ns = 0;
+    memset(l->claim.previous, 0, sizeof l->claim.previous); /* for the hooks */
+    l->last_id = 0;
+    l->hook.id = l->hook.id != 0;
+    l->save.id = l->save.id != 0;
+    if (l->hook.id == 0) {
+        l->hook.kind = 0;
+        l->hook.until_fast_ns = 0;
     }
-    if (!l->hook_ready)
-        l->hook_result = 0;
-    if (!l->handover) {
-        l->leave_fast_ns = 0;
-        l->leave_reason = 0;
+    if (!l->hook.ended)
+        l->hook.result = 0;
+    if (!l->handover.active) {
+        l->handover.due_fast_ns = 0;
+        l->handover.reason = 0;
     }
-    if (l->save_id == 0) {
-        l->save_epoch = 0;
-        l->save_deadline_ns = 0;
-        l->save_erases = false;
+    if (l->save.id == 0) {
+        l->save.epoch = 0;
+        l->save.deadline_ns = 0;
+        l->save.erases = false;
     }
-    if (!l->claim_open) {
-        memset(&l->claim_expected, 0, sizeof l->claim_expected);
-        memset(&l->claim_nonce, 0, sizeof l->claim_nonce);
+    if (!l->claim.open) {
+        memset(&l->claim.expected, 0, sizeof l->claim.expected);
+        memset(&l->claim.nonce, 0, sizeof l->claim.nonce);
         if (l->role != LEASE_ACQUIRING) {
-            l->claim_epoch = 0;
-            l->claim_resume = false;
+            l->claim.epoch = 0;
+            l->claim.resume = false;
         }
     }
-    if (!l->armed && !l->fencing)
-        l->armed_epoch = 0;
-    if (l->adoption >= LEASE_ADOPTION_DONE)
-        l->adoption = LEASE_ADOPTION_NONE; /* only for reports */
-    if (!l->restart)
-        l->restart_fast_ns = 0;
-    if (memcmp(&l->left_nonce, &(struct lease_nonce){{0}}, sizeof l->left_nonce) == 0)
-        l->left_tried = false;
-    if (l->stop != LEASE_STOP_FENCE)
-        l->fence_fast_ns = 0;
-    if (l->saved_erased)
-        l->saved_deadline_ns = 0;
-    if (l->guardian_failures == 0 && l->guardian_up)
-        l->guardian_failed_fast_ns = 0;
-    if (rests && !l->claim_open)
-        l->epoch_saved = 0; /* below whatever it will hold */
+    if (!l->guardian.armed && !l->guardian.fencing)
+        l->guardian.epoch = 0;
+    if (l->adoption.state >= LEASE_ADOPTION_DONE)
+        l->adoption.state = LEASE_ADOPTION_NONE; /* only for reports */
+    if (!l->restart.wanted)
+        l->restart.due_fast_ns = 0;
+    if (memcmp(&l->abandoned.nonce, &(struct lease_nonce){{0}}, sizeof l->abandoned.nonce) == 0)
+        l->abandoned.release_sent = false;
+    if (l->stop.phase != LEASE_STOP_FENCE)
+        l->stop.fence_fast_ns = 0;
+    if (l->disk.erased)
+        l->disk.deadline_ns = 0;
+    if (l->guardian.failures == 0 && l->guardian.up)
+        l->guardian.failed_fast_ns = 0;
+    if (rests && !l->claim.open)
+        l->disk.epoch = 0; /* below whatever it will hold */
     if (!rests && l->role != LEASE_BOOT)
-        l->poll_fast_ns = 0;
-    if (!rests && !leads && l->stop != LEASE_STOP_CONFIRMED &&
-        !(l->role == LEASE_ACQUIRING && l->controller_stopped))
-        l->check_fast_ns = 0;
+        l->election.poll_fast_ns = 0;
+    if (!rests && !leads && l->stop.phase != LEASE_STOP_CONFIRMED &&
+        !(l->role == LEASE_ACQUIRING && l->controller.stopped))
+        l->controller.check_fast_ns = 0;
     if (l->role != LEASE_DEMOTING && l->role != LEASE_FENCED)
         l->reason = LEASE_REASON_NONE; /* only for reports */
-    if (l->role != LEASE_ACQUIRING && !(leads && l->restarts_used + l->promote_failures > 0))
+    if (l->role != LEASE_ACQUIRING && !(leads && l->restart.used + l->controller.promote_failures > 0))
         l->role_since_fast_ns = 0;
     if (l->row.state == LEASE_ROW_HELD)
-        l->quick_until_fast_ns = 0;
+        l->election.quick_until_fast_ns = 0;
 }
 
 void add_lease(struct lease *l, const struct host *h)
@@ -207,18 +212,18 @@ void add_lease(struct lease *l, const struct host *h)
     add_version(&l->row.version);
     add_epoch(&l->row.epoch_table);
     add_version(&l->own);
-    add_counter(&l->own_counter_max);
-    add_epoch(&l->own_epoch_max);
-    add_nonce(&l->left_nonce);
-    add_nonce(&l->dead_nonce);
-    add_version(&l->claim_expected);
-    add_nonce(&l->claim_nonce);
-    add_nonce(&l->boot_next);
-    add_epoch(&l->claim_epoch);
+    add_counter(&l->writes.counter_max);
+    add_epoch(&l->writes.epoch_max);
+    add_nonce(&l->abandoned.nonce);
+    add_nonce(&l->abandoned.rebooted_nonce);
+    add_version(&l->claim.expected);
+    add_nonce(&l->claim.nonce);
+    add_nonce(&l->resume.next_nonce);
+    add_epoch(&l->claim.epoch);
     add_epoch(&l->epoch_seen);
-    add_epoch(&l->epoch_saved);
-    add_epoch(&l->save_epoch);
-    add_epoch(&l->armed_epoch);
+    add_epoch(&l->disk.epoch);
+    add_epoch(&l->save.epoch);
+    add_epoch(&l->guardian.epoch);
     add_version(&l->op.wanted.version);
     add_epoch(&l->op.wanted.epoch_table);
 }

@@ -51,7 +51,7 @@ void check_event(struct world *w, unsigned i, const struct lease_event *e)
     if (e->type == LEASE_EVENT_START) {
         h->witness = e->start.epoch_seen;
         h->shown_epoch = 0;
-    } else if (e->type == LEASE_EVENT_READ && e->read.answer == LEASE_RESULT_OK) {
+    } else if (e->type == LEASE_EVENT_READ && e->read.result == LEASE_RESULT_OK) {
         told(&h->witness, e->read.row.version.epoch);
         told(&h->witness, e->read.row.epoch_table);
         if (h->statement.own_node && h->statement.causal)

@@ -109,10 +109,10 @@ static void deliver(struct world *w, unsigned i)
 
     if (s->is_write) {
         e.write.op = s->op;
-        e.write.answer = s->answer;
+        e.write.result = s->answer;
     } else {
         e.read.op = s->op;
-        e.read.answer = s->answer;
+        e.read.result = s->answer;
         e.read.instance = cluster_instance(w, h->node);
         e.read.instance_up_ns = w->instance == 1 ? UINT64_C(24) * 3600 * LEASE_NS_PER_S : 0;
         if (s->answer == LEASE_RESULT_OK)

@@ -14,7 +14,7 @@ static void news_at_once(struct queue *q)
 
     memset(e, 0, sizeof *e);
     e->type = LEASE_EVENT_GUARDIAN;
-    e->guardian.news = LEASE_GUARDIAN_FENCING;
+    e->guardian.kind = LEASE_GUARDIAN_FENCING;
 }
 
 static void save(struct host *h, const struct lease_command *c)
@@ -131,7 +131,7 @@ bool member_due(const struct world *w, unsigned i)
 
 static void start_guardian(struct world *w, unsigned i)
 {
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_UP}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_UP}};
 
     /* The previous guardian may have died after it set "stopped" but before it notified the sidecar. */
     w->hosts[i].guardian = (struct guardian){.alive = true, .news = page_is_fencing(w, i)};
@@ -211,16 +211,16 @@ static void saved(struct world *w, unsigned i, bool ok)
 
 static void news(struct world *w, unsigned i)
 {
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_FENCING}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_FENCING}};
     uint64_t epoch;
 
     w->hosts[i].guardian.news = false;
     if (!page_is_fencing(w, i))
         return;
-    if (!w->leases[i].fencing)
+    if (!w->leases[i].guardian.fencing)
         member_feed(w, i, &e);
     if (w->hosts[i].alive && page_has_stopped(w, i, &epoch)) {
-        e.guardian.news = LEASE_GUARDIAN_STOPPED;
+        e.guardian.kind = LEASE_GUARDIAN_STOPPED;
         e.guardian.epoch = epoch;
         member_feed(w, i, &e);
     }
@@ -228,7 +228,7 @@ static void news(struct world *w, unsigned i)
 
 static void guardian_again(struct world *w, unsigned i)
 {
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_DOWN}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_DOWN}};
 
     w->hosts[i].guardian.gone = false;
     member_feed(w, i, &e);
@@ -243,7 +243,7 @@ static bool ask(struct world *w, unsigned i, enum fault fault)
     const struct lease *l = &w->leases[i];
 
     if (fault == FAULT_STOP) {
-        if (l->stop_wanted || !spend(w, fault))
+        if (l->shutting_down || !spend(w, fault))
             return false;
         e = (struct lease_event){.type = LEASE_EVENT_STOP};
     } else if ((l->role != LEASE_LEADER && l->role != LEASE_PROMOTING) || !spend(w, fault)) {

@@ -130,14 +130,14 @@ void play_answer(struct play *p, enum lease_result answer, bool non_primary)
     if (p->lease.op.is_write) {
         e.type = LEASE_EVENT_WRITE;
         e.write.op = p->lease.op.id;
-        e.write.answer = answer;
+        e.write.result = answer;
         e.write.denied = answer == LEASE_RESULT_REFUSED && write_barred(p);
         if (answer == LEASE_RESULT_OK)
             play_apply(p);
     } else {
         e.type = LEASE_EVENT_READ;
         e.read.op = p->lease.op.id;
-        e.read.answer = answer;
+        e.read.result = answer;
         e.read.non_primary = non_primary;
         e.read.instance = p->instance;
         e.read.instance_up_ns = p->instance_up_ns;
@@ -150,7 +150,7 @@ void play_answer(struct play *p, enum lease_result answer, bool non_primary)
 
 void play_end_hook(struct play *p, enum lease_hook_result result)
 {
-    struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = p->lease.hook_id, .result = result}};
+    struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = p->lease.hook.id, .result = result}};
 
     play_feed(p, &e);
 }
@@ -175,8 +175,8 @@ static bool auto_answer(struct play *p)
 {
     struct lease *l = &p->lease;
 
-    if (l->save_id != 0) {
-        struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = l->save_id, .ok = true}};
+    if (l->save.id != 0) {
+        struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = l->save.id, .ok = true}};
 
         play_feed(p, &e);
         return true;
@@ -194,11 +194,11 @@ static bool auto_answer(struct play *p)
             play_answer(p, write_matches(p) ? LEASE_RESULT_OK : LEASE_RESULT_MISMATCH, false);
         return true;
     }
-    if (l->hook_id != 0 && !p->hooks_hang) {
-        if (l->hook != LEASE_HOOK_CHECK)
-            p->controller_runs = l->hook == LEASE_HOOK_PROMOTE;
-        play_end_hook(p, l->hook != LEASE_HOOK_CHECK || p->controller_runs ? LEASE_HOOK_DONE
-                                                                           : LEASE_HOOK_STOPPED);
+    if (l->hook.id != 0 && !p->hooks_hang) {
+        if (l->hook.kind != LEASE_HOOK_CHECK)
+            p->controller_runs = l->hook.kind == LEASE_HOOK_PROMOTE;
+        play_end_hook(p, l->hook.kind != LEASE_HOOK_CHECK || p->controller_runs ? LEASE_HOOK_DONE
+                                                                                : LEASE_HOOK_STOPPED);
         return true;
     }
     return false;

@@ -36,7 +36,7 @@ static int verb_hook(struct play *p, char *words[], unsigned count, const char *
 
     if (result < 0)
         return verb_error("done, stopped or failed", what);
-    if (p->lease.hook_id == 0)
+    if (p->lease.hook.id == 0)
         return verb_error("no hook runs", what);
     play_end_hook(p, (enum lease_hook_result)result);
     return 0;
@@ -46,9 +46,9 @@ static int verb_saved(struct play *p, char *words[], unsigned count, const char 
 {
     static const char *const results[] = {"failed", "ok", NULL};
     int ok = count == 1 ? verb_choose(words[0], results) : -1;
-    struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = p->lease.save_id, .ok = ok == 1}};
+    struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = p->lease.save.id, .ok = ok == 1}};
 
-    if (ok < 0 || p->lease.save_id == 0)
+    if (ok < 0 || p->lease.save.id == 0)
         return verb_error(ok < 0 ? "ok or failed" : "nothing is being saved", what);
     play_feed(p, &e);
     return 0;
@@ -58,12 +58,12 @@ static int verb_guardian(struct play *p, char *words[], unsigned count, const ch
 {
     static const char *const news[] = {"up", "down", "fencing", "stopped", NULL};
     int n = count == 1 ? verb_choose(words[0], news) : -1;
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.epoch = p->lease.armed_epoch}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.epoch = p->lease.guardian.epoch}};
 
     if (n < 0)
         return verb_error("up, down, fencing or stopped", what);
-    e.guardian.news = (enum lease_guardian_event)n;
-    if (e.guardian.news == LEASE_GUARDIAN_STOPPED)
+    e.guardian.kind = (enum lease_guardian_event)n;
+    if (e.guardian.kind == LEASE_GUARDIAN_STOPPED)
         p->controller_runs = false;
     play_feed(p, &e);
     return 0;

@@ -94,13 +94,13 @@ void check_event(struct world *w, struct host *h, const struct lease_event *e)
 
     if (e->type == LEASE_EVENT_START) {
         *epoch_seen = e->start.epoch_seen; /* what was never on the disk is forgotten */
-    } else if (e->type == LEASE_EVENT_READ && e->read.answer == LEASE_RESULT_OK) {
+    } else if (e->type == LEASE_EVENT_READ && e->read.result == LEASE_RESULT_OK) {
         remember_epoch(epoch_seen, e->read.row.version.epoch);
         remember_epoch(epoch_seen, e->read.row.epoch_table);
     } else if (e->type == LEASE_EVENT_MEMBERS) {
         for (size_t i = 0; i < e->members.count; i++)
             remember_epoch(epoch_seen, e->members.list[i].epoch_seen);
-    } else if (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_RESULT_OK) {
+    } else if (e->type == LEASE_EVENT_WRITE && e->write.result == LEASE_RESULT_OK) {
         w->check->pulses_until[h->index] = w->now + w->options.stall_timeout_ns / 49 * 50;
     } else if (e->type == LEASE_EVENT_WRITE && e->write.denied && answered_in_time(&h->sidecar.lease, e) &&
                w->now < w->check->pulses_until[h->index]) {

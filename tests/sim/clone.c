@@ -18,7 +18,7 @@ static bool can_be_cloned(const struct world *w, const struct host *h)
     const struct sim_sidecar *s = &h->sidecar;
 
     return h->up && s->alive && h->guardian.alive && h->controller.alive && h->controller.ours && !busy(h) &&
-           s->lease.role == LEASE_LEADER && s->lease.save_id == 0 && !w->drop_answers[h->index] &&
+           s->lease.role == LEASE_LEADER && s->lease.save.id == 0 && !w->drop_answers[h->index] &&
            w->now >= w->check->twins_until;
 }
 

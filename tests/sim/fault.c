@@ -209,7 +209,7 @@ static bool reset_in_hold(struct world *w)
         struct host *h = &w->hosts[i];
         const struct lease *l = &h->sidecar.lease;
 
-        if (!h->sidecar.alive || l->role != LEASE_LEADER || !l->hold_confirmed ||
+        if (!h->sidecar.alive || l->role != LEASE_LEADER || !l->hold.confirmed ||
             lease_hold_left_ns(l) < 5 * w->options.timing.ttl_ns)
             continue;
         schedule(w, random_below(w, w->options.timing.ttl_ns), EV_HEAL, 0, 0, 0, 0);

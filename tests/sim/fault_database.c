@@ -290,7 +290,7 @@ void request_deliver(struct world *w, const struct event *e)
         bool hears =
             w->to_node[i][h->sidecar.heartbeat_endpoint] && w->from_node[i][h->sidecar.heartbeat_endpoint];
 
-        if (!h->sidecar.alive || h->sidecar.lease.role != LEASE_LEADER || h->sidecar.lease.handover ||
+        if (!h->sidecar.alive || h->sidecar.lease.role != LEASE_LEADER || h->sidecar.lease.handover.active ||
             sidecar_blocked_until(h, w->now) || !n->primary || n->state != NODE_UP || !hears ||
             database_wait_ns(w, h->sidecar.heartbeat_endpoint) != 0)
             continue;

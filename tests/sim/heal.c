@@ -16,7 +16,7 @@ static bool stops_slowly(const struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
 
-    return h->sidecar.alive && l->holding && (l->handover || l->stop_wanted);
+    return h->sidecar.alive && l->holding && (l->handover.active || l->shutting_down);
 }
 
 /* A released sidecar cannot take a marked row. */
@@ -37,13 +37,15 @@ static uint64_t shortest_backoff(const struct world *w)
         if (!surely_competes(w, i))
             continue;
         if (hung_promote(&w->hosts[i]))
-            left = w->options.timing.ttl_ns << (l->promote_failures < 3 ? l->promote_failures + 1 : 4);
-        if (w->hosts[i].sidecar.alive && l->backoff_fast_ns > l->now.fast_ns)
-            left = l->backoff_fast_ns - l->now.fast_ns;
+            left = w->options.timing.ttl_ns
+                   << (l->controller.promote_failures < 3 ? l->controller.promote_failures + 1 : 4);
+        if (w->hosts[i].sidecar.alive && l->election.backoff_fast_ns > l->now.fast_ns)
+            left = l->election.backoff_fast_ns - l->now.fast_ns;
         if (w->hosts[i].sidecar.alive && l->role == LEASE_DEMOTING &&
             l->reason == LEASE_REASON_PROMOTE_FAILED)
             left = w->options.timing.ttl_ns
-                   << (l->promote_failures < 4 ? l->promote_failures : 4); /* from its end on */
+                   << (l->controller.promote_failures < 4 ? l->controller.promote_failures
+                                                          : 4); /* from its end on */
         if (left < least)
             least = left;
     }
@@ -83,7 +85,7 @@ static bool releases_after_reboot(const struct world *w)
 
         if (knows && (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h) &&
             database_head(w)->row.state != LEASE_ROW_FREE &&
-            (!h->sidecar.alive || memcmp(&h->sidecar.lease.left_nonce, nonce, sizeof *nonce) == 0))
+            (!h->sidecar.alive || memcmp(&h->sidecar.lease.abandoned.nonce, nonce, sizeof *nonce) == 0))
             return true;
     }
     return false;
@@ -95,8 +97,8 @@ static uint64_t longest_ttl(const struct world *w)
     uint64_t most = releases_after_reboot(w) ? 0 : (uint64_t)database_head(w)->row.ttl_ms * MS;
 
     for (unsigned i = 0; i < w->options.members; i++)
-        if (w->hosts[i].sidecar.alive && w->hosts[i].sidecar.lease.ttl_sent_ns > most)
-            most = w->hosts[i].sidecar.lease.ttl_sent_ns;
+        if (w->hosts[i].sidecar.alive && w->hosts[i].sidecar.lease.writes.ttl_ns > most)
+            most = w->hosts[i].sidecar.lease.writes.ttl_ns;
     for (unsigned i = 0; i < STMTS_MAX; i++)
         if (w->db.stmts[i].used && w->db.stmts[i].is_write && (uint64_t)w->db.stmts[i].row.ttl_ms * MS > most)
             most = (uint64_t)w->db.stmts[i].row.ttl_ms * MS;
@@ -113,16 +115,17 @@ static uint64_t shortest_watch_ns(const struct world *w)
 
     for (unsigned i = 0; i < w->options.members; i++) {
         const struct lease *l = &w->hosts[i].sidecar.lease;
-        uint64_t until =
-            l->instance_ok_slow_ns > l->quorum_ok_slow_ns ? l->instance_ok_slow_ns : l->quorum_ok_slow_ns;
+        uint64_t until = l->watch.instance_ok_slow_ns > l->watch.quorum_ok_slow_ns
+                             ? l->watch.instance_ok_slow_ns
+                             : l->watch.quorum_ok_slow_ns;
         uint64_t left = until > l->now.slow_ns ? until - l->now.slow_ns : 0;
 
-        if (!surely_competes(w, i) || !w->hosts[i].sidecar.alive || l->name != LEASE_NAME_OURS)
+        if (!surely_competes(w, i) || !w->hosts[i].sidecar.alive || l->name.state != LEASE_NAME_OURS)
             continue;
         const struct node *n = &w->db.nodes[i % w->db.count];
 
-        if ((n->state != NODE_UP || n->instance != l->instance) && l->held_ttl_ns > left)
-            left = l->held_ttl_ns; /* it is about to be started, or to be seen to have been */
+        if ((n->state != NODE_UP || n->instance != l->watch.instance) && l->watch.held_ttl_ns > left)
+            left = l->watch.held_ttl_ns; /* it is about to be started, or to be seen to have been */
         if (left < least)
             least = left;
     }

@@ -90,7 +90,7 @@ static void l2(struct world *w, bool broken)
 
 static void l3(struct world *w, bool broken)
 {
-    struct lease_event confirmed = {.type = LEASE_EVENT_WRITE, .write = {.answer = LEASE_RESULT_OK}};
+    struct lease_event confirmed = {.type = LEASE_EVENT_WRITE, .write = {.result = LEASE_RESULT_OK}};
 
     w->options.stall_timeout_ns = 60 * S;
     check_event(w, &w->hosts[0], &confirmed);

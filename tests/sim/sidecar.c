@@ -65,7 +65,7 @@ static struct lease_event *push(struct queue *q, enum lease_event_type type)
 
 static void queue_guardian_event(struct queue *q, enum lease_guardian_event news)
 {
-    push(q, LEASE_EVENT_GUARDIAN)->guardian.news = news;
+    push(q, LEASE_EVENT_GUARDIAN)->guardian.kind = news;
 }
 
 static void arm(struct world *w, struct host *h, struct queue *q, const struct lease_command *c)
@@ -180,8 +180,8 @@ static void trace_input(struct world *w, const struct host *h, const struct leas
     bool routine = e->type == LEASE_EVENT_TICK || e->type == LEASE_EVENT_READ ||
                    e->type == LEASE_EVENT_PROBE || e->type == LEASE_EVENT_MEMBERS ||
                    (e->type == LEASE_EVENT_HEALTH && e->health.healthy) ||
-                   (e->type == LEASE_EVENT_WRITE && e->write.answer == LEASE_RESULT_OK) ||
-                   (e->type == LEASE_EVENT_HOOK && h->sidecar.lease.hook == LEASE_HOOK_CHECK);
+                   (e->type == LEASE_EVENT_WRITE && e->write.result == LEASE_RESULT_OK) ||
+                   (e->type == LEASE_EVENT_HOOK && h->sidecar.lease.hook.kind == LEASE_HOOK_CHECK);
 
     if ((!routine || w->verbose) && trace_event_print(e, text, sizeof text) > 0)
         trace(w, host_name(h->index), "< %s", text);
@@ -236,7 +236,7 @@ void sidecar_feed(struct world *w, struct host *h, struct lease_event *first)
 
 static void start_guardian(struct world *w, struct host *h)
 {
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_UP}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_UP}};
 
     guardian_start(w, h);
     h->sidecar.guardian_started = w->now;
@@ -245,7 +245,7 @@ static void start_guardian(struct world *w, struct host *h)
 
 void sidecar_on_guardian_gone(struct world *w, struct host *h)
 {
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.news = LEASE_GUARDIAN_DOWN}};
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_DOWN}};
 
     if (!h->sidecar.alive)
         return;
@@ -263,12 +263,12 @@ void sidecar_on_guardian_event(struct world *w, struct host *h)
 
     if (!h->sidecar.alive || !page_fencing(&h->page))
         return;
-    if (!h->sidecar.lease.fencing) {
-        e.guardian.news = LEASE_GUARDIAN_FENCING;
+    if (!h->sidecar.lease.guardian.fencing) {
+        e.guardian.kind = LEASE_GUARDIAN_FENCING;
         sidecar_feed(w, h, &e);
     }
     if (page_stopped(&h->page, &epoch)) {
-        e.guardian.news = LEASE_GUARDIAN_STOPPED;
+        e.guardian.kind = LEASE_GUARDIAN_STOPPED;
         e.guardian.epoch = epoch;
         sidecar_feed(w, h, &e);
     }

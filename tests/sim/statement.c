@@ -177,12 +177,12 @@ void statement_on_answer(struct world *w, unsigned id)
     if (s.is_write) {
         e.type = LEASE_EVENT_WRITE;
         e.write.op = s.op;
-        e.write.answer = s.answer;
+        e.write.result = s.answer;
         e.write.denied = s.denied;
     } else {
         e.type = LEASE_EVENT_READ;
         e.read.op = s.op;
-        e.read.answer = s.answer;
+        e.read.result = s.answer;
         e.read.non_primary = s.non_primary;
         stats.non_primary += s.non_primary;
         if (s.answer == LEASE_RESULT_OK) {

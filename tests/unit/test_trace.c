@@ -111,7 +111,7 @@ static void random_event(struct trace_event *t)
         break;
     case LEASE_EVENT_READ:
         e->read.op = (uint32_t)number();
-        e->read.answer = below(5);
+        e->read.result = below(5);
         e->read.non_primary = below(2);
         e->read.instance = number();
         e->read.instance_up_ns = number();
@@ -119,7 +119,7 @@ static void random_event(struct trace_event *t)
         break;
     case LEASE_EVENT_WRITE:
         e->write.op = (uint32_t)number();
-        e->write.answer = below(5);
+        e->write.result = below(5);
         e->write.denied = below(2);
         break;
     case LEASE_EVENT_PROBE:
@@ -135,7 +135,7 @@ static void random_event(struct trace_event *t)
         e->hook.result = below(3);
         break;
     case LEASE_EVENT_GUARDIAN:
-        e->guardian.news = below(4);
+        e->guardian.kind = below(4);
         e->guardian.epoch = number();
         break;
     case LEASE_EVENT_SAVED:

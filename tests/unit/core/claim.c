@@ -52,7 +52,7 @@ static void test_claim_behind_a_lost_row_is_given_up(void **state)
 
     (void)state;
     follow(&w, &row);
-    first = w.lease.claim_nonce;
+    first = w.lease.claim.nonce;
     answer_write(&w, LEASE_RESULT_UNKNOWN);
     w.row.version.counter = 25; /* the version that the claim waits for is gone for ever */
     tick(&w, S);
@@ -60,7 +60,7 @@ static void test_claim_behind_a_lost_row_is_given_up(void **state)
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     watch(&w, 60 * S);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
-    assert_memory_not_equal(&w.lease.claim_nonce, &first, sizeof first);
+    assert_memory_not_equal(&w.lease.claim.nonce, &first, sizeof first);
 }
 
 static void test_claim_rises_above_what_others_remember(void **state)
@@ -114,12 +114,12 @@ static void test_late_resume_never_starts_under_its_old_epoch(void **state)
     answer_write(&w, LEASE_RESULT_UNKNOWN);
     while (w.lease.role != LEASE_FOLLOWER) { /* no answer: the deadline comes, the controller is stopped */
         tick(&w, 100 * MS);
-        if (w.lease.hook_id != 0)
+        if (w.lease.hook.id != 0)
             hook_ends(&w, LEASE_HOOK_STOPPED);
-        if (w.lease.save_id != 0)
+        if (w.lease.save.id != 0)
             saved(&w);
     }
-    if (w.lease.save_id != 0)
+    if (w.lease.save.id != 0)
         saved(&w);
     w.lease.op.id = 0;
     watch(&w, 40 * S);

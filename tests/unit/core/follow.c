@@ -16,13 +16,13 @@ static void test_held_row_is_watched_for_a_whole_ttl(void **state)
 
     (void)state;
     follow(&w, &row);
-    uint64_t since = w.lease.row_since_slow_ns;
+    uint64_t since = w.lease.watch.since_slow_ns;
 
     while (w.lease.role == LEASE_FOLLOWER) {
         tick(&w, 500 * MS);
         if (w.lease.op.id != 0 && !w.lease.op.is_write)
             answer_read(&w, LEASE_RESULT_OK);
-        if (w.lease.hook_id != 0)
+        if (w.lease.hook.id != 0)
             hook_ends(&w, LEASE_HOOK_STOPPED);
     }
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
@@ -40,7 +40,7 @@ static void test_challenger_counts_on_the_slow_clock(void **state)
     follow(&w, &row);
     w.now.fast_ns += 100 * S; /* suspended, by one of both clocks */
     tick(&w, MS);
-    if (w.lease.hook_id != 0)
+    if (w.lease.hook.id != 0)
         hook_ends(&w, LEASE_HOOK_STOPPED);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
@@ -67,7 +67,7 @@ static void test_free_row_below_memory_is_watched(void **state)
         tick(&w, 500 * MS);
         if (w.lease.op.id != 0 && !w.lease.op.is_write)
             answer_read(&w, LEASE_RESULT_OK);
-        if (w.lease.hook_id != 0)
+        if (w.lease.hook.id != 0)
             hook_ends(&w, LEASE_HOOK_STOPPED);
     }
     assert_int_equal(w.write.write.wanted.version.epoch, 10); /* R8: above every memory */
@@ -113,7 +113,7 @@ static void test_restarted_server_begins_the_watch_anew(void **state)
     while (w.lease.op.id == 0)
         tick(&w, 100 * MS);
     answer_read_of_new_server(&w); /* the same row: but renewals after it may be lost */
-    w.lease.instance = 7;          /* the next answers are of the same server */
+    w.lease.watch.instance = 7;    /* the next answers are of the same server */
     watch(&w, 15 * S);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* R4 */
     watch(&w, 6 * S);
@@ -169,7 +169,7 @@ static void test_a_full_memory_of_names_makes_room(void **state)
     e.members.list = gone;
     e.members.count = LEASE_MEMBERS_MAX;
     feed(&w, &e);
-    assert_true(w.lease.drifted);
+    assert_true(w.lease.election.drifted);
 }
 
 int core_follow(void)

@@ -37,11 +37,11 @@ static void test_hold_lengthens_and_shortens_first(void **state)
     assert_int_equal(w.guard.guard.deadline_ns, before);
     answer_write(&w, LEASE_RESULT_OK);
     assert_true(w.lease.deadline_ns >= before && w.lease.deadline_ns <= before + S);
-    while (w.lease.hook_id != 0)
+    while (w.lease.hook.id != 0)
         hook_ends(&w, LEASE_HOOK_DONE);
     ask(&w, LEASE_REQUEST_UNHOLD, 0);
     assert_int_equal(w.lease.op.id, 0); /* R7: a restart would count on what the disk says */
-    assert_int_equal(w.lease.save_deadline_ns, w.now.fast_ns + 19800 * MS);
+    assert_int_equal(w.lease.save.deadline_ns, w.now.fast_ns + 19800 * MS);
     saved(&w);
     assert_int_equal(w.write.write.wanted.ttl_ms, 20000);
     /* R1: the answer may be lost, so the deadline falls before it is known. */
@@ -60,7 +60,7 @@ static void test_hold_ends_by_itself(void **state)
     for (unsigned i = 0; i < 70; i++) {
         if (w.lease.op.id != 0)
             answer_write(&w, LEASE_RESULT_OK);
-        if (w.lease.hook_id != 0)
+        if (w.lease.hook.id != 0)
             hook_ends(&w, LEASE_HOOK_DONE);
         tick(&w, 500 * MS);
     }
@@ -68,7 +68,7 @@ static void test_hold_ends_by_itself(void **state)
     assert_int_equal(lease_hold_left_ns(&w.lease), 0);
     assert_int_equal(w.write.write.wanted.ttl_ms, 20000);
     assert_int_equal(w.write.write.wanted.hold_ms, 0);
-    assert_false(w.lease.hold_confirmed);
+    assert_false(w.lease.hold.confirmed);
 }
 
 static void test_hold_outlives_its_sidecar(void **state)
@@ -104,7 +104,7 @@ static void test_lost_hold_is_watched_in_full(void **state)
         tick(&w, S);
         if (w.lease.op.id != 0 && !w.lease.op.is_write)
             answer_read(&w, LEASE_RESULT_OK);
-        if (w.lease.hook_id != 0)
+        if (w.lease.hook.id != 0)
             hook_ends(&w, LEASE_HOOK_STOPPED);
     }
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);

@@ -112,7 +112,7 @@ static void test_silence_demotes_in_time(void **state)
         uint64_t delay = wake.fast_ns - w.now.fast_ns;
 
         tick(&w, delay < MS ? MS : delay);
-        if (w.lease.hook_id != 0 && w.lease.hook == LEASE_HOOK_CHECK && w.lease.role == LEASE_LEADER)
+        if (w.lease.hook.id != 0 && w.lease.hook.kind == LEASE_HOOK_CHECK && w.lease.role == LEASE_LEADER)
             hook_ends(&w, LEASE_HOOK_DONE);
         assert_true(w.now.fast_ns < deadline);
     }
@@ -208,7 +208,7 @@ static void test_renewal_of_a_hold_given_up_is_no_hold(void **state)
     lead(&w);
     while (w.lease.role != LEASE_DEMOTING) {
         tick(&w, 100 * MS);
-        if (w.lease.hook_id != 0 && w.lease.hook == LEASE_HOOK_CHECK)
+        if (w.lease.hook.id != 0 && w.lease.hook.kind == LEASE_HOOK_CHECK)
             hook_ends(&w, LEASE_HOOK_DONE);
     }
     hook_ends(&w, LEASE_HOOK_DONE);

@@ -43,8 +43,8 @@ static void test_newcomer_of_a_live_name_ends(void **state)
     members(&w, 7, 100);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     members(&w, 7, 101);
-    assert_int_equal(w.lease.name, LEASE_NAME_DUPLICATE); /* R10 */
-    if (w.lease.save_id != 0)
+    assert_int_equal(w.lease.name.state, LEASE_NAME_DUPLICATE); /* R10 */
+    if (w.lease.save.id != 0)
         saved(&w);
     assert_int_equal(w.exits, 1);
 }
@@ -58,7 +58,7 @@ static void test_dead_name_is_taken(void **state)
     members(&w, 7, 100);
     tick(&w, 10 * S);
     members(&w, 7, 100);
-    assert_int_equal(w.lease.name, LEASE_NAME_UNKNOWN); /* may only be slow */
+    assert_int_equal(w.lease.name.state, LEASE_NAME_UNKNOWN); /* may only be slow */
     tick(&w, 2 * S);
     members(&w, 7, 100);
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
@@ -79,7 +79,7 @@ static void test_leader_keeps_its_name(void **state)
     (void)state;
     start_named(&w, 0);
     members(&w, 5, 1);
-    if (w.lease.save_id != 0)
+    if (w.lease.save.id != 0)
         saved(&w);
     while (w.lease.role == LEASE_FOLLOWER) {
         tick(&w, 500 * MS);
@@ -91,7 +91,7 @@ static void test_leader_keeps_its_name(void **state)
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_IF_OURS);
     members(&w, 7, 2);
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
-    assert_int_equal(w.lease.name, LEASE_NAME_OURS);
+    assert_int_equal(w.lease.name.state, LEASE_NAME_OURS);
     assert_int_equal(w.exits, 0);
 }
 

@@ -75,7 +75,7 @@ void answer_read(struct world *w, enum lease_result answer)
 
     assert_true(w->lease.op.id != 0 && !w->lease.op.is_write);
     e.read.op = w->lease.op.id;
-    e.read.answer = answer;
+    e.read.result = answer;
     e.read.instance = 7;
     e.read.instance_up_ns = 1000 * S;
     e.read.row = w->row;
@@ -87,7 +87,7 @@ void answer_read_of_new_server(struct world *w)
     struct lease_event e = {.type = LEASE_EVENT_READ};
 
     e.read.op = w->lease.op.id;
-    e.read.answer = LEASE_RESULT_OK;
+    e.read.result = LEASE_RESULT_OK;
     e.read.instance = 8;
     e.read.row = w->row;
     feed(w, &e);
@@ -99,7 +99,7 @@ void answer_write(struct world *w, enum lease_result answer)
 
     assert_true(w->lease.op.id != 0 && w->lease.op.is_write);
     e.write.op = w->lease.op.id;
-    e.write.answer = answer;
+    e.write.result = answer;
     if (answer == LEASE_RESULT_OK) {
         w->row = w->lease.op.wanted;
         w->row.epoch_table = w->row.version.epoch;
@@ -111,8 +111,8 @@ void hook_ends(struct world *w, enum lease_hook_result result)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK};
 
-    assert_true(w->lease.hook_id != 0);
-    e.hook.id = w->lease.hook_id;
+    assert_true(w->lease.hook.id != 0);
+    e.hook.id = w->lease.hook.id;
     e.hook.result = result;
     feed(w, &e);
 }
@@ -121,16 +121,16 @@ void guardian(struct world *w, enum lease_guardian_event news)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
 
-    e.guardian.news = news;
-    e.guardian.epoch = w->lease.armed_epoch;
+    e.guardian.kind = news;
+    e.guardian.epoch = w->lease.guardian.epoch;
     feed(w, &e);
 }
 
 void saved(struct world *w)
 {
-    struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = w->lease.save_id, .ok = true}};
+    struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = w->lease.save.id, .ok = true}};
 
-    assert_true(w->lease.save_id != 0);
+    assert_true(w->lease.save.id != 0);
     feed(w, &e);
 }
 
@@ -182,7 +182,7 @@ void watch(struct world *w, uint64_t ns)
         tick(w, 100 * MS);
         if (w->lease.op.id != 0 && !w->lease.op.is_write)
             answer_read(w, LEASE_RESULT_OK);
-        if (w->lease.hook_id != 0)
+        if (w->lease.hook.id != 0)
             hook_ends(w, LEASE_HOOK_STOPPED);
     }
 }

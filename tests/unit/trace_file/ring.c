@@ -80,7 +80,7 @@ static void test_assertion(void **state)
     (void)state;
     while (member.lease.role != LEASE_LEADER)
         step(&member);
-    member.lease.armed = false;
+    member.lease.guardian.armed = false;
     ring_init(&ring, "cmon", &member.lease);
     pid_t child = fork();
 
