@@ -109,7 +109,7 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
     return 0;
 }
 
-static int verb_ask(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_request(struct play *p, char *words[], unsigned count, const char **what)
 {
     static const char *const kinds[] = {"step-down", "switchover", "hold", "unhold", NULL};
     int kind = count > 0 ? verb_choose(words[0], kinds) : -1;
@@ -248,7 +248,7 @@ static const struct {
     {"server", verb_server, true},  {"node", verb_node, true},          {"controller", verb_controller, true},
     {"hooks", verb_hooks, true},    {"answer", verb_answer, false},     {"hook", verb_hook, false},
     {"saved", verb_saved, false},   {"guardian", verb_guardian, false}, {"members", verb_members, false},
-    {"ask", verb_ask, false},       {"precheck", verb_precheck, false}, {"settings", verb_settings, false},
+    {"ask", verb_request, false},   {"precheck", verb_precheck, false}, {"settings", verb_settings, false},
     {"health", verb_health, false}, {"ended", verb_ended, false},       {"stop", verb_stop, false},
     {"wait", verb_wait, true},      {"run", verb_run, false},           {"tick", verb_tick, false},
     {"event", verb_event, true},

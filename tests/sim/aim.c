@@ -10,13 +10,13 @@
 /* With this chance, faults hit @h during the step that it has begun, or soon after. */
 void aim_at(struct world *w, const struct host *h, unsigned percent)
 {
-    if (percent == 0 || !chance(w, percent))
+    if (percent == 0 || !random_chance(w, percent))
         return;
     do {
-        uint64_t within = chance(w, 70) ? 4 * w->options.network_ns : w->options.timing.ttl_ns / 2;
+        uint64_t within = random_chance(w, 70) ? 4 * w->options.network_ns : w->options.timing.ttl_ns / 2;
 
-        schedule(w, chance(w, 40) ? 0 : random_below(w, within), EV_FAULT, h->index, 0, 0, true);
-    } while (chance(w, 30));
+        world_schedule(w, random_chance(w, 40) ? 0 : random_below(w, within), EV_FAULT, h->index, 0, 0, true);
+    } while (random_chance(w, 30));
 }
 
 /* Prefers a host with a running controller, because most faults test more there. */
@@ -25,7 +25,7 @@ struct host *aim_victim(struct world *w)
     if (w->target)
         return w->target;
     for (unsigned i = 0; i < w->options.members; i++)
-        if (w->hosts[i].controller.alive && chance(w, 50))
+        if (w->hosts[i].controller.alive && random_chance(w, 50))
             return &w->hosts[i];
     return &w->hosts[random_below(w, w->options.members)];
 }
@@ -56,12 +56,12 @@ static bool rewind_for(struct world *w, const struct host *absent)
 
     if (missed == 0)
         return false;
-    trace(w, "fault", "the cluster loses what %s has missed", host_name(absent->index));
+    simlog(w, "fault", "the cluster loses what %s has missed", host_name(absent->index));
     fault_database_crash_cluster(w, missed, false);
     for (unsigned i = 0; i < w->options.members; i++)
-        if (w->hosts[i].sidecar.lease.holding && i != absent->index && chance(w, 80)) {
+        if (w->hosts[i].sidecar.lease.holding && i != absent->index && random_chance(w, 80)) {
             set_links(w, i, false);
-            schedule(w, w->options.timing.ttl_ns, EV_UNDO, FAULT_CUT_OFF, i, 0, 0);
+            world_schedule(w, w->options.timing.ttl_ns, EV_UNDO, FAULT_CUT_OFF, i, 0, 0);
         }
     set_links(w, absent->index, true);
     return true;
@@ -80,25 +80,25 @@ bool aim_isolate(struct world *w, struct host *h)
     for (unsigned i = 0; i < w->options.members; i++)
         if (fault_active(w, &w->hosts[i], FAULT_ISOLATION))
             return false;
-    trace(w, "fault", "%s", host_name(h->index));
+    simlog(w, "fault", "%s", host_name(h->index));
     set_links(w, h->index, false);
-    if (h->controller.alive && chance(w, 50)) {
+    if (h->controller.alive && random_chance(w, 50)) {
         h->mode[2] = HOOKS_BROKEN;
         h->controller.dead = true;
         sidecar_report_death(w, h);
     }
     h->fault_until[FAULT_ISOLATION] = w->now + 3 * w->options.timing.ttl_ns;
-    schedule(w, 0, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
+    world_schedule(w, 0, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
     return true;
 }
 
 void aim_end_isolation(struct world *w, struct host *h)
 {
     if (fault_active(w, h, FAULT_ISOLATION) && !rewind_for(w, h)) {
-        schedule(w, w->options.timing.ttl_ns / 20, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
+        world_schedule(w, w->options.timing.ttl_ns / 20, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
         return;
     }
     h->fault_until[FAULT_ISOLATION] = 0;
     set_links(w, h->index, true);
-    schedule(w, random_below(w, w->options.timing.ttl_ns), EV_UNDO, FAULT_HOOKS, h->index, 0, 0);
+    world_schedule(w, random_below(w, w->options.timing.ttl_ns), EV_UNDO, FAULT_HOOKS, h->index, 0, 0);
 }

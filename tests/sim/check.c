@@ -72,7 +72,7 @@ void check_cloned(struct world *w, const struct host *from, const struct host *t
     c->twins_until = w->now + noticed;
     c->epoch_seen[to->index] = c->epoch_seen[from->index];
     c->epoch_seen_at_claim[to->index] = c->epoch_seen_at_claim[from->index];
-    schedule(w, noticed, EV_TWINS, 0, 0, 0, 0);
+    world_schedule(w, noticed, EV_TWINS, 0, 0, 0, 0);
 }
 
 static void remember_epoch(uint64_t *epoch_seen, uint64_t epoch)
@@ -255,7 +255,7 @@ void check_healed(struct world *w, uint64_t bound_ns)
     w->check->bound_ns = bound_ns;
     if (has_leader(w))
         w->check->led_at = w->now;
-    schedule(w, bound_ns, EV_END, 0, 0, 0, 0);
+    world_schedule(w, bound_ns, EV_END, 0, 0, 0, 0);
 }
 
 /* If no member acted, blame the member that was first in line. */
@@ -352,7 +352,7 @@ void check_step(void (*step)(struct world *, struct host *, struct lease_event *
         check_asserted();
 }
 
-_Noreturn void sim_bug(const char *what)
+_Noreturn void check_sim_bug(const char *what)
 {
     fprintf(stderr, "sim: %s: the simulator itself is wrong\n", what);
     abort();

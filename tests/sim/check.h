@@ -92,7 +92,7 @@ void check_asserted(void);
 /* Calls @step; an assertion of the core comes back here. */
 void check_step(void (*step)(struct world *, struct host *, struct lease_event *), struct world *w,
                 struct host *h, struct lease_event *e);
-_Noreturn void sim_bug(const char *what);
+_Noreturn void check_sim_bug(const char *what);
 
 /* Tests that each checker fires. Returns the number of failures. */
-unsigned selftest(void);
+unsigned selftest_run(void);

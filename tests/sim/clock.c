@@ -90,9 +90,9 @@ static void queue_timer(struct world *w, struct host *h, enum timer timer)
         return;
     t->queued = at;
     /* From the kernel's wake-up to the process. */
-    uint64_t late = chance(w, 2) ? random_below(w, 5 * MS) : random_below(w, 200 * US);
+    uint64_t late = random_chance(w, 2) ? random_below(w, 5 * MS) : random_below(w, 200 * US);
 
-    schedule(w, at - w->now + late, EV_TIMER, h->index, timer, ++t->gen, 0);
+    world_schedule(w, at - w->now + late, EV_TIMER, h->index, timer, ++t->gen, 0);
 }
 
 void clock_arm_timer(struct world *w, struct host *h, enum timer timer, uint64_t delay_ns)

@@ -35,7 +35,7 @@ static void copy_processes(struct world *w, const struct host *from, struct host
     to->controller = from->controller;
     to->controller.gen = controller + 1;
     memcpy(&to->page, &from->page, sizeof to->page);
-    schedule(w, 0, EV_CONTROLLER_WRITES, to->index, 0, to->controller.gen, 0);
+    world_schedule(w, 0, EV_CONTROLLER_WRITES, to->index, 0, to->controller.gen, 0);
 }
 
 bool clone_host(struct world *w, struct host *from)
@@ -45,7 +45,7 @@ bool clone_host(struct world *w, struct host *from)
     if (to == from || to->controller.alive || w->drop_answers[to->index] || !can_be_cloned(w, from))
         return false;
     host_crash(w, to, true);
-    trace(w, host_name(to->index), "is a clone of %s from now on", host_name(from->index));
+    simlog(w, host_name(to->index), "is a clone of %s from now on", host_name(from->index));
     to->up = true;
     to->name = from->name;
     to->boot = from->boot;
@@ -55,7 +55,7 @@ bool clone_host(struct world *w, struct host *from)
     to->run_incarnation = from->run_incarnation;
     to->next_delay_at = from->next_delay_at;
     copy_processes(w, from, to);
-    if (chance(w, 50)) { /* the kernel was not told that it is a clone */
+    if (random_chance(w, 50)) { /* the kernel was not told that it is a clone */
         from->twin_random = to->twin_random = random_u64(w) | 1;
         from->twin_random_until = to->twin_random_until = w->now + 60 * S;
     }
@@ -79,7 +79,7 @@ bool clone_disk(struct world *w, struct host *from)
     if (to == from || to->controller.alive || !from->controller.alive || !from->controller.ours)
         return false;
     host_crash(w, to, true);
-    trace(w, host_name(to->index), "boots from a copy of the disk of %s", host_name(from->index));
+    simlog(w, host_name(to->index), "boots from a copy of the disk of %s", host_name(from->index));
     to->name = from->name;
     to->cache = to->disk = from->disk;
     return true;

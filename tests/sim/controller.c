@@ -24,14 +24,15 @@ void controller_start(struct world *w, struct host *h, uint64_t epoch, bool ours
     c->epoch = epoch;
     c->start = ++w->next_id;
     c->healthy_at = w->now + (w->options.answer_ns ? random_below(w, w->options.answer_ns) : 0);
-    trace(w, host_name(h->index), "the controller acts%s, epoch %" PRIu64,
-          ours ? "" : " (started by somebody else)", epoch);
+    simlog(w, host_name(h->index), "the controller acts%s, epoch %" PRIu64,
+           ours ? "" : " (started by somebody else)", epoch);
     if (!ours)
         return;
     stats.starts++;
     w->starts++;
     check_start(w, h);
-    schedule(w, random_below(w, w->options.timing.ttl_ns / 20), EV_CONTROLLER_WRITES, h->index, 0, c->gen, 0);
+    world_schedule(w, random_below(w, w->options.timing.ttl_ns / 20), EV_CONTROLLER_WRITES, h->index, 0,
+                   c->gen, 0);
 }
 
 /* It is told to stop, and acts until it has. */
@@ -42,17 +43,18 @@ void controller_stop(struct world *w, struct host *h, uint64_t delay)
     if (!c->alive || c->unkillable)
         return;
     c->stopping = true;
-    schedule(w, delay, EV_CONTROLLER_DIES, h->index, 0, c->gen, 0);
+    world_schedule(w, delay, EV_CONTROLLER_DIES, h->index, 0, c->gen, 0);
 }
 
 void controller_exit(struct world *w, struct host *h)
 {
-    trace(w, host_name(h->index), "the controller is gone, epoch %" PRIu64, h->controller.epoch);
+    simlog(w, host_name(h->index), "the controller is gone, epoch %" PRIu64, h->controller.epoch);
     h->controller.alive = false;
     h->controller.stopping = false;
     h->controller.gen++;
     if (h->controller.supervised && h->sidecar.alive)
-        schedule(w, random_between(w, 50 * US, 2 * MS), EV_CONTROLLER_ENDED, h->index, 0, h->sidecar.gen, 0);
+        world_schedule(w, random_between(w, 50 * US, 2 * MS), EV_CONTROLLER_ENDED, h->index, 0,
+                       h->sidecar.gen, 0);
 }
 
 /* The supervisors kill the controller. They need no hook. */
@@ -69,6 +71,6 @@ void controller_on_write(struct world *w, const struct event *e)
     if (!h->controller.alive || h->controller.gen != e->gen)
         return;
     statement_send_guarded(w, h);
-    schedule(w, random_between(w, w->options.timing.ttl_ns / 30, w->options.timing.ttl_ns / 8),
-             EV_CONTROLLER_WRITES, e->a, 0, e->gen, 0);
+    world_schedule(w, random_between(w, w->options.timing.ttl_ns / 30, w->options.timing.ttl_ns / 8),
+                   EV_CONTROLLER_WRITES, e->a, 0, e->gen, 0);
 }

@@ -66,8 +66,8 @@ void database_write_locally(struct world *w, unsigned node, const struct lease_r
     struct node *n = &w->db.nodes[node];
     uint64_t epoch_table = database_row(w, node, database_applied(w, node)).epoch_table;
 
-    trace(w, "db", "epoch %" PRIu64 " counter %" PRIu64 " stays on node %u", row->version.epoch,
-          row->version.counter, node);
+    simlog(w, "db", "epoch %" PRIu64 " counter %" PRIu64 " stays on node %u", row->version.epoch,
+           row->version.counter, node);
     n->local_row = *row;
     n->local_row.epoch_table = row->version.epoch > epoch_table ? row->version.epoch : epoch_table;
     n->local_row_until = database_applied(w, node)->commit + 1;
@@ -181,8 +181,8 @@ void database_lose_commits(struct world *w, uint64_t entries)
     stats.lost_commits += entries;
     if (database_head(w)->highest < highest && highest > db->lost_epoch)
         db->lost_epoch = highest;
-    trace(w, "db", "%" PRIu64 " commits are lost; the row is at epoch %" PRIu64 " counter %" PRIu64, entries,
-          database_head(w)->row.version.epoch, database_head(w)->row.version.counter);
+    simlog(w, "db", "%" PRIu64 " commits are lost; the row is at epoch %" PRIu64 " counter %" PRIu64, entries,
+           database_head(w)->row.version.epoch, database_head(w)->row.version.counter);
     for (unsigned i = 0; i < db->count; i++) {
         db->nodes[i].locked = 0;
         if (db->nodes[i].received > db->head)
@@ -196,7 +196,7 @@ void database_lose_commits(struct world *w, uint64_t entries)
             db->members[m][VERSIONS - 1].exists = false;
         }
     if (!database_head(w)->exists) /* the row's re-creation was lost too: repeat it */
-        schedule(w, random_below(w, 10 * S), EV_RECREATE_ROW, 0, 0, 0, 0);
+        world_schedule(w, random_below(w, 10 * S), EV_RECREATE_ROW, 0, 0, 0, 0);
 }
 
 /* ------------------------------------------------------------------ members */
@@ -213,7 +213,7 @@ void database_members_changed(struct world *w, uint64_t stall_ns)
 
     if (w->now + stall_ns > db->stall_until)
         db->stall_until = w->now + stall_ns;
-    schedule(w, db->stall_until - w->now, EV_VIEW, 0, 0, ++db->view_gen, 0);
+    world_schedule(w, db->stall_until - w->now, EV_VIEW, 0, 0, ++db->view_gen, 0);
 }
 
 /* The nodes that @node can reach, directly or through other nodes. */
@@ -291,7 +291,7 @@ void database_on_view_applied(struct world *w, uint32_t view_gen)
         waits |= n->primary != n->member || n->joins_at != 0;
     }
     if (waits)
-        schedule(w, 100 * MS, EV_VIEW_APPLIED, 0, 0, view_gen, 0);
+        world_schedule(w, 100 * MS, EV_VIEW_APPLIED, 0, 0, view_gen, 0);
 }
 
 /* A component with more than half of the last primary one goes on; all others refuse. */
@@ -327,7 +327,7 @@ void database_on_view(struct world *w, const struct event *e)
         n->joins_at = n->member && n->received < kept ? db->head : 0;
     }
     database_on_view_applied(w, db->view_gen);
-    trace(w, "db", "view: primary set %x", winner);
+    simlog(w, "db", "view: primary set %x", winner);
 }
 
 void database_node_down(struct world *w, unsigned node, bool graceful)
@@ -358,7 +358,7 @@ void database_node_up(struct world *w, unsigned node)
     n->started = w->now;
     n->blocked_until = 0;
     n->gen++;
-    trace(w, "db", "node %u is up again", node);
+    simlog(w, "db", "node %u is up again", node);
     database_members_changed(w, random_between(w, 100 * MS, 500 * MS));
 }
 
@@ -371,10 +371,10 @@ void database_recreate_row(struct world *w)
     if (now.exists)
         return;
     if (w->now < w->db.stall_until) {
-        schedule(w, w->db.stall_until - w->now + 100 * MS, EV_RECREATE_ROW, 0, 0, 0, 0);
+        world_schedule(w, w->db.stall_until - w->now + 100 * MS, EV_RECREATE_ROW, 0, 0, 0, 0);
         return;
     }
     row.version.epoch = now.row.epoch_table;
-    trace(w, "hand", "the row is made again, epoch %" PRIu64, row.version.epoch);
+    simlog(w, "hand", "the row is made again, epoch %" PRIu64, row.version.epoch);
     database_append(w, &row, true, false);
 }

@@ -17,13 +17,13 @@ bool enable_prepare(struct world *w, const struct host *h)
     for (unsigned i = 0; i < w->options.members; i++) {
         bool first = i == h->index;
 
-        if (!first && chance(w, 10))
+        if (!first && random_chance(w, 10))
             continue;
         w->hosts[i].no_restart = true;
         sidecar_feed(w, &w->hosts[i], &(struct lease_event){.type = LEASE_EVENT_STOP});
-        uint64_t later = first ? 0 : random_below(w, chance(w, 20) ? 20 * MS : 2 * ttl);
+        uint64_t later = first ? 0 : random_below(w, random_chance(w, 20) ? 20 * MS : 2 * ttl);
 
-        schedule(w, delay + later, EV_UNDO, FAULT_ENABLE, i, 0, first);
+        world_schedule(w, delay + later, EV_UNDO, FAULT_ENABLE, i, 0, first);
     }
     return true;
 }
@@ -36,7 +36,7 @@ void enable_host(struct world *w, struct host *h, bool with_controller)
         h->controller.healthy_at = w->now;
         h->controller.adoptable = h->adoption_requested = true;
     }
-    schedule(w, 0, EV_SIDECAR_UP, h->index, 0, 0, 0);
+    world_schedule(w, 0, EV_SIDECAR_UP, h->index, 0, 0, 0);
 }
 
 void enable_claim_sent(struct world *w, struct host *h, const struct lease_row *wanted)
@@ -54,7 +54,7 @@ void enable_claim_committed(struct world *w, const struct lease_row *row)
 
         if (!c->alive || !c->adoptable || memcmp(&c->claim, &row->version.nonce, sizeof c->claim) != 0)
             continue;
-        trace(w, host_name(i), "its running controller is under the lease now");
+        simlog(w, host_name(i), "its running controller is under the lease now");
         c->ours = true;
         check_acting(w);
     }

@@ -85,14 +85,14 @@ const char *fault_name(enum fault fault)
 
 static void undo_later(struct world *w, uint64_t delay, enum fault fault, unsigned host, uint64_t arg)
 {
-    schedule(w, delay, EV_UNDO, (unsigned)fault, host, 0, arg);
+    world_schedule(w, delay, EV_UNDO, (unsigned)fault, host, 0, arg);
 }
 
 static uint64_t draw_duration(struct world *w)
 {
     uint64_t ttl = w->options.timing.ttl_ns;
 
-    return chance(w, 50) ? random_below(w, ttl) : random_below(w, 3 * ttl);
+    return random_chance(w, 50) ? random_below(w, ttl) : random_below(w, 3 * ttl);
 }
 
 static bool armed(const struct host *h)
@@ -112,13 +112,13 @@ static bool both_running(const struct world *w, const struct host *h)
 void clock_disturb(struct world *w, struct host *h)
 {
     int64_t bound = w->options.drift_ppm, slew = w->options.slew_ppm;
-    int64_t raw = chance(w, 30) ? (chance(w, 50) ? bound : -bound)
-                                : (int64_t)random_below(w, (uint64_t)(2 * bound + 1)) - bound;
+    int64_t raw = random_chance(w, 30) ? (random_chance(w, 50) ? bound : -bound)
+                                       : (int64_t)random_below(w, (uint64_t)(2 * bound + 1)) - bound;
     int64_t more = (int64_t)random_below(w, (uint64_t)(2 * slew + 1)) - slew;
 
     if (w->options.profile->edge) {
-        raw = chance(w, 50) ? bound : -bound;
-        more = chance(w, 50) ? slew : -slew;
+        raw = random_chance(w, 50) ? bound : -bound;
+        more = random_chance(w, 50) ? slew : -slew;
     }
     clock_fold(h, w->now);
     h->clock.raw_ppm = (int32_t)raw;
@@ -131,7 +131,7 @@ void clock_disturb(struct world *w, struct host *h)
 void host_freeze(struct world *w, struct host *h, uint64_t duration_ns)
 {
     h->frozen_until = w->now + duration_ns;
-    schedule(w, duration_ns, EV_THAW, h->index, 0, h->gen, 0);
+    world_schedule(w, duration_ns, EV_THAW, h->index, 0, h->gen, 0);
 }
 
 void host_thaw(struct world *w, struct host *h)
@@ -143,7 +143,7 @@ void host_thaw(struct world *w, struct host *h)
         h->clock.asleep = h->clock.stopped = false;
         clock_rearm_timers(w, h);
     }
-    trace(w, host_name(h->index), "the host goes on");
+    simlog(w, host_name(h->index), "the host goes on");
     check_acting(w);
 }
 
@@ -169,7 +169,7 @@ void host_crash(struct world *w, struct host *h, bool disk_lost)
     h->boot++;
     h->frozen_until = 0;
     memset(&h->run_incarnation, 0, sizeof h->run_incarnation);
-    if (chance(w, 50)) /* what was not fsynced may or may not have reached the disk */
+    if (random_chance(w, 50)) /* what was not fsynced may or may not have reached the disk */
         h->cache = h->disk;
     else
         h->disk = h->cache;
@@ -179,8 +179,8 @@ void host_crash(struct world *w, struct host *h, bool disk_lost)
     h->clock.asleep = h->clock.stopped = false;
     h->clock.mono_ns = h->clock.raw_ns = random_between(w, 5 * S, 20 * S);
     h->clock.asleep_ns = 0;
-    schedule(w, random_between(w, 2 * S, 2 * w->options.timing.ttl_ns + 2 * S), EV_HOST_UP, h->index, 0, 0,
-             0);
+    world_schedule(w, random_between(w, 2 * S, 2 * w->options.timing.ttl_ns + 2 * S), EV_HOST_UP, h->index, 0,
+                   0, 0);
 }
 
 /* Crashes the host, and its database node if it has one. */
@@ -193,8 +193,8 @@ static bool crash(struct world *w, struct host *h, bool disk_lost)
     host_crash(w, h, disk_lost);
     if (w->options.own_nodes && h->index < w->db.count && n->state == NODE_UP) {
         database_node_down(w, h->index, false);
-        schedule(w, random_between(w, 3 * S, 2 * w->options.timing.ttl_ns + 10 * S), EV_NODE_UP, h->index, 0,
-                 n->gen, 0);
+        world_schedule(w, random_between(w, 3 * S, 2 * w->options.timing.ttl_ns + 10 * S), EV_NODE_UP,
+                       h->index, 0, n->gen, 0);
     }
     return true;
 }
@@ -212,7 +212,7 @@ static bool reset_in_hold(struct world *w)
         if (!h->sidecar.alive || l->role != LEASE_LEADER || !l->hold.confirmed ||
             lease_hold_left_ns(l) < 5 * w->options.timing.ttl_ns)
             continue;
-        schedule(w, random_below(w, w->options.timing.ttl_ns), EV_HEAL, 0, 0, 0, 0);
+        world_schedule(w, random_below(w, w->options.timing.ttl_ns), EV_HEAL, 0, 0, 0, 0);
         return crash(w, h, false);
     }
     return false;
@@ -261,7 +261,7 @@ static bool restart_both(struct world *w, struct host *h)
     h->next_delay_at = w->now + w->options.timing.ttl_ns;
     sidecar_kill(w, h);
     guardian_kill(w, h);
-    schedule(w, random_between(w, 50 * MS, S), EV_SIDECAR_UP, h->index, 0, 0, 0);
+    world_schedule(w, random_between(w, 50 * MS, S), EV_SIDECAR_UP, h->index, 0, 0, 0);
     return true;
 }
 
@@ -276,8 +276,8 @@ static bool inject_process_fault(struct world *w, struct host *h, enum fault fau
         if (!running)
             return false;
         sidecar_kill(w, h);
-        schedule(w, chance(w, 50) ? random_below(w, S) : random_below(w, 2 * t->ttl_ns), EV_SIDECAR_UP,
-                 h->index, 0, 0, 0);
+        world_schedule(w, random_chance(w, 50) ? random_below(w, S) : random_below(w, 2 * t->ttl_ns),
+                       EV_SIDECAR_UP, h->index, 0, 0, 0);
         return true;
     case FAULT_SIDECAR_PAUSE:
         if (!running || h->next_delay_at > w->now)
@@ -295,7 +295,7 @@ static bool inject_process_fault(struct world *w, struct host *h, enum fault fau
         if (!running || h->next_delay_at > w->now)
             return false;
         guardian_kill(w, h);
-        h->next_delay_at = w->now + (chance(w, 30) ? 300 * MS : t->ttl_ns);
+        h->next_delay_at = w->now + (random_chance(w, 30) ? 300 * MS : t->ttl_ns);
         return true;
     case FAULT_BOTH_KILL: return kill_both(w, h);
     case FAULT_BOTH_RESTART: return restart_both(w, h);
@@ -313,7 +313,7 @@ static bool inject_hook_fault(struct world *w, struct host *h)
     uint64_t duration_ns = random_between(w, S, 4 * w->options.timing.ttl_ns);
 
     for (unsigned i = 0; i < 3; i++)
-        if (chance(w, 60))
+        if (random_chance(w, 60))
             h->mode[i] = (enum hook_mode)random_between(w, HOOKS_SLOW, HOOKS_LIE);
     undo_later(w, duration_ns, FAULT_HOOKS, h->index, 0);
     return true;
@@ -370,7 +370,7 @@ bool fault_inject(struct world *w, enum fault fault)
     case FAULT_REWIND: return aim_rewind(w);
     case FAULT_DISK:
         h->disk_bad_until = w->now + draw_duration(w);
-        h->disk_fails = chance(w, 50);
+        h->disk_fails = random_chance(w, 50);
         return true;
     case FAULT_STEP_DOWN:
     case FAULT_SWITCHOVER:
@@ -414,10 +414,10 @@ void fault_inject_random(struct world *w, struct host *target)
 
         while (pick >= weight[f])
             pick -= weight[f++];
-        trace(w, "fault", "%s", names[f]);
+        simlog(w, "fault", "%s", names[f]);
         w->target = target;
         if (!fault_inject(w, (enum fault)f)) {
-            trace(w, "fault", "... could not be had");
+            simlog(w, "fault", "... could not be had");
             continue;
         }
         stats.faults[f]++;
@@ -426,6 +426,7 @@ void fault_inject_random(struct world *w, struct host *target)
     }
     if (target)
         return;
-    schedule(w, chance(w, 25) ? random_below(w, gap / 20) : random_between(w, gap / 3, gap * 5 / 3), EV_FAULT,
-             0, 0, 0, 0);
+    world_schedule(w,
+                   random_chance(w, 25) ? random_below(w, gap / 20) : random_between(w, gap / 3, gap * 5 / 3),
+                   EV_FAULT, 0, 0, 0, 0);
 }

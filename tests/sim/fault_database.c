@@ -5,14 +5,14 @@
 
 static void undo_later(struct world *w, uint64_t delay, enum fault fault, unsigned what, uint64_t arg)
 {
-    schedule(w, delay, EV_UNDO, (unsigned)fault, what, 0, arg);
+    world_schedule(w, delay, EV_UNDO, (unsigned)fault, what, 0, arg);
 }
 
 static uint64_t draw_duration(struct world *w)
 {
     uint64_t ttl = w->options.timing.ttl_ns;
 
-    return chance(w, 60) ? random_below(w, ttl) : random_below(w, 3 * ttl);
+    return random_chance(w, 60) ? random_below(w, ttl) : random_below(w, 3 * ttl);
 }
 
 static bool cluster_degraded(const struct world *w)
@@ -37,16 +37,16 @@ static bool lose_node(struct world *w, enum fault fault)
     /* Its return stalls the others too: a second stall on top of the first is another fault. */
     if (w->options.profile->stable_leader)
         duration_ns += w->options.timing.ttl_ns;
-    trace(w, "db", "node %u", i);
+    simlog(w, "db", "node %u", i);
     if (fault == FAULT_NODE_FREEZE) {
         database_applied(w, i);
         n->state = NODE_FROZEN;
         database_members_changed(w, database_stall_ns(w));
-        schedule(w, duration_ns, EV_NODE_THAW, i, 0, n->gen, 0);
+        world_schedule(w, duration_ns, EV_NODE_THAW, i, 0, n->gen, 0);
         return true;
     }
     database_node_down(w, i, fault == FAULT_NODE_STOP);
-    schedule(w, duration_ns, EV_NODE_UP, i, 0, n->gen, 0);
+    world_schedule(w, duration_ns, EV_NODE_UP, i, 0, n->gen, 0);
     return true;
 }
 
@@ -54,15 +54,15 @@ static bool partition(struct world *w)
 {
     struct database *db = &w->db;
     uint32_t side = (uint32_t)random_between(w, 1, (1u << db->count) - 1);
-    bool pair = db->count > 2 && chance(w, 25);
+    bool pair = db->count > 2 && random_chance(w, 25);
     unsigned x = (unsigned)random_below(w, db->count), y = (unsigned)random_below(w, db->count);
 
     for (unsigned a = 0; a < db->count; a++)
         for (unsigned b = 0; b < db->count; b++)
             if (pair ? a == x && b == y && x != y : ((side >> a ^ side >> b) & 1) != 0)
                 db->cut[a][b] = true;
-    trace(w, "db", pair ? "nodes %u and %u do not see each other" : "side %x is cut from the rest (%u)",
-          pair ? x : side, y);
+    simlog(w, "db", pair ? "nodes %u and %u do not see each other" : "side %x is cut from the rest (%u)",
+           pair ? x : side, y);
     database_members_changed(w, pair ? 4 * S : database_stall_ns(w));
     undo_later(w, draw_duration(w) + S, FAULT_PARTITION, 0, 0);
     return true;
@@ -90,12 +90,12 @@ void fault_database_crash_cluster(struct world *w, uint64_t lost, bool stale)
     uint64_t back = random_between(w, S, 4 * S);
 
     for (unsigned i = 0; i < db->count; i++)
-        schedule(w, back + random_below(w, 2 * S), EV_NODE_UP, i, 0, db->nodes[i].gen, 0);
+        world_schedule(w, back + random_below(w, 2 * S), EV_NODE_UP, i, 0, db->nodes[i].gen, 0);
 }
 
 static bool lose_commits(struct world *w, enum fault fault)
 {
-    uint64_t lost = chance(w, 30) ? 0 : random_below(w, chance(w, 50) ? 4 : 40);
+    uint64_t lost = random_chance(w, 30) ? 0 : random_below(w, random_chance(w, 50) ? 4 : 40);
 
     if (fault == FAULT_SILENT_LOSS) {
         const struct write_set *head = database_head(w);
@@ -126,10 +126,10 @@ static void cut(struct world *w, unsigned host, unsigned node, bool to, bool fro
 
 static void cut_off(struct world *w, unsigned host)
 {
-    bool both = !w->options.profile->edge || chance(w, 50);
-    bool with_node = w->options.own_nodes && host < w->db.count && chance(w, 50);
+    bool both = !w->options.profile->edge || random_chance(w, 50);
+    bool with_node = w->options.own_nodes && host < w->db.count && random_chance(w, 50);
 
-    trace(w, "fault", "%s%s", host_name(host), both ? "" : ", what it sends");
+    simlog(w, "fault", "%s%s", host_name(host), both ? "" : ", what it sends");
     for (unsigned i = 0; i < w->db.count; i++)
         if (!with_node || i != host) /* it still talks to its own node, which has lost the others */
             cut(w, host, i, true, both, false);
@@ -149,7 +149,7 @@ static bool inject_network_fault(struct world *w, enum fault fault)
     if (fault == FAULT_LINK) {
         unsigned way = (unsigned)random_between(w, 1, 3);
 
-        trace(w, "fault", "%s and node %u, ways %u", host_name(host), node, way);
+        simlog(w, "fault", "%s and node %u, ways %u", host_name(host), node, way);
         cut(w, host, node, way & 1, way & 2, false);
         undo_later(w, draw_duration(w), FAULT_LINK, host, node << 8 | way);
     } else if (fault == FAULT_CUT_OFF) {
@@ -157,11 +157,11 @@ static bool inject_network_fault(struct world *w, enum fault fault)
     } else if (fault == FAULT_LOST_ANSWERS) {
         if (w->now < w->check->twins_until) /* a cut-off clone cannot notice its twin */
             return false;
-        trace(w, "fault", "%s", host_name(host));
+        simlog(w, "fault", "%s", host_name(host));
         w->drop_answers[host] = true;
         undo_later(w, random_below(w, w->options.timing.ttl_ns), FAULT_LOST_ANSWERS, host, 0);
     } else if (fault == FAULT_LATE_ANSWERS) {
-        trace(w, "fault", "%s", host_name(host));
+        simlog(w, "fault", "%s", host_name(host));
         w->delay_answers[host] = true;
         undo_later(w, w->options.timing.ttl_ns, FAULT_LATE_ANSWERS, host, 0);
     } else {
@@ -193,11 +193,11 @@ static bool edit(struct world *w, enum fault fault)
         row.version.epoch -= random_between(w, 1, row.version.epoch);
     } else {
         database_append(w, &row, false, false);
-        schedule(w, chance(w, 50) ? random_below(w, S) : random_below(w, 10 * S), EV_RECREATE_ROW, 0, 0, 0,
-                 0);
+        world_schedule(w, random_chance(w, 50) ? random_below(w, S) : random_below(w, 10 * S),
+                       EV_RECREATE_ROW, 0, 0, 0, 0);
         return true;
     }
-    trace(w, "hand", "ttl %u ms, epoch %" PRIu64, row.ttl_ms, row.version.epoch);
+    simlog(w, "hand", "ttl %u ms, epoch %" PRIu64, row.ttl_ms, row.version.epoch);
     database_append(w, &row, true, false);
     return true;
 }
@@ -218,14 +218,14 @@ bool fault_database_inject(struct world *w, enum fault fault)
         return true;
     case FAULT_LAG:
         database_applied(w, node);
-        if (chance(w, 50))
+        if (random_chance(w, 50))
             w->db.nodes[node].blocked_until = w->now + random_below(w, w->options.timing.ttl_ns);
         else
             w->db.nodes[node].lag_ns = random_below(w, w->options.timing.ttl_ns / 2);
         undo_later(w, draw_duration(w), FAULT_LAG, node, 0);
         return true;
     case FAULT_NO_REPLICATION:
-        trace(w, "db", "node %u", node);
+        simlog(w, "db", "node %u", node);
         w->db.nodes[node].skips_replication = true;
         undo_later(w, random_below(w, 5 * w->options.timing.ttl_ns), FAULT_NO_REPLICATION, node, 0);
         return true;
@@ -269,11 +269,11 @@ void fault_database_undo(struct world *w, const struct event *e)
 bool request_schedule(struct world *w, enum fault fault)
 {
     bool long_hold = w->options.profile->one_machine ||
-                     (w->options.profile->weight[FAULT_HOLD_RESET] > 0 && chance(w, 30));
+                     (w->options.profile->weight[FAULT_HOLD_RESET] > 0 && random_chance(w, 30));
 
-    schedule(w, random_below(w, w->options.timing.poll_ns), EV_REQUEST, (unsigned)fault,
-             (unsigned)random_below(w, w->options.members), 8,
-             random_below(w, (long_hold ? 20 : 3) * w->options.timing.ttl_ns));
+    world_schedule(w, random_below(w, w->options.timing.poll_ns), EV_REQUEST, (unsigned)fault,
+                   (unsigned)random_below(w, w->options.members), 8,
+                   random_below(w, (long_hold ? 20 : 3) * w->options.timing.ttl_ns));
     return true;
 }
 
@@ -307,9 +307,9 @@ void request_deliver(struct world *w, const struct event *e)
                 return;
             event.request.kind = LEASE_REQUEST_UNHOLD;
         }
-        trace(w, host_name(i), "hears a request: %s", fault_name((enum fault)e->a));
+        simlog(w, host_name(i), "hears a request: %s", fault_name((enum fault)e->a));
         sidecar_feed(w, h, &event);
         return;
     }
-    schedule(w, S, EV_REQUEST, e->a, e->b, e->gen - 1, e->arg);
+    world_schedule(w, S, EV_REQUEST, e->a, e->b, e->gen - 1, e->arg);
 }

@@ -16,7 +16,7 @@ bool fault_stall_blocks_controller(const struct world *w, uint64_t patience_ns)
 
 static uint64_t draw_duration(struct world *w)
 {
-    return random_below(w, chance(w, 90) ? 5 * w->options.timing.ttl_ns : 150 * S);
+    return random_below(w, random_chance(w, 90) ? 5 * w->options.timing.ttl_ns : 150 * S);
 }
 
 static void extend(uint64_t *until, uint64_t at_least)
@@ -38,12 +38,12 @@ static bool cluster_settled(const struct world *w)
 static bool stall_writes(struct world *w, bool ddl)
 {
     struct database *db = &w->db;
-    uint64_t until = w->now + draw_duration(w), apart_ns = chance(w, 50) ? 30 * S : 0;
+    uint64_t until = w->now + draw_duration(w), apart_ns = random_chance(w, 50) ? 30 * S : 0;
     uint64_t from = w->now > db->write_stall_until ? w->now : db->write_stall_until;
 
     if (until <= from || (w->options.profile->stable_leader && !cluster_settled(w)))
         return false;
-    trace(w, "db", "until %.1f", (double)until / 1e9);
+    simlog(w, "db", "until %.1f", (double)until / 1e9);
     if (from == w->now)
         db->write_stall_since = w->now;
     db->write_stall_until = until;
@@ -67,16 +67,16 @@ static bool evict(struct world *w, struct host *h, unsigned node)
 {
     uint64_t duration_ns = draw_duration(w);
 
-    trace(w, "db", "node %u", node);
+    simlog(w, "db", "node %u", node);
     database_applied(w, node);
     extend(&w->db.nodes[node].blocked_until, w->now + duration_ns);
     for (unsigned i = 0; i < w->db.count; i++)
         w->db.cut[node][i] = i != node;
-    if (chance(w, 30)) /* so that its row stays the current one */
+    if (random_chance(w, 30)) /* so that its row stays the current one */
         h->fault_until[FAULT_LEASE_HANGS] = w->now + duration_ns;
-    database_members_changed(w, chance(w, 50) ? database_stall_ns(w) : 300 * MS);
-    schedule(w, duration_ns + random_below(w, 2 * w->options.timing.ttl_ns), EV_UNDO, FAULT_PARTITION, 0, 0,
-             0);
+    database_members_changed(w, random_chance(w, 50) ? database_stall_ns(w) : 300 * MS);
+    world_schedule(w, duration_ns + random_below(w, 2 * w->options.timing.ttl_ns), EV_UNDO, FAULT_PARTITION,
+                   0, 0, 0);
     return true;
 }
 
@@ -146,7 +146,7 @@ bool fault_stall_inject(struct world *w, struct host *h, enum fault fault)
     unsigned node = (unsigned)random_below(w, w->db.count);
 
     if (fault == FAULT_PULSE_UNREADABLE || fault == FAULT_RECONNECTS ||
-        (fault == FAULT_SLOW && chance(w, 50)))
+        (fault == FAULT_SLOW && random_chance(w, 50)))
         h = &w->hosts[random_below(w, w->options.members)]; /* these matter on a challenger */
     switch ((unsigned)fault) {
     case FAULT_DDL:
@@ -169,7 +169,7 @@ bool fault_stall_inject(struct world *w, struct host *h, enum fault fault)
     case FAULT_RECONNECTS:
     case FAULT_PULSE_UNREADABLE:
         h->fault_until[fault] = w->now + draw_duration(w);
-        trace(w, "fault", "%s, until %.1f", host_name(h->index), (double)h->fault_until[fault] / 1e9);
+        simlog(w, "fault", "%s, until %.1f", host_name(h->index), (double)h->fault_until[fault] / 1e9);
         return true;
     default: return fault_database_inject(w, fault);
     }

@@ -7,7 +7,7 @@
 
 static void notify(struct world *w, struct host *h)
 {
-    schedule(w, random_between(w, 5 * US, 300 * US), EV_GUARDIAN_EVENT, h->index, 0, h->sidecar.gen, 0);
+    world_schedule(w, random_between(w, 5 * US, 300 * US), EV_GUARDIAN_EVENT, h->index, 0, h->sidecar.gen, 0);
 }
 
 void guardian_start(struct world *w, struct host *h)
@@ -15,7 +15,7 @@ void guardian_start(struct world *w, struct host *h)
     struct sim_guardian *g = &h->guardian;
 
     *g = (struct sim_guardian){.alive = true, .gen = g->gen + 1};
-    schedule(w, random_between(w, MS, 8 * MS), EV_GUARDIAN, h->index, 0, g->gen, 0);
+    world_schedule(w, random_between(w, MS, 8 * MS), EV_GUARDIAN, h->index, 0, g->gen, 0);
 }
 
 void guardian_kill(struct world *w, struct host *h)
@@ -24,20 +24,20 @@ void guardian_kill(struct world *w, struct host *h)
 
     if (!g->alive)
         return;
-    trace(w, host_name(h->index), "the guardian is killed");
+    simlog(w, host_name(h->index), "the guardian is killed");
     g->alive = false;
     g->gen++;
     h->hooks[SLOT_GUARDIAN].active = false; /* the work of its hook continues */
     h->timers[TIMER_GUARDIAN_WAKE].set = false;
     watchdog_on_close(w, h);
-    schedule(w, random_between(w, 10 * US, MS), EV_GUARDIAN_GONE, h->index, 0, h->sidecar.gen, 0);
+    world_schedule(w, random_between(w, 10 * US, MS), EV_GUARDIAN_GONE, h->index, 0, h->sidecar.gen, 0);
 }
 
 void guardian_wake(struct world *w, struct host *h)
 {
     watchdog_wake(w, h);
     if (h->guardian.alive)
-        schedule(w, random_between(w, 5 * US, 500 * US), EV_GUARDIAN, h->index, 0, h->guardian.gen, 0);
+        world_schedule(w, random_between(w, 5 * US, 500 * US), EV_GUARDIAN, h->index, 0, h->guardian.gen, 0);
 }
 
 static void attempt_fence(struct world *w, struct host *h)
@@ -52,7 +52,7 @@ static void attempt_fence(struct world *w, struct host *h)
 
 static void fence(struct world *w, struct host *h, const char *reason)
 {
-    trace(w, host_name(h->index), "the guardian fences: %s", reason);
+    simlog(w, host_name(h->index), "the guardian fences: %s", reason);
     notify(w, h);
     attempt_fence(w, h);
 }
@@ -65,7 +65,7 @@ void guardian_on_hook_end(struct world *w, struct host *h, enum lease_hook_resul
         g->phase = GUARDIAN_CHECK;
         hook_start(w, h, SLOT_GUARDIAN, LEASE_HOOK_CHECK, 0, atomic_load(&h->page.epoch));
     } else if (g->phase == GUARDIAN_CHECK && result == LEASE_HOOK_STOPPED) {
-        trace(w, host_name(h->index), "the guardian has confirmed the stop");
+        simlog(w, host_name(h->index), "the guardian has confirmed the stop");
         if (page_set_stopped(&h->page, &g->view))
             notify(w, h);
         h->watchdog.runs = false; /* it ends only after that */
@@ -87,7 +87,7 @@ static bool delay_fence(struct world *w, struct host *h)
         return false;
     g->late = true;
     g->paused_until = w->now + duration_ns;
-    schedule(w, duration_ns, EV_GUARDIAN, h->index, 0, g->gen, 0);
+    world_schedule(w, duration_ns, EV_GUARDIAN, h->index, 0, g->gen, 0);
     return true;
 }
 

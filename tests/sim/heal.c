@@ -163,9 +163,9 @@ static void heal_hosts(struct world *w)
             host_thaw(w, h);
         }
         if (!h->up)
-            schedule(w, random_below(w, S), EV_HOST_UP, i, 0, 0, 0);
+            world_schedule(w, random_below(w, S), EV_HOST_UP, i, 0, 0, 0);
         else if (!h->sidecar.alive)
-            schedule(w, random_below(w, S), EV_SIDECAR_UP, i, 0, 0, 0);
+            world_schedule(w, random_below(w, S), EV_SIDECAR_UP, i, 0, 0, 0);
     }
 }
 
@@ -177,7 +177,7 @@ void heal_all(struct world *w)
     if (w->healed)
         return;
     if (w->faults_done < FAULTS_MIN) { /* a run needs enough faults to be useful */
-        schedule(w, w->options.fault_gap_ns, EV_HEAL, 0, 0, 0, 0);
+        world_schedule(w, w->options.fault_gap_ns, EV_HEAL, 0, 0, 0, 0);
         return;
     }
     uint64_t paused_until = longest_pause(w);
@@ -185,13 +185,13 @@ void heal_all(struct world *w)
     if (w->options.profile->stable_leader && db->write_stall_until > paused_until)
         paused_until = db->write_stall_until; /* starting controllers count on its length */
     if (paused_until > w->now) {              /* a paused process gets its events when it continues */
-        schedule(w, paused_until - w->now, EV_HEAL, 0, 0, 0, 0);
+        world_schedule(w, paused_until - w->now, EV_HEAL, 0, 0, 0, 0);
         return;
     }
     uint64_t watch = shortest_watch_ns(w);
 
     w->healed = true;
-    trace(w, "fault", "all is healed");
+    simlog(w, "fault", "all is healed");
     memset(w->to_node, true, sizeof w->to_node);
     memset(w->from_node, true, sizeof w->from_node);
     memset(db->cut, 0, sizeof db->cut);

@@ -7,8 +7,8 @@ void heartbeat_send(struct world *w, struct host *h)
 {
     if (lease_heartbeat_mode(&h->sidecar.lease) != LEASE_HEARTBEAT_WAIT)
         h->sidecar.heartbeat++;
-    schedule(w, w->options.network_ns / 2 + random_below(w, w->options.network_ns), EV_HEARTBEAT, h->index,
-             h->sidecar.heartbeat_endpoint, h->sidecar.gen, 0);
+    world_schedule(w, w->options.network_ns / 2 + random_below(w, w->options.network_ns), EV_HEARTBEAT,
+                   h->index, h->sidecar.heartbeat_endpoint, h->sidecar.gen, 0);
 }
 
 static void heartbeat(struct world *w, const struct host *h)
@@ -45,12 +45,12 @@ void heartbeat_on_arrival(struct world *w, const struct event *e)
         return;
     }
     if (w->now < w->db.stall_until) {
-        schedule(w, w->db.stall_until - w->now + 1, EV_HEARTBEAT, e->a, e->b, e->gen, 0);
+        world_schedule(w, w->db.stall_until - w->now + 1, EV_HEARTBEAT, e->a, e->b, e->gen, 0);
         return;
     }
     heartbeat(w, h);
     if (w->from_node[e->a][e->b] && h->sidecar.alive)
-        schedule(w, w->options.network_ns, EV_HEARTBEAT_ANSWER, e->a, e->b, e->gen, 0);
+        world_schedule(w, w->options.network_ns, EV_HEARTBEAT_ANSWER, e->a, e->b, e->gen, 0);
 }
 
 /* The newest version of a row that the node has seen. */

@@ -20,7 +20,7 @@ static enum hook_mode draw_mode(struct world *w, const struct host *h, int kind)
 
     if (m == HOOKS_BROKEN)
         return HOOKS_FAIL;
-    return chance(w, 30) ? HOOKS_OK : m;
+    return random_chance(w, 30) ? HOOKS_OK : m;
 }
 
 /* The controller's health URL has the same failure mode as its check hook. */
@@ -41,16 +41,16 @@ void hook_start(struct world *w, struct host *h, enum slot slot, int kind, uint3
     if (kind == LEASE_HOOK_PROMOTE) {
         page_clear_promotes(&h->page); /* any later fence finds what this hook starts */
         h->promote = (struct sim_promote){.alive = true, .gen = h->promote.gen + 1, .epoch = epoch};
-        trace(w, host_name(h->index), "promote hook, epoch %" PRIu64, epoch);
+        simlog(w, host_name(h->index), "promote hook, epoch %" PRIu64, epoch);
     } else if (kind != LEASE_HOOK_CHECK) {
-        trace(w, host_name(h->index), "%s hook, epoch %" PRIu64, kind == HOOK_IS_FENCE ? "fence" : "demote",
-              epoch);
+        simlog(w, host_name(h->index), "%s hook, epoch %" PRIu64, kind == HOOK_IS_FENCE ? "fence" : "demote",
+               epoch);
     }
     /* fork and exec; now and then the machine is busy */
-    uint64_t launch = chance(w, 3) ? random_below(w, 40 * MS) : random_between(w, 300 * US, 3 * MS);
+    uint64_t launch = random_chance(w, 3) ? random_below(w, 40 * MS) : random_between(w, 300 * US, 3 * MS);
 
-    schedule(w, launch, EV_HOOK_RUN, h->index, slot, kind == LEASE_HOOK_PROMOTE ? h->promote.gen : k->gen,
-             (uint64_t)kind);
+    world_schedule(w, launch, EV_HOOK_RUN, h->index, slot,
+                   kind == LEASE_HOOK_PROMOTE ? h->promote.gen : k->gen, (uint64_t)kind);
 }
 
 void hook_cancel(struct world *w, struct host *h, enum slot slot)
@@ -81,7 +81,7 @@ static void report(struct world *w, struct host *h, unsigned slot, uint64_t dela
                    enum lease_hook_result result)
 {
     h->hooks[slot].result = result;
-    schedule(w, delay, EV_HOOK_END, h->index, slot, h->hooks[slot].gen, 0);
+    world_schedule(w, delay, EV_HOOK_END, h->index, slot, h->hooks[slot].gen, 0);
 }
 
 static void run_promote(struct world *w, struct host *h)
@@ -92,14 +92,14 @@ static void run_promote(struct world *w, struct host *h)
     struct page_clock clock = {0};
 
     if (!watchdog_ready(w, h) && page_read(&h->page, &clock).state == PAGE_STATE_ARMED) {
-        schedule(w, 2 * MS, EV_HOOK_RUN, h->index, SLOT_SIDECAR, p->gen, 0);
+        world_schedule(w, 2 * MS, EV_HOOK_RUN, h->index, SLOT_SIDECAR, p->gen, 0);
         return;
     }
     bool may = page_may_start(&h->page, 1, p->epoch);
 
     if (!may) {
-        trace(w, host_name(h->index), "the launcher refuses: epoch %" PRIu64 " may not start any more",
-              p->epoch);
+        simlog(w, host_name(h->index), "the launcher refuses: epoch %" PRIu64 " may not start any more",
+               p->epoch);
         p->alive = false;
         report(w, h, SLOT_SIDECAR, MS, LEASE_HOOK_FAILED);
         return;
@@ -109,8 +109,8 @@ static void run_promote(struct world *w, struct host *h)
     uint64_t begins = random_below(w, took);
 
     p->admitted = true;
-    if (m == HOOKS_OK || m == HOOKS_SLOW || chance(w, 50))
-        schedule(w, begins, EV_CONTROLLER_UP, h->index, 0, p->gen, 0);
+    if (m == HOOKS_OK || m == HOOKS_SLOW || random_chance(w, 50))
+        world_schedule(w, begins, EV_CONTROLLER_UP, h->index, 0, p->gen, 0);
     if (m != HOOKS_HANG && h->hooks[SLOT_SIDECAR].active && h->hooks[SLOT_SIDECAR].kind == LEASE_HOOK_PROMOTE)
         report(w, h, SLOT_SIDECAR, took + 1, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
 }
@@ -130,7 +130,7 @@ void hook_on_run(struct world *w, const struct event *e)
     uint64_t delay_ns =
         random_below(w, k->kind == LEASE_HOOK_CHECK ? draw_duration(w) / 4 : draw_duration(w));
 
-    schedule(w, delay_ns, EV_HOOK_ACT, e->a, e->b, k->gen, (uint64_t)draw_mode(w, h, k->kind));
+    world_schedule(w, delay_ns, EV_HOOK_ACT, e->a, e->b, k->gen, (uint64_t)draw_mode(w, h, k->kind));
 }
 
 /* The fence hook always kills within K, as promised. But the result that it reports may be wrong. */
@@ -160,7 +160,7 @@ static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook
         !h->controller.escaped)
         took = random_below(w, w->options.stop_ns);
     if (h->controller.escaped)
-        h->controller.record_removed = h->controller.supervised && chance(w, 50);
+        h->controller.record_removed = h->controller.supervised && random_chance(w, 50);
     else if (m == HOOKS_OK || m == HOOKS_SLOW)
         controller_stop(w, h, took);
     /* A lying hook reports success without stopping anything. */
@@ -219,14 +219,14 @@ void hook_on_end(struct world *w, const struct event *e)
     if (!k->active || k->gen != e->gen)
         return;
     if (k->kind == LEASE_HOOK_PROMOTE && h->promote.alive && fault_stall_blocks_controller(w, 0)) {
-        schedule(w, 200 * MS, EV_HOOK_END, e->a, e->b, k->gen, 0); /* it migrates its schema */
+        world_schedule(w, 200 * MS, EV_HOOK_END, e->a, e->b, k->gen, 0); /* it migrates its schema */
         return;
     }
     if (k->kind == LEASE_HOOK_CHECK && k->result == LEASE_HOOK_STOPPED && has_supervised_processes(h)) {
         /* "Stopped" is what the hook and the supervisors both say. */
         controller_kill(w, h);
         if (e->b == SLOT_SIDECAR) {
-            schedule(w, MS, EV_HOOK_END, e->a, e->b, k->gen, 0);
+            world_schedule(w, MS, EV_HOOK_END, e->a, e->b, k->gen, 0);
             return;
         }
         k->result = LEASE_HOOK_FAILED;

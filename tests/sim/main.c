@@ -19,26 +19,26 @@
 #include "scenario_export.h"
 #include "world.h"
 
-#define TRACE_LINES   60
+#define LOG_LINES     60
 #define CONTROL_SEEDS 200
 
 struct stats stats;
 static struct world world;
-static bool verbose_trace;
+static bool verbose_log;
 static uint32_t disabled_rules;
 static uint64_t ttl_s; /* 0: each seed has its own */
 
 /* One world from beginning to end. */
-static void run_seed(uint64_t seed, const struct profile *profile, bool tracing, struct check *ret_check)
+static void run_seed(uint64_t seed, const struct profile *profile, bool logging, struct check *ret_check)
 {
     struct options options;
 
     options_of_seed(seed, profile, ttl_s, &options);
     check_init(ret_check, profile);
     ret_check->off |= disabled_rules;
-    world_init(&world, &options, tracing || verbose_trace);
-    world.verbose = verbose_trace && !tracing;
-    world.recording = tracing;
+    world_init(&world, &options, logging || verbose_log);
+    world.verbose = verbose_log && !logging;
+    world.recording = logging;
     world.check = ret_check;
     if (setjmp(assert_trap_escape) == 0)
         world_run(&world);
@@ -62,7 +62,7 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
     printf("FAIL %s: %s\n  ", check_rule_name(found->rule), found->text);
     options_print(&options);
     printf("  what happened last, in true time (s):\n");
-    trace_print(TRACE_LINES);
+    simlog_print(LOG_LINES);
     printf("  as a scenario of %s (its outcome: scenario --rewrite FILE):\n",
            host_name((unsigned)again.host));
     printf("# Seed %" PRIu64 ", %s: %s\n", seed, check_rule_name(found->rule), found->text);
@@ -238,7 +238,7 @@ int main(int argc, char *argv[])
         const char *value = i + 1 < argc ? argv[i + 1] : NULL;
 
         if (strcmp(argv[i], "--verbose") == 0) {
-            verbose = verbose_trace = true;
+            verbose = verbose_log = true;
         } else if (strcmp(argv[i], "--edges") == 0) {
             edges = true;
         } else if (strcmp(argv[i], "--coverage") == 0 && value) {
@@ -249,7 +249,7 @@ int main(int argc, char *argv[])
         } else if (strcmp(argv[i], "--profiles") == 0) {
             return print_profiles();
         } else if (strcmp(argv[i], "--self-test") == 0) {
-            return selftest() == 0 ? 0 : 1;
+            return selftest_run() == 0 ? 0 : 1;
         } else if (strcmp(argv[i], "--seeds") == 0 && parse_number(value, &seeds)) {
             i++;
         } else if (strcmp(argv[i], "--ttl") == 0 && parse_number(value, &ttl_s)) {

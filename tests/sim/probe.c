@@ -12,7 +12,7 @@ static unsigned node_of(struct world *w, struct host *h, unsigned endpoint)
 {
     if (!w->options.proxy)
         return (h->index + endpoint) % w->db.count;
-    if (chance(w, h->sidecar.lease.roster.endpoints != 0 ? 1 : 50))
+    if (random_chance(w, h->sidecar.lease.roster.endpoints != 0 ? 1 : 50))
         h->proxied[endpoint] = (uint8_t)random_below(w, w->db.count);
     return h->proxied[endpoint];
 }
@@ -33,7 +33,7 @@ void probe_send(struct world *w, struct host *h, const struct lease_command *c)
         s->pulses = c->probe.pulse;
         s->expected.nonce = c->probe.nonce;
         s->give_up_at = w->now + random_below(w, w->options.timing.ttl_ns);
-        schedule(w, travel_ns(w, h), EV_PROBE, h->index, endpoint, h->sidecar.gen, (uint64_t)id);
+        world_schedule(w, travel_ns(w, h), EV_PROBE, h->index, endpoint, h->sidecar.gen, (uint64_t)id);
     }
 }
 
@@ -51,7 +51,7 @@ void probe_on_arrival(struct world *w, const struct event *e)
 
     if (!w->to_node[e->a][s->node] || n->state == NODE_FROZEN) {
         if (w->now < s->give_up_at)
-            schedule(w, w->options.timing.ttl_ns / 20, EV_PROBE, e->a, e->b, e->gen, e->arg);
+            world_schedule(w, w->options.timing.ttl_ns / 20, EV_PROBE, e->a, e->b, e->gen, e->arg);
         else
             statement_free(w, (unsigned)e->arg);
         return;
@@ -66,7 +66,7 @@ void probe_on_arrival(struct world *w, const struct event *e)
     s->answer = ok ? LEASE_RESULT_OK : LEASE_RESULT_REFUSED;
     s->instance = n->state == NODE_UP ? n->instance : 0;
     s->cluster = applied->cluster;
-    schedule(w, travel_ns(w, &w->hosts[e->a]), EV_PROBE_ANSWER, e->a, e->b, e->gen, e->arg);
+    world_schedule(w, travel_ns(w, &w->hosts[e->a]), EV_PROBE_ANSWER, e->a, e->b, e->gen, e->arg);
 }
 
 void probe_on_answer(struct world *w, const struct event *e)

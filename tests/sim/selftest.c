@@ -130,7 +130,7 @@ static void core(struct world *w, bool broken)
     check_step(sidecar_feed, w, h, &e);
 }
 
-unsigned selftest(void)
+unsigned selftest_run(void)
 {
     static void (*const tests[RULES])(struct world *, bool) = {
         [RULE_S1] = s1, [RULE_S2] = s2, [RULE_S3] = s3, [RULE_S4] = s4, [RULE_S5] = s5,     [RULE_L1] = l1,

@@ -55,7 +55,7 @@ struct queue {
 static struct lease_event *push(struct queue *q, enum lease_event_type type)
 {
     if (q->count == QUEUE)
-        sim_bug("the event queue is full");
+        check_sim_bug("the event queue is full");
     struct lease_event *e = &q->list[q->count++];
 
     memset(e, 0, sizeof *e);
@@ -101,11 +101,12 @@ static void ended(struct world *w, struct host *h)
 {
     struct sim_sidecar *s = &h->sidecar;
 
-    trace(w, host_name(h->index), "the sidecar ends in order");
+    simlog(w, host_name(h->index), "the sidecar ends in order");
     heartbeat_send(w, h); /* the last heartbeat says that the sidecar has ended */
     s->alive = false;
-    schedule(w, random_between(w, US, MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);
-    schedule(w, random_between(w, 100 * MS, 2 * w->options.timing.ttl_ns), EV_SIDECAR_UP, h->index, 0, 0, 0);
+    world_schedule(w, random_between(w, US, MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);
+    world_schedule(w, random_between(w, 100 * MS, 2 * w->options.timing.ttl_ns), EV_SIDECAR_UP, h->index, 0,
+                   0, 0);
 }
 
 static void on_note(struct world *w, struct host *h, const struct lease_command *c)
@@ -120,13 +121,13 @@ static void on_note(struct world *w, struct host *h, const struct lease_command 
     if (c->note.note == LEASE_NOTE_REGRESSION)
         check_regression_alarm(w, h);
     if (c->note.note != LEASE_NOTE_ROLE) {
-        trace(w, host_name(h->index), "note %s: %s, epoch %" PRIu64, lease_note_name(c->note.note),
-              lease_reason_name(c->note.reason), c->note.epoch);
+        simlog(w, host_name(h->index), "note %s: %s, epoch %" PRIu64, lease_note_name(c->note.note),
+               lease_reason_name(c->note.reason), c->note.epoch);
         return;
     }
     role_coverage_count(&stats.coverage, c);
-    trace(w, host_name(h->index), "role %s -> %s: %s, epoch %" PRIu64, lease_role_name(c->note.from),
-          lease_role_name(c->note.role), lease_reason_name(c->note.reason), c->note.epoch);
+    simlog(w, host_name(h->index), "role %s -> %s: %s, epoch %" PRIu64, lease_role_name(c->note.from),
+           lease_role_name(c->note.role), lease_reason_name(c->note.reason), c->note.epoch);
     check_role(w, h, c->note.from, c->note.role, c->note.reason);
     if (c->note.role != LEASE_ACQUIRING && c->note.role != LEASE_FOLLOWER)
         aim_at(w, h, w->options.aim_percent);
@@ -140,9 +141,9 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
     switch (c->type) {
     case LEASE_COMMAND_READ: statement_send(w, h, c); break;
     case LEASE_COMMAND_WRITE:
-        trace(w, host_name(h->index), "writes %s, epoch %" PRIu64 " counter %" PRIu64 " ttl %u ms",
-              lease_write_name(c->write.kind), c->write.wanted.version.epoch, c->write.wanted.version.counter,
-              c->write.wanted.ttl_ms);
+        simlog(w, host_name(h->index), "writes %s, epoch %" PRIu64 " counter %" PRIu64 " ttl %u ms",
+               lease_write_name(c->write.kind), c->write.wanted.version.epoch,
+               c->write.wanted.version.counter, c->write.wanted.ttl_ms);
         check_write(w, h, c);
         if (s->lease.role == LEASE_ACQUIRING || c->write.kind == LEASE_WRITE_RELEASE)
             aim_at(w, h, w->options.aim_percent * (c->write.kind == LEASE_WRITE_RENEW ? 3 : 1));
@@ -174,7 +175,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
     }
 }
 
-static void trace_input(struct world *w, const struct host *h, const struct lease_event *e)
+static void log_event(struct world *w, const struct host *h, const struct lease_event *e)
 {
     char text[TRACE_LINE_MAX];
     bool routine = e->type == LEASE_EVENT_TICK || e->type == LEASE_EVENT_READ ||
@@ -184,7 +185,7 @@ static void trace_input(struct world *w, const struct host *h, const struct leas
                    (e->type == LEASE_EVENT_HOOK && h->sidecar.lease.hook.kind == LEASE_HOOK_CHECK);
 
     if ((!routine || w->verbose) && trace_event_print(e, text, sizeof text) > 0)
-        trace(w, host_name(h->index), "< %s", text);
+        simlog(w, host_name(h->index), "< %s", text);
 }
 
 static void set_wake(struct world *w, struct host *h)
@@ -215,8 +216,8 @@ void sidecar_feed(struct world *w, struct host *h, struct lease_event *first)
         e->now = (struct lease_now){.fast_ns = s->clocks.fast_ns, .slow_ns = s->clocks.slow_ns};
         draw_entropy(w, h, e->entropy);
         stats.steps++;
-        if (w->tracing)
-            trace_input(w, h, e);
+        if (w->logging)
+            log_event(w, h, e);
         if (w->recording)
             scenario_export_record(h->index, &s->lease.config, e);
         check_stepping(w, h);
@@ -282,9 +283,9 @@ static void poll_health(struct world *w, struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
 
-    if (l->role == LEASE_LEADER && chance(w, 50))
-        schedule(w, random_below(w, 2 * w->options.timing.check_interval_ns), EV_HEALTH, h->index, 0,
-                 h->sidecar.gen, l->own.epoch);
+    if (l->role == LEASE_LEADER && random_chance(w, 50))
+        world_schedule(w, random_below(w, 2 * w->options.timing.check_interval_ns), EV_HEALTH, h->index, 0,
+                       h->sidecar.gen, l->own.epoch);
 }
 
 void sidecar_on_health(struct world *w, const struct event *e)
@@ -310,7 +311,7 @@ void sidecar_on_controller_ended(struct world *w, const struct event *e)
 void sidecar_report_death(struct world *w, const struct host *h)
 {
     if (h->controller.alive && h->controller.dead)
-        schedule(w, MS, EV_CONTROLLER_ENDED, h->index, 0, h->sidecar.gen, 0);
+        world_schedule(w, MS, EV_CONTROLLER_ENDED, h->index, 0, h->sidecar.gen, 0);
 }
 
 void sidecar_on_timer(struct world *w, struct host *h, enum timer timer)
@@ -362,11 +363,11 @@ void sidecar_start(struct world *w, struct host *h)
     if (s->alive || !h->up || h->no_restart)
         return;
     if (h->guardian.alive) { /* it has the lock until it has confirmed the stop (R7) */
-        schedule(w, 20 * MS, EV_SIDECAR_UP, h->index, 0, 0, 0);
+        world_schedule(w, 20 * MS, EV_SIDECAR_UP, h->index, 0, 0, 0);
         return;
     }
     s->alive = true;
-    s->released = (o->downgraded & 1u << h->index) && chance(w, 50);
+    s->released = (o->downgraded & 1u << h->index) && random_chance(w, 50);
     config.stall_timeout_ns = s->released ? 0 : o->stall_timeout_ns;
     s->gen++;
     s->clocks = (struct clocks){.fast_ns = S, .slow_ns = S};
@@ -391,8 +392,8 @@ void sidecar_start(struct world *w, struct host *h)
     e.start.unfinished = h->promote.alive; /* run_dir says so */
     e.start.adopt = h->adoption_requested;
     h->adoption_requested = false;
-    trace(w, host_name(h->index), "the sidecar starts%s, %s", s->released ? " (released)" : "",
-          e.start.remaining_ns ? "maybe to resume" : "no resume");
+    simlog(w, host_name(h->index), "the sidecar starts%s, %s", s->released ? " (released)" : "",
+           e.start.remaining_ns ? "maybe to resume" : "no resume");
     sidecar_feed(w, h, &e);
     start_guardian(w, h);
     heartbeat_send(w, h);
@@ -405,7 +406,7 @@ void sidecar_kill(struct world *w, struct host *h)
 
     if (!s->alive)
         return;
-    trace(w, host_name(h->index), "the sidecar is killed");
+    simlog(w, host_name(h->index), "the sidecar is killed");
     s->alive = false;
     s->gen++;
     s->stmt = -1;
@@ -413,5 +414,6 @@ void sidecar_kill(struct world *w, struct host *h)
         false;
     h->hooks[SLOT_SIDECAR].active = false; /* its children continue without a report */
     if (h->guardian.alive)
-        schedule(w, random_between(w, 10 * US, 2 * MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);
+        world_schedule(w, random_between(w, 10 * US, 2 * MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen,
+                       0);
 }

@@ -37,7 +37,7 @@ void state_save(struct world *w, struct host *h, const struct lease_command *c)
         arg |= ARG_FAILS;
     if (c->save.durable)
         arg |= ARG_DURABLE;
-    schedule(w, s->saved_at - w->now, EV_SAVED, h->index, 0, s->gen, arg);
+    world_schedule(w, s->saved_at - w->now, EV_SAVED, h->index, 0, s->gen, arg);
 }
 
 void state_on_saved(struct world *w, const struct event *e)

@@ -13,13 +13,14 @@ uint64_t statement_hop_ns(struct world *w)
 {
     uint64_t usual = w->options.network_ns;
 
-    return chance(w, 1) ? random_below(w, 40 * usual) : usual / 2 + random_below(w, usual);
+    return random_chance(w, 1) ? random_below(w, 40 * usual) : usual / 2 + random_below(w, usual);
 }
 
 uint64_t statement_delay_ns(struct world *w, const struct host *h)
 {
-    return fault_active(w, h, FAULT_SLOW) && chance(w, 40) ? random_below(w, w->options.timing.ttl_ns * 2 / 5)
-                                                           : 0;
+    return fault_active(w, h, FAULT_SLOW) && random_chance(w, 40)
+               ? random_below(w, w->options.timing.ttl_ns * 2 / 5)
+               : 0;
 }
 
 int statement_new(struct world *w)
@@ -53,7 +54,7 @@ static void answer(struct world *w, unsigned id, enum lease_result answer)
         w->delay_answers[s->host] && s->is_write ? random_below(w, w->options.timing.ttl_ns * 7 / 20) : 0;
 
     late += statement_delay_ns(w, &w->hosts[s->host]);
-    schedule(w, statement_hop_ns(w) + late, EV_STMT_ANSWER, 0, 0, 0, id);
+    world_schedule(w, statement_hop_ns(w) + late, EV_STMT_ANSWER, 0, 0, 0, id);
 }
 
 /* The age of a server as a client reads it when it connects: whole seconds, rounded down, and a tenth off. */
@@ -145,7 +146,7 @@ void statement_send(struct world *w, struct host *h, const struct lease_command 
     }
     s->connection = h->sidecar.connected[s->node];
     h->sidecar.stmt = id;
-    schedule(w, statement_hop_ns(w) + statement_delay_ns(w, h), EV_STMT, 0, 0, 0, (uint64_t)id);
+    world_schedule(w, statement_hop_ns(w) + statement_delay_ns(w, h), EV_STMT, 0, 0, 0, (uint64_t)id);
 }
 
 void statement_cancel(struct world *w, struct host *h, uint32_t op)
@@ -171,7 +172,7 @@ void statement_on_answer(struct world *w, unsigned id)
         s.answer = answer_written(true, s.replicated);
     h->sidecar.stmt = -1;
     stats.answers[s.answer]++;
-    if (s.answer == LEASE_RESULT_UNKNOWN || (s.answer == LEASE_RESULT_REFUSED && chance(w, 80)))
+    if (s.answer == LEASE_RESULT_UNKNOWN || (s.answer == LEASE_RESULT_REFUSED && random_chance(w, 80)))
         next_endpoint(w, h);
     memset(&e, 0, sizeof e);
     if (s.is_write) {
@@ -208,7 +209,7 @@ static void retry_later(struct world *w, unsigned id, enum event_kind kind, uint
         statement_free(w, id);
         return;
     }
-    schedule(w, delay + random_below(w, 2 * MS), kind, 0, 0, 0, id);
+    world_schedule(w, delay + random_below(w, 2 * MS), kind, 0, 0, 0, id);
 }
 
 /* True if the statement has reached a node that can handle it. */
@@ -249,7 +250,7 @@ static bool reach_node(struct world *w, unsigned id)
         connect(w, h, s->node);
         s->connection = n->instance;
     }
-    if (!n->primary || (w->now < w->refuse_until && chance(w, 60))) {
+    if (!n->primary || (w->now < w->refuse_until && random_chance(w, 60))) {
         s->non_primary = !n->primary;
         answer(w, id, LEASE_RESULT_REFUSED);
         return false;
@@ -338,7 +339,7 @@ void statement_on_arrival(struct world *w, unsigned id)
     s->executed = true;
     s->view = w->db.nodes[s->node].applied;
     s->node_gen = w->db.nodes[s->node].gen;
-    schedule(w, statement_hop_ns(w), EV_STMT_ORDER, 0, 0, 0, id);
+    world_schedule(w, statement_hop_ns(w), EV_STMT_ORDER, 0, 0, 0, id);
 }
 
 /* Certification fails if another transaction wrote the same row after this statement's snapshot. */
@@ -393,8 +394,8 @@ static void commit(struct world *w, unsigned id)
     record_last_row(w, s, w->db.head);
     if (takes)
         aim_at(w, h, 2 * w->options.aim_percent);
-    trace(w, "db", "committed: %s of %s, epoch %" PRIu64 " counter %" PRIu64, lease_write_name(s->kind),
-          host_name(s->host), s->row.version.epoch, s->row.version.counter);
+    simlog(w, "db", "committed: %s of %s, epoch %" PRIu64 " counter %" PRIu64, lease_write_name(s->kind),
+           host_name(s->host), s->row.version.epoch, s->row.version.counter);
     finish_commit(w, id);
 }
 
@@ -416,7 +417,8 @@ void statement_on_order(struct world *w, unsigned id)
         return;
     }
     if (w->now < w->db.stall_until) {
-        schedule(w, w->db.stall_until - w->now + random_below(w, 20 * MS) + 1, EV_STMT_ORDER, 0, 0, 0, id);
+        world_schedule(w, w->db.stall_until - w->now + random_below(w, 20 * MS) + 1, EV_STMT_ORDER, 0, 0, 0,
+                       id);
         return;
     }
     if (w->now < w->db.paused_until) {
@@ -465,5 +467,5 @@ void statement_send_guarded(struct world *w, struct host *h)
     s->epoch = h->controller.epoch;
     s->start = h->controller.start;
     s->give_up_at = w->now + 3 * w->options.timing.ttl_ns;
-    schedule(w, statement_hop_ns(w), EV_STMT, 0, 0, 0, (uint64_t)id);
+    world_schedule(w, statement_hop_ns(w), EV_STMT, 0, 0, 0, (uint64_t)id);
 }

@@ -17,12 +17,12 @@ static void set(struct world *w, struct host *h, uint32_t timeout_s)
 
     d->runs = true;
     d->timeout_s = timeout_s;
-    schedule(w, ns + random_below(w, ns / 200), EV_RESET, h->index, 0, ++d->set, 0);
+    world_schedule(w, ns + random_below(w, ns / 200), EV_RESET, h->index, 0, ++d->set, 0);
 }
 
 static void poll_later(struct world *w, struct host *h, uint64_t delay)
 {
-    schedule(w, delay, EV_WATCHDOG, h->index, 0, ++h->watchdog.poll_gen, 0);
+    world_schedule(w, delay, EV_WATCHDOG, h->index, 0, ++h->watchdog.poll_gen, 0);
 }
 
 /* The next watchdog_on_poll() sees all changes of the page. */
@@ -87,7 +87,7 @@ void watchdog_on_expiry(struct world *w, const struct event *e)
 
     if (!h->up || !h->watchdog.runs || h->watchdog.set != e->gen)
         return;
-    trace(w, host_name(h->index), "the watchdog resets the host");
+    simlog(w, host_name(h->index), "the watchdog resets the host");
     host_crash(w, h, false);
     h->no_restart = false;
 }

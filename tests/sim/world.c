@@ -12,7 +12,7 @@
 static struct {
     char text[LINES][220];
     unsigned long count;
-} trace_ring;
+} simlog_ring;
 
 /* ------------------------------------------------------------------ chance */
 
@@ -46,7 +46,7 @@ uint64_t random_between(struct world *w, uint64_t low, uint64_t high)
     return high <= low ? low : low + random_below(w, high - low + 1);
 }
 
-bool chance(struct world *w, unsigned percent)
+bool random_chance(struct world *w, unsigned percent)
 {
     return random_below(w, 100) < percent;
 }
@@ -58,8 +58,8 @@ static inline bool sooner(const struct event *a, const struct event *b)
     return a->at != b->at ? a->at < b->at : a->order < b->order;
 }
 
-void schedule(struct world *w, uint64_t delay, enum event_kind kind, unsigned a, unsigned b, uint32_t gen,
-              uint64_t arg)
+void world_schedule(struct world *w, uint64_t delay, enum event_kind kind, unsigned a, unsigned b,
+                    uint32_t gen, uint64_t arg)
 {
     struct event e = {.at = w->now + delay,
                       .order = w->order++,
@@ -169,7 +169,7 @@ static void dispatch_host(struct world *w, const struct event *e)
         if (!clock_timer_due(w, h, e))
             break;
         if (e->b == TIMER_GUARDIAN_WAKE)
-            schedule(w, 0, EV_GUARDIAN, e->a, 0, h->guardian.gen, 0);
+            world_schedule(w, 0, EV_GUARDIAN, e->a, 0, h->guardian.gen, 0);
         else
             sidecar_on_timer(w, h, (enum timer)e->b);
         break;
@@ -241,7 +241,7 @@ static void dispatch(struct world *w, const struct event *e)
     uint64_t until = blocked_until(w, e);
 
     if (until > w->now) {
-        schedule(w, until - w->now, (enum event_kind)e->kind, e->a, e->b, e->gen, e->arg);
+        world_schedule(w, until - w->now, (enum event_kind)e->kind, e->a, e->b, e->gen, e->arg);
         return;
     }
     switch ((unsigned)e->kind) {
@@ -286,18 +286,18 @@ void world_run(struct world *w)
 
 /* ------------------------------------------------------------------ beginning and end */
 
-void world_init(struct world *w, const struct options *o, bool tracing)
+void world_init(struct world *w, const struct options *o, bool logging)
 {
     uint64_t seed = o->seed;
 
     memset(w, 0, sizeof *w);
     w->options = *o;
-    w->tracing = tracing;
+    w->logging = logging;
     w->random[0] = splitmix(&seed);
     w->random[1] = splitmix(&seed);
     w->now = S; /* zero means "never" in many places */
-    if (tracing)
-        trace_ring.count = 0;
+    if (logging)
+        simlog_ring.count = 0;
     memset(w->to_node, true, sizeof w->to_node);
     memset(w->from_node, true, sizeof w->from_node);
     database_init(w);
@@ -313,10 +313,10 @@ void world_init(struct world *w, const struct options *o, bool tracing)
                                        .raw_ns = random_between(w, 10 * S, 1000000 * S),
                                        .asleep_ns = random_between(w, 0, 1000 * S)};
         clock_disturb(w, h);
-        schedule(w, random_below(w, 3 * S), EV_SIDECAR_UP, i, 0, 0, 0);
+        world_schedule(w, random_below(w, 3 * S), EV_SIDECAR_UP, i, 0, 0, 0);
     }
-    schedule(w, random_between(w, 10 * S, o->timing.ttl_ns * 2), EV_FAULT, 0, 0, 0, 0);
-    schedule(w, o->chaos_ns, EV_HEAL, 0, 0, 0, 0);
+    world_schedule(w, random_between(w, 10 * S, o->timing.ttl_ns * 2), EV_FAULT, 0, 0, 0, 0);
+    world_schedule(w, o->chaos_ns, EV_HEAL, 0, 0, 0, 0);
 }
 
 void world_deinit(struct world *w)
@@ -334,25 +334,25 @@ const char *host_name(unsigned host)
     return names[host];
 }
 
-void trace_line(struct world *w, const char *who, const char *format, ...)
+void simlog_line(struct world *w, const char *source, const char *format, ...)
 {
-    char *line = trace_ring.text[trace_ring.count++ % LINES];
+    char *line = simlog_ring.text[simlog_ring.count++ % LINES];
     va_list ap;
-    int n = snprintf(line, sizeof trace_ring.text[0], "%10.4f %-5s ", (double)w->now / 1e9, who);
+    int n = snprintf(line, sizeof simlog_ring.text[0], "%10.4f %-5s ", (double)w->now / 1e9, source);
 
     va_start(ap, format);
-    vsnprintf(line + n, sizeof trace_ring.text[0] - (size_t)n, format, ap);
+    vsnprintf(line + n, sizeof simlog_ring.text[0] - (size_t)n, format, ap);
     va_end(ap);
     if (w->verbose)
         puts(line);
 }
 
-void trace_print(unsigned last)
+void simlog_print(unsigned last)
 {
-    unsigned long from = trace_ring.count > last ? trace_ring.count - last : 0;
+    unsigned long from = simlog_ring.count > last ? simlog_ring.count - last : 0;
 
-    if (trace_ring.count - from > LINES)
-        from = trace_ring.count - LINES;
-    for (unsigned long i = from; i < trace_ring.count; i++)
-        printf("    %s\n", trace_ring.text[i % LINES]);
+    if (simlog_ring.count - from > LINES)
+        from = simlog_ring.count - LINES;
+    for (unsigned long i = from; i < simlog_ring.count; i++)
+        printf("    %s\n", simlog_ring.text[i % LINES]);
 }

@@ -232,7 +232,7 @@ struct world {
     uint64_t now, order, random[2];
     struct event *heap;
     size_t heap_count, heap_size;
-    bool ended, healed, tracing;
+    bool ended, healed, logging;
     bool verbose; /* print every line as it happens */
     bool recording;
     struct host hosts[HOSTS_MAX];
@@ -265,20 +265,20 @@ static inline bool nonces_equal(const struct lease_nonce *a, const struct lease_
 }
 
 /* world.c */
-void world_init(struct world *w, const struct options *o, bool tracing);
+void world_init(struct world *w, const struct options *o, bool logging);
 void world_deinit(struct world *w);
 void world_run(struct world *w);
-void schedule(struct world *w, uint64_t delay, enum event_kind kind, unsigned a, unsigned b, uint32_t gen,
-              uint64_t arg);
+void world_schedule(struct world *w, uint64_t delay, enum event_kind kind, unsigned a, unsigned b,
+                    uint32_t gen, uint64_t arg);
 uint64_t random_u64(struct world *w);
 uint64_t random_below(struct world *w, uint64_t n);
 uint64_t random_between(struct world *w, uint64_t low, uint64_t high);
-bool chance(struct world *w, unsigned percent);
+bool random_chance(struct world *w, unsigned percent);
 /* Active only while a failing seed is rerun, so the hot path formats nothing. */
-#define trace(w, ...) ((w)->tracing ? trace_line((w), __VA_ARGS__) : (void)0)
-void trace_line(struct world *w, const char *who, const char *format, ...)
+#define simlog(w, ...) ((w)->logging ? simlog_line((w), __VA_ARGS__) : (void)0)
+void simlog_line(struct world *w, const char *source, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-void trace_print(unsigned last);
+void simlog_print(unsigned last);
 const char *host_name(unsigned host);
 
 /* clock.c */
