@@ -11,6 +11,7 @@
 #include "daemon/stall_status.h"
 #include "db/bar.h"
 #include "db/member_status.h"
+#include "util/utf8.h"
 
 #define CELL_MAX (2 * ROWS_TEXT_MAX + 128)
 
@@ -194,7 +195,7 @@ int listing_print_table(const struct listing *l, bool long_list, FILE *f)
 static void copy_row(const struct table *t, size_t row, char ret[NOTICE_COLUMNS][CELL_MAX])
 {
     for (size_t c = 0; c < NOTICE_COLUMNS; c++)
-        table_sanitise(ret[c], CELL_MAX, table_text(t, row, c));
+        utf8_copy(ret[c], CELL_MAX, table_text(t, row, c));
 }
 
 static size_t shown_alarms(const struct listing *l)

@@ -7,6 +7,7 @@
 
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/utf8.h"
 
 #define WATCH_STEP_MS   250
 #define COMMIT_LIMIT_NS (2 * LEASE_NS_PER_S)
@@ -48,8 +49,8 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
                              .held = is_true(t, 0),
                              .stopped = is_true(t, 2),
                              .retired = is_true(t, 3)};
-    table_sanitise(m->holder, sizeof m->holder, table_text(t, 0, 1));
-    table_sanitise(m->retired_by, sizeof m->retired_by, table_text(t, 0, 4));
+    utf8_copy(m->holder, sizeof m->holder, table_text(t, 0, 1));
+    utf8_copy(m->retired_by, sizeof m->retired_by, table_text(t, 0, 4));
     return CLI_OK;
 }
 

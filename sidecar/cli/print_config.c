@@ -6,7 +6,7 @@
 
 #include "config/options.h"
 #include "cli/times.h"
-#include "util/parse.h"
+#include "util/format.h"
 #include "util/wordlist.h"
 
 #define VALUE_MAX   ((sizeof(struct config_webhook) + 512) * 2 * CONFIG_WEBHOOKS_MAX)

@@ -12,6 +12,7 @@
 #include "cli/ca_file.h"
 #include "cli/service.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/parse.h"
 
 #define TEXT_MAX         32768

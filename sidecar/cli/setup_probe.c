@@ -12,6 +12,7 @@
 #include "doctor/check.h"
 #include "util/address.h"
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 #define TTL_MIN_S 4 /* s: what was measured on tuned clusters */
 
@@ -62,7 +63,7 @@ static int query_text(struct blocking *db, const char *sql, size_t column, char 
     if (r != BLOCKING_OK)
         return session_failed("cannot query the database", r, &error);
     if (t->rows > 0)
-        table_sanitise(buf, size, table_text(t, 0, column));
+        utf8_copy(buf, size, table_text(t, 0, column));
     return CLI_OK;
 }
 

@@ -5,7 +5,7 @@
 
 #include "config/config.h"
 #include "config/options.h"
-#include "util/parse.h"
+#include "util/format.h"
 
 #define ABSURD_NS   (LEASE_NS_PER_S * 3600 * 1000) /* sums of a few of these still fit */
 #define ELECTION_NS (300 * LEASE_NS_PER_MS)        /* the turns of two other members, plus a statement */

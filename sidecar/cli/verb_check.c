@@ -14,7 +14,6 @@
 #include "doctor/check.h"
 #include "doctor/collect.h"
 #include "hook/hook.h"
-#include "util/parse.h"
 
 static int exit_code(const struct findings *f, bool unreadable_password)
 {

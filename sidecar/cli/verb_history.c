@@ -9,6 +9,7 @@
 #include "db/statement.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/utf8.h"
 
 #define SINCE_DEFAULT_NS (LEASE_NS_PER_S * 3600 * 24)
 #define CELL_MAX         (4 * ROWS_TEXT_MAX + 1) /* a character has up to four bytes */
@@ -31,16 +32,15 @@ static int read_oldest(struct blocking *db, const char *lease, char *ret, size_t
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
-    struct statement s;
+    struct strbuf s;
     char sql[256];
 
-    statement_init(&s, sql, sizeof sql);
-    statement_add(&s,
-                  "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d",
-                  lease, SHOWN_MAX);
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d",
+               lease, SHOWN_MAX);
     int r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, false, sql, &t, &error);
 
-    table_sanitise(ret, size, r == 0 ? table_text(t, 0, 0) : "");
+    utf8_copy(ret, size, r == 0 ? table_text(t, 0, 0) : "");
     return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
 }
 
@@ -48,21 +48,20 @@ static int read_oldest(struct blocking *db, const char *lease, char *ret, size_t
 static int read_history(struct blocking *db, const char *lease, uint64_t since_ns, struct table **ret)
 {
     struct blocking_error error = {0};
-    struct statement s;
+    struct strbuf s;
     char sql[512], oldest[32];
     int r = read_oldest(db, lease, oldest, sizeof oldest);
 
     if (r != CLI_OK)
         return r;
-    statement_init(&s, sql, sizeof sql);
-    statement_add(&s,
-                  "SELECT at, member, epoch, what, reason, who FROM (SELECT * FROM galera_lease.history "
-                  "WHERE lease = '%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND",
-                  lease, since_ns / LEASE_NS_PER_S);
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s,
+               "SELECT at, member, epoch, what, reason, who FROM (SELECT * FROM galera_lease.history "
+               "WHERE lease = '%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND",
+               lease, since_ns / LEASE_NS_PER_S);
     if (oldest[0])
-        statement_add(&s, " AND at >= '%s'", oldest);
-    statement_add(&s, " ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number",
-                  SHOWN_MAX + 1);
+        strbuf_add(&s, " AND at >= '%s'", oldest);
+    strbuf_add(&s, " ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number", SHOWN_MAX + 1);
     r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, false, sql, ret, &error);
     return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
 }
@@ -70,7 +69,7 @@ static int read_history(struct blocking *db, const char *lease, uint64_t since_n
 /* Database text is untrusted: no control character may reach the terminal. */
 static const char *cell(const struct table *t, size_t row, size_t column, char *buf, size_t size)
 {
-    table_sanitise(buf, size, table_text(t, row, column));
+    utf8_copy(buf, size, table_text(t, row, column));
     return buf;
 }
 

@@ -8,6 +8,7 @@
 #include "db/bar.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 /*
  * Reads the hold and the open alarms. Avoids the view of alarms: in an older schema it is slow with a long
@@ -60,8 +61,8 @@ static void read_local_reason(const struct config *config, struct listing *listi
 
     if (!answers)
         return;
-    table_sanitise(reason, sizeof reason, status_file_text(status, "why_not_leader"));
-    table_sanitise(action, sizeof action, status_file_text(status, "action"));
+    utf8_copy(reason, sizeof reason, status_file_text(status, "why_not_leader"));
+    utf8_copy(action, sizeof action, status_file_text(status, "action"));
     listing->local_reason = reason[0] ? reason : NULL;
     listing->local_action = action;
 }

@@ -12,7 +12,7 @@
 #include "daemon/stall_status.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
-#include "util/parse.h"
+#include "util/utf8.h"
 
 #define STATUS_TEXT_MAX 512
 
@@ -33,7 +33,7 @@ static void line(const char *title, const json_t *o, const char *key, const char
     char clean[STATUS_TEXT_MAX];
 
     snprintf(clean, sizeof clean, "%s", text && text[0] ? text : otherwise);
-    parse_sanitise(clean);
+    utf8_sanitise(clean);
     if (clean[0])
         printf("%-12s%s\n", title, clean);
 }
@@ -47,7 +47,7 @@ static void endpoint_line(const json_t *e)
     snprintf(clean, sizeof clean, "%s%s%s%s", text ? text : "?",
              json_is_true(json_object_get(e, "in_use")) ? " (in use)" : "", error && error[0] ? ": " : "",
              error ? error : "");
-    parse_sanitise(clean);
+    utf8_sanitise(clean);
     printf("%-12s%s\n", "endpoint:", clean);
 }
 
@@ -67,14 +67,14 @@ static void reload_lines(const json_t *r)
 
     snprintf(text, sizeof text, "%s%s%s", when, error && error[0] ? " REFUSED, nothing changed: " : "",
              error ? error : "");
-    parse_sanitise(text);
+    utf8_sanitise(text);
     printf("%-12s%s\n", "reloaded:", text);
     text[0] = '\0';
     json_array_foreach(json_object_get(r, "waits_for_restart"), i,
                        o) if (json_string_value(o) && length < sizeof text) length +=
         (size_t)snprintf(text + length, sizeof text - length, "%s%s", i > 0 ? ", " : "",
                          json_string_value(o));
-    parse_sanitise(text);
+    utf8_sanitise(text);
     if (text[0])
         printf("%-12sa restart, to change %s\n", "waits for:", text);
 }
@@ -87,11 +87,11 @@ static void receiver_line(const json_t *r)
     char title[STATUS_TEXT_MAX], clean[STATUS_TEXT_MAX];
 
     snprintf(title, sizeof title, "%s:", name ? name : "?");
-    parse_sanitise(title);
+    utf8_sanitise(title);
     snprintf(clean, sizeof clean, "%lld delivered, %lld failed, %lld dropped, %lld waiting%s%s",
              number_of(r, "delivered"), number_of(r, "failed"), number_of(r, "dropped"),
              number_of(r, "waiting"), error && error[0] ? ": " : "", error ? error : "");
-    parse_sanitise(clean);
+    utf8_sanitise(clean);
     printf("%-12s%s\n", title, clean);
 }
 
@@ -105,7 +105,7 @@ static void health_line(const json_t *h)
     if (!state)
         return;
     snprintf(clean, sizeof clean, "%s%s%s", state, reason && reason[0] ? ": " : "", reason ? reason : "");
-    parse_sanitise(clean);
+    utf8_sanitise(clean);
     printf("%-12s%s\n", "health URL:", clean);
 }
 
@@ -119,7 +119,7 @@ static void error_line(const json_t *s)
     if (!error || !error[0])
         return;
     snprintf(clean, sizeof clean, "%s", error);
-    parse_sanitise(clean);
+    utf8_sanitise(clean);
     listing_format_age(now > at ? (uint64_t)(now - at) * 1000 : 0, age, sizeof age);
     printf("%-12s%s%s%s%s\n", "last error:", clean, at > 0 ? " (" : "", at > 0 ? age : "",
            at > 0 ? " ago)" : "");
@@ -145,7 +145,7 @@ static void stall_line(const json_t *stall, bool current)
 
     if (!current || !json_is_object(stall))
         return;
-    table_sanitise(clean, sizeof clean, status_file_text(stall, "text"));
+    utf8_copy(clean, sizeof clean, status_file_text(stall, "text"));
     listing_format_age((uint64_t)number_of(stall, "age_ms"), age, sizeof age);
     printf("%-12s%s (last write %s ago)\n", "database:", clean, age);
 }

@@ -55,7 +55,7 @@ static int report_refusal(const struct job *job, int r, const struct blocking_er
 static int call_procedure(struct job *job, const char *reason)
 {
     struct blocking_error error = {0};
-    struct statement s;
+    struct strbuf s;
     char sql[1024];
     uint64_t changed = 0;
     int r = session_open(job->options, job->config, true, &job->seen.db);
@@ -64,13 +64,13 @@ static int call_procedure(struct job *job, const char *reason)
         r = session_lease(job->seen.db, false, job->config->name, &job->seen.row);
     if (r != CLI_OK)
         return r;
-    statement_init(&s, sql, sizeof sql);
-    statement_add(&s, "CALL galera_lease.%s('%s'", job->verb, job->config->name);
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, "CALL galera_lease.%s('%s'", job->verb, job->config->name);
     if (reason) {
-        statement_add(&s, ", ");
+        strbuf_add(&s, ", ");
         statement_quote(&s, reason, ROWS_TEXT_MAX);
     }
-    statement_add(&s, ")");
+    strbuf_add(&s, ")");
     do /* renewals write the same row */
         r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(job->seen.db, sql, &changed, &error);
     while (r == BLOCKING_FAILED && blocking_conflict(&error));

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "config/reader.h"
+#include "util/format.h"
 #include "util/parse.h"
 #include "http/client.h"
+#include "util/utf8.h"
 
 #define MESSAGE_SIZE sizeof((struct config_errors *)0)->list[0]
 
@@ -18,7 +20,7 @@ static void put(const struct config_reader *r, char *buf, struct config_line at,
     int begin = snprintf(text, sizeof text, "%s%s", kind, r->within ? r->within : "");
 
     vsnprintf(text + begin, sizeof text - (size_t)begin, format, args);
-    parse_sanitise(text);
+    utf8_sanitise(text);
     if (at.line > 0)
         snprintf(number, sizeof number, ":%d", at.line);
     snprintf(buf, MESSAGE_SIZE, "%.255s%s: %s", at.file ? at.file : r->path, number, text);

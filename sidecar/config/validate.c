@@ -10,6 +10,7 @@
 #include "config/watchdog.h"
 #include "hook/hook.h"
 #include "http/redirect.h"
+#include "util/format.h"
 #include "util/parse.h"
 
 /* Shows the calculation for times that were refused. */

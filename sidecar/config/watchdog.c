@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "util/parse.h"
+#include "util/format.h"
 
 #define TTL_MAX_S 3600
 #define SILENT_NS (10 * LEASE_NS_PER_S) /* outlasts the loss of a node at default timeouts */

@@ -9,6 +9,7 @@
 #include "daemon/node.h"
 #include "proc/pidref.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/log.h"
 
 #define MINUTE_NS    UINT64_C(60000000000)
@@ -28,7 +29,7 @@ static void on_output(void *userdata)
 {
     struct controller_tree *t = userdata;
     struct controller *c = t->owner;
-    uint64_t now = hook_now_ns();
+    uint64_t now = clocks_boot_ns();
 
     if (now - c->minute_ns >= MINUTE_NS) {
         c->minute_ns = now;

@@ -8,7 +8,7 @@
 #include "daemon/node.h"
 #include "util/fsio.h"
 #include "util/log.h"
-#include "util/parse.h"
+#include "util/utf8.h"
 
 #define QUERY_TICKS 3
 
@@ -23,7 +23,7 @@ static void read_exit_status(const char *run_dir, uint64_t epoch, char *ret, siz
     if (fsio_read(path, line, sizeof line, &length) < 0 || strncmp(line, prefix, prefix_length) != 0)
         return;
     line[strcspn(line, "\n")] = '\0';
-    table_sanitise(ret, size, line + prefix_length);
+    utf8_copy(ret, size, line + prefix_length);
 }
 
 static void report_crash(struct node *n, uint64_t at_ms)
@@ -35,7 +35,7 @@ static void report_crash(struct node *n, uint64_t at_ms)
 
     read_exit_status(n->config->run_dir, event.epoch, status, sizeof status);
     snprintf(reason, sizeof reason, "%s%s%s", cause, status[0] ? ": " : "", status);
-    parse_sanitise(reason); /* a character may have been cut */
+    utf8_sanitise(reason); /* a character may have been cut */
     log_warning("crashed", "The controller ended by itself, failed its checks or did not start",
                 "Read the controller's log", "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s",
                 n->config->name, n->config->member, cause, event.epoch,

@@ -19,6 +19,7 @@
 #include "proc/priority.h"
 #include "state/adoption.h"
 #include "util/build_version.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/journal.h"
 #include "util/log.h"
@@ -180,10 +181,10 @@ static int prepare(struct node *n, struct lease_saved_state *memory)
  */
 static void flush_writes(struct node *n)
 {
-    uint64_t started = hook_now_ns(), retried = 0;
+    uint64_t started = clocks_boot_ns(), retried = 0;
 
     while (!client_idle(n->client)) {
-        uint64_t now = hook_now_ns();
+        uint64_t now = clocks_boot_ns();
 
         if (now - started >= (client_connected(n->client) ? FLUSH_NS : FLUSH_UNCONNECTED_NS))
             break;

@@ -125,8 +125,8 @@ bool dashboard_reply(struct dashboard_reader *d, const struct double_buffer *b,
     double_buffer_read(b, BUFFER_EVENTS, &d->own_events_version, &d->own_events, sizeof d->own_events);
     _cleanup_(freep) char *text = dashboard_json(&data, site, v, now);
 
-    text_add(&r->body, "%s\n", text ? text : "no memory");
-    r->status = text && !r->body.cut ? 200 : 500;
+    strbuf_add(&r->body, "%s\n", text ? text : "no memory");
+    r->status = text && !r->body.overflow ? 200 : 500;
     r->type = text ? "application/json" : "text/plain; charset=utf-8";
     return true;
 }

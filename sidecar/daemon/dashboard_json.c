@@ -10,6 +10,7 @@
 #include "db/client.h"
 #include "db/member_status.h"
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 #define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_EVENTS_MAX)
 #define TIME_MAX   32
@@ -34,7 +35,7 @@ static json_t *text_json(const char *text)
 {
     char clean[TABLE_CELL_MAX + 1];
 
-    table_sanitise(clean, sizeof clean, text);
+    utf8_copy(clean, sizeof clean, text);
     return json_string(clean);
 }
 

@@ -8,8 +8,9 @@
 #include "daemon/node.h"
 #include "db/answer.h"
 #include "db/worker.h"
+#include "util/clocks.h"
 #include "util/log.h"
-#include "util/parse.h"
+#include "util/utf8.h"
 
 #define ERROR_REPEAT_NS (30 * LEASE_NS_PER_S)
 
@@ -20,14 +21,14 @@ void errors_set_last(struct node *n, const char *format, ...)
 
     va_start(args, format);
     vsnprintf(n->errors.last, sizeof n->errors.last, format, args);
-    parse_sanitise(n->errors.last);
+    utf8_sanitise(n->errors.last);
     va_end(args);
     n->errors.last_at = (int64_t)time(NULL);
 }
 
 static bool logged_within(struct node *n, const char *text, uint64_t repeat_ns)
 {
-    uint64_t now = hook_now_ns();
+    uint64_t now = clocks_boot_ns();
     unsigned oldest = 0;
 
     for (unsigned i = 0; i < ERRORS_RECENT; i++) {

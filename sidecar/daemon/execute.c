@@ -1,5 +1,6 @@
 /* Performs what the core returned. It decides nothing: each command has one meaning. */
 #include "daemon/node.h"
+#include "util/clocks.h"
 #include "util/log.h"
 
 static void answer_refused(struct node *n, uint32_t op, bool is_write)
@@ -8,7 +9,7 @@ static void answer_refused(struct node *n, uint32_t op, bool is_write)
 
     /* Not accepted by the router: certainly not sent. */
     if (is_write) {
-        counters_write_answered(&n->counters, LEASE_RESULT_REFUSED, hook_now_ns());
+        counters_write_answered(&n->counters, LEASE_RESULT_REFUSED, clocks_boot_ns());
         e.write.op = op;
         e.write.result = LEASE_RESULT_REFUSED;
     } else {
@@ -47,7 +48,7 @@ static void perform(struct node *n, const struct lease_command *c)
                   n->config->name, lease_write_name(c->write.kind),
                   (unsigned long long)c->write.wanted.version.epoch,
                   (unsigned long long)c->write.wanted.version.counter);
-        counters_write_sent(&n->counters, c->write.kind, hook_now_ns());
+        counters_write_sent(&n->counters, c->write.kind, clocks_boot_ns());
         if (client_write(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
                          requests_hold_reason(n, &c->write.wanted)) < 0)
             answer_refused(n, c->write.op, true);

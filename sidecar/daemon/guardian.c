@@ -11,6 +11,7 @@
 #include "daemon/directories.h"
 #include "daemon/node.h"
 #include "guardian/device.h"
+#include "util/clocks.h"
 #include "util/log.h"
 
 #define GUARDIAN_RETRY_NS (100 * LEASE_NS_PER_MS)
@@ -70,7 +71,7 @@ static void on_guardian_end(void *userdata)
                   "If it dies repeatedly, the lease is released",
                   NULL, "lease=%s status=\"%s\"", n->config->name, strchr(n->errors.last, ':') + 2);
     node_feed(n, &e);
-    if (hook_now_ns() - n->guardian.started_ns > GUARDIAN_RETRY_NS)
+    if (clocks_boot_ns() - n->guardian.started_ns > GUARDIAN_RETRY_NS)
         guardian_start(n);
     else
         loop_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, n);
@@ -82,7 +83,7 @@ void guardian_start(void *userdata)
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_UP}};
     int r = guardian_process_start(&n->guardian.process);
 
-    n->guardian.started_ns = hook_now_ns();
+    n->guardian.started_ns = clocks_boot_ns();
     n->counters.guardian_starts += r == 0;
     if (r == 0)
         r = loop_watch(n->loop, n->guardian.process.pidfd, on_guardian_end, n);

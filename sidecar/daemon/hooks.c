@@ -5,6 +5,7 @@
 
 #include "controller/process.h"
 #include "daemon/node.h"
+#include "util/clocks.h"
 #include "util/log.h"
 
 #define HOOK_EVERY 12 /* checks of a follower: once a minute */
@@ -131,7 +132,7 @@ static void hook_ended(struct node *n, enum hook_outcome outcome)
 
     log_outcome(n, outcome);
     counters_hook_ended(&n->counters, counted_as(n->hooks.kind),
-                        outcome != HOOK_OK && outcome != HOOK_STOPPED, hook_now_ns());
+                        outcome != HOOK_OK && outcome != HOOK_STOPPED, clocks_boot_ns());
     if (n->hooks.kind == LEASE_HOOK_PROMOTE) {
         controller_take(&n->controller, &n->hooks.run);
         crash_cleanup_unmark_promote(n);
@@ -243,7 +244,7 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
 
         char why[HOOK_LINE_MAX], quoted[HOOK_LINE_MAX * 2];
 
-        counters_hook_ended(&n->counters, counted_as(c->hook.hook), true, hook_now_ns());
+        counters_hook_ended(&n->counters, counted_as(c->hook.hook), true, clocks_boot_ns());
         log_error("hook-start",
                   "Cannot start the hook, so it has failed. After promote the lease is released. After "
                   "demote or check the guardian may fence the controller",
@@ -275,7 +276,7 @@ void hooks_start(struct node *n, const struct lease_command *c)
 {
     n->hooks.kind = c->hook.hook;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
-    counters_hook_started(&n->counters, counted_as(c->hook.hook), hook_now_ns());
+    counters_hook_started(&n->counters, counted_as(c->hook.hook), clocks_boot_ns());
     if (is_routine(n, c)) {
         bool scan_rogue =
             command_rogue_possible(lease_role_name(n->lease.role), lease_reason_name(c->hook.reason));
@@ -307,7 +308,7 @@ static void on_quick_check(void *userdata)
     if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_lives(&n->controller))) {
         struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = result_of(outcome)}};
 
-        counters_hook_ended(&n->counters, COUNTERS_CHECK, false, hook_now_ns());
+        counters_hook_ended(&n->counters, COUNTERS_CHECK, false, clocks_boot_ns());
         n->hooks.check_code = 0;
         node_feed(n, &e);
         return;
@@ -340,7 +341,7 @@ void hooks_kill(struct node *n, uint32_t id)
                     (unsigned long long)n->hooks.run.epoch,
                     late ? "its budget is used up" : "something else is more urgent");
     /* A hook that is killed for more urgent work does not count as failed. */
-    counters_hook_ended(&n->counters, counted_as(n->hooks.kind), late, hook_now_ns());
+    counters_hook_ended(&n->counters, counted_as(n->hooks.kind), late, clocks_boot_ns());
     if (!n->hooks.quick_check_running) {
         unwatch_hook(n);
         hook_deinit(&n->hooks.run); /* kills the hook and its remaining processes */

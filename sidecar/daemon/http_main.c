@@ -16,7 +16,7 @@
 #include "proc/confine.h"
 #include "proc/priority.h"
 #include "util/build_version.h"
-#include "util/program.h"
+#include "util/executable.h"
 
 #define NICE          5 /* under load the lease comes first */
 #define POLL_MS       1000
@@ -61,7 +61,7 @@ static bool on_request(void *userdata, const char *path, const struct http_count
     double_buffer_read(p->double_buffer, BUFFER_VIEW, &p->view_version, &p->view, sizeof p->view);
     struct view_now now = {.clocks = p->view.at,
                            .wall_s = (int64_t)time(NULL),
-                           .old_build = program_replaced(getpid()),
+                           .old_build = executable_replaced(getpid()),
                            .requests = counts->requests,
                            .connections = counts->connections,
                            .dropped = counts->dropped};

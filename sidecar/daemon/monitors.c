@@ -7,8 +7,9 @@
 #include "daemon/node.h"
 #include "monitor/drift.h"
 #include "monitor/health_probe.h"
+#include "util/clocks.h"
 #include "util/log.h"
-#include "util/parse.h"
+#include "util/utf8.h"
 
 #define END_TIMEOUT_NS      (100 * LEASE_NS_PER_MS)
 #define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
@@ -226,8 +227,8 @@ static void on_start_check(void *userdata)
     if (!poller_take(m->start, &result))
         return;
     start_problem_set(&o, "%s", result.text);
-    parse_sanitise(o.reason);
-    parse_sanitise(o.remedy);
+    utf8_sanitise(o.reason);
+    utf8_sanitise(o.remedy);
     m->start_awaited_ns = 0;
     bool changed = strcmp(o.reason, m->start_problem.reason) != 0;
 
@@ -327,7 +328,7 @@ void monitors_after_step(struct node *n)
     struct monitors *m = &n->monitors;
 
     atomic_store(&m->leading_epoch, l->role == LEASE_LEADER ? l->own.epoch : 0);
-    if (hook_now_ns() >= m->start_awaited_ns)
+    if (clocks_boot_ns() >= m->start_awaited_ns)
         m->start_awaited_ns = 0;
     if (!l->exited && is_fit(n) != m->reported_fit)
         report_fitness(n);
@@ -421,7 +422,7 @@ static void start_files(struct node *n)
 
 void monitors_start(struct node *n)
 {
-    n->monitors.start_awaited_ns = hook_now_ns() + START_CHECK_WAIT_NS;
+    n->monitors.start_awaited_ns = clocks_boot_ns() + START_CHECK_WAIT_NS;
     start(n, "start", run_start_check, n->config->timing.check_interval_ns, on_start_check,
           &n->monitors.start);
     if (n->config->precheck[0])

@@ -10,6 +10,7 @@
 
 #include "controller/process.h"
 #include "db/worker.h"
+#include "util/clocks.h"
 #include "util/log.h"
 #include "util/service.h"
 
@@ -48,7 +49,7 @@ static void step(struct node *n, struct lease_event *event)
         subtract_elapsed(n, &event->start); /* after the clock sample that the deadline counts from */
     n->tracing.current_event = event;
     lease_step(&n->lease, event, &commands);
-    counters_fencing(&n->counters, n->lease.guardian.fencing, hook_now_ns());
+    counters_fencing(&n->counters, n->lease.guardian.fencing, clocks_boot_ns());
     http_view_step(n); /* /leader must say no before a hook or the guardian acts */
     tracing_step(&n->tracing, &n->lease, event, &commands);
     execute_commands(n, &commands);
@@ -216,7 +217,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
         e.write.op = a->id;
         e.write.result = a->answer;
         e.write.denied = a->denied;
-        counters_write_answered(&n->counters, a->answer, hook_now_ns());
+        counters_write_answered(&n->counters, a->answer, clocks_boot_ns());
         node_feed(n, &e);
         requests_on_renewal(n, a);
         break;
@@ -269,7 +270,7 @@ static void on_tick(void *userdata)
     struct node *n = userdata;
 
     status_measure(n);
-    client_tick(n->client, hook_now_ns());
+    client_tick(n->client, clocks_boot_ns());
     monitors_check_endpoint(n);
     http_view_tick(n);
     guardian_tick(n);

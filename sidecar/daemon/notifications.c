@@ -8,8 +8,9 @@
 
 #include "daemon/node.h"
 #include "notify/webhook.h"
+#include "util/clocks.h"
 #include "util/log.h"
-#include "util/parse.h"
+#include "util/utf8.h"
 
 #define END_TIMEOUT_NS LEASE_NS_PER_S
 #define PAUSE_NS       LEASE_NS_PER_S /* after a webhook's first failure; doubled up to PAUSE_MAX_NS */
@@ -241,7 +242,7 @@ void notifications_on_note(struct node *n, const struct lease_command *c, const 
     snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(role ? c->note.from : n->lease.role));
     snprintf(notice.role, sizeof notice.role, "%s", lease_role_name(role ? c->note.role : n->lease.role));
     snprintf(notice.reason, sizeof notice.reason, "%s", event->reason);
-    parse_sanitise(notice.reason); /* the last character may be cut, which JSON rejects */
+    utf8_sanitise(notice.reason); /* the last character may be cut, which JSON rejects */
     for (size_t i = 0; i < n->notifications.count; i++) {
         struct receiver *r = n->notifications.receivers[i];
 
@@ -259,13 +260,13 @@ void notifications_set_budget(struct notifications *a, uint64_t budget_ns)
 /* Stops all queues together, so that a hanging receiver does not use up the time of the others. */
 void notifications_end(struct notifications *a)
 {
-    uint64_t end = hook_now_ns() + END_TIMEOUT_NS;
+    uint64_t end = clocks_boot_ns() + END_TIMEOUT_NS;
 
     for (size_t i = 0; i < a->count; i++)
         delivery_queue_stop(a->receivers[i]->delivery_queue);
     while (a->count > 0) {
         struct receiver *r = a->receivers[--a->count];
-        uint64_t now = hook_now_ns();
+        uint64_t now = clocks_boot_ns();
 
         if (delivery_queue_end(r->delivery_queue, now < end ? end - now : 0)) {
             pthread_mutex_destroy(&r->lock);

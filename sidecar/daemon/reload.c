@@ -13,8 +13,8 @@
 #include "daemon/node.h"
 #include "config/options.h"
 #include "db/backoff.h"
+#include "util/format.h"
 #include "util/log.h"
-#include "util/parse.h"
 #include "util/thread.h"
 
 struct reload {

@@ -8,7 +8,7 @@
 
 #include "daemon/node.h"
 #include "util/log.h"
-#include "util/parse.h"
+#include "util/utf8.h"
 
 static enum log_level level_of(enum lease_note note)
 {
@@ -173,7 +173,7 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
     } else {
         snprintf(buf, size, "%s", lease_reason_name(reason));
     }
-    parse_sanitise(buf); /* a character may have been cut */
+    utf8_sanitise(buf); /* a character may have been cut */
 }
 
 static void log_double(const struct node *n)

@@ -11,8 +11,9 @@
 #include <string.h>
 
 #include "daemon/node.h"
+#include "util/clocks.h"
 #include "util/log.h"
-#include "util/parse.h"
+#include "util/utf8.h"
 
 #define UNFINISHED_OUTCOME "unknown: the sidecar that had begun it ended; the history tells what came of it"
 
@@ -67,7 +68,7 @@ static void end_unconfirmed(struct node *n)
 static void end_overdue(struct node *n)
 {
     if (n->requests.state == REQUEST_EXECUTED && n->requests.current.action == ACTION_UNHOLD &&
-        hook_now_ns() - n->requests.executed_ns > 2 * n->config->timing.ttl_ns)
+        clocks_boot_ns() - n->requests.executed_ns > 2 * n->config->timing.ttl_ns)
         finish(
             n,
             "refused: not confirmed in time, because the state file or the database cannot be written; the "
@@ -84,7 +85,7 @@ void requests_on_renewal(struct node *n, const struct client_answer *a)
 {
     if (!a->requests_known)
         return;
-    n->requests.announced_ns = hook_now_ns();
+    n->requests.announced_ns = clocks_boot_ns();
     if (a->requests_open)
         query_requests(n);
 }
@@ -94,7 +95,7 @@ static bool renewals_announce_requests(const struct node *n)
 {
     const struct lease_timing *t = &n->config->timing;
 
-    return t->renew_ns <= t->poll_ns && hook_now_ns() - n->requests.announced_ns < 2 * t->poll_ns;
+    return t->renew_ns <= t->poll_ns && clocks_boot_ns() - n->requests.announced_ns < 2 * t->poll_ns;
 }
 
 static void poll_in(struct node *n, unsigned polls)
@@ -232,7 +233,7 @@ static void execute_request(struct node *n)
         e.request.hold_ns = q->hold_ms * LEASE_NS_PER_MS;
         n->requests.hold_id = q->id;
         snprintf(n->requests.hold_reason, sizeof n->requests.hold_reason, "%s: %s", q->who, q->reason);
-        parse_sanitise(n->requests.hold_reason); /* a character may have been cut */
+        utf8_sanitise(n->requests.hold_reason); /* a character may have been cut */
         break;
     case ACTION_UNHOLD:
         if (lease_hold_left_ns(&n->lease) == 0) {
@@ -248,7 +249,7 @@ static void execute_request(struct node *n)
     if (q->action == ACTION_STEP_DOWN && !has_successor(n))
         memcpy(e.request.target, n->config->member, sizeof e.request.target);
     n->requests.state = REQUEST_EXECUTED;
-    n->requests.executed_ns = hook_now_ns();
+    n->requests.executed_ns = clocks_boot_ns();
     node_feed(n, &e);
 }
 

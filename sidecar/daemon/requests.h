@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #include "db/client.h"
+#include "util/clocks.h"
 
 struct node;
 
@@ -17,7 +18,7 @@ struct requests {
         REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
         REQUEST_EXECUTED
     } state;
-    uint64_t executed_ns;                /* when it was acted on, by hook_now_ns() */
+    uint64_t executed_ns;                /* when it was acted on, by clocks_boot_ns() */
     uint64_t announced_ns;               /* when a renewal's answer last said whether there is a request */
     bool none_unfinished;                /* every request that a previous sidecar claimed has an outcome */
     uint64_t hold_id;                    /* the request behind the current hold */

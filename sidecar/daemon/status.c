@@ -14,8 +14,8 @@
 #include "db/bar.h"
 #include "util/fsio.h"
 #include "util/log.h"
-#include "util/parse.h"
 #include "util/service.h"
+#include "util/utf8.h"
 
 void status_measure(struct node *n)
 {
@@ -82,7 +82,7 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
     if (strcmp(why, LEASE_WHY_UNFIT) != 0)
         return why;
     monitors_unfit_reason(n, buf, size);
-    parse_sanitise(buf);
+    utf8_sanitise(buf);
     return buf;
 }
 

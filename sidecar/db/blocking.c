@@ -9,6 +9,7 @@
 
 #include "db/admission.h"
 #include "db/statement.h"
+#include "util/utf8.h"
 
 #define CALL_TRIES 5
 
@@ -54,7 +55,7 @@ static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, 
             struct worker_result late = {.error = 2013};
             bool writes = kind == WORKER_WRITE || kind == WORKER_CALL;
             late.answer = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED;
-            table_sanitise(late.text, sizeof(late.text), "no answer in time");
+            utf8_copy(late.text, sizeof(late.text), "no answer in time");
             error_fill(ret_error, db->worker, &late);
             db->worker = worker_abandon(db->worker);
             return BLOCKING_TIMEOUT;
@@ -308,40 +309,40 @@ int blocking_request(struct blocking *db, const struct blocking_request_args *wa
                      struct blocking_error *ret_error)
 {
     const struct action_spec *a = &action_specs[wanted->action];
-    struct statement s;
+    struct strbuf s;
     char sql[1024];
 
     if (!rows_name_ok(wanted->lease) || (a->target && !rows_name_ok(wanted->target)))
         return -EINVAL;
-    statement_init(&s, sql, sizeof(sql));
-    statement_add(&s, "CALL galera_lease.%s('%s'", a->procedure, wanted->lease);
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s, "CALL galera_lease.%s('%s'", a->procedure, wanted->lease);
     if (a->target)
-        statement_add(&s, ", '%s'", wanted->target);
+        strbuf_add(&s, ", '%s'", wanted->target);
     if (a->duration)
-        statement_add(&s, ", %llu", (unsigned long long)wanted->hold_s);
+        strbuf_add(&s, ", %llu", (unsigned long long)wanted->hold_s);
     if (a->epoch)
-        statement_add(&s, ", %llu", (unsigned long long)wanted->epoch);
+        strbuf_add(&s, ", %llu", (unsigned long long)wanted->epoch);
     if (a->reason) {
-        statement_add(&s, ", ");
+        strbuf_add(&s, ", ");
         statement_quote(&s, wanted->reason, ROWS_TEXT_MAX);
     }
-    statement_add(&s, ")");
+    strbuf_add(&s, ")");
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
 }
 
 int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
                            struct blocking_error *ret_error)
 {
-    struct statement s;
+    struct strbuf s;
     char sql[1024];
     uint64_t forgotten;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    statement_init(&s, sql, sizeof(sql));
-    statement_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
     statement_quote(&s, reason, ROWS_TEXT_MAX);
-    statement_add(&s, ")");
+    strbuf_add(&s, ")");
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &forgotten, ret_error);
 }
 
@@ -355,19 +356,19 @@ int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t lim
 {
     uint64_t end_ns = monotonic_ns() + limit_ns;
     __attribute__((cleanup(table_freep))) struct table *table = NULL;
-    struct statement s;
+    struct strbuf s;
     char sql[256];
 
-    statement_init(&s, sql, sizeof(sql));
-    statement_add(&s, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %llu",
-                  (unsigned long long)request);
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %llu",
+               (unsigned long long)request);
     int r = query(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_READ, false, sql, &table, ret_error);
     if (r != BLOCKING_OK)
         return r;
     if (table->rows != 1)
         return BLOCKING_MALFORMED;
-    table_sanitise(ret_claimed_by, ROWS_WORD_MAX + 1, table_text(table, 0, 0));
-    table_sanitise(ret_outcome, ROWS_TEXT_MAX + 1, table_text(table, 0, 1));
+    utf8_copy(ret_claimed_by, ROWS_WORD_MAX + 1, table_text(table, 0, 0));
+    utf8_copy(ret_outcome, ROWS_TEXT_MAX + 1, table_text(table, 0, 1));
     return BLOCKING_OK;
 }
 
@@ -392,12 +393,12 @@ int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
 {
     uint64_t end_ns = monotonic_ns() + limit_ns;
     __attribute__((cleanup(table_freep))) struct table *table = NULL;
-    struct statement s;
+    struct strbuf s;
     char sql[sizeof SUCCESSOR_SQL + 64];
 
     *ret = (struct blocking_successor){0};
-    statement_init(&s, sql, sizeof sql);
-    statement_add(&s, SUCCESSOR_SQL, (unsigned long long)request, (unsigned long long)request);
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, SUCCESSOR_SQL, (unsigned long long)request, (unsigned long long)request);
     int r = query(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_READ, false, sql, &table, ret_error);
     if (r != BLOCKING_OK || table->rows == 0)
         return r;

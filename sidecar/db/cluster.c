@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 bool cluster_lacks_uuid(const struct worker_facts *facts)
 {
@@ -17,7 +18,7 @@ void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_S
 
     ret[0] = '\0';
     if (blocking_query(db, false, CLUSTER_ACCEPTED, &t, &error) == BLOCKING_OK)
-        table_sanitise(ret, WORKER_CLUSTER_SIZE, table_text(t, 0, 0));
+        utf8_copy(ret, WORKER_CLUSTER_SIZE, table_text(t, 0, 0));
 }
 
 bool cluster_is_accepted(struct blocking *db)

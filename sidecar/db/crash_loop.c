@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "db/statement.h"
+#include "util/utf8.h"
 
 #define CRASHES_MAX 100
 #define RETRY_TTLS  18 /* the core's longest back-off, and a ttl each to release and to acquire */
@@ -26,18 +27,18 @@ struct crash_loop_window crash_loop_window(const struct lease_timing *timing, ui
 int crash_loop_statement(char *buffer, size_t size, const char *lease, struct crash_loop_window window)
 {
     uint64_t longest_s = window.failed_start_ms / 1000 + 1;
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(&s,
-                  "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(3)) DIV 1000), "
-                  "reason LIKE 'promote-failed%%', epoch, member, reason FROM galera_lease.event "
-                  "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' "
-                  "AND at > UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND "
-                  "AND at < UTC_TIMESTAMP(3) + INTERVAL %" PRIu64 " SECOND ORDER BY at DESC LIMIT %d",
-                  lease, CRASH_LOOP_MIN * longest_s, longest_s, CRASHES_MAX);
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s,
+               "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(3)) DIV 1000), "
+               "reason LIKE 'promote-failed%%', epoch, member, reason FROM galera_lease.event "
+               "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' "
+               "AND at > UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND "
+               "AND at < UTC_TIMESTAMP(3) + INTERVAL %" PRIu64 " SECOND ORDER BY at DESC LIMIT %d",
+               lease, CRASH_LOOP_MIN * longest_s, longest_s, CRASHES_MAX);
     return statement_end(&s);
 }
 
@@ -58,8 +59,8 @@ void crash_loop_decode(const struct table *table, struct crash_loop_window windo
         return;
     table_u64(table, 0, COLUMN_AGE_MS, &ret->age_ms);
     table_u64(table, 0, COLUMN_EPOCH, &ret->epoch);
-    table_sanitise(ret->member, sizeof ret->member, table_text(table, 0, COLUMN_MEMBER));
-    table_sanitise(ret->reason, sizeof ret->reason, table_text(table, 0, COLUMN_REASON));
+    utf8_copy(ret->member, sizeof ret->member, table_text(table, 0, COLUMN_MEMBER));
+    utf8_copy(ret->reason, sizeof ret->reason, table_text(table, 0, COLUMN_REASON));
 }
 
 void crash_loop_describe(const struct crash_loop *loop, char *buffer, size_t size)

@@ -11,6 +11,7 @@
 #include "db/schema.h"
 #include "db/version.h"
 #include "util/hash.h"
+#include "util/utf8.h"
 
 /*
  * A lower bound of the server's age. Uptime follows the wall clock. InnoDB's master timer loops once at the
@@ -42,9 +43,9 @@ static bool read_status(struct link *link, struct worker_result *result)
         if (strcasecmp(name, "wsrep_gcomm_uuid") == 0 && *text)
             f->instance = hash_text(text);
         else if (strcasecmp(name, "wsrep_cluster_status") == 0)
-            table_sanitise(f->status, sizeof(f->status), text);
+            utf8_copy(f->status, sizeof(f->status), text);
         else if (strcasecmp(name, "wsrep_cluster_state_uuid") == 0)
-            table_sanitise(f->cluster, sizeof(f->cluster), text);
+            utf8_copy(f->cluster, sizeof(f->cluster), text);
         else if (strcasecmp(name, "wsrep_local_state_comment") == 0)
             f->synced = strcmp(text, "Synced") == 0;
         else if (strcasecmp(name, "Uptime") == 0 && table_u64(table, i, 1, &value))
@@ -72,8 +73,8 @@ static bool read_identity(struct link *link, struct worker_result *result)
                   "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider", result,
                   &table))
         return false;
-    table_sanitise(f->version, sizeof(f->version), table_text(table, 0, 0));
-    table_sanitise(f->node_name, sizeof(f->node_name), table_text(table, 0, 2));
+    utf8_copy(f->version, sizeof(f->version), table_text(table, 0, 0));
+    utf8_copy(f->node_name, sizeof(f->node_name), table_text(table, 0, 2));
     f->writable = facts_writable(table_text(table, 0, 3));
     bool on = strcmp(table_text(table, 0, 1), "1") == 0;
     const char *provider = table_text(table, 0, 4);
@@ -149,7 +150,7 @@ static bool check_cluster(struct link *link, struct worker_result *result)
         *result = query;
         return false;
     }
-    table_sanitise(accepted, sizeof(accepted), table_text(table, 0, 0));
+    utf8_copy(accepted, sizeof(accepted), table_text(table, 0, 0));
     table_free(table);
     if (!accepted[0] || strcmp(accepted, link->facts.cluster) == 0)
         return true;

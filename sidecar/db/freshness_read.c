@@ -32,11 +32,11 @@ static struct freshness_ages read_ages(struct blocking *db, const char *lease)
     _cleanup_(table_freep) struct table *t = NULL;
     struct freshness_ages ages = {FRESHNESS_NEVER, FRESHNESS_NEVER, FRESHNESS_NEVER};
     struct blocking_error error;
-    struct statement s;
+    struct strbuf s;
     char sql[1024];
 
-    statement_init(&s, sql, sizeof sql);
-    statement_add(&s, AGES_SQL, lease, lease, lease);
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, AGES_SQL, lease, lease, lease);
     if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
         return ages;
     table_u64(t, 0, 0, &ages.renewal_ms);

@@ -12,6 +12,7 @@
 #include "db/facts.h"
 #include "util/clocks.h"
 #include "util/compat.h"
+#include "util/utf8.h"
 
 #define ERROR_BAD_HANDSHAKE 1043
 
@@ -78,7 +79,7 @@ void link_fail(struct worker_result *result, enum answer_stage stage, unsigned e
     result->answer = answer_class(stage, error);
     result->error = error;
     result->non_primary = answer_non_primary(error);
-    table_sanitise(result->text, sizeof(result->text), text);
+    utf8_copy(result->text, sizeof(result->text), text);
 }
 
 static bool fail_mysql(struct link *link, struct worker_result *result, enum answer_stage stage)
@@ -360,7 +361,7 @@ static void explain_mysql(const struct link *link, struct worker_result *result)
     snprintf(text, sizeof text,
              "the server is a proxy, or else MySQL or Percona XtraDB Cluster, which is not supported: %s",
              result->text);
-    table_sanitise(result->text, sizeof result->text, text);
+    utf8_copy(result->text, sizeof result->text, text);
 }
 
 static bool handshake(struct link *link, const char *password, bool secure, struct worker_result *result)

@@ -6,6 +6,7 @@
 
 #include "db/statement.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 
 #define SHA1_SIZE 20
 
@@ -16,8 +17,8 @@ bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE])
               EVP_Digest(once, sizeof once, twice, NULL, EVP_sha1(), NULL) == 1;
 
     ret[0] = '*';
-    for (size_t i = 0; ok && i < SHA1_SIZE; i++)
-        snprintf(ret + 1 + 2 * i, 3, "%02X", twice[i]);
+    if (ok)
+        format_hex_upper(twice, SHA1_SIZE, ret + 1);
     explicit_bzero(once, sizeof once);
     return ok;
 }
@@ -41,11 +42,11 @@ enum login login_compare(struct blocking *db, const char *user, const char *host
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
-    struct statement s;
+    struct strbuf s;
     char sql[1024];
 
-    statement_init(&s, sql, sizeof sql);
-    statement_add(&s, "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = ", user);
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = ", user);
     statement_quote(&s, host, 255);
     if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->rows != 1)
         return LOGIN_NONE;

@@ -11,21 +11,21 @@
 
 #define NO_WAIT "SET STATEMENT lock_wait_timeout = 0 FOR "
 
-static void add_insert(struct statement *s, const char *prefix, const char *lease, const char *rows)
+static void add_insert(struct strbuf *s, const char *prefix, const char *lease, const char *rows)
 {
-    statement_add(s, "EXECUTE IMMEDIATE CONCAT('%sINSERT INTO galera_lease.', " PULSE_TABLE ", ' %s'); ",
-                  prefix, lease, rows);
+    strbuf_add(s, "EXECUTE IMMEDIATE CONCAT('%sINSERT INTO galera_lease.', " PULSE_TABLE ", ' %s'); ", prefix,
+               lease, rows);
 }
 
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    statement_init(&s, buffer, size);
+    strbuf_init(&s, buffer, size);
     /* SELECT INTO, because a subquery would wait for the row lock of the hanging renewal. */
-    statement_add(
+    strbuf_add(
         &s,
         "BEGIN NOT ATOMIC DECLARE ours BOOLEAN; DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; "
         "RESIGNAL; END; SELECT COUNT(*) INTO ours FROM galera_lease.lease WHERE name = '%s' AND mark <=> ",
@@ -33,9 +33,9 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
     if (nonce)
         statement_nonce(&s, nonce);
     else
-        statement_add(&s, "mark");
+        strbuf_add(&s, "mark");
     /* Without the CHECK, a sidecar that does not read pulses could take a marked row. */
-    statement_add(&s, " AND @@GLOBAL.check_constraint_checks; IF ours THEN START TRANSACTION; ");
+    strbuf_add(&s, " AND @@GLOBAL.check_constraint_checks; IF ours THEN START TRANSACTION; ");
     if (nonce) {
         add_insert(&s, "", lease, "VALUES (UNIX_TIMESTAMP(NOW(6)) * 1000000)");
         add_insert(&s, "", lease, "VALUES (NULL)"); /* also rises if the wall clock went back */
@@ -43,12 +43,12 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
         /* Surveys and commands ask every endpoint. On a locked donor their threads would add up. */
         add_insert(&s, NO_WAIT, lease, "SELECT NULL FROM DUAL WHERE FALSE");
     }
-    statement_add(&s,
-                  "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s FROM information_schema.global_status "
-                  "WHERE variable_name IN ('wsrep_cluster_status', 'wsrep_gcomm_uuid', "
-                  "'wsrep_cluster_conf_id', 'wsrep_cluster_size'); END",
-                  STATUS("wsrep_cluster_status"), STATUS("wsrep_gcomm_uuid"), STATUS("wsrep_cluster_conf_id"),
-                  STATUS("wsrep_cluster_size"));
+    strbuf_add(&s,
+               "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s FROM information_schema.global_status "
+               "WHERE variable_name IN ('wsrep_cluster_status', 'wsrep_gcomm_uuid', "
+               "'wsrep_cluster_conf_id', 'wsrep_cluster_size'); END",
+               STATUS("wsrep_cluster_status"), STATUS("wsrep_gcomm_uuid"), STATUS("wsrep_cluster_conf_id"),
+               STATUS("wsrep_cluster_size"));
     return statement_end(&s);
 }
 

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 #define LAST_WRITTEN "SELECT WSREP_LAST_WRITTEN_GTID()"
 
@@ -43,7 +44,7 @@ static bool read_options(struct link *link, struct worker_result *result, struct
     *ret = (struct options){.off = strcmp(table_text(t, 0, 0), "1") != 0,
                             .event_not_innodb = strcasecmp(table_text(t, 0, 2), "InnoDB") != 0};
     if (table_text(t, 0, 1)[0] && strcasecmp(table_text(t, 0, 1), "InnoDB") != 0)
-        table_sanitise(ret->engine, sizeof ret->engine, table_text(t, 0, 1));
+        utf8_copy(ret->engine, sizeof ret->engine, table_text(t, 0, 1));
     return true;
 }
 

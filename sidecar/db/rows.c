@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "util/utf8.h"
+
 bool rows_name_ok(const char *name)
 {
     size_t size = name ? strlen(name) : 0;
@@ -151,18 +153,18 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
         !decode_u32(table, row, 6, UINT16_MAX, &port) || !decode_u32(table, row, 7, UINT16_MAX, &http_port) ||
         !table_u64(table, row, 8, &out.seen_ms))
         return false;
-    table_sanitise(out.drift, sizeof(out.drift), table_text(table, row, 5));
+    utf8_copy(out.drift, sizeof(out.drift), table_text(table, row, 5));
     out.member.drifted = out.drift[0] != '\0';
     out.pulse_column = table_cell(table, row, 15) != NULL;
     out.member.reads_pulse = strcmp(table_text(table, row, 15), "1") == 0;
     out.port = (uint16_t)port;
     out.http_port = (uint16_t)http_port;
-    table_sanitise(out.address, sizeof(out.address), table_text(table, row, 9));
-    table_sanitise(out.role, sizeof(out.role), table_text(table, row, 10));
-    table_sanitise(out.why_not, sizeof(out.why_not), table_text(table, row, 11));
-    table_sanitise(out.version, sizeof(out.version), table_text(table, row, 12));
-    table_sanitise(out.sidecar, sizeof(out.sidecar), table_text(table, row, 13));
-    table_sanitise(out.seen_at, sizeof(out.seen_at), table_text(table, row, 14));
+    utf8_copy(out.address, sizeof(out.address), table_text(table, row, 9));
+    utf8_copy(out.role, sizeof(out.role), table_text(table, row, 10));
+    utf8_copy(out.why_not, sizeof(out.why_not), table_text(table, row, 11));
+    utf8_copy(out.version, sizeof(out.version), table_text(table, row, 12));
+    utf8_copy(out.sidecar, sizeof(out.sidecar), table_text(table, row, 13));
+    utf8_copy(out.seen_at, sizeof(out.seen_at), table_text(table, row, 14));
     *ret_member = out;
     return true;
 }
@@ -191,8 +193,8 @@ bool rows_request_decode(const struct table *table, size_t row, struct rows_requ
         return false;
     if (!decode_action(action, &out))
         return false;
-    table_sanitise(out.who, sizeof(out.who), table_text(table, row, 4));
-    table_sanitise(out.reason, sizeof(out.reason), table_text(table, row, 5));
+    utf8_copy(out.who, sizeof(out.who), table_text(table, row, 4));
+    utf8_copy(out.reason, sizeof(out.reason), table_text(table, row, 5));
     *ret_request = out;
     return true;
 }

@@ -10,6 +10,7 @@
 #include "db/schema_plan.h"
 #include "db/schema_survey.h"
 #include "db/statement.h"
+#include "util/utf8.h"
 
 #define CONFLICT_MAX 20 /* attempts of one statement */
 #define POLL_NS      (100 * LEASE_NS_PER_MS)
@@ -38,7 +39,7 @@ int sink_statement(struct sink *sink, const char *step, const char *sql)
 {
     if (sink->file)
         return fprintf(sink->file, "%s;\n", sql) < 0 ? -EIO : 0;
-    table_sanitise(sink->step, SCHEMA_STEP_SIZE, step);
+    utf8_copy(sink->step, SCHEMA_STEP_SIZE, step);
     for (unsigned attempt = 1;; attempt++) {
         int r = sink->lock ? schema_lock_renew(sink->lock, sink->error) : BLOCKING_OK;
 
@@ -128,16 +129,16 @@ bool schema_plan_ok(const struct schema_plan *plan)
 int sink_lease_row(struct sink *sink, const struct schema_plan *plan)
 {
     char sql[512], step[SCHEMA_STEP_SIZE];
-    struct statement s;
+    struct strbuf s;
 
     if (!plan->lease)
         return 0;
     /* Not INSERT IGNORE: that would hide real errors. An existing row, held or not, is left alone. */
-    statement_init(&s, sql, sizeof(sql));
-    statement_add(&s,
-                  "INSERT INTO galera_lease.lease (name, ttl_ms) SELECT '%s', %" PRIu32
-                  " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s')",
-                  plan->lease, plan->ttl_ms, plan->lease);
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s,
+               "INSERT INTO galera_lease.lease (name, ttl_ms) SELECT '%s', %" PRIu32
+               " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s')",
+               plan->lease, plan->ttl_ms, plan->lease);
     snprintf(step, sizeof(step), "lease row %s", plan->lease);
     return statement_end(&s) < 0 ? statement_end(&s) : sink_statement(sink, step, sql);
 }
@@ -156,10 +157,10 @@ static int note_one(void *context, const char *step, const char *sql)
 static int print_note(FILE *file, unsigned from, unsigned to)
 {
     char sql[WORKER_SQL_MAX];
-    struct statement s;
+    struct strbuf s;
     int r = 0;
 
-    statement_init(&s, sql, sizeof(sql));
+    strbuf_init(&s, sql, sizeof(sql));
     schema_note_begin(&s);
     for (unsigned i = from; r == 0 && i <= to; i++)
         r = schema_file_each(i, note_one, &s);

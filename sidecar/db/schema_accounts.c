@@ -37,13 +37,13 @@ static bool is_foreign(const struct sink *sink, const struct schema_account *acc
     struct blocking_error error;
     _cleanup_(table_freep) struct table *t = NULL;
     char sql[1024];
-    struct statement s;
+    struct strbuf s;
     uint64_t count;
 
     if (sink->file)
         return false;
-    statement_init(&s, sql, sizeof(sql));
-    statement_add(
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(
         &s,
         "SELECT COUNT(*) FROM mysql.global_priv g WHERE g.User = '%s' AND g.Host = '%s' AND NOT EXISTS "
         "(SELECT 1 FROM mysql.roles_mapping r WHERE r.User = g.User AND r.Host = g.Host AND r.Role = '%s' "
@@ -72,18 +72,17 @@ static bool account_ready(const struct sink *sink, const struct schema_account *
     struct blocking_error error;
     _cleanup_(table_freep) struct table *t = NULL;
     char sql[512];
-    struct statement s;
+    struct strbuf s;
     uint64_t count;
 
     if (!account->user)
         return true;
-    statement_init(&s, sql, sizeof(sql));
-    statement_add(
-        &s,
-        "SELECT COUNT(*) FROM mysql.global_priv g JOIN mysql.roles_mapping r ON r.User = g.User AND "
-        "r.Host = g.Host AND r.Role = '%s' WHERE g.User = '%s' AND g.Host = '%s' AND "
-        "JSON_VALUE(g.Priv, '$.default_role') = r.Role",
-        role, account->user, account->host);
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s,
+               "SELECT COUNT(*) FROM mysql.global_priv g JOIN mysql.roles_mapping r ON r.User = g.User AND "
+               "r.Host = g.Host AND r.Role = '%s' WHERE g.User = '%s' AND g.Host = '%s' AND "
+               "JSON_VALUE(g.Priv, '$.default_role') = r.Role",
+               role, account->user, account->host);
     return statement_end(&s) > 0 && blocking_query(sink->db, false, sql, &t, &error) == BLOCKING_OK &&
            table_u64(t, 0, 0, &count) && count > 0 &&
            (login_stays(sink, account) || is_foreign(sink, account, role));
@@ -94,16 +93,16 @@ static bool has_role(const struct sink *sink, const struct schema_account *accou
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
-    struct statement s;
+    struct strbuf s;
     char sql[512];
     uint64_t count;
 
     if (sink->file)
         return false;
-    statement_init(&s, sql, sizeof(sql));
-    statement_add(
-        &s, "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'",
-        account->user, account->host, role);
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s,
+               "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'",
+               account->user, account->host, role);
     return statement_end(&s) > 0 && blocking_query(sink->db, false, sql, &t, &error) == BLOCKING_OK &&
            table_u64(t, 0, 0, &count) && count > 0;
 }
@@ -112,7 +111,7 @@ static int account(struct sink *sink, const struct schema_account *account, cons
                    bool change_logins)
 {
     char sql[512], step[SCHEMA_STEP_SIZE];
-    struct statement s;
+    struct strbuf s;
 
     if (!account->user)
         return 0;
@@ -127,13 +126,13 @@ static int account(struct sink *sink, const struct schema_account *account, cons
     if (r == 0 && change && !login_stays(sink, account))
         r = schema_password_set(sink, "ALTER USER", account);
     if (r == 0 && !has_role(sink, account, role)) {
-        statement_init(&s, sql, sizeof(sql));
-        statement_add(&s, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
+        strbuf_init(&s, sql, sizeof(sql));
+        strbuf_add(&s, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
         r = sink_statement(sink, step, sql);
     }
     if (r == 0) {
-        statement_init(&s, sql, sizeof(sql));
-        statement_add(&s, "SET DEFAULT ROLE %s FOR '%s'@'%s'", role, account->user, account->host);
+        strbuf_init(&s, sql, sizeof(sql));
+        strbuf_add(&s, "SET DEFAULT ROLE %s FOR '%s'@'%s'", role, account->user, account->host);
         r = sink_statement(sink, step, sql);
     }
     return r;
@@ -193,16 +192,16 @@ bool schema_accounts_may_grant(const struct sink *sink, const char *role)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
-    struct statement s;
+    struct strbuf s;
     char sql[320];
     uint64_t not_ours;
 
-    statement_init(&s, sql, sizeof(sql));
-    statement_add(&s,
-                  "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '%s' AND Host = '' AND NOT EXISTS "
-                  "(SELECT 1 FROM information_schema.applicable_roles WHERE role_name = '%s' AND "
-                  "is_grantable = 'YES')",
-                  role, role);
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s,
+               "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '%s' AND Host = '' AND NOT EXISTS "
+               "(SELECT 1 FROM information_schema.applicable_roles WHERE role_name = '%s' AND "
+               "is_grantable = 'YES')",
+               role, role);
     return statement_end(&s) < 0 || blocking_query(sink->db, false, sql, &t, &error) != BLOCKING_OK ||
            !table_u64(t, 0, 0, &not_ours) || not_ours == 0;
 }

@@ -5,6 +5,7 @@
 #include "db/cluster.h"
 #include "db/schema_work.h"
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 #define STABLE_POLLS 10 /* an init without the lock counts as finished after this many unchanged polls */
 
@@ -38,7 +39,7 @@ static void read_progress(struct sink *sink, char ret[static 128])
             "mysql.proc WHERE db = 'galera_lease'), (SELECT COUNT(*) FROM mysql.tables_priv WHERE Db = "
             "'galera_lease'), (SELECT COUNT(*) FROM mysql.procs_priv WHERE Db = 'galera_lease'))",
             &t, &error) == BLOCKING_OK)
-        table_sanitise(ret, 128, table_text(t, 0, 0));
+        utf8_copy(ret, 128, table_text(t, 0, 0));
 }
 
 /* Polls three times to detect an older init. If one is running, waits until it ends. */

@@ -8,6 +8,8 @@
 #include "db/statement.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/format.h"
+#include "util/utf8.h"
 
 static const char zero_nonce[SCHEMA_LOCK_NONCE_SIZE] = "00000000000000000000000000000000";
 
@@ -19,8 +21,7 @@ int schema_lock_init(struct schema_lock *lock, struct blocking *db)
     if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
         return -errno;
     clocks_salt(clocks_boot_ns(), random);
-    for (size_t i = 0; i < sizeof random; i++)
-        snprintf(lock->nonce + 2 * i, 3, "%02X", random[i]);
+    format_hex_upper(random, sizeof random, lock->nonce);
     return 0;
 }
 
@@ -28,16 +29,16 @@ int schema_lock_init(struct schema_lock *lock, struct blocking *db)
 static int compare_and_set(struct schema_lock *lock, const char *nonce, bool *ret_changed,
                            struct blocking_error *ret_error)
 {
-    struct statement s;
+    struct strbuf s;
     char sql[512];
     uint64_t changed = 0;
 
-    statement_init(&s, sql, sizeof sql);
-    statement_add(&s,
-                  "UPDATE galera_lease.schema_lock SET nonce = UNHEX('%s'), counter = counter + 1, who = "
-                  "LEFT(USER(), 255), taken_at = UTC_TIMESTAMP(3) WHERE id = 1 AND nonce = UNHEX('%s') AND "
-                  "counter = %" PRIu64,
-                  nonce, lock->holder, lock->counter);
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s,
+               "UPDATE galera_lease.schema_lock SET nonce = UNHEX('%s'), counter = counter + 1, who = "
+               "LEFT(USER(), 255), taken_at = UTC_TIMESTAMP(3) WHERE id = 1 AND nonce = UNHEX('%s') AND "
+               "counter = %" PRIu64,
+               nonce, lock->holder, lock->counter);
     if (statement_end(&s) < 0)
         return statement_end(&s);
     int r;
@@ -69,7 +70,7 @@ static int read_lock(struct schema_lock *lock, struct blocking_error *ret_error)
         lock->since_ns = clocks_boot_ns();
         lock->counter = counter;
         strcpy(lock->holder, table_text(t, 0, 0));
-        table_sanitise(lock->who, sizeof lock->who, table_text(t, 0, 2));
+        utf8_copy(lock->who, sizeof lock->who, table_text(t, 0, 2));
     }
     return BLOCKING_OK;
 }

@@ -9,6 +9,7 @@
 #include "db/schema_plan.h"
 #include "db/statement.h"
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 /*
  * Ask, and never try: only the node that we talk to would refuse a hash. The others would apply the
@@ -44,17 +45,17 @@ static void warn(const struct sink *sink, const char *text)
 int schema_password_print_begin(struct sink *sink, const struct schema_account *account)
 {
     char sql[1024];
-    struct statement s;
+    struct strbuf s;
 
     if (!sink->file || !account->password)
         return 0;
-    statement_init(&s, sql, sizeof sql);
+    strbuf_init(&s, sql, sizeof sql);
     /* No quotes: an unedited script must fail, and not set a publicly known password. */
     if (sink->hide_passwords)
-        statement_add(&s, "-- <password>: replace it with the password from password_file, in quotes\n"
-                          "SET @galera_lease_password = <password>");
+        strbuf_add(&s, "-- <password>: replace it with the password from password_file, in quotes\n"
+                       "SET @galera_lease_password = <password>");
     else {
-        statement_add(&s, "SET @galera_lease_password = ");
+        strbuf_add(&s, "SET @galera_lease_password = ");
         statement_quote(&s, account->password, ACCESS_PASSWORD_MAX);
     }
     int r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(sink, "", sql);
@@ -96,7 +97,7 @@ static int print_others(struct sink *sink, const struct schema_account *account)
 
 /* ---- on a server ---- */
 
-static int add_password(struct sink *sink, struct statement *s, const char *password)
+static int add_password(struct sink *sink, struct strbuf *s, const char *password)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     char hash[LOGIN_HASH_SIZE];
@@ -107,7 +108,7 @@ static int add_password(struct sink *sink, struct statement *s, const char *pass
     if (strcmp(table_text(t, 0, 0), "0") == 0) {
         if (!login_hash(password, hash))
             return -ENOSYS;
-        statement_add(s, " IDENTIFIED BY PASSWORD '%s'" NO_EXPIRY, hash);
+        strbuf_add(s, " IDENTIFIED BY PASSWORD '%s'" NO_EXPIRY, hash);
         return 0;
     }
     if (!sink->sent_password)
@@ -115,16 +116,16 @@ static int add_password(struct sink *sink, struct statement *s, const char *pass
                    "strict_password_validation. Every node keeps it in galera.cache, and in its binary log\n"
                    "      do: to avoid that, set a new password while strict_password_validation is OFF");
     sink->sent_password = true;
-    statement_add(s, " IDENTIFIED BY ");
+    strbuf_add(s, " IDENTIFIED BY ");
     statement_quote(s, password, ACCESS_PASSWORD_MAX);
-    statement_add(s, NO_EXPIRY);
+    strbuf_add(s, NO_EXPIRY);
     return 0;
 }
 
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account)
 {
     char sql[1536], step[SCHEMA_STEP_SIZE];
-    struct statement s;
+    struct strbuf s;
     int r = 0;
 
     if (sink->file && account->password)
@@ -132,13 +133,13 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
     snprintf(step, sizeof step, "account %s", account->user);
     if (sink->step)
         strcpy(sink->step, step);
-    statement_init(&s, sql, sizeof sql);
-    statement_add(&s, "%s '%s'@", verb, account->user);
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, "%s '%s'@", verb, account->user);
     statement_quote(&s, account->host, 255);
     if (account->password)
         r = add_password(sink, &s, account->password);
     else
-        statement_add(&s, " IDENTIFIED VIA unix_socket");
+        strbuf_add(&s, " IDENTIFIED VIA unix_socket");
     if (r == 0)
         r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(sink, step, sql);
     explicit_bzero(sql, sizeof sql);
@@ -224,8 +225,8 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
 
         if (verdict == OTHER_FINE || (verdict == OTHER_NOT_OURS && !plan->change_logins))
             continue;
-        table_sanitise(host, sizeof host, table_text(t, i, 0));
-        table_sanitise(plugin, sizeof plugin, table_text(t, i, 1));
+        utf8_copy(host, sizeof host, table_text(t, i, 0));
+        utf8_copy(plugin, sizeof plugin, table_text(t, i, 1));
         if (verdict == OTHER_OUTDATED)
             snprintf(text, sizeof text,
                      "account '%s'@'%s' does not take the password in password_file. A sidecar that the "

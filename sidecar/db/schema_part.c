@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "util/format.h"
+
 #define SHA256_SIZE 32
 #define GRANT_MAX   4096 /* enough for the names of all privileges */
 
@@ -237,7 +239,6 @@ bool schema_part_digest(const char *sql, char ret[static SCHEMA_DIGEST_MAX])
 
     if (EVP_Digest(sql, strlen(sql), digest, NULL, EVP_sha256(), NULL) != 1)
         return false;
-    for (size_t i = 0; i < (SCHEMA_DIGEST_MAX - 1) / 2; i++)
-        snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+    format_hex(digest, (SCHEMA_DIGEST_MAX - 1) / 2, ret);
     return true;
 }

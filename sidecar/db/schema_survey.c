@@ -208,7 +208,7 @@ uint64_t schema_survey_revision(const struct schema_survey *s)
 
 struct claiming {
     const struct schema_survey *survey;
-    struct statement statement;
+    struct strbuf statement;
     unsigned count;
 };
 
@@ -221,8 +221,8 @@ static int claim_one(void *context, const char *step, const char *sql)
     if (!schema_part_read(sql, &part) || part.kind != SCHEMA_PART_CODE ||
         (g->survey && schema_survey_need(g->survey, &part, sql) == SCHEMA_PRESENT))
         return 0;
-    statement_add(&g->statement, "%s('%s', %u)", g->count++ > 0 ? ", " : "", part.name,
-                  (unsigned)SCHEMA_REVISION);
+    strbuf_add(&g->statement, "%s('%s', %u)", g->count++ > 0 ? ", " : "", part.name,
+               (unsigned)SCHEMA_REVISION);
     return 0;
 }
 
@@ -230,34 +230,34 @@ int schema_note_claim(const struct schema_survey *survey, unsigned file, char *s
 {
     struct claiming g = {.survey = survey};
 
-    statement_init(&g.statement, sql, size);
-    statement_add(&g.statement, "REPLACE INTO galera_lease.schema_code (object, revision) VALUES ");
+    strbuf_init(&g.statement, sql, size);
+    strbuf_add(&g.statement, "REPLACE INTO galera_lease.schema_code (object, revision) VALUES ");
     schema_file_each(file, claim_one, &g);
     return g.count > 0 ? statement_end(&g.statement) : 0;
 }
 
-void schema_note_begin(struct statement *s)
+void schema_note_begin(struct strbuf *s)
 {
-    statement_add(s,
-                  "REPLACE INTO galera_lease.schema_code (object, revision, source, shown) SELECT w.object, "
-                  "w.revision, w.source, COALESCE(s.shown, '') FROM (SELECT 'SCHEMA' AS object, "
-                  "GREATEST(%u, COALESCE(MAX(revision), 0)) AS revision, '' AS source FROM "
-                  "galera_lease.schema_code WHERE object = 'SCHEMA'",
-                  (unsigned)SCHEMA_REVISION);
+    strbuf_add(s,
+               "REPLACE INTO galera_lease.schema_code (object, revision, source, shown) SELECT w.object, "
+               "w.revision, w.source, COALESCE(s.shown, '') FROM (SELECT 'SCHEMA' AS object, "
+               "GREATEST(%u, COALESCE(MAX(revision), 0)) AS revision, '' AS source FROM "
+               "galera_lease.schema_code WHERE object = 'SCHEMA'",
+               (unsigned)SCHEMA_REVISION);
 }
 
-void schema_note_add(struct statement *s, const struct schema_part *part, const char *sql)
+void schema_note_add(struct strbuf *s, const struct schema_part *part, const char *sql)
 {
     char source[SCHEMA_DIGEST_MAX] = "";
 
     schema_part_digest(sql, source); /* if it fails, the next init replaces the object again */
-    statement_add(s, "\n UNION ALL SELECT '%s', %u, '%s'", part->name, (unsigned)SCHEMA_REVISION, source);
+    strbuf_add(s, "\n UNION ALL SELECT '%s', %u, '%s'", part->name, (unsigned)SCHEMA_REVISION, source);
 }
 
-void schema_note_end(struct statement *s, bool shown)
+void schema_note_end(struct strbuf *s, bool shown)
 {
-    statement_add(s, ") w\n LEFT JOIN (%s) s ON s.object = w.object",
-                  shown ? SHOWN : "SELECT '' AS object, '' AS shown");
+    strbuf_add(s, ") w\n LEFT JOIN (%s) s ON s.object = w.object",
+               shown ? SHOWN : "SELECT '' AS object, '' AS shown");
 }
 
 struct reporting {

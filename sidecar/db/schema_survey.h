@@ -41,10 +41,10 @@ uint64_t schema_survey_revision(const struct schema_survey *survey);
  */
 int schema_note_claim(const struct schema_survey *survey, unsigned file, char *sql, size_t size);
 /* These build the statement that records the replaced code: begin, add for each object, end. */
-void schema_note_begin(struct statement *s);
-void schema_note_add(struct statement *s, const struct schema_part *part, const char *sql);
+void schema_note_begin(struct strbuf *s);
+void schema_note_add(struct strbuf *s, const struct schema_part *part, const char *sql);
 /* @shown false: the account may not read mysql.proc. The next init that may replaces the code again. */
-void schema_note_end(struct statement *s, bool shown);
+void schema_note_end(struct strbuf *s, bool shown);
 
 /*
  * The names of missing and outdated objects, separated by ", ". Works with the limited privileges of a

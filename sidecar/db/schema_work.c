@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "util/cleanup.h"
-#include "util/parse.h"
+#include "util/utf8.h"
 
 /*
  * The facts that decide which privileges init needs. SUPER included SET USER before version 11. Triggers and
@@ -101,7 +101,7 @@ static void report_change(const struct schema_work *w, const char *what, const c
         return;
     snprintf(line, sizeof line, "%s%s", what, name);
     line[strcspn(line, "\n")] = '\0';
-    parse_sanitise(line); /* it may name a user's table */
+    utf8_sanitise(line); /* it may name a user's table */
     w->plan->on_change(w->plan->context, line);
 }
 
@@ -205,7 +205,7 @@ int schema_work_run(struct schema_work *w, unsigned from, unsigned to)
     int r = 0;
 
     if (!w->noted) {
-        statement_init(&w->note, w->note_text, sizeof w->note_text);
+        strbuf_init(&w->note, w->note_text, sizeof w->note_text);
         schema_note_begin(&w->note);
     }
     for (unsigned i = from; r == 0 && i <= to; i++) {
@@ -217,28 +217,28 @@ int schema_work_run(struct schema_work *w, unsigned from, unsigned to)
     return r;
 }
 
-static void add_name(struct statement *s, const char *name)
+static void add_name(struct strbuf *s, const char *name)
 {
-    statement_add(s, "`");
+    strbuf_add(s, "`");
     for (; *name; name++)
-        statement_add(s, *name == '`' ? "%c`" : "%c", *name);
-    statement_add(s, "`");
+        strbuf_add(s, *name == '`' ? "%c`" : "%c", *name);
+    strbuf_add(s, "`");
 }
 
 int schema_work_grant_triggers(struct schema_work *w)
 {
     const struct table *t = w->survey.unguarded;
     char sql[1024];
-    struct statement s;
+    struct strbuf s;
     int r = 0;
 
     for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
-        statement_init(&s, sql, sizeof sql);
-        statement_add(&s, "GRANT TRIGGER ON ");
+        strbuf_init(&s, sql, sizeof sql);
+        strbuf_add(&s, "GRANT TRIGGER ON ");
         add_name(&s, table_text(t, i, 0));
-        statement_add(&s, ".");
+        strbuf_add(&s, ".");
         add_name(&s, table_text(t, i, 1));
-        statement_add(&s, " TO galera_lease_owner@localhost");
+        strbuf_add(&s, " TO galera_lease_owner@localhost");
         r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(w->sink, sql, sql);
         if (r == 0)
             report_change(w, "granted ", sql + strlen("GRANT "));

@@ -17,7 +17,7 @@ struct schema_work {
     bool skip_schema;    /* this account may not look at the schema, or not change it ... */
     bool skip_reported;  /* ... and this was reported */
 
-    struct statement note; /* what code was replaced */
+    struct strbuf note; /* what code was replaced */
     char note_text[WORKER_SQL_MAX];
     bool noted; /* note has an entry */
 };

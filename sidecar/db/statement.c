@@ -12,58 +12,35 @@
 #include "db/replication.h"
 #include "util/utf8.h"
 
-void statement_init(struct statement *statement, char *buffer, size_t size)
-{
-    *statement = (struct statement){.text = buffer, .size = size, .error = size ? 0 : -E2BIG};
-    if (size)
-        buffer[0] = '\0';
-}
-
-void statement_add(struct statement *statement, const char *format, ...)
-{
-    va_list ap;
-
-    if (statement->error)
-        return;
-    va_start(ap, format);
-    int n = vsnprintf(statement->text + statement->length, statement->size - statement->length, format, ap);
-    va_end(ap);
-    if (n < 0 || (size_t)n >= statement->size - statement->length)
-        statement->error = -E2BIG;
-    else
-        statement->length += (size_t)n;
-}
-
-void statement_quote(struct statement *statement, const char *text, size_t max)
+void statement_quote(struct strbuf *statement, const char *text, size_t max)
 {
     size_t end = text ? utf8_fit(text, max) : 0;
 
-    statement_add(statement, "'");
+    strbuf_add(statement, "'");
     for (size_t i = 0; i < end;) {
         size_t length = utf8_printable(text + i);
 
         if (text[i] == '\'' || text[i] == '\\')
-            statement_add(statement, "\\");
+            strbuf_add(statement, "\\");
         if (length > 0)
-            statement_add(statement, "%.*s", (int)length, text + i);
+            strbuf_add(statement, "%.*s", (int)length, text + i);
         else
-            statement_add(statement, "?");
+            strbuf_add(statement, "?");
         i += length > 0 ? length : 1;
     }
-    statement_add(statement, "'");
+    strbuf_add(statement, "'");
 }
 
-void statement_nonce(struct statement *statement, const struct lease_nonce *nonce)
+void statement_nonce(struct strbuf *statement, const struct lease_nonce *nonce)
 {
-    statement_add(statement, "x'");
-    for (size_t i = 0; i < LEASE_NONCE_SIZE; i++)
-        statement_add(statement, "%02x", nonce->bytes[i]);
-    statement_add(statement, "'");
+    strbuf_add(statement, "x'");
+    strbuf_add_hex(statement, nonce->bytes, LEASE_NONCE_SIZE);
+    strbuf_add(statement, "'");
 }
 
-int statement_end(const struct statement *statement)
+int statement_end(const struct strbuf *statement)
 {
-    return statement->error ? statement->error : (int)statement->length;
+    return statement->overflow ? -E2BIG : (int)statement->length;
 }
 
 #define LEASE_COLUMNS "epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table"
@@ -76,28 +53,27 @@ int statement_end(const struct statement *statement)
  */
 int statement_read(char *buffer, size_t size, const char *lease, bool current)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(
+    strbuf_init(&s, buffer, size);
+    strbuf_add(
         &s,
         "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, ");
     if (current) {
-        statement_add(
-            &s, MARK ", " PULSE_READ ", " BAR " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'",
-            lease, lease);
+        strbuf_add(&s,
+                   MARK ", " PULSE_READ ", " BAR " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'",
+                   lease, lease);
         return statement_end(&s);
     }
-    statement_add(&s, "(SELECT " MARK " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ, lease,
-                  lease);
-    statement_add(&s, ", (SELECT " BAR " FROM galera_lease.lease_and_epoch WHERE name = '%s')", lease);
-    statement_add(&s,
-                  " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
-                  "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
-                  "NULL AS reviving, NULL AS retired_by) absent",
-                  lease);
+    strbuf_add(&s, "(SELECT " MARK " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ, lease, lease);
+    strbuf_add(&s, ", (SELECT " BAR " FROM galera_lease.lease_and_epoch WHERE name = '%s')", lease);
+    strbuf_add(&s,
+               " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
+               "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
+               "NULL AS reviving, NULL AS retired_by) absent",
+               lease);
     return statement_end(&s);
 }
 
@@ -133,42 +109,41 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
                     const struct lease_version *expected, const struct lease_row *wanted,
                     const char *hold_reason, unsigned flags)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease) || !successor_ok(kind, expected, wanted))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(&s, "UPDATE galera_lease.lease SET epoch = %" PRIu64 ", counter = %" PRIu64 ", nonce = ",
-                  wanted->version.epoch, wanted->version.counter);
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %" PRIu64 ", counter = %" PRIu64 ", nonce = ",
+               wanted->version.epoch, wanted->version.counter);
     statement_nonce(&s, &wanted->version.nonce);
-    statement_add(&s, ", holder = '%s', ttl_ms = %" PRIu32 ", state = '%s', target = '%s'", wanted->holder,
-                  wanted->ttl_ms, rows_state_name(wanted->state), wanted->target);
+    strbuf_add(&s, ", holder = '%s', ttl_ms = %" PRIu32 ", state = '%s', target = '%s'", wanted->holder,
+               wanted->ttl_ms, rows_state_name(wanted->state), wanted->target);
     if (wanted->marked) {
-        statement_add(&s, ", pulse_ttl_ms = NULLIF(%" PRIu32 ", 0), mark = ", wanted->pulse_ttl_ms);
+        strbuf_add(&s, ", pulse_ttl_ms = NULLIF(%" PRIu32 ", 0), mark = ", wanted->pulse_ttl_ms);
         statement_nonce(&s, &wanted->version.nonce);
     } else if (flags & STATEMENT_UNMARK) {
-        statement_add(&s, ", pulse_ttl_ms = NULL, mark = NULL");
+        strbuf_add(&s, ", pulse_ttl_ms = NULL, mark = NULL");
     }
     /* These columns are only for display. */
     if (kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_RESUME)
-        statement_add(&s, ", acquired_at = UTC_TIMESTAMP(3)");
+        strbuf_add(&s, ", acquired_at = UTC_TIMESTAMP(3)");
     if (kind != LEASE_WRITE_RELEASE)
-        statement_add(&s, ", renewed_at = UTC_TIMESTAMP(3)");
+        strbuf_add(&s, ", renewed_at = UTC_TIMESTAMP(3)");
     if (wanted->hold_ms == 0)
-        statement_add(&s, ", hold_until = NULL, hold_reason = ''");
+        strbuf_add(&s, ", hold_until = NULL, hold_reason = ''");
     else
-        statement_add(&s, ", hold_until = UTC_TIMESTAMP(3) + INTERVAL %" PRIu32 "000 MICROSECOND",
-                      wanted->hold_ms);
+        strbuf_add(&s, ", hold_until = UTC_TIMESTAMP(3) + INTERVAL %" PRIu32 "000 MICROSECOND",
+                   wanted->hold_ms);
     if (wanted->hold_ms != 0 && hold_reason) {
-        statement_add(&s, ", hold_reason = ");
+        strbuf_add(&s, ", hold_reason = ");
         statement_quote(&s, hold_reason, ROWS_TEXT_MAX);
     }
-    statement_add(&s,
-                  " WHERE name = '%s' AND epoch = %" PRIu64 " AND counter = %" PRIu64 " AND nonce = ", lease,
-                  expected->epoch, expected->counter);
+    strbuf_add(&s, " WHERE name = '%s' AND epoch = %" PRIu64 " AND counter = %" PRIu64 " AND nonce = ", lease,
+               expected->epoch, expected->counter);
     statement_nonce(&s, &expected->nonce);
     if ((flags & STATEMENT_REPLICATED) && wanted->version.epoch != expected->epoch)
-        statement_add(&s, "%s", REPLICATION_ENGINE);
+        strbuf_add(&s, "%s", REPLICATION_ENGINE);
     return statement_end(&s);
 }
 
@@ -179,26 +154,26 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
 /* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
 int statement_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(&s, "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
-                      "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
-                      "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
-                      "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ");
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
+                   "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
+                   "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
+                   "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ");
     if (has_pulse)
-        statement_add(&s, "m.pulses_at <=> m.seen_at ");
+        strbuf_add(&s, "m.pulses_at <=> m.seen_at ");
     else
-        statement_add(&s, "IF(" PULSE_READ " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
-    statement_add(&s,
-                  "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
-                  "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
-                  "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
-                  "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
-                  "ORDER BY m.name",
-                  lease, limit);
+        strbuf_add(&s, "IF(" PULSE_READ " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
+    strbuf_add(&s,
+               "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
+               "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
+               "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
+               "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
+               "ORDER BY m.name",
+               lease, limit);
     return statement_end(&s);
 }
 
@@ -209,23 +184,23 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
 
 int statement_has_requests(char *buffer, size_t size, const char *lease)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(&s, "EXISTS (SELECT 1 " OPEN_REQUESTS ")", lease, "");
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "EXISTS (SELECT 1 " OPEN_REQUESTS ")", lease, "");
     return statement_end(&s);
 }
 
 int statement_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease) || (member[0] && !rows_name_ok(member)))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(
+    strbuf_init(&s, buffer, size);
+    strbuf_add(
         &s,
         "SELECT id, action, target, epoch, who, why, "
         "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, asked_at, UTC_TIMESTAMP(3)) DIV 1000), hold_ms " OPEN_REQUESTS
@@ -236,29 +211,29 @@ int statement_requests(char *buffer, size_t size, const char *lease, const char 
 
 int statement_claim(char *buffer, size_t size, const char *lease, uint64_t request, const char *member)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(&s,
-                  "UPDATE galera_lease.request SET claimed_by = '%s', claimed_at = UTC_TIMESTAMP(3) "
-                  "WHERE id = %" PRIu64 " AND lease = '%s' AND claimed_by = ''",
-                  member, request, lease);
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s,
+               "UPDATE galera_lease.request SET claimed_by = '%s', claimed_at = UTC_TIMESTAMP(3) "
+               "WHERE id = %" PRIu64 " AND lease = '%s' AND claimed_by = ''",
+               member, request, lease);
     return statement_end(&s);
 }
 
 int statement_finish(char *buffer, size_t size, const char *lease, uint64_t request, const char *member,
                      const char *outcome)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(&s, "UPDATE galera_lease.request SET outcome = ");
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "UPDATE galera_lease.request SET outcome = ");
     statement_quote(&s, outcome, ROWS_TEXT_MAX);
-    statement_add(
+    strbuf_add(
         &s, ", finished_at = UTC_TIMESTAMP(3) WHERE id = %" PRIu64 " AND lease = '%s' AND claimed_by = '%s'",
         request, lease, member);
     return statement_end(&s);
@@ -268,17 +243,17 @@ int statement_finish(char *buffer, size_t size, const char *lease, uint64_t requ
 int statement_abandon(char *buffer, size_t size, const char *lease, const uint64_t *requests, size_t count,
                       const char *member, const char *outcome)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member) || count == 0)
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(&s, "UPDATE galera_lease.request SET outcome = ");
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "UPDATE galera_lease.request SET outcome = ");
     statement_quote(&s, outcome, ROWS_TEXT_MAX);
-    statement_add(&s, ", finished_at = UTC_TIMESTAMP(3) WHERE id IN (");
+    strbuf_add(&s, ", finished_at = UTC_TIMESTAMP(3) WHERE id IN (");
     for (size_t i = 0; i < count; i++)
-        statement_add(&s, "%s%" PRIu64, i ? ", " : "", requests[i]);
-    statement_add(&s, ") AND lease = '%s' AND claimed_by = '%s' AND outcome = ''", lease, member);
+        strbuf_add(&s, "%s%" PRIu64, i ? ", " : "", requests[i]);
+    strbuf_add(&s, ") AND lease = '%s' AND claimed_by = '%s' AND outcome = ''", lease, member);
     return statement_end(&s);
 }
 
@@ -290,12 +265,12 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
                                           "http_port", "role",      "why_not",    "address",    "version",
                                           "sidecar",   "digest",    "seen_at",    "incarnation"};
     static const struct lease_nonce zero_nonce = {};
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(
+    strbuf_init(&s, buffer, size);
+    strbuf_add(
         &s,
         "INSERT INTO galera_lease.member (lease, name, heartbeat, epoch_seen, priority, port, http_port, "
         "role, why_not, address, version, sidecar, digest, seen_at, %sincarnation) VALUES ('%s', '%s', "
@@ -309,111 +284,108 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
                  {h->version, ROWS_WORD_MAX}, {h->sidecar, ROWS_WORD_MAX}, {h->digest, ROWS_DIGEST_MAX}};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         statement_quote(&s, texts[i].text, texts[i].max);
-        statement_add(&s, ", ");
+        strbuf_add(&s, ", ");
     }
-    statement_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
+    strbuf_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
     statement_nonce(&s, h->ended ? &zero_nonce : incarnation);
-    statement_add(&s, ") ON DUPLICATE KEY UPDATE ");
+    strbuf_add(&s, ") ON DUPLICATE KEY UPDATE ");
     for (size_t first = !h->reads_pulse, i = first; i < sizeof(columns) / sizeof(columns[0]); i++) {
         const char *c = columns[i];
         if (h->take_over) {
-            statement_add(&s, "%s%s = VALUES(%s)", i > first ? ", " : "", c, c);
+            strbuf_add(&s, "%s%s = VALUES(%s)", i > first ? ", " : "", c, c);
         } else {
             /* Another incarnation's row stays as it is: nothing changed = MISMATCH. */
-            statement_add(&s, "%s%s = IF(incarnation = ", i > first ? ", " : "", c);
+            strbuf_add(&s, "%s%s = IF(incarnation = ", i > first ? ", " : "", c);
             statement_nonce(&s, incarnation);
-            statement_add(&s, ", VALUES(%s), %s)", c, c);
+            strbuf_add(&s, ", VALUES(%s), %s)", c, c);
         }
     }
     return statement_end(&s);
 }
 
 /* A UTC literal, independent of the connection's time zone. */
-static void add_time(struct statement *s, uint64_t at_ms)
+static void add_time(struct strbuf *s, uint64_t at_ms)
 {
     time_t seconds = (time_t)(at_ms / 1000);
     char text[32];
     struct tm tm;
 
     if (!gmtime_r(&seconds, &tm) || strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &tm) == 0)
-        statement_add(s, "UTC_TIMESTAMP(3)");
+        strbuf_add(s, "UTC_TIMESTAMP(3)");
     else
-        statement_add(s, "'%s.%03u'", text, (unsigned)(at_ms % 1000));
+        strbuf_add(s, "'%s.%03u'", text, (unsigned)(at_ms % 1000));
 }
 
 /* IGNORE: the event may already be stored, if the answer to an earlier try was lost. */
 int statement_event(char *buffer, size_t size, const char *lease, const char *member,
                     const struct lease_nonce *incarnation, const struct client_event *event)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member) || !event->what)
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(
+    strbuf_init(&s, buffer, size);
+    strbuf_add(
         &s,
         "INSERT IGNORE INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, origin, "
         "number) VALUES ('%s', %" PRIu64 ", '%s', ",
         lease, event->epoch, member);
     statement_quote(&s, event->what, ROWS_WORD_MAX);
-    statement_add(&s, ", ");
+    strbuf_add(&s, ", ");
     statement_quote(&s, event->reason, ROWS_TEXT_MAX);
-    statement_add(&s, ", ");
+    strbuf_add(&s, ", ");
     add_time(&s, event->at_ms);
-    statement_add(&s, ", %d, ", event->alarm);
+    strbuf_add(&s, ", %d, ", event->alarm);
     statement_nonce(&s, incarnation);
-    statement_add(&s, ", %" PRIu64 ")", event->number);
+    strbuf_add(&s, ", %" PRIu64 ")", event->number);
     return statement_end(&s);
 }
 
 int statement_prune(char *buffer, size_t size, const char *lease, uint32_t days)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    statement_init(&s, buffer, size);
+    strbuf_init(&s, buffer, size);
     /* An earlier schema lacks the procedures. The server adds up the rows of all parts. */
-    statement_add(&s, "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d, %d BEGIN END; ",
-                  ER_SP_DOES_NOT_EXIST, ER_PROCACCESS_DENIED_ERROR);
-    statement_add(
+    strbuf_add(&s, "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d, %d BEGIN END; ", ER_SP_DOES_NOT_EXIST,
+               ER_PROCACCESS_DENIED_ERROR);
+    strbuf_add(
         &s,
         "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
         "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); ",
         lease, (unsigned)days);
-    statement_add(&s, "CALL galera_lease.prune_requests('%s', %u); END", lease, (unsigned)days);
+    strbuf_add(&s, "CALL galera_lease.prune_requests('%s', %u); END", lease, (unsigned)days);
     return statement_end(&s);
 }
 
 /* Each part uses an index and a limit, so a long history does not slow the query. */
 int statement_history(char *buffer, size_t size, const char *lease)
 {
-    struct statement s;
+    struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    statement_init(&s, buffer, size);
-    statement_add(
-        &s,
-        "SELECT 'lease' AS kind, acquired_at AS at, holder AS member, epoch, state AS what, "
-        "hold_reason AS reason, COALESCE(hold_until, '') AS who, 0 AS alarm, 0 AS number "
-        "FROM galera_lease.lease WHERE name = '%s' UNION ALL "
-        "(SELECT 'alarm', at, member, epoch, what, reason, '', 1, 0 FROM galera_lease.event "
-        "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at DESC LIMIT %d) UNION ALL ",
-        lease, lease, CLIENT_ALARMS_MAX);
-    statement_add(
-        &s,
-        "(SELECT * FROM ((SELECT 'event', at, member, epoch, what, reason, '' AS who, alarm, "
-        "COALESCE(number, 0) FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT %d) "
-        "UNION ALL (SELECT 'event', asked_at, target, epoch, CONCAT('asked: ', action, IF(hold_ms > "
-        "0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0, 0 FROM galera_lease.request "
-        "WHERE lease = '%s' ORDER BY id DESC LIMIT %d) ",
-        lease, CLIENT_HISTORY_MAX, lease, CLIENT_HISTORY_MAX);
-    statement_add(
-        &s,
-        "UNION ALL (SELECT 'event', finished_at, claimed_by, epoch, CONCAT('answered: ', action), "
-        "outcome, who, 0, 0 FROM galera_lease.request WHERE lease = '%s' AND finished_at IS NOT NULL "
-        "ORDER BY id DESC LIMIT %d)) AS newest ORDER BY at DESC LIMIT %d)",
-        lease, CLIENT_HISTORY_MAX, CLIENT_HISTORY_MAX);
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s,
+               "SELECT 'lease' AS kind, acquired_at AS at, holder AS member, epoch, state AS what, "
+               "hold_reason AS reason, COALESCE(hold_until, '') AS who, 0 AS alarm, 0 AS number "
+               "FROM galera_lease.lease WHERE name = '%s' UNION ALL "
+               "(SELECT 'alarm', at, member, epoch, what, reason, '', 1, 0 FROM galera_lease.event "
+               "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at DESC LIMIT %d) UNION ALL ",
+               lease, lease, CLIENT_ALARMS_MAX);
+    strbuf_add(&s,
+               "(SELECT * FROM ((SELECT 'event', at, member, epoch, what, reason, '' AS who, alarm, "
+               "COALESCE(number, 0) FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT %d) "
+               "UNION ALL (SELECT 'event', asked_at, target, epoch, CONCAT('asked: ', action, IF(hold_ms > "
+               "0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0, 0 FROM galera_lease.request "
+               "WHERE lease = '%s' ORDER BY id DESC LIMIT %d) ",
+               lease, CLIENT_HISTORY_MAX, lease, CLIENT_HISTORY_MAX);
+    strbuf_add(&s,
+               "UNION ALL (SELECT 'event', finished_at, claimed_by, epoch, CONCAT('answered: ', action), "
+               "outcome, who, 0, 0 FROM galera_lease.request WHERE lease = '%s' AND finished_at IS NOT NULL "
+               "ORDER BY id DESC LIMIT %d)) AS newest ORDER BY at DESC LIMIT %d)",
+               lease, CLIENT_HISTORY_MAX, CLIENT_HISTORY_MAX);
     return statement_end(&s);
 }

@@ -11,28 +11,19 @@
 #include <stdint.h>
 
 #include "core/lease.h"
+#include "util/strbuf.h"
 
 struct client_heartbeat;
 struct client_event;
 
-/* Builds a text in the caller's buffer. The first error is kept. */
-struct statement {
-    char *text;
-    size_t size, length;
-    int error;
-};
-
-void statement_init(struct statement *statement, char *buffer, size_t size);
-void statement_add(struct statement *statement, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
 /*
  * Adds @text quoted and escaped, cut to @max bytes at a character boundary. Unprintable bytes become '?';
  * NULL becomes ''. The session needs an ASCII-transparent character set, and NO_BACKSLASH_ESCAPES off. We set
  * both when we connect.
  */
-void statement_quote(struct statement *statement, const char *text, size_t max);
-void statement_nonce(struct statement *statement, const struct lease_nonce *nonce);
-int statement_end(const struct statement *statement);
+void statement_quote(struct strbuf *statement, const char *text, size_t max);
+void statement_nonce(struct strbuf *statement, const struct lease_nonce *nonce);
+int statement_end(const struct strbuf *statement);
 
 /* The lease row, for rows_lease_decode(). @current: the schema is known to have the columns of R15 and R16.
  */

@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "util/utf8.h"
-
 const struct table_cell *table_cell(const struct table *table, size_t row, size_t column)
 {
     if (!table || row >= table->rows || column >= table->columns)
@@ -44,9 +42,4 @@ struct table *table_free(struct table *table)
         free(table);
     }
     return NULL;
-}
-
-void table_sanitise(char *dst, size_t size, const char *text)
-{
-    utf8_copy(dst, size, text ? text : "");
 }

@@ -39,9 +39,3 @@ static inline void table_freep(struct table **table)
 {
     *table = table_free(*table);
 }
-
-/*
- * Copies @text into @dst (@size bytes with the NUL), and truncates it if needed. Unsafe bytes become '?'
- * (util/utf8.h). Use it for all text that goes into a log, a terminal or a file name.
- */
-void table_sanitise(char *dst, size_t size, const char *text);

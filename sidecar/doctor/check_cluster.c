@@ -12,7 +12,6 @@
 #include "db/version.h"
 #include "doctor/check.h"
 #include "doctor/provider.h"
-#include "util/parse.h"
 
 const char *doctor_value(const struct doctor_node *n, const char *name)
 {

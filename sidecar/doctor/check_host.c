@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "doctor/check.h"
-#include "util/parse.h"
+#include "util/format.h"
 
 static void check_files(const struct doctor_facts *facts, struct findings *f)
 {

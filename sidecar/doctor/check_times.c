@@ -5,7 +5,7 @@
 
 #include "doctor/check.h"
 #include "doctor/provider.h"
-#include "util/parse.h"
+#include "util/format.h"
 
 #define TOPIC          "times"
 #define TTL_MAX_S      3600

@@ -9,6 +9,7 @@
 #include "db/blocking.h"
 #include "doctor/collect.h"
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 #define ERROR_NO_ANSWER 2013 /* the connector's code for a lost connection */
 
@@ -45,8 +46,8 @@ static void query_tables(struct blocking *db, struct doctor_database *d)
         return;
     d->tables_read = true;
     for (size_t i = 0; i < t->rows && d->table_count < DOCTOR_TABLES_MAX; i++) {
-        table_sanitise(d->tables[d->table_count].name, sizeof d->tables[0].name, table_text(t, i, 0));
-        table_sanitise(d->tables[d->table_count].engine, sizeof d->tables[0].engine, table_text(t, i, 1));
+        utf8_copy(d->tables[d->table_count].name, sizeof d->tables[0].name, table_text(t, i, 0));
+        utf8_copy(d->tables[d->table_count].engine, sizeof d->tables[0].engine, table_text(t, i, 1));
         d->tables[d->table_count++].primary_key = strcmp(table_text(t, i, 2), "1") == 0;
     }
 }
@@ -57,24 +58,24 @@ static void query_grants(struct blocking *db, struct doctor_database *d)
     struct blocking_error error;
 
     if (blocking_query(db, false, "SELECT CURRENT_ROLE()", &role, &error) == BLOCKING_OK)
-        table_sanitise(d->role, sizeof d->role, table_text(role, 0, 0));
+        utf8_copy(d->role, sizeof d->role, table_text(role, 0, 0));
     if (blocking_query(db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK)
         return;
     for (size_t i = 0; i < grants->rows && d->grant_count < DOCTOR_GRANTS_MAX; i++)
         if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
-            table_sanitise(d->grants[d->grant_count++], DOCTOR_GRANT_MAX, table_text(grants, i, 0));
+            utf8_copy(d->grants[d->grant_count++], DOCTOR_GRANT_MAX, table_text(grants, i, 0));
 }
 
 static void query_lease_summary(struct blocking *db, const char *lease, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
-    struct statement s;
+    struct strbuf s;
     char sql[512];
     uint64_t held = 0;
 
-    statement_init(&s, sql, sizeof sql);
-    statement_add(
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(
         &s,
         "SELECT (SELECT COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS "
         "NULL), (SELECT COUNT(*) FROM "

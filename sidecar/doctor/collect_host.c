@@ -9,14 +9,15 @@
 #include "doctor/collect.h"
 #include "doctor/status_file.h"
 #include "hook/hook.h"
+#include "util/clocks.h"
+#include "util/executable.h"
 #include "util/fsio.h"
-#include "util/parse.h"
-#include "util/program.h"
+#include "util/utf8.h"
 
 static void copy_text(const json_t *s, const char *key, char *buf, size_t size)
 {
     snprintf(buf, size, "%s", status_file_text(s, key));
-    parse_sanitise(buf);
+    utf8_sanitise(buf);
 }
 
 static void read_status(struct doctor_facts *facts)
@@ -77,7 +78,7 @@ static void read_last_output(struct doctor_facts *facts)
     const char *line = strrchr(text, '\n');
 
     snprintf(facts->host.last_output, sizeof facts->host.last_output, "%s", line ? line + 1 : text);
-    parse_sanitise(facts->host.last_output);
+    utf8_sanitise(facts->host.last_output);
 }
 
 static void executable_path(const struct doctor_facts *facts, const char *name, char *buf, size_t size)
@@ -109,7 +110,7 @@ static void probe_state_dir(struct doctor_facts *facts)
 void doctor_collect_host(struct doctor_facts *facts)
 {
     read_status(facts);
-    facts->host.old_build = facts->host.responsive && program_replaced(facts->host.pid);
+    facts->host.old_build = facts->host.responsive && executable_replaced(facts->host.pid);
     read_last_output(facts);
     probe_executables(facts);
     probe_state_dir(facts);
@@ -149,12 +150,12 @@ void doctor_collect_check_hook(struct doctor_facts *facts)
                              .launcher = launcher,
                              .page_fd = -1,
                              .budget_ns = c->timing.check_budget_ns};
-    uint64_t start_ns = hook_now_ns();
+    uint64_t start_ns = clocks_boot_ns();
 
     executable_path(facts, "galera-lease-launch", launcher, sizeof launcher);
     enum hook_outcome outcome = hook_run_blocking(&spec, &hook_facts, keep_first_line, line);
 
-    h->check_elapsed_ns = hook_now_ns() - start_ns;
+    h->check_elapsed_ns = clocks_boot_ns() - start_ns;
     h->check = outcome == HOOK_OK        ? DOCTOR_HOOK_RUNNING
                : outcome == HOOK_STOPPED ? DOCTOR_HOOK_STOPPED
                                          : DOCTOR_HOOK_UNHEALTHY;

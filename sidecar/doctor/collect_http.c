@@ -10,6 +10,7 @@
 
 #include "doctor/collect.h"
 #include "hook/hook.h"
+#include "util/clocks.h"
 
 #define LIMIT_NS LEASE_NS_PER_S
 
@@ -47,10 +48,10 @@ static bool is_connected(int fd)
 /* Waits until every port has answered, or until the time limit. */
 static void wait_for_connects(struct pollfd *fds, bool *unreachable, size_t count)
 {
-    uint64_t end = hook_now_ns() + LIMIT_NS;
+    uint64_t end = clocks_boot_ns() + LIMIT_NS;
 
     for (;;) {
-        uint64_t now = hook_now_ns();
+        uint64_t now = clocks_boot_ns();
         size_t open = 0;
 
         for (size_t i = 0; i < count; i++) {

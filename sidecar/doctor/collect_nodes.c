@@ -13,6 +13,7 @@
 #include "doctor/collect.h"
 #include "util/cleanup.h"
 #include "util/thread.h"
+#include "util/utf8.h"
 
 /* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
 #define CLOCK_PAUSE_NS (600 * LEASE_NS_PER_MS)
@@ -55,8 +56,8 @@ static void query_values(struct blocking *db, struct doctor_node *n, const char 
     if (blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->columns != 2)
         return;
     for (size_t i = 0; i < t->rows && n->value_count < DOCTOR_VALUES_MAX; i++) {
-        table_sanitise(n->values[n->value_count].name, sizeof n->values[0].name, table_text(t, i, 0));
-        table_sanitise(n->values[n->value_count].text, sizeof n->values[0].text, table_text(t, i, 1));
+        utf8_copy(n->values[n->value_count].name, sizeof n->values[0].name, table_text(t, i, 0));
+        utf8_copy(n->values[n->value_count].text, sizeof n->values[0].text, table_text(t, i, 1));
         n->value_count++;
     }
 }
@@ -73,9 +74,9 @@ static void query_provider_options(struct blocking *db, struct doctor_node *n)
                        &t, &error) != BLOCKING_OK ||
         t->rows != 1 || t->columns != 2)
         return;
-    table_sanitise(n->provider, sizeof n->provider, table_text(t, 0, 0));
-    table_sanitise(n->provider + strlen(n->provider), sizeof n->provider - strlen(n->provider),
-                   table_text(t, 0, 1));
+    utf8_copy(n->provider, sizeof n->provider, table_text(t, 0, 0));
+    utf8_copy(n->provider + strlen(n->provider), sizeof n->provider - strlen(n->provider),
+              table_text(t, 0, 1));
 }
 
 /* Reads the view once. It is not steady if a condition is not met or the query fails. */

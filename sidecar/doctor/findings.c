@@ -3,12 +3,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "util/parse.h"
+#include "util/utf8.h"
 
 static void copy_sanitised(char *buf, size_t size, const char *text)
 {
     snprintf(buf, size, "%s", text ? text : "");
-    parse_sanitise(buf);
+    utf8_sanitise(buf);
 }
 
 void findings_add(struct findings *f, enum finding_level level, const char *topic, const char *where,
@@ -28,7 +28,7 @@ void findings_add(struct findings *f, enum finding_level level, const char *topi
     va_start(args, format);
     vsnprintf(finding->text, sizeof finding->text, format, args);
     va_end(args);
-    parse_sanitise(finding->text);
+    utf8_sanitise(finding->text);
 }
 
 enum finding_level findings_worst(const struct findings *f)

@@ -4,7 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define NS_PER_S  UINT64_C(1000000000)
+#include "util/clocks.h"
+
 #define VALUE_MAX 64
 
 bool provider_value(const char *options, const char *key, char *buf, size_t size)

@@ -32,6 +32,7 @@
 #include "hook/hook.h"
 #include "proc/cgroup.h"
 #include "proc/priority.h"
+#include "util/clocks.h"
 #include "util/compat.h"
 #include "util/fsio.h"
 #include "util/journal.h"
@@ -126,20 +127,20 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
 {
     const struct page_config *c = &g->page->config;
     bool first = attempt == 1;
-    uint64_t end = hook_now_ns() + c->kill_budget_ns;
+    uint64_t end = clocks_boot_ns() + c->kill_budget_ns;
     uint64_t times = min_u64(attempt, PAGE_ATTEMPT_TIMES_MAX);
     uint64_t fence_ns = times * c->kill_budget_ns, check_ns = times * c->check_budget_ns;
     struct controller_ref ref = controller_of(g);
 
     controller_kill_wait(&ref, c->kill_budget_ns / 4);
     if (first) {
-        uint64_t now = hook_now_ns(), left = end > now ? end - now : 0;
+        uint64_t now = clocks_boot_ns(), left = end > now ? end - now : 0;
 
         fence_ns = left - min_u64(check_ns, left / 2);
     }
     *ret_fenced = run_hook(g, HOOK_FENCE, c->fence_hook, fence_ns, reason);
     if (first) {
-        uint64_t now = hook_now_ns();
+        uint64_t now = clocks_boot_ns();
 
         check_ns = min_u64(check_ns, end > now ? end - now : 0);
     }

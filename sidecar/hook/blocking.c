@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "hook/hook.h"
+#include "util/clocks.h"
 
 enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *spec,
                                   const struct hook_facts *facts, hook_line_fn line_fn, void *userdata)
@@ -12,7 +13,7 @@ enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *
     if (hook_start(run, spec, facts, line_fn, userdata) < 0)
         return HOOK_NOT_RUN;
     while (outcome == HOOK_RUNNING) {
-        uint64_t now = hook_now_ns();
+        uint64_t now = clocks_boot_ns();
         struct pollfd fds[] = {{.fd = hook_end_fd(run), .events = POLLIN},
                                {.fd = run->child.out_fd, .events = POLLIN}};
         uint64_t end = hook_deadline_ns(run), left = end > now ? end - now : 0;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "util/executable.h"
-#include "util/parse.h"
+#include "util/format.h"
 #include "util/wordlist.h"
 
 #define BUDGET "GALERA_LEASE_BUDGET_MS"

@@ -56,11 +56,6 @@ const char *hook_outcome_name(enum hook_outcome outcome)
     return (unsigned)outcome < sizeof names / sizeof names[0] ? names[outcome] : "?";
 }
 
-uint64_t hook_now_ns(void)
-{
-    return clocks_boot_ns();
-}
-
 static int by_name(const void *a, const void *b)
 {
     return strcmp(*(char *const *)a, *(char *const *)b);
@@ -164,7 +159,7 @@ static int check_stuck_limit(struct hook_run *run)
 /* What is left of the budget, or this part's share of it. */
 static void begin_budget(struct hook_run *run)
 {
-    uint64_t now = hook_now_ns(), left = run->deadline_ns > now ? run->deadline_ns - now : 0;
+    uint64_t now = clocks_boot_ns(), left = run->deadline_ns > now ? run->deadline_ns - now : 0;
 
     run->step_deadline_ns = run->deadline_ns;
     if (run->count == 1)
@@ -216,7 +211,7 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
                           .scan_marked = s->kind == HOOK_CHECK && command_rogue_possible(f->role, f->reason),
                           .epoch = f->epoch,
                           .child = CHILD_NONE,
-                          .deadline_ns = hook_now_ns() + s->budget_ns,
+                          .deadline_ns = clocks_boot_ns() + s->budget_ns,
                           .output = {.line_fn = line_fn, .userdata = userdata},
                           .run_dir = strdup(f->run_dir ? f->run_dir : ""),
                           .launcher = strdup(s->launcher),
@@ -357,7 +352,7 @@ enum hook_outcome hook_dispatch(struct hook_run *run)
             kill_trees(run);
         return outcome;
     }
-    if (hook_now_ns() >= run->step_deadline_ns) {
+    if (clocks_boot_ns() >= run->step_deadline_ns) {
         hook_kill(run);
         return kinds[run->kind].splits ? advance(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
     }

@@ -104,7 +104,6 @@ struct hook_run {
 
 const char *hook_kind_name(enum hook_kind kind);
 const char *hook_outcome_name(enum hook_outcome outcome); /* "running", "ok", "stopped", "failed" ... */
-uint64_t hook_now_ns(void);
 
 enum hook_verdict {
     HOOK_GOOD,

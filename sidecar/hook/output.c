@@ -2,14 +2,14 @@
 
 #include <unistd.h>
 
-#include "util/parse.h"
+#include "util/utf8.h"
 
 #define ROUNDS 4
 
 static void end_line(struct hook_output *o)
 {
     o->line[o->length] = '\0';
-    parse_sanitise(o->line);
+    utf8_sanitise(o->line);
     if (o->line_fn && o->length > 0 && o->lines < HOOK_LINES_MAX)
         o->line_fn(o->userdata, o->line);
     if (o->line_fn && o->lines == HOOK_LINES_MAX)

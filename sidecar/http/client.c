@@ -13,8 +13,7 @@
 #include "util/clocks.h"
 #include "util/compat.h"
 
-#define NS_PER_MS 1000000u
-#define POLL_MS   50 /* is_cancelled is asked this often */
+#define POLL_MS 50 /* is_cancelled is asked this often */
 
 struct transfer {
     CURL *easy;

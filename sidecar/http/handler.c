@@ -47,7 +47,7 @@ const char *view_unhealthy_reason(const struct view *v, const struct view_now *n
 static void reply_text(struct handler_reply *r, unsigned status, const char *text)
 {
     r->status = status;
-    text_add(&r->body, "%s\n", text);
+    strbuf_add(&r->body, "%s\n", text);
 }
 
 static void handle_leader(const struct view *v, const struct view_now *now, struct handler_reply *r)
@@ -112,7 +112,7 @@ static void handle_page(struct handler_reply *r)
     r->status = 200;
     r->type = "text/html; charset=utf-8";
     r->policy = PAGE_POLICY;
-    text_add(&r->body, "%s", (const char *)page_html);
+    strbuf_add(&r->body, "%s", (const char *)page_html);
 }
 
 static void handle_metrics(const struct handler_site *site, const struct view *v, const struct view_now *now,
@@ -181,6 +181,6 @@ void handler_respond(const struct handler_site *site, const struct view *v, cons
         handle_redirect(site, v, now, r);
     else
         reply_text(r, 404, "paths: / /leader /follower /health /status /status.json /metrics /redirect");
-    if (r->body.cut)
+    if (r->body.overflow)
         r->status = 500; /* a truncated response would mislead */
 }

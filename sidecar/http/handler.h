@@ -18,9 +18,9 @@
 #include <stdint.h>
 
 #include "http/redirect.h"
-#include "http/text.h"
 #include "http/view.h"
 #include "util/clocks.h"
+#include "util/strbuf.h"
 
 /* The loop posts a view at least once a second. After this time without one, it counts as hung. */
 #define VIEW_STALE_NS (3 * LEASE_NS_PER_S)
@@ -45,7 +45,7 @@ struct handler_reply {
     const char *type;
     const char *policy;              /* Content-Security-Policy; NULL: none */
     char location[REDIRECT_URL_MAX]; /* empty: none */
-    struct text body;                /* initialised by the caller */
+    struct strbuf body;              /* initialised by the caller */
 };
 
 /* Is this sidecar the leader, at this very time? */

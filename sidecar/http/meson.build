@@ -2,7 +2,7 @@
 # The dashboard, as one file.
 page_h = custom_target('dashboard_page.h', input: files('dashboard.html', 'dashboard.css', 'dashboard.js'), output: 'dashboard_page.h',
   command: [find_program('python3'), files('embed_page.py'), '@OUTPUT@', '@INPUT@'])
-libhttp_handlers = static_library('http_handlers', page_h, 'handler.c', 'double_buffer.c', 'counters.c', 'metrics.c', 'redirect.c', 'text.c',
+libhttp_handlers = static_library('http_handlers', page_h, 'handler.c', 'double_buffer.c', 'counters.c', 'metrics.c', 'redirect.c',
   include_directories: inc_sidecar, dependencies: [core_dep, util_dep, dep_jansson])
 handlers_dep = declare_dependency(link_with: libhttp_handlers, include_directories: inc_sidecar, dependencies: [core_dep, util_dep, dep_jansson])
 

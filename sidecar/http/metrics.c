@@ -7,7 +7,7 @@
 #define PREFIX "galera_lease_"
 
 struct metrics {
-    struct text *out;
+    struct strbuf *out;
     const char *lease;
     const char *name; /* of the family being written */
 };
@@ -15,17 +15,17 @@ struct metrics {
 static void family(struct metrics *m, const char *name, const char *type, const char *help)
 {
     m->name = name;
-    text_add(m->out, "# HELP " PREFIX "%s %s\n# TYPE " PREFIX "%s %s\n", name, help, name, type);
+    strbuf_add(m->out, "# HELP " PREFIX "%s %s\n# TYPE " PREFIX "%s %s\n", name, help, name, type);
 }
 
 /* Label values may hold anything: quotes, backslashes and line ends are escaped. */
-static void escaped(struct text *out, const char *text)
+static void escaped(struct strbuf *out, const char *text)
 {
     for (; *text; text++) {
         if (*text == '\n')
-            text_add(out, "\\n");
+            strbuf_add(out, "\\n");
         else
-            text_add(out, *text == '"' || *text == '\\' ? "\\%c" : "%c", *text);
+            strbuf_add(out, *text == '"' || *text == '\\' ? "\\%c" : "%c", *text);
     }
 }
 
@@ -33,29 +33,29 @@ static void escaped(struct text *out, const char *text)
 static void sample(struct metrics *m, const char *suffix, const char *label, const char *value,
                    const char *label2, const char *value2)
 {
-    text_add(m->out, PREFIX "%s%s{lease=\"%s\"", m->name, suffix, m->lease);
+    strbuf_add(m->out, PREFIX "%s%s{lease=\"%s\"", m->name, suffix, m->lease);
     if (label && value) {
-        text_add(m->out, ",%s=\"", label);
+        strbuf_add(m->out, ",%s=\"", label);
         escaped(m->out, value);
-        text_add(m->out, "\"");
+        strbuf_add(m->out, "\"");
     }
     if (label2 && value2) {
-        text_add(m->out, ",%s=\"", label2);
+        strbuf_add(m->out, ",%s=\"", label2);
         escaped(m->out, value2);
-        text_add(m->out, "\"");
+        strbuf_add(m->out, "\"");
     }
-    text_add(m->out, "} ");
+    strbuf_add(m->out, "} ");
 }
 
 static void labelled(struct metrics *m, const char *label, const char *value, uint64_t number)
 {
     sample(m, "", label, value, NULL, NULL);
-    text_add(m->out, "%" PRIu64 "\n", number);
+    strbuf_add(m->out, "%" PRIu64 "\n", number);
 }
 
-static void seconds(struct text *out, uint64_t ns)
+static void seconds(struct strbuf *out, uint64_t ns)
 {
-    text_add(out, "%" PRIu64 ".%09" PRIu64 "\n", ns / LEASE_NS_PER_S, ns % LEASE_NS_PER_S);
+    strbuf_add(out, "%" PRIu64 ".%09" PRIu64 "\n", ns / LEASE_NS_PER_S, ns % LEASE_NS_PER_S);
 }
 
 /* A family of one sample. */
@@ -63,7 +63,7 @@ static void number(struct metrics *m, const char *name, const char *type, uint64
 {
     family(m, name, type, help);
     sample(m, "", NULL, NULL, NULL, NULL);
-    text_add(m->out, "%" PRIu64 "\n", value);
+    strbuf_add(m->out, "%" PRIu64 "\n", value);
 }
 
 static void duration(struct metrics *m, const char *name, uint64_t ns, const char *help)
@@ -79,24 +79,24 @@ static void histogram(struct metrics *m, const struct histogram *h, const char *
     char bound[32];
 
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++) {
-        struct text t;
+        struct strbuf t;
 
         count += h->counts[i];
-        text_init(&t, bound, sizeof bound);
+        strbuf_init(&t, bound, sizeof bound);
         if (i == HISTOGRAM_BOUNDS)
-            text_add(&t, "+Inf");
+            strbuf_add(&t, "+Inf");
         else
-            text_add(&t, "%g", (double)histogram_bounds_ns[i] / LEASE_NS_PER_S);
+            strbuf_add(&t, "%g", (double)histogram_bounds_ns[i] / LEASE_NS_PER_S);
         if (label)
             sample(m, "_bucket", label, value, "le", bound);
         else
             sample(m, "_bucket", "le", bound, NULL, NULL);
-        text_add(m->out, "%" PRIu64 "\n", count);
+        strbuf_add(m->out, "%" PRIu64 "\n", count);
     }
     sample(m, "_sum", label, value, NULL, NULL);
     seconds(m->out, h->sum_ns);
     sample(m, "_count", label, value, NULL, NULL);
-    text_add(m->out, "%" PRIu64 "\n", count);
+    strbuf_add(m->out, "%" PRIu64 "\n", count);
 }
 
 static uint64_t left(uint64_t until_ns, uint64_t now_ns)
@@ -113,7 +113,7 @@ static void controller(struct metrics *m, const struct view *v)
            "The last result of health_url for the controller that leads here.");
     if (v->health != VIEW_HEALTH_UNKNOWN) {
         sample(m, "", NULL, NULL, NULL, NULL);
-        text_add(m->out, "%d\n", v->health == VIEW_HEALTHY);
+        strbuf_add(m->out, "%d\n", v->health == VIEW_HEALTHY);
     }
     family(m, "health_answers_total", "counter", "Answers of health_url by result.");
     labelled(m, "outcome", "healthy", v->counters.healthy);
@@ -126,7 +126,7 @@ static void crashes(struct metrics *m, const struct view *v)
     family(m, "last_crash_info", "gauge", "The last crash of the crash loop, with its exit status.");
     if (v->crash_loop) {
         sample(m, "", "member", v->crash_member, "reason", v->crash_reason);
-        text_add(m->out, "1\n");
+        strbuf_add(m->out, "1\n");
     }
 }
 
@@ -241,7 +241,7 @@ static void database(struct metrics *m, const struct view *v, const struct view_
            "Time since the database last answered about the lease.");
     sample(m, "", NULL, NULL, NULL, NULL);
     if (v->answered_fast_ns == 0)
-        text_add(m->out, "+Inf\n");
+        strbuf_add(m->out, "+Inf\n");
     else
         seconds(m->out, left(now->clocks.fast_ns, v->answered_fast_ns));
     family(m, "endpoint_in_use", "gauge", "1: the lease goes through this endpoint.");
@@ -267,7 +267,7 @@ static void notices(struct metrics *m, const struct view *v)
 
         for (unsigned k = 0; k < 3; k++) {
             sample(m, "", "receiver", v->receivers[i].name, "outcome", outcomes[k]);
-            text_add(m->out, "%" PRIu64 "\n", counts[k]);
+            strbuf_add(m->out, "%" PRIu64 "\n", counts[k]);
         }
     }
     family(m, "notice_retries_total", "counter", "Notices that were tried again, by receiver.");
@@ -287,13 +287,13 @@ static void server(struct metrics *m, const struct view_now *now)
 }
 
 void metrics_render(const struct handler_site *site, const struct view *v, const struct view_now *now,
-                    struct text *out)
+                    struct strbuf *out)
 {
     struct metrics m = {.out = out, .lease = site->lease};
 
     family(&m, "build_info", "gauge", "The sidecar's version, and which member it is.");
     sample(&m, "", "version", site->version, "member", site->member);
-    text_add(out, "1\n");
+    strbuf_add(out, "1\n");
     number(&m, "old_build", "gauge", now->old_build,
            "1: another build was installed; the old one runs until the sidecar is restarted.");
     lease(&m, v, now);

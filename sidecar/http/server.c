@@ -47,7 +47,7 @@ struct http_server {
 static enum MHD_Result send_reply(struct MHD_Connection *connection, const struct handler_reply *r)
 {
     struct MHD_Response *response =
-        MHD_create_response_from_buffer(r->body.size, r->body.at, MHD_RESPMEM_MUST_COPY);
+        MHD_create_response_from_buffer(r->body.length, r->body.text, MHD_RESPMEM_MUST_COPY);
     enum MHD_Result result = MHD_NO;
 
     if (!response)
@@ -68,7 +68,7 @@ static enum MHD_Result send_allowed(struct http_server *s, struct MHD_Connection
 {
     struct handler_reply r = {.status = status};
 
-    text_init(&r.body, s->body, sizeof s->body);
+    strbuf_init(&r.body, s->body, sizeof s->body);
     return send_reply(connection, &r);
 }
 
@@ -118,7 +118,7 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
     s->counts.requests++;
     if (!reads)
         return send_allowed(s, connection, 204);
-    text_init(&r.body, s->body, sizeof s->body);
+    strbuf_init(&r.body, s->body, sizeof s->body);
     if (!s->config.handler(s->config.userdata, url, &s->counts, &r))
         return postpone(s, connection);
     return send_reply(connection, &r);

@@ -17,9 +17,9 @@
 #include "proc/cgroup.h"
 #include "proc/pidref.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 
-#define POLL_MS   20
-#define NS_PER_MS UINT64_C(1000000)
+#define POLL_MS 20
 
 /* A set, because many programs treat a second SIGTERM as "exit at once". */
 struct pid_set {

@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "util/format.h"
+
 #define HASH_BYTES    6
 #define DEPTH_MAX     8  /* of nested folders */
 #define HASH_TEXT_MAX 12 /* hex digits of a hash; "unreadable" is shorter */
@@ -116,8 +118,7 @@ static bool end_hash(EVP_MD_CTX *hash, char *ret_hash)
 
     if (EVP_DigestFinal_ex(hash, bytes, NULL) != 1)
         return false;
-    for (size_t i = 0; i < HASH_BYTES; i++)
-        snprintf(ret_hash + 2 * i, 3, "%02x", bytes[i]);
+    format_hex(bytes, HASH_BYTES, ret_hash);
     return true;
 }
 

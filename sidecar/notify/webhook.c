@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "http/client.h"
+#include "util/format.h"
 
 #define BODY_VERSION 1
 
@@ -47,10 +48,8 @@ int webhook_sign(const char *secret, const char *body, char ret_signature[WEBHOO
     if (!HMAC(EVP_sha256(), secret, (int)strlen(secret), (const unsigned char *)body, strlen(body), code,
               &length))
         return -EIO;
-    int at = snprintf(ret_signature, WEBHOOK_SIGNATURE_MAX + 1, "sha256=");
-
-    for (unsigned i = 0; i < length; i++)
-        at += snprintf(ret_signature + at, (size_t)(WEBHOOK_SIGNATURE_MAX + 1 - at), "%02x", code[i]);
+    strcpy(ret_signature, "sha256=");
+    format_hex(code, length, ret_signature + strlen(ret_signature));
     return 0;
 }
 

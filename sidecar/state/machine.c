@@ -7,21 +7,11 @@
 #include <sys/stat.h>
 
 #include "util/fsio.h"
+#include "util/hash.h"
 
 #define TEXT_MAX   4200  /* a file of sysfs is never longer than a page */
 #define PERMANENT  "0\n" /* addr_assign_type: the card's own address */
-#define HASH_BASIS UINT64_C(14695981039346656037)
-#define HASH_PRIME UINT64_C(1099511628211)
 #define NO_ADDRESS "00:00:00:00:00:00\n"
-
-static uint64_t hash(uint64_t h, const void *data, size_t length)
-{
-    const uint8_t *bytes = data;
-
-    for (size_t i = 0; i < length; i++)
-        h = (h ^ bytes[i]) * HASH_PRIME;
-    return h;
-}
 
 static bool read_sys(const char *sys, const char *name, const char *file, char ret[TEXT_MAX],
                      size_t *ret_length)
@@ -46,7 +36,7 @@ static bool add_firmware(const char *sys, uint64_t *h)
         return false;
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
         if (read_sys(sys, "dmi/id", files[i], text, &length))
-            *h = hash(*h, text, length);
+            *h = hash_bytes(*h, text, length);
     return true;
 }
 
@@ -71,25 +61,25 @@ static bool add_cards(const char *sys, uint64_t *h)
         if (e->d_name[0] == '.' || !read_sys(sys, name, "address", address, &length) ||
             strcmp(address, NO_ADDRESS) == 0 || !read_sys(sys, name, "addr_assign_type", type, &type_length))
             continue;
-        *(strcmp(type, PERMANENT) == 0 ? &permanent : &generated) += hash(HASH_BASIS, address, length);
+        *(strcmp(type, PERMANENT) == 0 ? &permanent : &generated) += hash_bytes(HASH_INIT, address, length);
     }
     if (dir)
         closedir(dir);
     uint64_t cards = permanent != 0 ? permanent : generated;
 
-    *h = hash(*h, &cards, sizeof cards);
+    *h = hash_bytes(*h, &cards, sizeof cards);
     return cards != 0;
 }
 
 struct machine_mark machine_mark(const char *sys, const char *dir)
 {
     struct machine_mark mark = {0};
-    uint64_t h = HASH_BASIS;
+    uint64_t h = HASH_INIT;
     struct stat st;
 
     if (stat(dir, &st) < 0 || (!add_firmware(sys, &h) && !add_cards(sys, &h)))
         return mark;
-    h = hash(h, &st.st_ino, sizeof st.st_ino);
+    h = hash_bytes(h, &st.st_ino, sizeof st.st_ino);
     mark.known = true;
     memcpy(mark.bytes, &h, sizeof mark.bytes);
     return mark;

@@ -11,7 +11,9 @@
 
 #include "state/machine.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/fsio.h"
+#include "util/hash.h"
 #include "util/parse.h"
 
 /* Version 2 adds the line "next" at the end. Without a next nonce, we write version 1. */
@@ -27,16 +29,6 @@
 static int path_in(const char *dir, const char *name, char ret_path[PATH_MAX])
 {
     return snprintf(ret_path, PATH_MAX, "%s/%s", dir, name) < PATH_MAX ? 0 : -ENAMETOOLONG;
-}
-
-/* FNV-1a: detects truncation and flipped bits, not attacks. */
-static uint64_t checksum(const char *text, size_t length)
-{
-    uint64_t h = UINT64_C(14695981039346656037);
-
-    for (size_t i = 0; i < length; i++)
-        h = (h ^ (uint8_t)text[i]) * UINT64_C(1099511628211);
-    return h;
 }
 
 int state_lock(const char *dir, int *ret_fd)
@@ -73,7 +65,7 @@ size_t state_encode(const struct state_record *r, const char boot[CLOCKS_BOOT_ID
     if (more)
         n += snprintf(ret_text + n, STATE_TEXT_MAX - (size_t)n, "next %s\n", next);
     n += snprintf(ret_text + n, STATE_TEXT_MAX - (size_t)n, "sum %016" PRIx64 "\n",
-                  checksum(ret_text, (size_t)n));
+                  hash_bytes(HASH_INIT, ret_text, (size_t)n));
     return (size_t)n;
 }
 

@@ -9,7 +9,6 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define NS_PER_S UINT64_C(1000000000)
 #define LAUNCH_S 30 /* a younger process may still be the daemon's launcher */
 
 static bool is_new(uint64_t process)

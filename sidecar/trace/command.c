@@ -62,20 +62,20 @@ static const struct line_format formats[] = {
 
 int trace_command_print(const struct lease_command *c, char *buf, size_t size)
 {
-    struct line line;
+    struct strbuf line;
 
-    line_init(&line, buf, size);
+    strbuf_init(&line, buf, size);
     if ((unsigned)c->type >= sizeof formats / sizeof formats[0])
         return -EINVAL;
-    line_add(&line, "%s", formats[c->type].name);
+    strbuf_add(&line, "%s", formats[c->type].name);
     fields_print(&line, formats[c->type].fields, c);
     if (c->type == LEASE_COMMAND_WRITE) {
-        line_add(&line, " if");
+        strbuf_add(&line, " if");
         fields_print(&line, fields_version, &c->write.expected);
-        line_add(&line, " then");
+        strbuf_add(&line, " then");
         fields_print(&line, fields_row, &c->write.wanted);
     }
-    return line.length;
+    return strbuf_end(&line);
 }
 
 /* WRITE op=… kind=… if VERSION then ROW */

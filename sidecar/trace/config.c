@@ -6,7 +6,7 @@
 
 #define MS UINT64_C(1000000)
 
-static void add_times(struct line *line, const struct lease_timing *t)
+static void add_times(struct strbuf *line, const struct lease_timing *t)
 {
     struct lease_timing defaults;
 
@@ -27,30 +27,30 @@ static void add_times(struct line *line, const struct lease_timing *t)
 
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++)
         if (times[i].is != times[i].defaults)
-            line_add(line, " %s=%" PRIu64 "ms", times[i].name, times[i].is / MS);
+            strbuf_add(line, " %s=%" PRIu64 "ms", times[i].name, times[i].is / MS);
 }
 
 int trace_config_print(const struct lease_config *c, char *buf, size_t size)
 {
-    struct line line;
+    struct strbuf line;
 
-    line_init(&line, buf, size);
-    line_add(&line,
-             "config member=%s ttl=%" PRIu64
-             "ms priority=%u restarts=%u check_failures=%u restart_window=%" PRIu64 "ms incarnation=",
-             c->member, c->timing.ttl_ns / MS, c->priority, c->restarts, c->check_failures,
-             c->restart_window_ns / MS);
-    line_hex(&line, c->incarnation.bytes, LEASE_NONCE_SIZE);
-    line_add(&line, "%s%s%s", c->prechecked ? " prechecked" : "", c->require_match ? " require_match" : "",
-             c->has_health_url ? " has_health_url" : "");
+    strbuf_init(&line, buf, size);
+    strbuf_add(&line,
+               "config member=%s ttl=%" PRIu64
+               "ms priority=%u restarts=%u check_failures=%u restart_window=%" PRIu64 "ms incarnation=",
+               c->member, c->timing.ttl_ns / MS, c->priority, c->restarts, c->check_failures,
+               c->restart_window_ns / MS);
+    strbuf_add_hex(&line, c->incarnation.bytes, LEASE_NONCE_SIZE);
+    strbuf_add(&line, "%s%s%s", c->prechecked ? " prechecked" : "", c->require_match ? " require_match" : "",
+               c->has_health_url ? " has_health_url" : "");
     if (c->start_timeout_ns != 0)
-        line_add(&line, " start_timeout=%" PRIu64 "ms", c->start_timeout_ns / MS);
+        strbuf_add(&line, " start_timeout=%" PRIu64 "ms", c->start_timeout_ns / MS);
     if (c->stop_timeout_ns != 0)
-        line_add(&line, " stop_timeout=%" PRIu64 "ms", c->stop_timeout_ns / MS);
+        strbuf_add(&line, " stop_timeout=%" PRIu64 "ms", c->stop_timeout_ns / MS);
     if (c->endpoint_count != 0)
-        line_add(&line, " endpoints=%u", c->endpoint_count);
+        strbuf_add(&line, " endpoints=%u", c->endpoint_count);
     if (c->stall_timeout_ns != 0)
-        line_add(&line, " stall_timeout=%" PRIu64 "ms", c->stall_timeout_ns / MS);
+        strbuf_add(&line, " stall_timeout=%" PRIu64 "ms", c->stall_timeout_ns / MS);
     add_times(&line, &c->timing);
-    return line.length;
+    return strbuf_end(&line);
 }

@@ -114,20 +114,20 @@ int trace_event_print(const struct lease_event *e, char *buf, size_t size)
 {
     struct head head = {.at_ns = e->now.fast_ns,
                         .slow_ns = e->now.slow_ns != e->now.fast_ns ? e->now.slow_ns : 0};
-    struct line line;
+    struct strbuf line;
 
-    line_init(&line, buf, size);
+    strbuf_init(&line, buf, size);
     if ((unsigned)e->type >= sizeof formats / sizeof formats[0])
         return -EINVAL;
     memcpy(head.entropy.bytes, e->entropy, sizeof head.entropy.bytes);
-    line_add(&line, "%s", formats[e->type].name);
+    strbuf_add(&line, "%s", formats[e->type].name);
     fields_print(&line, head_at, &head);
     fields_print(&line, head_entropy, &head);
     fields_print(&line, formats[e->type].fields, e);
     if (e->type == LEASE_EVENT_MEMBERS)
         for (size_t i = 0; i < e->members.count; i++)
             fields_print(&line, member_fields, &e->members.list[i]);
-    return line.length;
+    return strbuf_end(&line);
 }
 
 /* Every member begins with its name. */

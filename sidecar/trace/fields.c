@@ -2,36 +2,13 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#define NS_PER_S UINT64_C(1000000000)
-
-void line_init(struct line *line, char *buf, size_t size)
-{
-    *line = (struct line){.buf = buf, .size = size};
-    if (size)
-        buf[0] = '\0';
-}
-
-void line_add(struct line *line, const char *format, ...)
-{
-    va_list ap;
-
-    if (line->length < 0)
-        return;
-    va_start(ap, format);
-    int n = vsnprintf(line->buf + line->length, line->size - (size_t)line->length, format, ap);
-    va_end(ap);
-    if (n < 0 || (size_t)n >= line->size - (size_t)line->length)
-        line->length = -ENOSPC;
-    else
-        line->length += n;
-}
+#include "util/clocks.h"
 
 /* Prints the exact value, without trailing zeros. */
-void line_ns(struct line *line, uint64_t ns)
+void fields_print_ns(struct strbuf *line, uint64_t ns)
 {
     char decimals[16];
     size_t length = 9;
@@ -39,43 +16,25 @@ void line_ns(struct line *line, uint64_t ns)
     snprintf(decimals, sizeof decimals, "%09" PRIu64, ns % NS_PER_S);
     while (length > 0 && decimals[length - 1] == '0')
         length--;
-    line_add(line, "%" PRIu64 "%s%.*ss", ns / NS_PER_S, length ? "." : "", (int)length, decimals);
+    strbuf_add(line, "%" PRIu64 "%s%.*ss", ns / NS_PER_S, length ? "." : "", (int)length, decimals);
 }
 
-void line_hex(struct line *line, const uint8_t *bytes, size_t count)
-{
-    static const char digits[] = "0123456789abcdef";
-
-    if (line->length < 0 || 2 * count >= line->size - (size_t)line->length) {
-        line->length = -ENOSPC;
-        return;
-    }
-    char *to = line->buf + line->length;
-
-    for (size_t i = 0; i < count; i++) {
-        *to++ = digits[bytes[i] >> 4];
-        *to++ = digits[bytes[i] & 15];
-    }
-    *to = '\0';
-    line->length += (int)(2 * count);
-}
-
-static void print_nonce(struct line *line, const uint8_t *bytes)
+static void print_nonce(struct strbuf *line, const uint8_t *bytes)
 {
     size_t length = LEASE_NONCE_SIZE;
 
     while (length > 1 && bytes[length - 1] == 0)
         length--;
-    line_hex(line, bytes, length);
+    strbuf_add_hex(line, bytes, length);
 }
 
 /* Names are validated on input. Escape them anyway, so that no name can break a trace. */
-static void print_name(struct line *line, const char *name)
+static void print_name(struct strbuf *line, const char *name)
 {
     for (size_t i = 0; i < LEASE_NAME_MAX && name[i]; i++) {
         unsigned char c = (unsigned char)name[i];
 
-        line_add(line, c <= ' ' || c > '~' || c == '%' || c == '=' ? "%%%02x" : "%c", c);
+        strbuf_add(line, c <= ' ' || c > '~' || c == '%' || c == '=' ? "%%%02x" : "%c", c);
     }
 }
 
@@ -117,49 +76,49 @@ static size_t word_count(const char *const *words)
     return n;
 }
 
-static void print_field(struct line *line, const struct field *f, const char *at)
+static void print_field(struct strbuf *line, const struct field *f, const char *at)
 {
     uint64_t number = number_at(f, at);
 
     switch (f->kind) {
     case FIELD_BOOL:
         if (*(const bool *)at)
-            line_add(line, " %s", f->name);
+            strbuf_add(line, " %s", f->name);
         return;
     case FIELD_NONCE:
         if (is_zero(at, LEASE_NONCE_SIZE))
             return;
-        line_add(line, " %s=", f->name);
+        strbuf_add(line, " %s=", f->name);
         print_nonce(line, (const uint8_t *)at);
         return;
     case FIELD_NAME:
         if (!at[0])
             return;
-        line_add(line, " %s=", f->name);
+        strbuf_add(line, " %s=", f->name);
         print_name(line, at);
         return;
     case FIELD_ENUM:
         if (number < word_count(f->words))
-            line_add(line, " %s=%s", f->name, f->words[number]);
+            strbuf_add(line, " %s=%s", f->name, f->words[number]);
         else
-            line_add(line, " %s=%" PRIu64, f->name, number);
+            strbuf_add(line, " %s=%" PRIu64, f->name, number);
         return;
     case FIELD_NS:
         if (number == 0)
             return;
-        line_add(line, " %s=", f->name);
-        line_ns(line, number);
+        strbuf_add(line, " %s=", f->name);
+        fields_print_ns(line, number);
         return;
     case FIELD_U16:
     case FIELD_U32:
     case FIELD_U64:
         if (number != 0)
-            line_add(line, " %s=%" PRIu64, f->name, number);
+            strbuf_add(line, " %s=%" PRIu64, f->name, number);
         return;
     }
 }
 
-void fields_print(struct line *line, const struct field *fields, const void *from)
+void fields_print(struct strbuf *line, const struct field *fields, const void *from)
 {
     for (; fields->name; fields++)
         print_field(line, fields, (const char *)from + fields->offset);

@@ -1,6 +1,7 @@
 #pragma once
 /* Tables describe the fields of each trace line. One printer and one parser handle all tables. */
 #include "trace/trace.h"
+#include "util/strbuf.h"
 
 enum field_kind {
     FIELD_BOOL, /* the bare name */
@@ -26,19 +27,9 @@ struct line_format {
     const struct field *fields; /* ends with a NULL name */
 };
 
-/* Builds a text in the caller's buffer. After an overflow, @length stays negative. */
-struct line {
-    char *buf;
-    size_t size;
-    int length;
-};
+void fields_print_ns(struct strbuf *line, uint64_t ns);
 
-void line_init(struct line *line, char *buf, size_t size);
-void line_add(struct line *line, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void line_ns(struct line *line, uint64_t ns);
-void line_hex(struct line *line, const uint8_t *bytes, size_t count);
-
-void fields_print(struct line *line, const struct field *fields, const void *from);
+void fields_print(struct strbuf *line, const struct field *fields, const void *from);
 
 /*
  * Parses "name=value" words from *@text, up to the end or to a word named @stop (NULL: none). Returns 0 or

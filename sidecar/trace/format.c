@@ -67,7 +67,7 @@ int trace_segment_print(const char *lease, enum trace_segment_reason reason, uin
 {
     struct trace_header h = {.format = FORMAT, .reason = reason, .dropped = dropped};
     time_t now = time(NULL);
-    struct line line;
+    struct strbuf line;
     struct tm tm;
 
     own_digest(&h.core);
@@ -75,19 +75,19 @@ int trace_segment_print(const char *lease, enum trace_segment_reason reason, uin
     snprintf(h.lease, sizeof h.lease, "%s", lease);
     snprintf(h.member, sizeof h.member, "%s", state->config.member);
     strftime(h.utc, sizeof h.utc, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&now, &tm));
-    line_init(&line, buf, size);
-    line_add(&line, "segment");
+    strbuf_init(&line, buf, size);
+    strbuf_add(&line, "segment");
     fields_print(&line, header, &h);
-    line_add(&line, "\n");
-    if (line.length < 0)
-        return line.length;
-    int r = trace_state_print(state, buf + line.length, size - (size_t)line.length);
+    strbuf_add(&line, "\n");
+    if (line.overflow)
+        return -ENOSPC;
+    int r = trace_state_print(state, buf + line.length, size - line.length);
 
     if (r < 0)
         return r;
-    line.length += r;
-    line_add(&line, "\n");
-    return line.length;
+    line.length += (size_t)r;
+    strbuf_add(&line, "\n");
+    return strbuf_end(&line);
 }
 
 int trace_step_print(const struct lease_event *event, const struct lease_commands *commands, char *buf,

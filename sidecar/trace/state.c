@@ -7,17 +7,17 @@
 #include "util/build_version.h"
 
 /* The same program version has the same layout. A state from another version is refused. */
-static void print_layout(struct line *line)
+static void print_layout(struct strbuf *line)
 {
-    line_add(line, "state build=%s size=%zu bytes=", build_version, sizeof(struct lease));
+    strbuf_add(line, "state build=%s size=%zu bytes=", build_version, sizeof(struct lease));
 }
 
 int trace_state_print(const struct lease *l, char *buf, size_t size)
 {
     const uint8_t *bytes = (const uint8_t *)l;
-    struct line line;
+    struct strbuf line;
 
-    line_init(&line, buf, size);
+    strbuf_init(&line, buf, size);
     print_layout(&line);
     for (size_t i = 0; i < sizeof *l;) {
         size_t zeros = 0;
@@ -25,13 +25,13 @@ int trace_state_print(const struct lease *l, char *buf, size_t size)
         while (i + zeros < sizeof *l && bytes[i + zeros] == 0)
             zeros++;
         if (zeros > 2) {
-            line_add(&line, "~%zu~", zeros);
+            strbuf_add(&line, "~%zu~", zeros);
             i += zeros;
         } else {
-            line_hex(&line, bytes + i++, 1);
+            strbuf_add_hex(&line, bytes + i++, 1);
         }
     }
-    return line.length;
+    return strbuf_end(&line);
 }
 
 static int digit(char c)
@@ -58,11 +58,11 @@ static bool skip_zeros(const char **text, size_t *at)
 int trace_state_parse(const char *line, struct lease *ret, struct trace_error *ret_error)
 {
     char layout[256];
-    struct line expected;
+    struct strbuf expected;
     uint8_t *bytes = (uint8_t *)ret;
     size_t at = 0;
 
-    line_init(&expected, layout, sizeof layout);
+    strbuf_init(&expected, layout, sizeof layout);
     print_layout(&expected);
     if (strncmp(line, layout, (size_t)expected.length) != 0)
         return fields_fail(line, line, "this state is of another build", ret_error);
@@ -94,33 +94,33 @@ static uint64_t left(uint64_t deadline_ns, uint64_t now_ns)
 
 int trace_summary_print(const struct lease *l, char *buf, size_t size)
 {
-    struct line line;
+    struct strbuf line;
 
-    line_init(&line, buf, size);
-    line_add(&line, "%s", lease_role_name(l->role));
+    strbuf_init(&line, buf, size);
+    strbuf_add(&line, "%s", lease_role_name(l->role));
     if (l->holding || l->own.epoch != 0)
-        line_add(&line, " epoch=%" PRIu64 " counter=%" PRIu64, l->own.epoch, l->own.counter);
+        strbuf_add(&line, " epoch=%" PRIu64 " counter=%" PRIu64, l->own.epoch, l->own.counter);
     if (l->deadline_ns != 0) {
-        line_add(&line, " left=");
-        line_ns(&line, left(l->deadline_ns, l->now.fast_ns));
+        strbuf_add(&line, " left=");
+        fields_print_ns(&line, left(l->deadline_ns, l->now.fast_ns));
     }
     if (lease_hold_left_ns(l) != 0) {
-        line_add(&line, " hold=");
-        line_ns(&line, lease_hold_left_ns(l));
+        strbuf_add(&line, " hold=");
+        fields_print_ns(&line, lease_hold_left_ns(l));
     }
     if (lease_stalled(l))
-        line_add(&line, " stalled");
+        strbuf_add(&line, " stalled");
     if (l->claim.open)
-        line_add(&line, " claim");
+        strbuf_add(&line, " claim");
     if (l->writes.unsettled)
-        line_add(&line, " unsettled");
+        strbuf_add(&line, " unsettled");
     if (l->guardian.fencing)
-        line_add(&line, " fencing");
+        strbuf_add(&line, " fencing");
     if (l->controller.stopped)
-        line_add(&line, " stopped");
+        strbuf_add(&line, " stopped");
     if (l->regression)
-        line_add(&line, " regression");
+        strbuf_add(&line, " regression");
     if (l->shutting_down)
-        line_add(&line, " ending");
-    return line.length;
+        strbuf_add(&line, " ending");
+    return strbuf_end(&line);
 }

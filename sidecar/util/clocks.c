@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "util/cleanup.h"
+#include "util/macro.h"
 
 #define START_NS      UINT64_C(1000000000)
 #define BRACKET_NS    UINT64_C(100000)
@@ -25,6 +26,18 @@ static uint64_t read_clock(clockid_t id)
 uint64_t clocks_boot_ns(void)
 {
     return read_clock(CLOCK_BOOTTIME);
+}
+
+uint64_t clocks_until_ns(uint64_t deadline_ns)
+{
+    return sub_u64(deadline_ns, clocks_boot_ns());
+}
+
+void clocks_sleep(uint64_t ns)
+{
+    struct timespec duration = clocks_timespec(ns);
+
+    nanosleep(&duration, NULL);
 }
 
 /* Reads RAW between two readings of BOOTTIME. A large gap means that we were interrupted: try again. */

@@ -10,6 +10,10 @@
  * No decision uses wall time. Units: nanoseconds. Not thread-safe: use one struct per thread.
  */
 #include <stdint.h>
+#include <time.h>
+
+#define NS_PER_MS UINT64_C(1000000)
+#define NS_PER_S  UINT64_C(1000000000)
 
 #define CLOCKS_BOOT_ID_SIZE 37 /* with the NUL */
 
@@ -35,6 +39,17 @@ void clocks_salt(uint64_t boot_ns, uint8_t random[8]);
 
 /* Plain CLOCK_BOOTTIME, for budgets and time limits, but not for the lease. Any thread. */
 uint64_t clocks_boot_ns(void);
+
+/* The time until @deadline_ns on that clock; 0 if it has passed. */
+uint64_t clocks_until_ns(uint64_t deadline_ns);
+
+static inline struct timespec clocks_timespec(uint64_t ns)
+{
+    return (struct timespec){.tv_sec = (time_t)(ns / NS_PER_S), .tv_nsec = (long)(ns % NS_PER_S)};
+}
+
+/* A handled signal ends the sleep early. */
+void clocks_sleep(uint64_t ns);
 
 /* One instant in terms that another process of the same boot understands. */
 struct clocks_instant {

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -71,4 +70,16 @@ const char *executable_error(const char *name)
             worst = error;
     }
     return worst;
+}
+
+/* The kernel appends " (deleted)" to the path. */
+bool executable_replaced(long long pid)
+{
+    static const char gone[] = " (deleted)";
+    char link[64], target[PATH_MAX + sizeof gone];
+
+    snprintf(link, sizeof link, "/proc/%lld/exe", pid);
+    ssize_t n = readlink(link, target, sizeof target);
+
+    return n >= (ssize_t)sizeof gone && memcmp(target + n - (sizeof gone - 1), gone, sizeof gone - 1) == 0;
 }

@@ -1,5 +1,6 @@
 #pragma once
-/* Is there a program that could be run? Mounts nothing: a standby must not touch the leader's storage. */
+/* Checks program files. Mounts nothing: a follower must not touch the leader's storage. */
+#include <stdbool.h>
 
 /* Where hooks and systemd search for a program. */
 #define EXECUTABLE_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -9,3 +10,6 @@
  * missing" or "is not executable". NULL: it can be run, or that is not known. Can block on a file system.
  */
 const char *executable_error(const char *name);
+
+/* Is the program of @pid gone from its path, as after an upgrade? False also if that is not known. */
+bool executable_replaced(long long pid);

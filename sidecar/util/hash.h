@@ -1,12 +1,23 @@
 #pragma once
-/* A quick hash for names. It is not cryptographic. */
+/* FNV-1a: quick, and not cryptographic. Its values are stored, so it must not change. */
+#include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
-/* FNV-1a. Never 0. */
+#define HASH_INIT UINT64_C(14695981039346656037)
+
+/* Continues @hash, which begins as HASH_INIT. */
+static inline uint64_t hash_bytes(uint64_t hash, const void *data, size_t length)
+{
+    for (size_t i = 0; i < length; i++)
+        hash = (hash ^ ((const uint8_t *)data)[i]) * UINT64_C(1099511628211);
+    return hash;
+}
+
+/* Never 0. */
 static inline uint64_t hash_text(const char *text)
 {
-    uint64_t hash = UINT64_C(14695981039346656037);
-    for (; *text; text++)
-        hash = (hash ^ (uint8_t)*text) * UINT64_C(1099511628211);
+    uint64_t hash = hash_bytes(HASH_INIT, text, strlen(text));
+
     return hash ? hash : 1;
 }

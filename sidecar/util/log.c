@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "util/cleanup.h"
-#include "util/parse.h"
 #include "util/utf8.h"
 
 #define LINE_MAX_BYTES 2048
@@ -124,7 +123,7 @@ void log_emit(enum log_level level, const char *event, const char *msg, const ch
               args); /* long fields are cut, the texts are not */
     va_end(args);
     strcat(message, texts);
-    parse_sanitise(message);
+    utf8_sanitise(message);
     (backend ? backend : to_stderr)(level, event, message);
 }
 

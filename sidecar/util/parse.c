@@ -3,12 +3,9 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-
-#include "util/utf8.h"
 
 #define ASCII_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
@@ -16,8 +13,7 @@ static const struct {
     const char *unit;
     uint64_t ns;
 } units[] = {
-    {"d", UINT64_C(86400000000000)}, /* read only: format_duration() goes up to hours */
-    {"h", UINT64_C(3600000000000)},  {"m", UINT64_C(60000000000)},
+    {"d", UINT64_C(86400000000000)}, {"h", UINT64_C(3600000000000)}, {"m", UINT64_C(60000000000)},
     {"s", UINT64_C(1000000000)},     {"ms", UINT64_C(1000000)},
 };
 
@@ -90,17 +86,6 @@ const char *parse_duration_advice(const char *text, char *buf, size_t size)
     return strlen(buf) == strlen(text) + 2 && strncmp(buf + 1, text, strlen(text)) == 0 ? NULL : buf;
 }
 
-void format_duration(uint64_t ns, char *buf, size_t size)
-{
-    for (size_t i = 1; i < UNITS; i++) {
-        if (ns % units[i].ns == 0 && (ns != 0 || i + 2 == UNITS)) {
-            snprintf(buf, size, "%" PRIu64 "%s", ns / units[i].ns, units[i].unit);
-            return;
-        }
-    }
-    snprintf(buf, size, "%" PRIu64 ".%06" PRIu64 "ms", ns / 1000000, ns % 1000000);
-}
-
 bool parse_name_valid(const char *text)
 {
     static const char allowed[] = ASCII_LETTERS "0123456789._-";
@@ -130,24 +115,6 @@ int parse_hex(const char *text, uint8_t *ret, size_t size)
     for (size_t i = 0; i < size; i++)
         ret[i] = (uint8_t)(nibble(text[2 * i]) * 16 + nibble(text[2 * i + 1]));
     return 0;
-}
-
-void format_hex(const uint8_t *bytes, size_t size, char *buf)
-{
-    for (size_t i = 0; i < size; i++)
-        snprintf(buf + 2 * i, 3, "%02x", bytes[i]);
-    buf[2 * size] = '\0';
-}
-
-void parse_sanitise(char *text)
-{
-    while (*text) {
-        size_t length = utf8_printable(text);
-
-        if (length == 0)
-            *text = '?';
-        text += length > 0 ? length : 1;
-    }
 }
 
 int parse_socket_address(const char *text, struct sockaddr_storage *ret, socklen_t *ret_size)

@@ -15,19 +15,11 @@ int parse_duration_ns(const char *text, uint64_t *ret_ns);
 /* Suggests a valid spelling for "90" or "10 min" in @buf, such as "\"10m\"". NULL: no suggestion. */
 const char *parse_duration_advice(const char *text, char *buf, size_t size);
 
-/* Writes the shortest exact text of @ns in the same form ("1500ms", "20s"). */
-void format_duration(uint64_t ns, char *buf, size_t size);
-
 /* Lease and member names: 1..63 of [A-Za-z0-9._-], not beginning with '-' or '.'. They become paths and
  * identifiers. */
 bool parse_name_valid(const char *text);
 
 int parse_hex(const char *text, uint8_t *ret, size_t size);
-void format_hex(const uint8_t *bytes, size_t size, char *buf); /* buf holds 2*size+1 */
-
-/* Replaces every byte of what cannot be shown safely by '?' (util/utf8.h): for logs, terminals and
- * environments. */
-void parse_sanitise(char *text);
 
 /* "127.0.0.1:8008" or "[::1]:8008": a numeric address, no name, and a port that is not 0. */
 int parse_socket_address(const char *text, struct sockaddr_storage *ret, socklen_t *ret_size);

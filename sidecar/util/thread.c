@@ -4,7 +4,7 @@
 #include <signal.h>
 #include <time.h>
 
-#define NS_PER_S 1000000000u
+#include "util/clocks.h"
 
 static int create(pthread_t *ret_id, void *(*run)(void *), void *userdata, size_t stack_size,
                   int detach_state)

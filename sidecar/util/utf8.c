@@ -53,7 +53,7 @@ size_t utf8_copy(char *dst, size_t size, const char *text)
 
     if (size == 0)
         return 0;
-    while (*text) {
+    while (text && *text) {
         size_t length = utf8_printable(text), step = length > 0 ? length : 1;
 
         if (at + step >= size)
@@ -64,4 +64,15 @@ size_t utf8_copy(char *dst, size_t size, const char *text)
     }
     dst[at] = '\0';
     return at;
+}
+
+void utf8_sanitise(char *text)
+{
+    while (*text) {
+        size_t length = utf8_printable(text);
+
+        if (length == 0)
+            *text = '?';
+        text += length > 0 ? length : 1;
+    }
 }

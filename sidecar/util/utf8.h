@@ -13,6 +13,8 @@ size_t utf8_printable(const char *text);
 /* How much of @text fits into @max bytes without a cut through a character. */
 size_t utf8_fit(const char *text, size_t max);
 
-/* Copies what fits into @size bytes with the NUL, a '?' for each byte that is not printable. Returns the
- * length. */
+/* Replaces each byte that is not printable by '?'. */
+void utf8_sanitise(char *text);
+
+/* Copies what fits into @size bytes with the NUL, and sanitises it. NULL counts as "". Returns the length. */
 size_t utf8_copy(char *dst, size_t size, const char *text);

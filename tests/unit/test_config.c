@@ -14,7 +14,6 @@
 #include "config/config.h"
 #include "config/options.h"
 #include "util/fsio.h"
-#include "util/parse.h"
 
 static char directory[64], path[128];
 static struct config config;

@@ -277,17 +277,17 @@ static void test_abandon_names_each_unfinished_request(void **state)
 
 static void test_quote_escapes_and_truncates(void **state)
 {
-    struct statement s;
+    struct strbuf s;
     char buffer[64];
     (void)state;
 
-    statement_init(&s, buffer, sizeof(buffer));
+    strbuf_init(&s, buffer, sizeof(buffer));
     statement_quote(&s, "it's \\ a\n\xc3\xa4", 100);
     assert_string_equal(buffer, "'it\\'s \\\\ a?\xc3\xa4'");
-    statement_init(&s, buffer, sizeof(buffer));
+    strbuf_init(&s, buffer, sizeof(buffer));
     statement_quote(&s, "''''", 2);
     assert_string_equal(buffer, "'\\'\\''");
-    statement_init(&s, buffer, 4);
+    strbuf_init(&s, buffer, 4);
     statement_quote(&s, "abcdef", 100);
     assert_int_equal(statement_end(&s), -E2BIG);
     assert_int_equal(statement_read(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);

@@ -194,10 +194,10 @@ static void stubborn_ends(enum hook_kind kind)
     pid_t pid = pid_in("pid"), grandchild = pid_in("grandchild");
 
     assert_true(alive(pid) && alive(grandchild));
-    uint64_t start = hook_now_ns();
+    uint64_t start = clocks_boot_ns();
 
     assert_int_equal(run(kind, 4 * S), HOOK_OK);
-    uint64_t took = hook_now_ns() - start;
+    uint64_t took = clocks_boot_ns() - start;
 
     assert_false(alive(pid) || alive(grandchild));
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);

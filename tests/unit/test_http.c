@@ -46,7 +46,7 @@ static bool echo_path(void *userdata, const char *path, const struct http_counts
     reply->type = "text/plain";
     if (reply->status == 307)
         strcpy(reply->location, "http://elsewhere/");
-    text_add(&reply->body, "you asked for %s\n", path);
+    strbuf_add(&reply->body, "you asked for %s\n", path);
     return true;
 }
 

@@ -71,7 +71,7 @@ static void run_loop_ns(uint64_t ns)
 
 static unsigned get(const char *path)
 {
-    text_init(&reply.body, body, sizeof body);
+    strbuf_init(&reply.body, body, sizeof body);
     handler_respond(&site, &view, &now, path, &reply);
     return reply.status;
 }
@@ -349,7 +349,7 @@ static void test_metrics_show_the_counters(void **state)
     assert_int_equal(get("/metrics"), 200);
     assert_null(strstr(body, "\ngalera_lease_controller_healthy{"));
     /* A reply that does not fit is an error. */
-    text_init(&reply.body, body, 1000);
+    strbuf_init(&reply.body, body, 1000);
     handler_respond(&site, &view, &now, "/metrics", &reply);
     assert_int_equal(reply.status, 500);
 }

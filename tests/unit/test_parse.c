@@ -12,7 +12,9 @@
 
 #include <cmocka.h>
 
+#include "util/format.h"
 #include "util/parse.h"
+#include "util/utf8.h"
 
 static void test_u64(void **state)
 {
@@ -124,7 +126,7 @@ static void test_sanitise(void **state)
     char text[] = "a\x1b[2J\n\t\x7f\xc3\xa9 ~z";
 
     (void)state;
-    parse_sanitise(text);
+    utf8_sanitise(text);
     assert_string_equal(text, "a?[2J???\xc3\xa9 ~z");
 }
 

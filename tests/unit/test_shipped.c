@@ -17,6 +17,7 @@
 #include "controller/command.h"
 #include "controller/controller.h"
 #include "hook/hook.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
 
 #define S UINT64_C(1000000000)
@@ -143,7 +144,8 @@ static void test_somebody_elses(void **state)
             "GALERA_LEASE_STATEDIR=%s "
             "sleep 600 >/dev/null 2>&1 & echo $! >%s/pid",
             lease, home, home);
-    for (uint64_t end = hook_now_ns() + 5 * S; hook_now_ns() < end && known("follower") == HOOK_STOPPED;)
+    for (uint64_t end = clocks_boot_ns() + 5 * S;
+         clocks_boot_ns() < end && known("follower") == HOOK_STOPPED;)
         usleep(1000); /* until it has its environment */
     assert_int_equal(known("follower"), HOOK_NOT_RUN);
     assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_OK);

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include "util/log.h"
-#include "util/parse.h"
 #include "util/utf8.h"
 
 static const struct {
@@ -36,7 +35,7 @@ static void test_what_is_shown(void **state)
         const char *shown = texts[i].shown ? texts[i].shown : texts[i].text;
 
         strcpy(text, texts[i].text);
-        parse_sanitise(text);
+        utf8_sanitise(text);
         assert_string_equal(text, shown);
         assert_int_equal(utf8_copy(copy, sizeof copy, texts[i].text), strlen(shown));
         assert_string_equal(copy, shown);

@@ -8,6 +8,7 @@
 
 #include "hook/hook.h"
 #include "proc/pidref.h"
+#include "util/clocks.h"
 #include "kit.h"
 
 static void test_deadline(void **state)
@@ -17,12 +18,12 @@ static void test_deadline(void **state)
     (void)state;
     begin();
     start();
-    begun = hook_now_ns();
+    begun = clocks_boot_ns();
     arm(7, 400 * MS);
     wait_until("a fence", is_fencing);
-    assert_true(hook_now_ns() - begun >= 395 * MS); /* not before it is due */
+    assert_true(clocks_boot_ns() - begun >= 395 * MS); /* not before it is due */
     wait_until("stopped", is_stopped);
-    assert_true(hook_now_ns() - begun < 400 * MS + config.kill_budget_ns + config.margin_ns);
+    assert_true(clocks_boot_ns() - begun < 400 * MS + config.kill_budget_ns + config.margin_ns);
     page_stopped(page, &epoch);
     assert_int_equal(epoch, 7);
     assert_false(exists("runs"));

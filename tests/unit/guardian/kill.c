@@ -17,6 +17,7 @@
 #include "proc/tree.h"
 #include "controller/unit.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
 #include "kit.h"
 
@@ -53,10 +54,10 @@ static void fence_now(uint64_t promote)
 
 static void assert_ends(pid_t pid)
 {
-    uint64_t end = hook_now_ns() + PATIENCE;
+    uint64_t end = clocks_boot_ns() + PATIENCE;
 
     while (waitpid(pid, NULL, WNOHANG) == 0) {
-        if (hook_now_ns() > end) {
+        if (clocks_boot_ns() > end) {
             kill(pid, SIGKILL);
             fail_msg("process %d lives on", (int)pid);
         }

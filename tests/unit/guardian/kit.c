@@ -8,6 +8,7 @@
 
 #include "hook/hook.h"
 #include "proc/pidref.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
 #include "kit.h"
 
@@ -112,10 +113,10 @@ bool running(void)
 
 void wait_until(const char *what, bool (*done)(void))
 {
-    uint64_t end = hook_now_ns() + PATIENCE;
+    uint64_t end = clocks_boot_ns() + PATIENCE;
 
     while (!done()) {
-        if (hook_now_ns() > end)
+        if (clocks_boot_ns() > end)
             fail_msg("not within %llu s: %s; log:\n%s", (unsigned long long)(PATIENCE / S), what,
                      contents("log"));
         poll(&(struct pollfd){.fd = guardian_process.notify_fd, .events = POLLIN}, 1, 5);

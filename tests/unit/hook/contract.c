@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "proc/priority.h"
+#include "util/clocks.h"
 #include "kit.h"
 
 static void test_environment(void **state)
@@ -150,10 +151,10 @@ static void test_nobody_waits_for_its_begin(void **state)
     (void)state;
     script("slow", "echo here");
     exec_takes_ms = 1500;
-    uint64_t begun = hook_now_ns();
+    uint64_t begun = clocks_boot_ns();
 
     assert_int_equal(go(HOOK_CHECK, "slow", 5 * S, &started, remember), HOOK_RUNNING);
-    assert_true(hook_now_ns() - begun < S);
+    assert_true(clocks_boot_ns() - begun < S);
     while (hook_dispatch(&started) == HOOK_RUNNING)
         poll(&(struct pollfd){.fd = started.child.pidfd, .events = POLLIN}, 1, 1000);
     hook_deinit(&started);

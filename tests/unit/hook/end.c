@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "proc/tree.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/parse.h"
 #include "kit.h"
@@ -49,10 +50,10 @@ static void test_time_out_kills_all(void **state)
     (void)state;
     /* The child ignores TERM and has a process group of its own. */
     script("hang", "set -m; sh -c 'trap \"\" TERM; echo $$ >$GALERA_LEASE_RUNDIR/pid; sleep 600; :' & wait");
-    uint64_t start = hook_now_ns();
+    uint64_t start = clocks_boot_ns();
 
     assert_int_equal(run(HOOK_DEMOTE, "hang", 2 * S), HOOK_TIMED_OUT);
-    uint64_t took = hook_now_ns() - start;
+    uint64_t took = clocks_boot_ns() - start;
 
     assert_true(took >= 2 * S && took < 5 * S);
     assert_true(dead(read_pid("pid")));
@@ -70,10 +71,10 @@ static void test_hanging_part(void **state)
     script("stop/30-hangs", "exec sleep 600");
     script("stop/20-stops", "echo $GALERA_LEASE_BUDGET_MS");
     script("stop/10-too", "echo $GALERA_LEASE_BUDGET_MS");
-    uint64_t start = hook_now_ns();
+    uint64_t start = clocks_boot_ns();
 
     assert_int_equal(run_kept(HOOK_FENCE, "stop"), HOOK_TIMED_OUT);
-    assert_true(hook_now_ns() - start < 4 * S);
+    assert_true(clocks_boot_ns() - start < 4 * S);
     assert_string_equal(hook_step(&kept), "30-hangs");
     hook_deinit(&kept);
     assert_int_equal(sscanf(output, "20-stops:%ld|10-too:%ld|", &second, &last), 2);

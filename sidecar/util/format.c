@@ -1,0 +1,41 @@
+#include "util/format.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "util/clocks.h"
+
+void format_duration(uint64_t ns, char *buf, size_t size)
+{
+    uint64_t s = ns / NS_PER_S;
+
+    if (ns % NS_PER_MS != 0)
+        snprintf(buf, size, "%" PRIu64 ".%06" PRIu64 "ms", ns / NS_PER_MS, ns % NS_PER_MS);
+    else if (ns % NS_PER_S != 0)
+        snprintf(buf, size, "%" PRIu64 "ms", ns / NS_PER_MS);
+    else if (s == 0 || s % 60 != 0)
+        snprintf(buf, size, "%" PRIu64 "s", s);
+    else if (s % 3600 != 0)
+        snprintf(buf, size, "%" PRIu64 "m", s / 60);
+    else
+        snprintf(buf, size, "%" PRIu64 "h", s / 3600);
+}
+
+static void encode_hex(const char *digits, const uint8_t *bytes, size_t count, char *buf)
+{
+    for (size_t i = 0; i < count; i++) {
+        *buf++ = digits[bytes[i] >> 4];
+        *buf++ = digits[bytes[i] & 15];
+    }
+    *buf = '\0';
+}
+
+void format_hex(const uint8_t *bytes, size_t count, char *buf)
+{
+    encode_hex("0123456789abcdef", bytes, count, buf);
+}
+
+void format_hex_upper(const uint8_t *bytes, size_t count, char *buf)
+{
+    encode_hex("0123456789ABCDEF", bytes, count, buf);
+}

@@ -1,0 +1,56 @@
+#include "util/strbuf.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "util/format.h"
+
+void strbuf_init(struct strbuf *b, char *buf, size_t size)
+{
+    *b = (struct strbuf){.text = buf, .size = size, .overflow = size == 0};
+    if (size > 0)
+        buf[0] = '\0';
+}
+
+void strbuf_add(struct strbuf *b, const char *format, ...)
+{
+    va_list args;
+
+    if (b->overflow)
+        return;
+    va_start(args, format);
+    int n = vsnprintf(b->text + b->length, b->size - b->length, format, args);
+
+    va_end(args);
+    b->overflow = n < 0 || (size_t)n >= b->size - b->length;
+    if (b->overflow)
+        b->text[b->length] = '\0';
+    else
+        b->length += (size_t)n;
+}
+
+void strbuf_add_hex(struct strbuf *b, const uint8_t *bytes, size_t count)
+{
+    b->overflow = b->overflow || 2 * count >= b->size - b->length;
+    if (b->overflow)
+        return;
+    format_hex(bytes, count, b->text + b->length);
+    b->length += 2 * count;
+}
+
+int strbuf_end(const struct strbuf *b)
+{
+    return b->overflow ? -ENOSPC : (int)b->length;
+}
+
+void strbuf_append(char *buf, size_t size, const char *format, ...)
+{
+    size_t length = strlen(buf);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(buf + length, size - length, format, args);
+    va_end(args);
+}
