@@ -18,7 +18,7 @@ import table
 from sidecars import BINARY
 
 if not table.SHORT:  # the numbers of a short run do not matter
-    room = _module.room
+    cpu_lock = _module.cpu_lock
 
 # The longest benches come first, so that the workers finish together. Each worker takes two at the start, so
 # the first, the third ... begin at once.

@@ -87,7 +87,7 @@ class GaleraLease:
     def end(self):
         self.group.end()
         self.observer.stop()
-        self.group.slay()
+        self.group.kill_leftovers()
         self.memory.cleanup()
 
 

@@ -5,11 +5,11 @@ import time
 
 import pytest
 from certificates import Authority
-from webhook_sink import FarEnd
+from webhook_sink import WebhookSink
 from measure import smaps
 from sidecars import Raw, wait_for
 from table import REST_S, row
-from webclient import ask, dial
+from webclient import http_request, connect_from
 
 PORT = 8008
 RATE = 5000
@@ -19,7 +19,7 @@ CONNECTIONS = 10
 
 def lateness(member):
     """The buckets of the loop's timers: [(bound in s, count of timers at most that late)]."""
-    body = ask(member.node, (member.node.address, PORT), "/metrics").body
+    body = http_request(member.node, (member.node.address, PORT), "/metrics").body
     found = re.findall(r'^galera_lease_loop_lateness_seconds_bucket\{.*le="([^"]+)"\} (\d+)$', body, re.M)
     return [(float(bound), int(count)) for bound, count in found]
 
@@ -93,17 +93,17 @@ def test_memory(group):
     m.options |= {"tls": True, "tls_ca": str(group.lab.authority.certificate)}
     authority = Authority(group.dir / "receiver")  # for loopback, where the receiver is
     authority.issue(group.dir / "far.pem", group.dir / "far.key", "far", address="127.0.0.1")
-    far = FarEnd(group.dir, m.node, group.dir / "far.pem", group.dir / "far.key")
+    far = WebhookSink(group.dir, m.node, group.dir / "far.pem", group.dir / "far.key")
     m.options["webhooks"] = Raw(f'( {{ url = "{far.url("/ok")}"; ca_file = "{authority.certificate}"; }} )')
     group.init().start()
     group.wait_leader(20)
     wait_for("a webhook", lambda: far.requests("/ok"), 10)
     for _ in range(20):
         for path in ("/leader", "/follower", "/health", "/status", "/metrics", "/redirect"):
-            ask(m.node, (m.node.address, PORT), path, tls=group.lab.authority.certificate)
+            http_request(m.node, (m.node.address, PORT), path, tls=group.lab.authority.certificate)
     time.sleep(1)
     memory_rows("with HTTP, TLS and webhooks", m)
-    stalled = [dial(m.node, (m.node.address, PORT)) for _ in range(500)]
+    stalled = [connect_from(m.node, (m.node.address, PORT)) for _ in range(500)]
     time.sleep(1)
     memory_rows("... and 500 stalled connections", m)
     for connection in stalled:

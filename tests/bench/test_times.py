@@ -4,7 +4,7 @@ import signal
 import time
 
 import pytest
-from lab import GALERAS_OWN, TUNED
+from lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
 from lease_row import wait_marked
 from sidecars import boottime_ns, wait_for
 from table import RUNS, SHORT, aim, any_phase
@@ -39,13 +39,13 @@ def all_follow(group):
     wait_for("the controller", lambda: group.observer.watched, 10)
 
 
-@pytest.mark.parametrize("times, ttl_s, median, worst", [(GALERAS_OWN, TTL_S, 10.5, 11.5),
-                                                         (TUNED, TUNED_TTL_S, 4.5, 5.5)],
+@pytest.mark.parametrize("times, ttl_s, median, worst", [(DEFAULT_TIMEOUTS, TTL_S, 10.5, 11.5),
+                                                         (TUNED_TIMEOUTS, TUNED_TTL_S, 4.5, 5.5)],
                          ids=["Galera's own times", "tuned"])
 def test_host_cut_off(members, lab, times, ttl_s, median, worst):
     members.start()
     found = []
-    with lab.times(";".join(part for part in times.split(";") if "inactive_check" not in part)):
+    with lab.galera_timeouts(";".join(part for part in times.split(";") if "inactive_check" not in part)):
         for _ in range(RUNS):
             all_follow(members)
             wait_marked(members)
@@ -56,7 +56,7 @@ def test_host_cut_off(members, lab, times, ttl_s, median, worst):
             found.append((next_span(members, before)[3] - cut) / 1e9)
             leader.node.heal()
             lab.repair()
-    what = "tuned" if times is TUNED else "Galera's own times"
+    what = "tuned" if times is TUNED_TIMEOUTS else "Galera's own times"
     aim(f"host cut off, {what}: next controller starts after", found, "s", median, worst,
         remark=f"ttl {ttl_s} s, marked row")
 
@@ -66,7 +66,7 @@ def test_another_node_dies(members, lab):
     all_follow(members)
     changes = 0
     for i in range(RUNS):
-        with lab.times(GALERAS_OWN):
+        with lab.galera_timeouts(DEFAULT_TIMEOUTS):
             leader, before = members.leader(), len(members.observer.spans())
             others = [n for n in lab.nodes if n is not leader.node]
             time.sleep(1)

@@ -95,7 +95,7 @@ class Judge:
         return new
 
     def acting(self):
-        return [("S1: " if p.startswith("overlap") else "S2: ") + p for p in self.observer.judge()]
+        return [("S1: " if p.startswith("overlap") else "S2: ") + p for p in self.observer.violations()]
 
     # ------------------------------------------------------------ S4
 

@@ -25,7 +25,7 @@ class Order:
     def harvest(self, node, running):
         """Reads this node's new binary logs. On a running node it reads only the closed logs."""
         if running:
-            node.insist("FLUSH LOCAL BINARY LOGS")
+            node.query_retry("FLUSH LOCAL BINARY LOGS")
         files = sorted(node.binlog.glob("b.[0-9]*"))
         for file in files[:-1] if running else files:
             stat = file.stat()

@@ -86,7 +86,7 @@ def end(world):
     world.group.end()
     world.daemon.end()
     world.observer.stop()
-    world.group.slay()  # without sidecar and guardian, nothing else ends the promote hook's processes
+    world.group.kill_leftovers()  # without sidecar and guardian, nothing else ends the promote hook's processes
 
 
 def fired(problems, rule):
@@ -183,9 +183,9 @@ def wall_clock(results):
     """S4 compares what logs say with what was seen. A clock 5 s ahead, looked at every 10 ms, is set back and
     forth at 1 s and at 2 s."""
     wall, ms = WallTime(), 1_000_000
-    wall.changes, wall.looked = [], 0
+    wall.changes, wall.sampled_ns = [], 0
     for at in range(0, 3000, 10):
-        wall.note(at * ms, (4920 if 1000 < at <= 2000 else 5000) * ms)
+        wall.record(at * ms, (4920 if 1000 < at <= 2000 else 5000) * ms)
     said = [wall.boottime_ns(t * ms) // ms for t in (5500, 5950, 6420, 6919, 7100)]
     results.expect("times of logs are understood where the wall clock is set",
                    said == [500, 1030, 1500, 1999, 2100], said)

@@ -88,7 +88,7 @@ class World:
                 self.order.harvest(node, running=False)  # before a state transfer takes it away
         living = [n for n in nodes if _alive(n)]
         if not living:
-            self.lab.start_whole()
+            self.lab.start_cluster()
         else:
             self._wait_primary(living)
             for node in nodes:
@@ -112,7 +112,7 @@ class World:
         """A node that was cut off still reports "synced" when its link returns, and becomes non-Primary a
         moment later."""
         end = time.monotonic() + WHOLE_S
-        while not self.lab.whole():
+        while not self.lab.is_complete():
             if time.monotonic() > end:
                 raise TimeoutError(
                     f"the cluster is not whole within {WHOLE_S} s: "
@@ -161,7 +161,7 @@ def _bootstrap(node):
     """A node refuses it while its group changes: the caller asks again. Returns whether it is Primary and
     Synced."""
     try:
-        for statement in node.provided("pc.bootstrap=1"):
+        for statement in node.provider_statements("pc.bootstrap=1"):
             node.query(statement)
     except pymysql.MySQLError:
         pass

@@ -20,11 +20,11 @@ def spans(machines, log="acts"):
 
 def gaps(machines):
     """The gaps between consecutive controllers, in seconds."""
-    all_ = spans(machines)
-    return [(after.begin - before.end) / 1e6 for before, after in zip(all_, all_[1:])]
+    all_spans = spans(machines)
+    return [(after.begin - before.end) / 1e6 for before, after in zip(all_spans, all_spans[1:])]
 
 
-def number(epoch):
+def epoch_number(epoch):
     """The epoch as a number. A controller that started without the lease sorts lowest."""
     return 0 if epoch == "-" else int(epoch)
 
@@ -32,14 +32,14 @@ def number(epoch):
 def problems(machines, also_without_lease=False, log="acts"):
     """Two at once, or an epoch that did not rise. ALSO_WITHOUT_LEASE: the controller may have run without
     one, before or after."""
-    all_ = spans(machines, log)
-    told = []
-    for before, after in zip(all_, all_[1:]):
+    all_spans = spans(machines, log)
+    found = []
+    for before, after in zip(all_spans, all_spans[1:]):
         if after.begin <= before.end:
-            told.append(
+            found.append(
                 f"two controllers for {(before.end - after.begin) / 1000:.0f} ms: {before} and {after}")
-    with_lease = [s for s in all_ if s.epoch != "-"] if also_without_lease else all_
+    with_lease = [s for s in all_spans if s.epoch != "-"] if also_without_lease else all_spans
     for before, after in zip(with_lease, with_lease[1:]):
-        if number(after.epoch) <= number(before.epoch):
-            told.append(f"the epoch did not rise: {before}, then {after}")
-    return told
+        if epoch_number(after.epoch) <= epoch_number(before.epoch):
+            found.append(f"the epoch did not rise: {before}, then {after}")
+    return found

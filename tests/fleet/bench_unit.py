@@ -16,7 +16,7 @@ def hand_over(hosts):
     leader = hosts.wait_leader()
     wait_for("a successor", lambda: int(leader.run(ELECTABLE).stdout) > 1, 30)
     time.sleep(1)
-    hosts.forget_acts()
+    hosts.clear_activity()
     leader.run("galera-lease step-down --lease cmon")
     return wait_for("the next controller", lambda: activity.gaps(hosts.machines), 10)[0] * 1000
 

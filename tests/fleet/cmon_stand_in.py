@@ -26,8 +26,8 @@ systemctl restart {LEASED} cmon-proxy
 """
 
 
-def build(folder, version):
-    tree, package = folder / f"tree{version}", folder / f"{PACKAGE}_{version}.deb"
+def build(directory, version):
+    tree, package = directory / f"tree{version}", directory / f"{PACKAGE}_{version}.deb"
     files = {
         "DEBIAN/control": f"Package: {PACKAGE}\nVersion: {version}\nArchitecture: all\n"
                           "Maintainer: test <test@test.invalid>\nDescription: stands in for ClusterControl\n",

@@ -60,21 +60,21 @@ DISABLED = ("mariadb.service", "mariadb.socket", "haproxy", "cron", "atd", "moni
 # Not every release has all of them.
 DISABLE = f"for u in {' '.join(DISABLED)}; do systemctl disable $u || [ $u = mariadb.socket ]; done"
 DROP_IN = "/etc/systemd/system/cmon.service.d/zz-galera-lease.conf"
-FORGET = f"rm -rf /etc/galera-lease /var/lib/galera-lease {DROP_IN}; systemctl daemon-reload"
-SCHEMA_OF_NOBODY = ("DROP DATABASE IF EXISTS galera_lease; " + "; ".join(
+REMOVE_CONFIG = f"rm -rf /etc/galera-lease /var/lib/galera-lease {DROP_IN}; systemctl daemon-reload"
+DROP_SCHEMA = ("DROP DATABASE IF EXISTS galera_lease; " + "; ".join(
     f"DROP ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")) + \
     "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost")
 
 
-def give_certificate(machine, authority):
-    folder = machine.root / "etc/mysql/tls"
-    folder.mkdir()
-    authority.issue(folder / "server.pem", folder / "server.key", machine.name, machine.address)
-    (folder / "server.key").chmod(0o644)  # mariadbd reads it as user mysql
-    (folder / "ca.pem").write_bytes(authority.certificate.read_bytes())
+def install_certificate(machine, authority):
+    directory = machine.root / "etc/mysql/tls"
+    directory.mkdir()
+    authority.issue(directory / "server.pem", directory / "server.key", machine.name, machine.address)
+    (directory / "server.key").chmod(0o644)  # mariadbd reads it as user mysql
+    (directory / "ca.pem").write_bytes(authority.certificate.read_bytes())
 
 
-def give_keys(machines):
+def install_ssh_keys(machines):
     """root of each may log in on the others. Their host keys are those of their common system."""
     first = machines[0]
     ssh = first.root / "root/.ssh"
@@ -89,18 +89,18 @@ def give_keys(machines):
         shutil.copytree(ssh, machine.root / "root/.ssh", dirs_exist_ok=True)
 
 
-def furnish(machine, addresses):
+def provision(machine, addresses):
     for program in ("vendor", "work"):
         subprocess.run(["gcc", "-O1", "-static", "-o", machine.root / "usr/local/sbin" / program,
                         HERE / f"{program}.c"], check=True)
     write(machine, "etc/systemd/system/cmon.service", UNIT)
     write(machine, "etc/mysql/mariadb.conf.d/60-galera.cnf",
           GALERA.format(all=",".join(addresses), own=machine.address, name=machine.name))
-    for words in (["sh", "-c", DISABLE], ["useradd", "--create-home", "worker"]):
-        subprocess.run(["chroot", machine.root, *words], check=True, capture_output=True)
+    for args in (["sh", "-c", DISABLE], ["useradd", "--create-home", "worker"]):
+        subprocess.run(["chroot", machine.root, *args], check=True, capture_output=True)
 
 
-def give_package(machine, package):
+def copy_package(machine, package):
     (machine.root / "root/build-deb").mkdir(exist_ok=True)
     shutil.copy(package, machine.root / "root/build-deb")
 
@@ -140,7 +140,7 @@ class Hosts:
         """As README.md says. Returns how many seconds each host took."""
         (_, install), first_host, _ = product.install_section()
         first, seconds = self.machines[0], []
-        runs = controller(first)
+        pid = controller(first)
         for machine in self.machines:
             begin = time.monotonic()
             machine.run(f"cd && {install}")
@@ -149,7 +149,7 @@ class Hosts:
             else:
                 self.join([machine])
             seconds.append(time.monotonic() - begin)
-        assert controller(first) == runs != "0", "README.md: it runs on, and this host leads"
+        assert controller(first) == pid != "0", "README.md: it runs on, and this host leads"
         assert self.leader() is first
         return seconds
 
@@ -159,27 +159,27 @@ class Hosts:
             for line in product.install_section()[2]:
                 machine.run("cd && " + line.replace("FIRST-HOST", (first or self.machines[0]).address))
 
-    def together(self, what):
+    def on_all(self, what):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(what, self.machines))
 
     def purge(self):
         """Nothing of galera-lease is left, also in the database, and no controller runs."""
-        purge = f"apt-get purge -qy galera-lease; systemctl disable --now cmon; {FORGET}"
-        self.together(lambda m: m.run(purge))
-        self.machines[0].run(f'mariadb -e "{SCHEMA_OF_NOBODY}"')
-        self.forget_acts()
+        purge = f"apt-get purge -qy galera-lease; systemctl disable --now cmon; {REMOVE_CONFIG}"
+        self.on_all(lambda m: m.run(purge))
+        self.machines[0].run(f'mariadb -e "{DROP_SCHEMA}"')
+        self.clear_activity()
 
     def renew(self):
         self.purge()
         self.machines[0].run("systemctl enable --quiet --now cmon")
         self.install()
-        self.forget_acts()  # the one that was started without the lease
+        self.clear_activity()  # the one that was started without the lease
 
-    def judge(self):
-        told = activity.problems(self.machines, self.also_without_lease)
-        self.forget_acts()
-        assert told == [], "\n".join(told)
+    def assert_exclusive(self):
+        problems = activity.problems(self.machines, self.also_without_lease)
+        self.clear_activity()
+        assert problems == [], "\n".join(problems)
 
     def role(self, machine):
         found = re.search(r'"role": "(\w+)"',
@@ -195,7 +195,7 @@ class Hosts:
     def followers(self):
         return [m for m in self.machines if self.role(m) == "follower"]
 
-    def forget_acts(self):
+    def clear_activity(self):
         for machine in self.machines:
             if (log := machine.root / "var/log/acts").exists():
                 os.truncate(log, 0)  # a running controller keeps writing to this file
@@ -205,7 +205,7 @@ class Hosts:
         wait_for("three synced nodes",
                  lambda: all("Synced" in m.run(query, check=False).stdout for m in self.machines), 120)
 
-    def wait_whole(self):
+    def wait_complete(self):
         wait_for("two followers", lambda: self.leader() and len(self.followers()) == 2, 60)
 
 
@@ -248,11 +248,11 @@ def fleet(tmp_path_factory, builds):
                   pathlib.Path(os.environ.get("GALERA_LEASE_FLEET_BASE", BUILD / "fleet-base")))
     try:
         fleet.make()
-        authority = Authority(fleet.folder)
-        give_keys(fleet.machines)
+        authority = Authority(fleet.dir)
+        install_ssh_keys(fleet.machines)
         for machine in fleet.machines:
-            furnish(machine, [m.address for m in fleet.machines])
-            give_certificate(machine, authority)
+            provision(machine, [m.address for m in fleet.machines])
+            install_certificate(machine, authority)
             machine.boot()
         first, *others = fleet.machines
         for machine in fleet.machines:
@@ -262,7 +262,7 @@ def fleet(tmp_path_factory, builds):
             machine.run("systemctl start mariadb", timeout=300)  # it copies the whole database
         for machine in fleet.machines:
             machine.run("systemctl enable --quiet mariadb")
-            give_package(machine, builds["package"].result())
+            copy_package(machine, builds["package"].result())
         first.run("systemctl enable --quiet --now cmon")
         fleet.install_seconds = Hosts(fleet).install()
         yield fleet
@@ -274,14 +274,14 @@ def fleet(tmp_path_factory, builds):
 def hosts(fleet):
     hosts = Hosts(fleet)
     try:
-        hosts.wait_whole()
+        hosts.wait_complete()
     except AssertionError:
         hosts.renew()  # only this test fails, not all later tests
         raise
     for machine in fleet.machines:
         machine.run("systemctl enable --quiet cmon")  # the gate must hold at a boot, too
     yield hosts
-    hosts.judge()
+    hosts.assert_exclusive()
 
 
 @pytest.fixture
@@ -290,9 +290,9 @@ def bare(hosts):
     hosts.also_without_lease = True
     for machine in hosts.machines:
         machine.run("galera-lease disable", timeout=120)
-        machine.run(f"systemctl stop cmon; {FORGET}")
-    hosts.machines[0].run(f'mariadb -e "{SCHEMA_OF_NOBODY}"')
-    hosts.judge()
+        machine.run(f"systemctl stop cmon; {REMOVE_CONFIG}")
+    hosts.machines[0].run(f'mariadb -e "{DROP_SCHEMA}"')
+    hosts.assert_exclusive()
     return hosts
 
 
@@ -313,4 +313,4 @@ def install(fleet):
     finally:
         for lease in leases:
             lease.remove()
-    Hosts(fleet).judge()
+    Hosts(fleet).assert_exclusive()

@@ -73,9 +73,9 @@ class Lease:
         if not self.shape.undo_alias:
             self.second.run(f"systemctl enable {unit}")
 
-    def enable(self, more="", check=True):
+    def enable(self, extra="", check=True):
         options = self.shape.options or f"--unit {self.shape.units[0]}"
-        return self.run(self.first, f"enable {options} {more}", check=check)
+        return self.run(self.first, f"enable {options} {extra}", check=check)
 
     def join(self, stop_timeout=None):
         stop_timeout = stop_timeout or self.shape.stop_timeout
@@ -112,8 +112,8 @@ class Lease:
             (machine.root / f"etc/needrestart/conf.d/galera-lease-{self.name}.conf").unlink(missing_ok=True)
             machine.run("systemctl daemon-reload")
 
-    def run(self, machine, words, **more):
-        return machine.run(f"galera-lease {words} --lease {self.name}", **more)
+    def run(self, machine, args, **extra):
+        return machine.run(f"galera-lease {args} --lease {self.name}", **extra)
 
     def drop_in(self, machine, unit=None):
         return machine.root / UNITS / f"{unit or self.shape.units[0]}.d" / DROP_IN
@@ -179,7 +179,7 @@ class Lease:
         return [span for name in ([part] if part else self.shape.parts)
                 for span in activity.spans([machine], f"work/{self.name}.{name}")]
 
-    def works(self, machine, since, begun_after=0):
+    def has_worked(self, machine, since, begun_after=0):
         return all(any(s.end > since and s.begin > begun_after for s in self.spans(machine, part))
                    for part in self.shape.parts)
 
@@ -187,7 +187,7 @@ class Lease:
         """Waits until each part of the work has written a new timestamp."""
         since = now()
         wait_for(f"{self.name}: {'new ' if begun_after else ''}work on {machine.name}",
-                 lambda: self.works(machine, since, begun_after), seconds)
+                 lambda: self.has_worked(machine, since, begun_after), seconds)
 
     def assert_death_is_seen(self, leader, pid):
         """Kills a daemon. The sidecar sees that within a second, and restarts the set in a new epoch."""

@@ -21,19 +21,19 @@ BOOT_S = 180  # a busy host; an idle one needs 5
 DEBIAN = pathlib.Path(__file__).resolve().parent.parent / "lib/debian"
 
 
-def command(*words):
-    return subprocess.run(words, capture_output=True, text=True, check=True).stdout
+def command(*args):
+    return subprocess.run(args, capture_output=True, text=True, check=True).stdout
 
 
 def is_of_release(root):
     return f"VERSION_CODENAME={RELEASE}\n" in (root / "etc/os-release").read_text()
 
 
-def make_base(folder):
+def make_base(directory):
     """Makes the base system that all machines start from."""
-    assert not folder.exists() or is_of_release(
-        folder), f"{folder} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
-    command(str(DEBIAN), "make", str(folder), RELEASE, *PACKAGES)
+    assert not directory.exists() or is_of_release(
+        directory), f"{directory} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
+    command(str(DEBIAN), "make", str(directory), RELEASE, *PACKAGES)
 
 
 def cgroup_root():
@@ -48,18 +48,18 @@ class Machine:
     def __init__(self, fleet, number):
         self.fleet, self.name, self.address = fleet, f"h{number}", f"{ADDRESS}{number}"
         self.label = f"{fleet.prefix}{self.name}"
-        self.folder = fleet.folder / self.name
-        self.root = self.folder / "root"
+        self.dir = fleet.dir / self.name
+        self.root = self.dir / "root"
         self.cgroup = cgroup_root() / self.label
         self.nspawn = None
 
     def make(self):
         for part in ("upper", "work", "root"):
-            (self.folder / part).mkdir(parents=True)
+            (self.dir / part).mkdir(parents=True)
         # volatile: no fsync waits for the host's disk, which all machines share. A power cut keeps the cache.
         command("mount", "-t", "overlay", self.label, "-o",
-                f"volatile,lowerdir={self.fleet.base},upperdir={self.folder}/upper,"
-                f"workdir={self.folder}/work", str(self.root))
+                f"volatile,lowerdir={self.fleet.base},upperdir={self.dir}/upper,"
+                f"workdir={self.dir}/work", str(self.root))
         (self.root / "etc/hostname").write_text(self.name + "\n")
         (self.root / "etc/machine-id").write_text("")
         bridge, port = self.fleet.bridge, f"p{self.name}"
@@ -76,16 +76,16 @@ class Machine:
         subprocess.run(["umount", "-l", str(self.root)], check=False)
         subprocess.run(["ip", "netns", "del", self.label], check=False)
         end = time.monotonic() + BOOT_S
-        for folder in sorted((p for p in self.cgroup.glob("**/") if p.is_dir()), reverse=True):
-            while folder.exists():
+        for directory in sorted((p for p in self.cgroup.glob("**/") if p.is_dir()), reverse=True):
+            while directory.exists():
                 try:
-                    folder.rmdir()
+                    directory.rmdir()
                 except OSError:  # what was killed in it has not quite ended
-                    assert time.monotonic() < end, f"{folder} is still in use"
+                    assert time.monotonic() < end, f"{directory} is still in use"
                     time.sleep(0.05)
 
-    def plug(self, plugged):
-        command("ip", "-n", self.fleet.bridge, "link", "set", f"p{self.name}", "up" if plugged else "down")
+    def set_link(self, up):
+        command("ip", "-n", self.fleet.bridge, "link", "set", f"p{self.name}", "up" if up else "down")
 
     def pid1(self):
         """The pid of the machine's init, as this host sees it. None if the machine is off."""
@@ -103,9 +103,9 @@ class Machine:
 
     def boot(self):
         """Starts the boot, and does not wait for it."""
-        self.plug(True)
+        self.set_link(True)
         self.cgroup.mkdir(exist_ok=True)
-        with open(self.folder / "console", "ab") as console:
+        with open(self.dir / "console", "ab") as console:
             # --keep-unit: it makes the cgroups of the machine below the one that it is in itself.
             self.nspawn = subprocess.Popen([
                 "sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"',
@@ -123,7 +123,7 @@ class Machine:
                        check=False).stdout.strip() not in ("running", "degraded"):
             assert (time.monotonic() < end), (
                 f"{self.name} does not come up: "
-                f"{(self.folder / 'console').read_text(errors='replace')[-2000:]}"
+                f"{(self.dir / 'console').read_text(errors='replace')[-2000:]}"
             )
             time.sleep(0.1)
 
@@ -148,7 +148,7 @@ class Machine:
     def off(self):
         """Simulates a power cut."""
         pid = self.pid1()
-        self.plug(False)
+        self.set_link(False)
         if pid:
             os.kill(pid, signal.SIGKILL)  # all its processes go with it
         if self.nspawn:
@@ -163,8 +163,8 @@ class Machine:
 
 
 class Fleet:
-    def __init__(self, folder, base, count=3):
-        self.folder, self.base, self.prefix = folder, base, f"gl{os.getpid()}"
+    def __init__(self, directory, base, count=3):
+        self.dir, self.base, self.prefix = directory, base, f"gl{os.getpid()}"
         self.bridge = self.prefix + "br"
         self.machines = [Machine(self, n) for n in range(1, count + 1)]
 

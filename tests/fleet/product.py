@@ -24,34 +24,34 @@ def install_section():
     return blocks
 
 
-def build(folder):
+def build(directory):
     """As the first line of that section does, but into another folder."""
-    shutil.rmtree(folder, ignore_errors=True)
+    shutil.rmtree(directory, ignore_errors=True)
     subprocess.run(["sh", "-c", f'{install_section()[0][0]} "$0"',
-                    str(folder)], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
-    return next(folder.glob("galera-lease_*.deb"))
+                    str(directory)], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+    return next(directory.glob("galera-lease_*.deb"))
 
 
-def install_from_clone(folder, prefix):
+def install_from_clone(directory, prefix):
     """Commits the working tree to a new repository, and builds a clone of that. Returns a folder that holds
     the prefix."""
-    origin = folder / "origin"
+    origin = directory / "origin"
     subprocess.run(["sh", "-c", 'tests/lint/list-sources | rsync -pt --files-from=- ./ "$0"', origin],
                    cwd=ROOT, check=True)
     git = ["git", "-C", origin, "-c", "user.name=test", "-c", "user.email=test@test.invalid"]
-    for words in ([*git, "init", "--quiet"], [*git, "add",
+    for args in ([*git, "init", "--quiet"], [*git, "add",
                                               "."], [*git, "commit", "--quiet", "--message=snapshot"],
                   ["git", "clone", "--quiet", origin.as_uri(), "src"], [
                       "meson", "setup", "build", "src", "-Dtests=false", "-Ddebug=false", "-Doptimization=g",
                       f"--prefix={prefix}"],
-                  ["meson", "install", "-C", "build", "--destdir", folder / "root"]):
-        subprocess.run(["nice", *words], cwd=folder, check=True, stdout=subprocess.DEVNULL)
-    return folder / "root"
+                  ["meson", "install", "-C", "build", "--destdir", directory / "root"]):
+        subprocess.run(["nice", *args], cwd=directory, check=True, stdout=subprocess.DEVNULL)
+    return directory / "root"
 
 
-def next_version(package, folder):
+def next_version(package, directory):
     """The same files as a later version."""
-    tree, later = folder / "tree", folder / "galera-lease_later.deb"
+    tree, later = directory / "tree", directory / "galera-lease_later.deb"
     subprocess.run(["dpkg-deb", "-R", str(package), str(tree)], check=True)
     control = tree / "DEBIAN/control"
     control.write_text("".join(line if not line.startswith("Version: ") else line.replace("\n", "+later1\n")

@@ -29,7 +29,7 @@ def with_child(name):
     return f"{WORK} {name}.child {FOREVER} & exec {WORK} {name}.main"
 
 
-def daemon(name, settings="", start="exec {}", unit=None, files=None, **more):
+def daemon(name, settings="", start="exec {}", unit=None, files=None, **extra):
     """A vendor's daemon. START is a shell command around its program."""
     unit, program = unit or f"{name}.service", f"/usr/local/sbin/{name}-daemon"
     text = f"""{AT_BOOT}[Service]
@@ -41,7 +41,7 @@ Restart=always
 {settings}
 """
     files = {unit.replace("@one", "@"): text, program: f"#!/bin/sh\n{with_child(name)}\n", **(files or {})}
-    return Shape(name, [unit], files, ("main", "child"), reload=unit, marks_stop=True, **more)
+    return Shape(name, [unit], files, ("main", "child"), reload=unit, marks_stop=True, **extra)
 
 
 def worker(log, relation, grace=FOREVER):

@@ -12,14 +12,14 @@ import activity
 import cmon_stand_in as stand_in
 import product
 import pytest
-from conftest import FORGET, SCHEMA_OF_NOBODY, UNIT, Hosts, controller
+from conftest import REMOVE_CONFIG, DROP_SCHEMA, UNIT, Hosts, controller
 from machines import ADDRESS
 from steps import switch_over, wait_for, write
 
 PAGE = (product.ROOT / "docs/clustercontrol.md").read_text()
 OWN_UNIT = "etc/systemd/system/cmon.service"
 HAPROXY = "etc/haproxy/haproxy.cfg"
-LEFT_BY_THE_PAGE = ("/usr/local/sbin/cmon-files /var/backups/cmon-files /etc/systemd/system/cmon-* "
+PAGE_FILES = ("/usr/local/sbin/cmon-files /var/backups/cmon-files /etc/systemd/system/cmon-* "
                     "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf")
 HOLD = "while [ -e /run/held ]; do sleep 0.1; done"
 SLOW_SSH = f'#!/bin/sh\n{HOLD}\nexec /usr/bin/ssh "$@"\n'
@@ -35,7 +35,7 @@ def read_page():
     return dict(zip(names, blocks))
 
 
-def follow(machine, block, **values):
+def run_block(machine, block, **values):
     """Runs a block of the page. Each of its lines must succeed."""
     text = read_page()[block].replace("10.0.0.", ADDRESS)
     for name, value in values.items():
@@ -97,44 +97,44 @@ class Site(Hosts):
 
         wait_for(f"{leader.name} behind HAProxy", answers, 30)
 
-    def forget_acts(self):
-        super().forget_acts()
+    def clear_activity(self):
+        super().clear_activity()
         for machine in self.machines:
             machine.run("truncate --no-create -s 0 /var/log/work/cmon-*")
 
-    def judge(self):
+    def assert_exclusive(self):
         """No part of ClusterControl acts while any part acts on another host."""
         logs = ["acts", *(f"work/{name}" for name in stand_in.COMPANIONS)]
         spans = [activity.spans(self.machines, log) for log in logs]
         assert all(spans), "a unit did not act"
         for a, b in itertools.combinations(sorted(itertools.chain(*spans)), 2):
             assert a.host == b.host or a.end < b.begin, f"overlap: {a} and {b}"
-        super().judge()
+        super().assert_exclusive()
 
-    def leave(self):
+    def remove_lease(self):
         """No sidecar, no lease and no controller."""
-        self.together(lambda m: m.run("systemctl disable --now galera-lease@cmon; systemctl stop cmon"))
-        self.together(lambda m: m.run(f"rm -rf /run/galera-lease/cmon; {FORGET}"))
-        self.machines[0].run(f'mariadb -e "{SCHEMA_OF_NOBODY}; DROP DATABASE IF EXISTS cmon"')
+        self.on_all(lambda m: m.run("systemctl disable --now galera-lease@cmon; systemctl stop cmon"))
+        self.on_all(lambda m: m.run(f"rm -rf /run/galera-lease/cmon; {REMOVE_CONFIG}"))
+        self.machines[0].run(f'mariadb -e "{DROP_SCHEMA}; DROP DATABASE IF EXISTS cmon"')
 
     def set_up(self, package):
         first, *others = self.machines
         for machine in self.machines:
             (machine.root / OWN_UNIT).unlink()
             machine.run("rm -f /etc/systemd/system/multi-user.target.wants/cmon.service")
-        self.together(lambda m: stand_in.install(m, package))
+        self.on_all(lambda m: stand_in.install(m, package))
         for machine in others:
-            follow(machine, "stop_new_host")
+            run_block(machine, "stop_new_host")
         add_cluster(first)
-        self.forget_acts()
+        self.clear_activity()
 
-        assert follow(first, "ping") == "200\n"
-        follow(first, "first_host")
+        assert run_block(first, "ping") == "200\n"
+        run_block(first, "first_host")
         self.wait_leader()
-        self.together(lambda m: m is first or follow(m, "other_host", FIRST_HOST=first.address))
+        self.on_all(lambda m: m is first or run_block(m, "other_host", FIRST_HOST=first.address))
         for machine in self.machines:
             shutil.copy(self.fleet.base / HAPROXY, machine.root / HAPROXY)
-        self.together(lambda m: follow(m, "haproxy"))
+        self.on_all(lambda m: run_block(m, "haproxy"))
 
     def restore(self):
         """The lease of the README again."""
@@ -143,23 +143,23 @@ class Site(Hosts):
             stand_in.remove(machine)
             shutil.copy(self.fleet.base / HAPROXY, machine.root / HAPROXY)
             write(machine, OWN_UNIT, UNIT)
-            machine.run(f"rm -rf {LEFT_BY_THE_PAGE}; systemctl daemon-reload")
+            machine.run(f"rm -rf {PAGE_FILES}; systemctl daemon-reload")
 
         first = self.machines[0]
-        self.leave()
-        self.together(clean)
+        self.remove_lease()
+        self.on_all(clean)
         first.run(f"systemctl enable --quiet --now cmon && {product.install_section()[1][0]}")
-        self.together(lambda m: m is first or self.join([m]))
-        self.wait_whole()
-        self.forget_acts()
+        self.on_all(lambda m: m is first or self.join([m]))
+        self.wait_complete()
+        self.clear_activity()
 
 
 @pytest.fixture(scope="module")
 def installed(fleet, tmp_path_factory):
     site = Site(fleet)
-    site.wait_whole()
+    site.wait_complete()
     try:
-        site.leave()
+        site.remove_lease()
         site.set_up(stand_in.build(tmp_path_factory.mktemp("cmon"), 1))
         site.also_without_lease = True  # before enable
         yield site
@@ -172,7 +172,7 @@ def site(installed):
     yield installed
     for machine in installed.machines:
         print(machine.run("journalctl -q -n 40 -u cmon-files -u galera-lease@cmon", check=False).stdout)
-    installed.judge()
+    installed.assert_exclusive()
 
 
 @contextlib.contextmanager
@@ -188,11 +188,11 @@ def no_copies(*machines):
 
 @contextlib.contextmanager
 def unplugged(site, machine):
-    machine.plug(False)
+    machine.set_link(False)
     try:
         yield
     finally:
-        machine.plug(True)
+        machine.set_link(True)
         site.wait_database()
 
 
@@ -204,11 +204,11 @@ def wait_healthy(leader):
     wait_for("a healthy cmon", lambda: status(leader).get("health_url", {}).get("state") == "healthy", 30)
 
 
-def wait_switchover(leader, successor, more=""):
+def wait_switchover(leader, successor, extra=""):
     """It is refused until the leader has seen that the successor's files match."""
     wait_for("a match in the list", lambda: re.search(
         rf"(?m) {successor.name} .*Accepting heartbeats.$", leader.run("galera-lease list").stdout), 30)
-    wait_for("a switchover", lambda: leader.run(f"galera-lease switchover --to {successor.name} {more}",
+    wait_for("a switchover", lambda: leader.run(f"galera-lease switchover --to {successor.name} {extra}",
                                                 check=False).returncode == 0, 30)
 
 
@@ -251,7 +251,7 @@ def test_documented_setup_fails_over(site):
         assert f"of-{machine.name}" in backups(machine, "cmon.cnf")[0].read_text()
         assert (machine.root / "var/backups/cmon-files").stat().st_mode & 0o777 == 0o700
     shown = re.search(r"(?ms)^```\n(.*?)^```", PAGE)[1].replace("10.0.0.", ADDRESS).replace("node", "h")
-    assert without_times(follow(first, "list")) == without_times(shown)
+    assert without_times(run_block(first, "list")) == without_times(shown)
     first.run("galera-lease check")
     site.wait_interface(others[1], first)
     redirect = others[0].run("curl -s -o /dev/null -w '%{redirect_url}' http://localhost:8008/redirect")
@@ -281,7 +281,7 @@ def test_old_files_do_not_spread(site):
         with pytest.raises(AssertionError, match="a leader: not within"):
             site.wait_leader(15)
         assert accepted.run("galera-lease list", check=False).stdout.count("cmon.d differs") == 2
-        follow(accepted, "accept_older_files")
+        run_block(accepted, "accept_older_files")
         assert site.wait_leader() is accepted
     finally:
         leader.run("systemctl start galera-lease@cmon")
@@ -363,9 +363,9 @@ def test_failed_copy_changes_nothing(site):
 def test_unhealthy_cmon_is_restarted(site):
     leader, *_ = site.wait_same()
     wait_healthy(leader)
-    sick = controller(leader)
+    old_pid = controller(leader)
     leader.run("touch /run/cmon/sick")
-    wait_for("another cmon", lambda: controller(leader) not in (sick, "0"), 60)
+    wait_for("another cmon", lambda: controller(leader) not in (old_pid, "0"), 60)
     site.wait_interface(leader, leader)
 
 
@@ -377,13 +377,13 @@ def test_documented_upgrade_works(site, tmp_path):
     def migrated():
         return "since_2" in leader.run("mariadb -e 'DESCRIBE cmon.jobs'").stdout
 
-    follow(leader, "stop")
+    run_block(leader, "stop")
     for machine in site.machines:
         shutil.copy(package, machine.root / "root")
-        follow(machine, "upgrade", PACKAGES=f"./{package.name}")
+        run_block(machine, "upgrade", PACKAGES=f"./{package.name}")
         assert running(machine) == 0
     assert not migrated()
-    follow(leader, "start")
+    run_block(leader, "start")
     leader, successor, _ = site.wait_same()
     site.wait_interface(leader, leader, "2")
     assert migrated()

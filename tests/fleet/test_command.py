@@ -22,7 +22,7 @@ def test_command_is_handed_over_fenced_and_disabled(install):
     lease.wait_work(second)
     killed = now()
     second.run(f"systemctl kill --kill-who=main --signal KILL {lease.sidecar}")
-    wait_for("the next start", lambda: any(lease.works(m, killed, killed) for m in lease.machines), 60)
+    wait_for("the next start", lambda: any(lease.has_worked(m, killed, killed) for m in lease.machines), 60)
     epochs = [span.epoch for machine in lease.machines for span in lease.spans(machine, "main")]
     assert len(epochs) == len(set(epochs))
     for machine in lease.machines:

@@ -18,26 +18,26 @@ def is_last(machine):
 def enable_all(hosts, first):
     for machine in sorted(hosts.machines, key=lambda m: m is not first):
         machine.run("galera-lease enable")
-    hosts.wait_whole()
+    hosts.wait_complete()
 
 
 def test_retired_lease_blocks_returning_members(hosts):
     """The others are down while it leaves. They return, and cannot lead until it is enabled again."""
     last, others = hosts.leader(), hosts.followers()
-    runs = running_controller(last)
+    pid = running_controller(last)
     for machine in others:
         machine.run(f"systemctl stop {SIDECAR}")
     assert "keeps running here without a lease" in last.run("galera-lease disable").stdout
     assert_free(last)
     with changes_of(last) as changed:
         assert last.run("galera-lease disable").stdout.startswith("Nothing to change")
-    assert not changed and controller(last) == runs
+    assert not changed and controller(last) == pid
 
     for machine in others:
         machine.run(f"systemctl start {SIDECAR}; galera-lease init && ! galera-lease start")
         assert f"its last member, {last.name}," in machine.run("! galera-lease enable").stderr
     wait_for("the reason", lambda: all("retired" in m.run("galera-lease status").stdout for m in others), 30)
-    assert hosts.leader() is None and controller(last) == runs
+    assert hosts.leader() is None and controller(last) == pid
     assert "The last member runs it" in others[0].run("galera-lease disable").stdout
     assert_blocked(others[0])
 
@@ -91,7 +91,7 @@ def test_wall_clocks_do_not_decide_who_is_last(hosts):
 @pytest.mark.full
 def test_concurrent_disables_leave_one_controller(hosts):
     hosts.also_without_lease = True
-    hosts.together(lambda m: m.run("galera-lease disable"))
+    hosts.on_all(lambda m: m.run("galera-lease disable"))
     [last] = [m for m in hosts.machines if controller(m) != "0"]
     for machine in hosts.machines:
         (assert_free if machine is last else assert_blocked)(machine)
@@ -132,14 +132,14 @@ def test_linked_unit_file_stays(hosts):
     """systemctl disable would remove the link, and with it the unit."""
     link = "etc/systemd/system/cmon.service"
     last, others = hosts.leader(), hosts.followers()
-    runs = running_controller(last)
+    pid = running_controller(last)
     for machine in hosts.machines:
         machine.run(f"mv /{link} /opt; ln -s /opt/cmon.service /{link}; systemctl daemon-reload")
     try:
         for machine in (*others, last):
             machine.run("galera-lease disable")
             assert machine.run("systemctl show -p LoadState --value cmon").stdout == "loaded\n"
-        assert controller(last) == runs
+        assert controller(last) == pid
     finally:
         for machine in hosts.machines:
             machine.run(f"rm -f /{link} /opt/cmon.service")

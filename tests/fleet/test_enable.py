@@ -57,8 +57,8 @@ def test_second_lease_gets_its_own_ca(hosts):
     machine = hosts.leader()
     write(machine, "etc/systemd/system/queue.service", "[Service]\nExecStart=sleep infinity\n")
     try:
-        said = machine.run(f"{OTHER_CA}; galera-lease enable --unit queue.service --tls-ca /root/other.pem")
-        assert "queue.service does not run here" in said.stderr and "This host will start it" in said.stderr
+        output = machine.run(f"{OTHER_CA}; galera-lease enable --unit queue.service --tls-ca /root/other.pem")
+        assert "queue.service does not run here" in output.stderr and "This host will start it" in output.stderr
         machine.run("openssl verify -CAfile /etc/galera-lease/ca.pem /etc/mysql/tls/server.pem")
         machine.run("grep queue-ca.pem /etc/galera-lease/queue.conf; ! grep -r PRIVATE /etc/galera-lease")
         machine.run("galera-lease disable --lease queue")
@@ -95,6 +95,6 @@ def test_enable_warns_if_standby_comes_first(bare):
     remedy = [line for line in refused.splitlines() if line.startswith("  ")]
     for machine in (active, third):
         machine.run(" && ".join(remedy))
-    bare.wait_whole()
+    bare.wait_complete()
     wait_for("one controller", lambda: [m for m in bare.machines if controller(m) != "0"] == [standby], 15)
-    bare.forget_acts()  # they did act at the same time
+    bare.clear_activity()  # they did act at the same time

@@ -41,7 +41,7 @@ def test_killed_enable_can_be_undone_or_repeated(hosts, interrupted):
         print(step)
         machine.run("galera-lease disable")
         assert_blocked(machine)
-    hosts.wait_whole()
+    hosts.wait_complete()
 
 
 @pytest.mark.full
@@ -54,12 +54,12 @@ def test_killed_disable_on_leader_is_recoverable(hosts, interrupted):
             machine.run("galera-lease disable")
             assert_blocked(machine)
         machine.run("galera-lease enable")
-        hosts.wait_whole()
+        hosts.wait_complete()
         if hosts.leader() is not machine:
             machine.run(f"galera-lease switchover --to {machine.name}")
             wait_for("its controller", lambda: controller(machine) != "0", 15)
     machine.run("galera-lease enable")  # the last one went through
-    hosts.wait_whole()
+    hosts.wait_complete()
 
 
 @pytest.mark.full
@@ -67,7 +67,7 @@ def test_killed_disable_keeps_last_controller_running(hosts, interrupted):
     """Whether disable or enable follows, the controller runs on with the same process."""
     last, others = hosts.leader(), hosts.followers()
     wait_for("its controller", lambda: controller(last) != "0", 15)
-    runs = controller(last)
+    pid = controller(last)
     for machine in others:
         machine.run("galera-lease disable")
     for again in (True, False):
@@ -77,7 +77,7 @@ def test_killed_disable_keeps_last_controller_running(hosts, interrupted):
                 last.run("galera-lease disable")
                 assert_free(last)
             last.run("galera-lease enable")
-            assert hosts.wait_leader() is last and controller(last) == runs
+            assert hosts.wait_leader() is last and controller(last) == pid
         last.run("galera-lease enable")
     for machine in others:
         machine.run("galera-lease enable")

@@ -8,7 +8,7 @@ import pytest
 from conftest import DROP_IN, UNIT, assert_blocked, assert_free, controller
 from steps import switch_over, wait_for, write
 
-LEFT = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
+FIND_LEFTOVERS = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
 
 
 def apt(machine, words):
@@ -31,7 +31,7 @@ def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
     assert leader.run(pids).stdout == before and hosts.role(leader) == "leader"
     assert "another build is installed" in leader.run("galera-lease check", check=False).stdout
     leader.run("systemctl restart galera-lease@cmon")
-    hosts.wait_whole()
+    hosts.wait_complete()
     assert "another build is installed" not in leader.run("galera-lease check", check=False).stdout
 
 
@@ -43,11 +43,11 @@ def test_last_host_keeps_controller_after_removal(hosts):
     leader = hosts.leader()
     follower, last = hosts.followers()
     wait_controller(leader)
-    runs = controller(leader)
+    pid = controller(leader)
 
     apt(follower, "remove galera-lease")
     assert_blocked(follower)
-    assert controller(leader) == runs
+    assert controller(leader) == pid
     apt(leader, "remove galera-lease")
     assert_blocked(leader)
     assert hosts.wait_leader() is last
@@ -57,31 +57,31 @@ def test_last_host_keeps_controller_after_removal(hosts):
     assert last.run("systemctl is-active cmon; systemctl is-enabled cmon").stdout == "active\nenabled\n"
 
     apt(last, "purge galera-lease")
-    assert last.run(LEFT).stdout == ""
+    assert last.run(FIND_LEFTOVERS).stdout == ""
     last.run("systemctl disable --now cmon")
     for machine in (leader, follower):
         apt(machine, "purge galera-lease")
-        assert machine.run(LEFT).stdout == DROP_IN + "\n"
+        assert machine.run(FIND_LEFTOVERS).stdout == DROP_IN + "\n"
         assert_blocked(machine)
         machine.run(f"rm {DROP_IN}; systemctl start cmon")
         assert controller(machine) != "0"
         machine.run("systemctl disable --now cmon; systemctl daemon-reload")
     first = hosts.machines[0]
     first.run("systemctl enable --now cmon")
-    runs = controller(first)
+    pid = controller(first)
     apt(first, "install ./build-deb/galera-lease_*.deb")
-    assert controller(first) == runs
+    assert controller(first) == pid
     assert_free(first)
 
     enable = "galera-lease enable --unit cmon.service"
     # the purge has left the account in the database
     assert "add --change-password here" in first.run(enable, check=False).stderr
     first.run(enable + " --change-password --i-stopped-it")
-    assert controller(first) == runs
+    assert controller(first) == pid
     for machine in hosts.machines[1:]:
         apt(machine, "install ./build-deb/galera-lease_*.deb")
     hosts.join(hosts.machines[1:])
-    hosts.wait_whole()
+    hosts.wait_complete()
 
 
 @pytest.mark.full
@@ -89,18 +89,18 @@ def test_removal_blocks_unit_without_database(hosts):
     """Only this host has lost the database, so another host leads."""
     leader = hosts.leader()
     wait_controller(leader)
-    leader.plug(False)
+    leader.set_link(False)
     leader.run("systemctl stop mariadb")
     try:
         apt(leader, "remove galera-lease")
         assert_blocked(leader)
         wait_controller(hosts.wait_leader(60, other_than=leader))
     finally:
-        leader.plug(True)
+        leader.set_link(True)
         leader.run("systemctl start mariadb")
     apt(leader, "install ./build-deb/galera-lease_*.deb")
     leader.run("galera-lease enable")
-    hosts.wait_whole()
+    hosts.wait_complete()
 
 
 def test_removal_blocks_unit_despite_config_error(hosts):
@@ -116,7 +116,7 @@ def test_removal_blocks_unit_despite_config_error(hosts):
     config.write_text(good)
     apt(leader, "install ./build-deb/galera-lease_*.deb")
     leader.run("galera-lease enable")
-    hosts.wait_whole()
+    hosts.wait_complete()
 
 
 def test_reinstalled_host_rejoins(hosts):
@@ -129,15 +129,15 @@ def test_reinstalled_host_rejoins(hosts):
             "cd && dpkg --install build-deb/galera-lease_*.deb && scp -rp "
             f"{leader.address}:/etc/galera-lease /etc/"
         )
-        said = machine.run("galera-lease enable").stdout
-        hosts.wait_whole()
+        output = machine.run("galera-lease enable").stdout
+        hosts.wait_complete()
     finally:
         write(machine, "etc/systemd/system/cmon.service", UNIT)
     machine.run("systemctl daemon-reload && systemctl enable --now cmon")
     assert controller(machine) == "0" and activity.spans([machine]) == []
     switch_over(leader, machine)
     wait_controller(machine)
-    assert "cmon.service is not installed here" in said
+    assert "cmon.service is not installed here" in output
 
 
 @pytest.mark.full
@@ -162,7 +162,7 @@ def test_build_with_another_prefix_works(hosts, built_for_opt):
             "/usr/local/lib/systemd/system/galera-lease@.service"
         )
         machine.run("cd && dpkg --install build-deb/galera-lease_*.deb && galera-lease enable")
-    hosts.wait_whole()
+    hosts.wait_complete()
 
 
 def test_purge_keeps_operator_files(hosts):

@@ -34,7 +34,7 @@ def sample(machine, machines):
 
 
 @pytest.fixture(scope="module")
-def furnished(fleet):
+def released_hosts(fleet):
     """The released version as it comes from "ninja install", and no package."""
     hosts, tree = Hosts(fleet), released.FIRST.tree()
     hosts.purge()
@@ -48,28 +48,28 @@ def furnished(fleet):
     hosts.machines[0].run("galera-lease init --lease cmon --socket /run/mysqld/mysqld.sock")
     yield hosts
     hosts.purge()  # first: the sidecars still use the old hooks
-    hosts.together(lambda m: m.run(
+    hosts.on_all(lambda m: m.run(
         f"systemctl disable --now {SERVICE}; rm -f /etc/systemd/system/{SERVICE}.service; "
         "find /usr/local -name '*galera-lease*' -prune -exec rm -rf {} +", check=False))
     hosts.renew()
 
 
 @pytest.fixture
-def old(furnished):
+def old(released_hosts):
     """Runs the released version. The second time, it runs after the package, on the package's schema."""
-    for machine in furnished.machines:
+    for machine in released_hosts.machines:
         machine.run("systemctl disable --now galera-lease@cmon", check=False)
         if not (program := machine.root / "usr/local/bin/galera-lease").exists():
             shutil.copy2(released.FIRST.tree() / "usr/local/bin/galera-lease", program)
         machine.run(f"systemctl daemon-reload; systemctl enable --now {SERVICE}")
-    furnished.wait_whole()
-    furnished.judge()  # the way back, too
-    wait_for("its controller", lambda: len(activity.spans(furnished.machines)) == 1, 10)
-    yield furnished
-    furnished.judge()
+    released_hosts.wait_complete()
+    released_hosts.assert_exclusive()  # the way back, too
+    wait_for("its controller", lambda: len(activity.spans(released_hosts.machines)) == 1, 10)
+    yield released_hosts
+    released_hosts.assert_exclusive()
 
 
-def change_over(machine):
+def migrate(machine):
     """As the manual says under MAINTENANCE."""
     machine.run(
         f"systemctl disable --now {SERVICE} && rm /usr/local/bin/galera-lease && /usr/bin/galera-lease enable"
@@ -85,8 +85,8 @@ def test_rolling_upgrade_causes_one_handover(old):
         assert refused.returncode == 1 and "Stop and disable what runs it" in refused.stderr
     for machine in [*old.followers(), leader]:
         assert [s.run for s in activity.spans(old.machines)] == [s.run for s in before]
-        change_over(machine)
-        old.wait_whole()
+        migrate(machine)
+        old.wait_complete()
     wait_for("the next controller", lambda: len(activity.spans(old.machines)) == 2, 10)
     [gap] = activity.gaps(old.machines)
     print(f"nobody acted for {gap:.1f} s")
@@ -97,9 +97,9 @@ def test_rolling_upgrade_causes_one_handover(old):
 
 @pytest.mark.full
 def test_simultaneous_upgrade_causes_one_handover(old):
-    old.together(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
-    old.together(change_over)
-    old.wait_whole()
+    old.on_all(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
+    old.on_all(migrate)
+    old.wait_complete()
     wait_for("the next controller", lambda: len(activity.spans(old.machines)) == 2, 10)
     [gap] = activity.gaps(old.machines)
     print(f"nobody acted for {gap:.1f} s")

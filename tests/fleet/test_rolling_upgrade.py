@@ -18,10 +18,10 @@ def released(hosts, released_package):
     try:
         for machine in hosts.machines:
             shutil.copy(released_package, machine.root / "root/released.deb")
-        hosts.together(lambda machine: machine.run("apt-get install -qy /root/released.deb"))
+        hosts.on_all(lambda machine: machine.run("apt-get install -qy /root/released.deb"))
         first.run("systemctl enable --quiet --now cmon && galera-lease enable --unit cmon.service")
         hosts.join(others)
-        hosts.wait_whole()
+        hosts.wait_complete()
         yield hosts
     finally:
         hosts.renew()
@@ -31,7 +31,7 @@ def test_upgrade_restarts_nothing_until_one_handover(released):
     hosts, (leader, successor, third) = released, released.machines
     before = [machine.run(PROCESSES).stdout for machine in hosts.machines]
 
-    hosts.together(lambda machine: machine.run("apt install -qy /root/build-deb/galera-lease_*.deb"))
+    hosts.on_all(lambda machine: machine.run("apt install -qy /root/build-deb/galera-lease_*.deb"))
 
     for machine in hosts.machines:
         assert not machine.run("galera-lease version").stdout.startswith("galera-lease 0.1.0")
@@ -40,10 +40,10 @@ def test_upgrade_restarts_nothing_until_one_handover(released):
 
     for machine in successor, third:
         machine.run("systemctl restart galera-lease@cmon")
-        hosts.wait_whole()
+        hosts.wait_complete()
     switch_over(leader, successor)
     leader.run("systemctl restart galera-lease@cmon")
-    hosts.wait_whole()
+    hosts.wait_complete()
     for machine in hosts.machines:
         machine.run("galera-lease enable")
     successor.run("galera-lease init")

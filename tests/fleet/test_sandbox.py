@@ -15,14 +15,14 @@ def restart_with(machine, text):
 
 
 def test_exposure_score_is_at_most_5(hosts):
-    said = hosts.leader().run(f"systemd-analyze security {SERVICE}").stdout
-    assert float(re.search(r"Overall exposure level for \S+ ([\d.]+)", said)[1]) <= 5.0, said
+    output = hosts.leader().run(f"systemd-analyze security {SERVICE}").stdout
+    assert float(re.search(r"Overall exposure level for \S+ ([\d.]+)", output)[1]) <= 5.0, output
 
 
 def test_watchdog_device_stays_accessible(hosts):
     """A list of allowed devices would close the watchdog."""
-    said = hosts.leader().run(f"systemctl show -p PrivateDevices,DevicePolicy,DeviceAllow {SERVICE}").stdout
-    assert sorted(said.split()) == ["DevicePolicy=auto", "PrivateDevices=no"]
+    output = hosts.leader().run(f"systemctl show -p PrivateDevices,DevicePolicy,DeviceAllow {SERVICE}").stdout
+    assert sorted(output.split()) == ["DevicePolicy=auto", "PrivateDevices=no"]
 
 
 @pytest.mark.full
@@ -33,7 +33,7 @@ def test_failover_works_with_custom_dirs_and_port_80(hosts):
     try:
         restart_with(successor, good + 'http_listen = "127.0.0.1:80";\n'
                      'state_dir = "/root/lease";\n')
-        hosts.wait_whole()
+        hosts.wait_complete()
         assert successor.run('ps -o user= -p "$(pgrep -xf galera-lease-http)"').stdout == "nobody\n"
         assert successor.run(f'ps -o nice= -p "$(systemctl show -P MainPID {SERVICE})"').stdout == \
             successor.run("nice -n -10 nice 2>/dev/null").stdout.rjust(4)
@@ -66,7 +66,7 @@ def test_edit_outside_sandbox_asks_for_enable(hosts, edit):
         assert "Run galera-lease enable again" in follower.run("galera-lease run --check-config").stderr
         assert "run galera-lease enable again" in follower.run("galera-lease check", check=False).stdout
         follower.run(f"galera-lease enable && systemctl restart {SERVICE}")
-        hosts.wait_whole()
+        hosts.wait_complete()
         assert not advice()
     finally:
         (follower.root / CONFIG).write_text(good)

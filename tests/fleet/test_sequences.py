@@ -27,7 +27,7 @@ class Model:
             assert "Nothing to change" in machine.run(f"galera-lease {verb}").stdout
         assert not changed
 
-    def left(self, machine):
+    def mark_left(self, machine):
         if self.members == {machine} and not self.stopped:
             self.last = machine
         self.members.discard(machine)
@@ -42,12 +42,12 @@ class Model:
 
     def disable(self, machine):
         self.twice(machine, "disable")
-        self.left(machine)
+        self.mark_left(machine)
 
     def remove(self, machine, how="remove"):
         machine.run(f"dpkg --{how} galera-lease")
         self.installed.discard(machine)
-        self.left(machine)
+        self.mark_left(machine)
 
     def purge(self, machine):
         self.remove(machine, "purge")
@@ -66,14 +66,14 @@ class Model:
         """Every host tries to start the unit. Exactly the expected one runs it."""
         allowed = {self.last} if self.last else set() if self.stopped else self.members
 
-        def is_right():
+        def matches_model():
             running = {m for m in self.hosts.machines if controller(m) != "0"}
             return running <= allowed and len(running) == min(1, len(allowed))
 
-        wait_for(f"one controller on {sorted(m.name for m in allowed)}", is_right, 90)
-        self.hosts.together(lambda m: m.run("systemctl start cmon"))
+        wait_for(f"one controller on {sorted(m.name for m in allowed)}", matches_model, 90)
+        self.hosts.on_all(lambda m: m.run("systemctl start cmon"))
         time.sleep(0.2)  # a second controller would act
-        assert is_right()
+        assert matches_model()
         if not self.stopped:
             wait_for("members that can lead", lambda: self.electable() == {m.name for m in self.members}, 90)
 
@@ -87,19 +87,19 @@ class Model:
             self.enable(machine)
         if self.stopped:
             self.stop_or_start(self.hosts.machines[0])
-        self.hosts.wait_whole()
+        self.hosts.wait_complete()
 
 
 @pytest.mark.parametrize("seed, length", [(10, 8), *(pytest.param(seed, 25, marks=pytest.mark.full)
                                                      for seed in (1, 9, 12))])
 def test_random_sequence_matches_model(hosts, seed, length):
     hosts.also_without_lease = True
-    model, dice = Model(hosts), random.Random(seed)
+    model, rng = Model(hosts), random.Random(seed)
     weights = {model.enable: 5, model.disable: 4, model.remove: 2, model.purge: 2, model.reboot: 1,
                model.stop_or_start: 1}
     for _ in range(length):
-        [step] = dice.choices(list(weights), list(weights.values()))
-        machine = dice.choice(hosts.machines)
+        [step] = rng.choices(list(weights), list(weights.values()))
+        machine = rng.choice(hosts.machines)
         print(step.__name__, machine.name)
         step(machine)
         model.verify()

@@ -17,19 +17,19 @@ def test_readme_install_gives_working_config(hosts, fleet):
     for machine in hosts.machines:
         effective = machine.run("galera-lease run --print-config").stdout
         assert f'address = "{machine.address}"' in effective
-        around = [m.address for m in hosts.machines * 2][hosts.machines.index(machine) + 1:][:2]
+        peers = [m.address for m in hosts.machines * 2][hosts.machines.index(machine) + 1:][:2]
         assert 'endpoints = ("unix:/run/mysqld/mysqld.sock", ' + ", ".join(f'"{a}:3306"'
-                                                                           for a in around) + ")" in effective
+                                                                           for a in peers) + ")" in effective
         assert " 0 failed" in machine.run("galera-lease check", check=False).stdout
 
 
 def test_haproxy_example_follows_leader(hosts):
     """HAProxy runs the package's example. The sidecar's page stands in for the controller's user
     interface."""
-    hosts.together(lambda m: m.run(
+    hosts.on_all(lambda m: m.run(
         """echo 'http_listen = "0.0.0.0:8008";' >>/etc/galera-lease/cmon.conf && systemctl restart galera-lease@cmon"""
     ))
-    hosts.wait_whole()
+    hosts.wait_complete()
     leader, (successor, client) = hosts.leader(), hosts.followers()
 
     def listed():
@@ -64,7 +64,7 @@ def test_killed_first_enable_can_be_repeated(bare):
     """enable is killed with -9 at any point. A second run continues the work."""
     first, *others = bare.machines
     first.run("systemctl enable --now cmon")
-    runs = controller(first)
+    pid = controller(first)
     planned = first.run("galera-lease enable --unit cmon.service --dry-run").stdout
     assert 'controller_unit = "cmon.service"' in planned and "galera-lease@cmon" in planned
     assert not (first.root / "etc/galera-lease").exists()
@@ -74,13 +74,13 @@ def test_killed_first_enable_can_be_repeated(bare):
                   check=False).returncode for seconds in KILLED_AFTER_S]
     assert ends[0] == 137, ends
     first.run("galera-lease enable --unit cmon.service")
-    assert bare.wait_leader(30) is first and controller(first) == runs
+    assert bare.wait_leader(30) is first and controller(first) == pid
 
     refused = others[0].run("galera-lease enable --unit cmon.service", check=False)
     assert refused.returncode == 1 and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr
     assert not (others[0].root / "etc/galera-lease").exists()
     bare.join(others)
-    bare.wait_whole()
+    bare.wait_complete()
     first.run("galera-lease step-down")
     assert bare.wait_leader(10, other_than=first)
 
@@ -103,4 +103,4 @@ def test_only_one_of_two_first_enables_succeeds(bare):
     assert (refused.returncode == 1
             and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr), refused.stderr
     bare.join([m for m in bare.machines if m is not first], first)
-    bare.wait_whole()
+    bare.wait_complete()

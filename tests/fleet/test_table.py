@@ -58,7 +58,7 @@ def wait_failover(leases, successor):
     since, waiting = now(), set(leases)
     while waiting and now() < since + 60 * SECOND:
         time.sleep(1)
-        waiting = {lease for lease in waiting if not lease.works(successor, since)}
+        waiting = {lease for lease in waiting if not lease.has_worked(successor, since)}
     time.sleep(0.5)  # work that has survived writes more timestamps
     return set(leases) - waiting
 
@@ -117,11 +117,11 @@ def main_killed(table, lease):
 
 def cut(table, lease):
     def fault(leases):
-        table.second.plug(False)
+        table.second.set_link(False)
         try:
             return wait_failover(leases, table.first)
         finally:
-            table.second.plug(True)
+            table.second.set_link(True)
             table.hosts.wait_database()
 
     assert lease in table.share(cut, lease, table.second, fault), "no failover"
@@ -170,8 +170,8 @@ def table(fleet, request):
     yield table
     for lease in table.leases.values():
         lease.remove()
-    table.hosts.wait_whole()
-    table.hosts.judge()
+    table.hosts.wait_complete()
+    table.hosts.assert_exclusive()
 
 
 @pytest.mark.parametrize("shape", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.full)

@@ -69,13 +69,13 @@ def test_switchover_works_when_dbus_hangs(hosts):
     """On all hosts: one must stop the unit, and another must start it."""
     leader, successor = hosts.leader(), hosts.followers()[0]
     wait_started(leader, 1)
-    hosts.together(lambda m: m.run("systemctl start dbus && systemctl kill --signal STOP dbus"))
+    hosts.on_all(lambda m: m.run("systemctl start dbus && systemctl kill --signal STOP dbus"))
     try:
         assert leader.run("timeout 0.5 busctl list", check=False).returncode == 124
         switch_over(leader, successor)
         wait_started(successor, 1)
     finally:
-        hosts.together(lambda m: m.run("systemctl kill --signal CONT dbus"))
+        hosts.on_all(lambda m: m.run("systemctl kill --signal CONT dbus"))
 
 
 def test_guardian_fences_when_systemd_hangs(hosts):
@@ -85,14 +85,14 @@ def test_guardian_fences_when_systemd_hangs(hosts):
     pid1 = leader.pid1()
     os.kill(pid1, signal.SIGSTOP)
     try:
-        leader.plug(False)
+        leader.set_link(False)
         successor = wait_for(
             "another leader", lambda: next(
                 (m for m in hosts.machines if m is not leader and hosts.role(m) == "leader"), None), 60)
         wait_started(successor, 1)
     finally:
         os.kill(pid1, signal.SIGCONT)
-        leader.plug(True)
+        leader.set_link(True)
 
 
 def test_orphan_is_fenced_despite_config_error(hosts):
@@ -138,13 +138,13 @@ def test_lease_fails_over_after_power_cut(hosts):
 def test_disable_hands_over_and_blocks_unit(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
-    said = leader.run("galera-lease disable").stdout
-    assert "cmon.service is stopped and disabled here" in said
+    output = leader.run("galera-lease disable").stdout
+    assert "cmon.service is stopped and disabled here" in output
     wait_started(hosts.wait_leader(10, other_than=leader), 1)
-    assert f"remove {DROP_IN}" in said
+    assert f"remove {DROP_IN}" in output
     assert_blocked(leader)
     leader.run("galera-lease enable")
-    hosts.wait_whole()
+    hosts.wait_complete()
 
 
 def test_enable_stops_second_controller(hosts):
@@ -153,7 +153,7 @@ def test_enable_stops_second_controller(hosts):
     other = hosts.followers()[0]
     other.run(f"galera-lease disable; rm {DROP_IN}; systemctl daemon-reload; systemctl enable --now cmon")
     assert "is stopped now" in other.run("galera-lease enable").stdout
-    hosts.wait_whole()
+    hosts.wait_complete()
     assert hosts.leader() is leader
     assert other.run("systemctl is-active cmon", check=False).stdout == "inactive\n"
-    hosts.forget_acts()  # they did act at the same time
+    hosts.clear_activity()  # they did act at the same time

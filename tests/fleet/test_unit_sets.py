@@ -57,10 +57,10 @@ def test_timer_fires_at_most_once_per_period(install, persistent):
     for leader in lease.machines:
         time.sleep(period - time.time() % period)
         due = now() // SECOND * SECOND
-        wait_for("the job of this time", lambda: lease.works(leader, due), period)
+        wait_for("the job of this time", lambda: lease.has_worked(leader, due), period)
         lease.move_to(lease.other(leader))
     moved = now()
-    wait_for("the next job", lambda: lease.works(lease.first, moved), 2 * period)
+    wait_for("the next job", lambda: lease.has_worked(lease.first, moved), 2 * period)
     times = [span.begin // (period * SECOND) for machine in lease.machines for span in lease.spans(machine)]
     assert len(times) == len(set(times)), sorted(times)
 
@@ -121,7 +121,7 @@ def test_restart_does_not_cancel_database_stop(fleet, install, relation):
     try:
         lease.first.run(f"{crash} systemctl stop mariadb")
         stopped, able = now(), lease.machines if relation == "Wants" else [lease.second]
-        wait_for("the next start", lambda: any(lease.works(m, stopped, before) for m in able), 60)
+        wait_for("the next start", lambda: any(lease.has_worked(m, stopped, before) for m in able), 60)
         assert lease.first.run("systemctl is-active mariadb", check=False).stdout == "inactive\n"
     finally:
         lease.first.run("systemctl start mariadb")
@@ -186,7 +186,7 @@ def test_disable_frees_every_member(install, shape):
     units = [unit for unit in shape.units if not unit.endswith(".slice")]
     assert all(lease.drop_in(m, unit).exists() for m in lease.machines for unit in units)
     enabled = f"systemctl is-enabled {shape.units[0]}"
-    said = lease.run(lease.first, "disable").stdout
+    output = lease.run(lease.first, "disable").stdout
     start = f"systemctl start {lease.units}; systemctl is-active {' '.join(units)}"
     states = lease.first.run(start, check=False).stdout.split()
     assert states and set(states) <= {"inactive", "failed"}
@@ -202,5 +202,5 @@ def test_disable_frees_every_member(install, shape):
     for log in lease.second.root.glob(f"var/log/work/{lease.name}.*"):
         log.unlink()  # the work exits
     lease.second.run(f"systemctl stop {lease.units}")
-    lease.first.run(f"rm {said.split()[-1]}; systemctl start {shape.units[0]}")  # one file lifts all blocks
+    lease.first.run(f"rm {output.split()[-1]}; systemctl start {shape.units[0]}")  # one file lifts all blocks
     lease.wait_work(lease.first)

@@ -31,13 +31,13 @@ CAUSES = {
 }
 
 
-def comment(asked, machine, lease="cmon"):
-    listed = json.loads(asked.run(f"galera-lease list --json --lease {lease}", check=False).stdout)
+def comment(client, machine, lease="cmon"):
+    listed = json.loads(client.run(f"galera-lease list --json --lease {lease}", check=False).stdout)
     return next(m["comment"] for m in listed["members"] if m["name"] == machine.name)
 
 
-def wait_comment(asked, machine, says, lease="cmon"):
-    wait_for(f'"{says}" of {machine.name}', lambda: says in comment(asked, machine, lease), 30)
+def wait_comment(client, machine, message, lease="cmon"):
+    wait_for(f'"{message}" of {machine.name}', lambda: message in comment(client, machine, lease), 30)
 
 
 def wait_healthy(machine):
@@ -49,14 +49,14 @@ def wait_healthy(machine):
 @pytest.mark.parametrize("cause", [pytest.param(c, marks=() if c == "masked" else pytest.mark.full)
                                    for c in CAUSES])
 def test_remedy_makes_member_electable(hosts, cause):
-    spoil, says, remedy, commands = CAUSES[cause]
+    damage, message, remedy, commands = CAUSES[cause]
     leader, standby = hosts.leader(), hosts.followers()[0]
     leader.run('mariadb -e "DELETE FROM galera_lease.event"')  # check would report earlier tests' crashes
-    standby.run(spoil)
+    standby.run(damage)
     try:
-        wait_comment(leader, standby, says)
+        wait_comment(leader, standby, message)
         refused = leader.run(f"galera-lease switchover --lease cmon --to {standby.name}", check=False)
-        assert refused.returncode == 1 and says in refused.stderr
+        assert refused.returncode == 1 and message in refused.stderr
         checked = standby.run("galera-lease check --lease cmon", check=False).stdout
         assert re.search(f"(?m)^FAIL  unit cmon.service: .*\n +do: .*{remedy}", checked), checked
         printed = re.search("(?m)^do: +(.*)", standby.run("galera-lease status --lease cmon").stdout)[1]

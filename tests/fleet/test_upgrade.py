@@ -157,8 +157,8 @@ def test_last_member_leaves_with_old_sidecar_and_schema(upgraded):
     lease = upgraded["old-last"]
     last, other = lease.settle()
     other.run(f"systemctl stop {lease.sidecar}")
-    said = lease.run(last, "disable").stdout
-    assert "upgrade the schema" in said and "keeps running here" in said
+    output = lease.run(last, "disable").stdout
+    assert "upgrade the schema" in output and "keeps running here" in output
     other.run(f"systemctl start {lease.sidecar}")
     wait_for("the reason", lambda: "retired" in lease.status(other).get("why_not_leader", ""), 30)
     lease.wait_work(last)

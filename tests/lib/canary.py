@@ -24,33 +24,33 @@ def pressure():
 
 
 class Canary:
-    def __init__(self, folder):
-        self.begun, self.pressed = time.monotonic(), pressure()
-        self.file = pathlib.Path(folder) / "canary"
+    def __init__(self, directory):
+        self.started, self.pressure_at_start = time.monotonic(), pressure()
+        self.file = pathlib.Path(directory) / "canary"
         self.process = subprocess.Popen([sys.executable, __file__, str(self.file)], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE)
 
-    def worst(self):
+    def stop(self):
         """Stops the canary and returns its longest round in seconds. Returns infinity if a sabotaged test has
         already killed it."""
         out, _ = self.process.communicate()
         return float(out) if out else float("inf")
 
-    def crowded(self):
+    def cpu_pressure(self):
         """The share of the time in which some process waited for a CPU."""
-        return (pressure() - self.pressed) / (time.monotonic() - self.begun)
+        return (pressure() - self.pressure_at_start) / (time.monotonic() - self.started)
 
 
-def starved():
+def runqueue_wait_s():
     """Seconds in which this process was ready to run and did not."""
     return int(pathlib.Path("/proc/thread-self/schedstat").read_text().split()[1]) / 1e9
 
 
-def live(path):
-    worst, count = 0.0, 0
+def run_loop(path):
+    longest, count = 0.0, 0
     os.set_blocking(0, False)
     while True:
-        begun, before = time.monotonic(), starved()
+        started, before = time.monotonic(), runqueue_wait_s()
         time.sleep(PAUSE)
         pathlib.Path(path + ".new").write_text("alive\n")
         os.rename(path + ".new", path)
@@ -58,7 +58,7 @@ def live(path):
         child = os.fork() if count % SPAWN_EVERY == 0 else None
         if child == 0:
             os.execv("/bin/true", ["true"])
-        worst = max(worst, time.monotonic() - begun - PAUSE - (starved() - before))
+        longest = max(longest, time.monotonic() - started - PAUSE - (runqueue_wait_s() - before))
         if child:
             os.waitpid(child, 0)
         try:
@@ -66,8 +66,8 @@ def live(path):
                 break
         except BlockingIOError:
             pass
-    print(worst)
+    print(longest)
 
 
 if __name__ == "__main__":
-    live(sys.argv[1])
+    run_loop(sys.argv[1])

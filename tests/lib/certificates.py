@@ -21,26 +21,26 @@ def openssl(*args):
 
 
 class Authority:
-    def __init__(self, folder, name="ca", days=730):
-        self.folder = folder
-        folder.mkdir(mode=0o755, exist_ok=True)
-        self.key = folder / f"{name}.key"
-        self.certificate = folder / f"{name}.pem"
+    def __init__(self, directory, name="ca", days=730):
+        self.dir = directory
+        directory.mkdir(mode=0o755, exist_ok=True)
+        self.key = directory / f"{name}.key"
+        self.certificate = directory / f"{name}.pem"
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
                 "-days", days, "-keyout", self.key, "-out", self.certificate,
                 "-addext", "keyUsage=critical,keyCertSign", "-subj", f"/CN=galera-lease test {name}")
 
     def issue(self, certificate, key, subject, address=None, days=365):
         """Writes both files. With days < 0 the certificate ended before today."""
-        request = self.folder / "request"
+        request = self.dir / "request"
         openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
                 "-keyout", key, "-out", request, "-subj", f"/CN={subject}")
-        extensions = self.folder / "extensions"
+        extensions = self.dir / "extensions"
         extensions.write_text(f"subjectAltName=IP:{address}\n" if address else "basicConstraints=CA:FALSE\n")
         # Only this openssl command can make an expired certificate in every version.
-        signing = self.folder / "signing"
-        signing.write_text(SIGNING.format(self.folder))
-        (self.folder / "index").touch()
+        signing = self.dir / "signing"
+        signing.write_text(SIGNING.format(self.dir))
+        (self.dir / "index").touch()
         now = datetime.datetime.now(datetime.timezone.utc)
         begins, ends = (f"{now + datetime.timedelta(days=d):%Y%m%d%H%M%SZ}"
                         for d in (min(days - 1, -1), days))

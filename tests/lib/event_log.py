@@ -2,7 +2,7 @@
 import re
 
 ROLES = {"promoting": "promoting", "leader": "leading", "demoting": "demoting", "fenced": "fenced"}
-NOTES = ("acquired", "released", "stopped", "lost", "rogue", "regression", "no-row", "unstopped", "double",
+EVENTS = ("acquired", "released", "stopped", "lost", "rogue", "regression", "no-row", "unstopped", "double",
          "hold", "unhold", "fenced", "starting", "started", "start-timeout", "crashed", "not-adopted",
          "stalled", "stall-ended", "stall-timeout")
 LINE = re.compile(r"^ts=(\S+) level=\w+ event=(\S+) (.*)$")
@@ -12,7 +12,7 @@ def _fields(rest):
     return dict(re.findall(r'(\w+)=("(?:[^"\\]|\\.)*"|\S+)', rest))
 
 
-def of_log(member):
+def log_events(member):
     """(at, what, reason, epoch, in the history too) of each line that tells of the lease."""
     found = []
     for line in member.log_text().splitlines():
@@ -25,23 +25,23 @@ def of_log(member):
             found.append((at, ROLES[f["to"]], f["reason"], int(f["epoch"]), True))
         elif event == "double":
             found.append((at, event, "double", None, True))
-        elif event in NOTES and "reason" in f:
+        elif event in EVENTS and "reason" in f:
             found.append((at, event, f["reason"], int(f["epoch"]), True))
         elif event in ("fence", "fence-unconfirmed", "rogue"):
             found.append((at, event, f.get("reason", ""), int(f["epoch"]), False))
     return found
 
 
-def account(group):
+def merged_events(group):
     """All logs as one, by their times: "m1 leading free 1"."""
     lines = [
-        (at, m.name, what, reason, epoch) for m in group.members for at, what, reason, epoch, _ in of_log(m)]
+        (at, m.name, what, reason, epoch) for m in group.members for at, what, reason, epoch, _ in log_events(m)]
     return [
         f"{name} {what} {reason} {epoch}"
         for _, name, what, reason, epoch in sorted(lines, key=lambda entry: entry[0])]
 
 
-def of_history(group):
+def history_events(group):
     """The history events of each sidecar run, in that run's order: (member, [(what, reason)])."""
     node = group.lab.nodes[0]
     if not node.causal(
@@ -53,22 +53,22 @@ def of_history(group):
         "SELECT origin, member, what, reason FROM galera_lease.event WHERE lease = %s AND origin IS NOT "
         "NULL ORDER BY origin, number",
         (group.lease,))
-    told = {}
+    by_run = {}
     for origin, member, what, reason in rows:
-        told.setdefault((origin, member), []).append((what, reason))
-    return [(member, events) for (_, member), events in told.items()]
+        by_run.setdefault((origin, member), []).append((what, reason))
+    return [(member, events) for (_, member), events in by_run.items()]
 
 
-def missing(story, lines):
+def first_missing(sequence, lines):
     """Returns the first part of a story ("L leading free 1; O acquired expired 2") that is missing or out of
     order in the lines, or None. L and O stand for the first member that matches; "*" matches anything."""
     names, rest = {}, iter(lines)
-    for part in filter(None, story.split("; ")):
-        who, *words = part.split()
+    for part in filter(None, sequence.split("; ")):
+        who, *expected = part.split()
         for line in rest:
-            name, *said = line.split(" ")
-            fits = who == "*" or (names[who] == name if who in names else name not in names.values())
-            if fits and len(said) == len(words) and all(w in ("*", s) for w, s in zip(words, said)):
+            name, *fields = line.split(" ")
+            member_matches = who == "*" or (names[who] == name if who in names else name not in names.values())
+            if member_matches and len(fields) == len(expected) and all(w in ("*", s) for w, s in zip(expected, fields)):
                 if who != "*":
                     names[who] = name
                 break
@@ -77,12 +77,12 @@ def missing(story, lines):
     return None
 
 
-def untold(events, log):
+def first_unlogged(events, log):
     """Returns the first event that is missing or out of order in the log, or None."""
     rest = iter(log)
     for what, reason in events:
-        described = what.startswith("stall")  # their reason in the history is a text
-        if not any(w == what and (described or reason.startswith(r)) for w, r in rest):
+        free_text = what.startswith("stall")  # their reason in the history is a text
+        if not any(w == what and (free_text or reason.startswith(r)) for w, r in rest):
             return f"{what} ({reason})"
     return None
 
@@ -93,10 +93,10 @@ def contradictions(group):
     for member in group.members:
         if member.log.exists():  # else it writes to somewhere else
             logs.setdefault(member.name, []).append([
-                (what, reason) for _, what, reason, _, kept in of_log(member) if kept])
+                (what, reason) for _, what, reason, _, in_history in log_events(member) if in_history])
     found = []
-    for member, events in of_history(group):
-        first = [untold(events, log) for log in logs.get(member, [])]
+    for member, events in history_events(group):
+        first = [first_unlogged(events, log) for log in logs.get(member, [])]
         if first and None not in first:
             found.append(f"the history of {member} tells {first[0]}; its log does not, or not there")
     return found

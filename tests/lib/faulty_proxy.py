@@ -15,13 +15,13 @@ def reset(connection):
     connection.close()
 
 
-def serve(client, path, mode):
+def serve(client, path, mode_file):
     server = socket.socket(socket.AF_UNIX)
     server.connect(path)
     while True:
         ready, _, _ = select.select([client, server], [], [], 0.05)
-        word = mode.read_text().strip()
-        if word == "silent":
+        current = mode_file.read_text().strip()
+        if current == "silent":
             # Nothing is read either: what was sent stays unanswered, also after a change of mode.
             threading.Event().wait(0.05)
             continue
@@ -33,9 +33,9 @@ def serve(client, path, mode):
                 return
             if end is client:
                 server.sendall(data)
-            elif word == "garbage":
+            elif current == "garbage":
                 client.sendall(os.urandom(len(data)))
-            elif word == "reset":
+            elif current == "reset":
                 client.sendall(data[:len(data) // 2])
                 reset(client)
                 return
@@ -43,7 +43,7 @@ def serve(client, path, mode):
                 client.sendall(data)
 
 
-def attempt(*args):
+def serve_quietly(*args):
     try:
         serve(*args)
     except OSError:
@@ -54,5 +54,5 @@ if __name__ == "__main__":
     listener = socket.create_server(("127.0.0.1", int(sys.argv[1])), backlog=64)
     print("ready", flush=True)
     while True:
-        threading.Thread(target=attempt, args=(listener.accept()[0], sys.argv[2], pathlib.Path(sys.argv[3])),
+        threading.Thread(target=serve_quietly, args=(listener.accept()[0], sys.argv[2], pathlib.Path(sys.argv[3])),
                          daemon=True).start()

@@ -25,10 +25,10 @@ BUILD = pathlib.Path(
                    pathlib.Path(__file__).resolve().parents[2] / "build"))
 NO_UUID = "00000000-0000-0000-0000-000000000000"
 TRUSTED_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
-STARTING = 10  # nice value of a node until it is synced
-TUNED = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
+START_NICE = 10  # nice value of a node until it is synced
+TUNED_TIMEOUTS = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
          "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S")
-GALERAS_OWN = ((
+DEFAULT_TIMEOUTS = ((
     "evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;evs.install_timeout=PT7.5S;"
     # but evs.inactive_check_period, which is set at a node's start
     "evs.join_retrans_period=PT1S"))
@@ -72,7 +72,7 @@ class Node:
         return args
 
     def start(self, bootstrap=False, tls=True, position=None, binlog=True):
-        options = f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;{TUNED}"
+        options = f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;{TUNED_TIMEOUTS}"
         args = [
             *self._server(binlog), f"--socket={self.socket}", f"--pid-file={self.dir}/pid",
             f"--log-error={self.dir}/error.log", f"--bind-address={self.address}", "--port=3306",
@@ -93,19 +93,19 @@ class Node:
             args.append(f"--wsrep-start-position={position}")
         self.process = subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                                         stderr=subprocess.DEVNULL, start_new_session=True,
-                                        preexec_fn=lambda: os.nice(STARTING))
+                                        preexec_fn=lambda: os.nice(START_NICE))
 
-    def come_up(self):
+    def restore_priority(self):
         """Gives the node normal priority. It starts with a low priority, because a state transfer would
         disturb the timing of other tests."""
         for task in pathlib.Path(f"/proc/{self.pid()}/task").iterdir():
             with contextlib.suppress(ProcessLookupError):
                 os.setpriority(os.PRIO_PROCESS, int(task.name), 0)
 
-    def certify(self, authority=None, **wanted):
+    def issue_certificate(self, authority=None, **options):
         """A new certificate; a server that runs takes it at once."""
         (authority or self.lab.authority).issue(self.dir / "tls.pem", self.dir / "tls.key", self.name,
-                                                **{"address": self.address} | wanted)
+                                                **{"address": self.address} | options)
         sh("chown", "mysql:mysql", f"{self.dir}/tls.pem", f"{self.dir}/tls.key")
         if self.process:
             self.query("FLUSH LOCAL SSL")
@@ -127,9 +127,9 @@ class Node:
             cursor.execute(sql, args)
             return tuple(cursor.fetchall())  # newer PyMySQL has a list for no rows
 
-    def insist(self, sql, args=None, patience_s=60, **options):
+    def query_retry(self, sql, args=None, timeout_s=60, **options):
         """Retries the query while the node changes its view, or has no quorum because of that."""
-        end = time.monotonic() + patience_s
+        end = time.monotonic() + timeout_s
         while True:
             try:
                 with self.connect(**options) as connection, connection.cursor() as cursor:
@@ -140,10 +140,10 @@ class Node:
                     raise
             time.sleep(0.2)
 
-    def provided(self, options):
+    def provider_statements(self, options):
         """The statements that set these options of Galera's, "a.b=1;c.d=PT1S". Where the provider is a plugin
         (MariaDB 11.8), each has a variable of its own, with a type: a time is a number of seconds."""
-        if not self.insist("SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_pc_weight'"):
+        if not self.query_retry("SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_pc_weight'"):
             return [f"SET GLOBAL wsrep_provider_options = '{options}'"]
         words = {"true": "1", "yes": "1", "false": "0", "no": "0"}
         pairs = [option.replace(" ", "").split("=") for option in options.split(";")]
@@ -152,13 +152,13 @@ class Node:
             f"{words.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
             for name, value in pairs]
 
-    def provide(self, options):
-        for statement in self.provided(options):
-            self.insist(statement)
+    def set_provider(self, options):
+        for statement in self.provider_statements(options):
+            self.query_retry(statement)
 
     def causal(self, sql, args=None):
         """Runs the query after this node has applied all commits of the cluster."""
-        return self.insist(sql, args, init_command="SET SESSION wsrep_sync_wait = 1")
+        return self.query_retry(sql, args, init_command="SET SESSION wsrep_sync_wait = 1")
 
     def synced(self):
         try:
@@ -182,7 +182,7 @@ class Node:
             if time.monotonic() > end:
                 raise TimeoutError(f"{self.name} not synced: " + (self.dir / "error.log").read_text()[-2000:])
             time.sleep(0.1)
-        self.come_up()
+        self.restore_priority()
 
     def age_s(self):
         """The server's age as the sidecars measure it: by the loops of a timer."""
@@ -194,9 +194,9 @@ class Node:
         state = (self.dir / "data" / "grastate.dat").read_text()
         uuid, seqno = (re.search(rf"^{word}:\s*(\S+)", state, re.M).group(1) for word in ("uuid", "seqno"))
         if int(seqno) < 0:
-            said = sh(*self._server(), "--wsrep-recover", "--wsrep-cluster-address=gcomm://",
+            output = sh(*self._server(), "--wsrep-recover", "--wsrep-cluster-address=gcomm://",
                       "--skip-networking", f"--socket={self.dir}/recover.sock", check=False)
-            uuid, seqno = re.search(r"Recovered position:?\s*(\S+):(-?\d+)", said).groups()
+            uuid, seqno = re.search(r"Recovered position:?\s*(\S+):(-?\d+)", output).groups()
         return int(seqno), f"{uuid}:{seqno}"
 
     def last_view(self):
@@ -248,21 +248,21 @@ class Lab:
             self._plug(node)
             node.dir.mkdir()
             node.binlog.mkdir()
-            node.certify()
+            node.issue_certificate()
         version = re.search(r"Ver (\S+)", sh("mariadbd", "--no-defaults", "--version")).group(1)
         # specific to this version of lab.py
-        kept = self.kept = BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"
-        if not kept.exists():
-            self._make(kept)
+        template = self.template = BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"
+        if not template.exists():
+            self._make_template(template)
         for node in self.nodes:
-            shutil.copytree(kept / node.name, node.dir / "data")
+            shutil.copytree(template / node.name, node.dir / "data")
             sh("chown", "-R", "mysql:mysql", str(node.dir))
             node.start()
-        self.wait_whole()
+        self.wait_complete()
         self.wait_trusted()
         return self
 
-    def _make(self, kept):
+    def _make_template(self, template):
         """Makes the template data in the build folder: three nodes that lost power at once, and one server
         that was never in a cluster. Copies of the three recover their Primary component when they start
         together (pc.recovery). That needs no state transfer, and takes a quarter of the time."""
@@ -273,14 +273,14 @@ class Lab:
         sh("env", f"TMPDIR={first.dir}", "mariadb-install-db", "--no-defaults", "--user=mysql",
            f"--datadir={first.dir}/data", "--skip-test-db", "--force",
            "--auth-root-authentication-method=socket")
-        made = BUILD / f"{kept.name}.{self.tag}"
-        shutil.copytree(first.dir / "data", made / "alone")
+        staging = BUILD / f"{template.name}.{self.tag}"
+        shutil.copytree(first.dir / "data", staging / "alone")
         first.start(bootstrap=True, binlog=False)
         first.wait_synced()
         for node in self.nodes[1:]:
             node.start(binlog=False)
             node.wait_synced()
-        self.wait_whole()
+        self.wait_complete()
         for node in self.nodes:
             node.signal(signal.SIGSTOP)
         for node in self.nodes:
@@ -289,10 +289,10 @@ class Lab:
             grastate = node.dir / "data/grastate.dat"
             grastate.write_text(re.sub(r"seqno:.*", f"seqno: {seqno}", grastate.read_text()))
             (node.dir / "data/galera.cache").unlink()
-            shutil.move(node.dir / "data", made / node.name)
+            shutil.move(node.dir / "data", staging / node.name)
         with contextlib.suppress(OSError):  # another run was quicker
-            made.rename(kept)
-        shutil.rmtree(made, ignore_errors=True)
+            staging.rename(template)
+        shutil.rmtree(staging, ignore_errors=True)
 
     def _plug(self, node):
         outer = f"gl{node.index}v{self.tag}"
@@ -311,37 +311,37 @@ class Lab:
                 node.signal(signal.SIGCONT)
         alive = [n for n in self.nodes if n.process and n.process.poll() is None]
         if not alive:
-            self.start_whole()
+            self.start_cluster()
             self.wait_trusted()
             return
         for node in self.nodes:
             if node not in alive:
                 node.start()
-        self.wait_whole()
+        self.wait_complete()
         self.wait_trusted()
 
     @contextlib.contextmanager
-    def times(self, values):
+    def galera_timeouts(self, values):
         """Sets these Galera timeouts on all nodes. A node that restarts meanwhile returns to the lab's
         timeouts."""
-        def give(times):
+        def apply(times):
             for node in self.nodes:
-                node.provide(times)
-        give(values)
+                node.set_provider(times)
+        apply(values)
         try:
             yield
         finally:
             self.repair()
-            give(";".join(part for part in TUNED.split(";") if "inactive_check" not in part))
+            apply(";".join(part for part in TUNED_TIMEOUTS.split(";") if "inactive_check" not in part))
 
-    def whole(self):
+    def is_complete(self):
         """All nodes are synced and see each other. A thawed node reports "synced" before it learns that the
         others have evicted it."""
         return all(node.synced() and node.cluster_size() == len(self.nodes) for node in self.nodes)
 
-    def wait_whole(self, timeout=90):
+    def wait_complete(self, timeout=90):
         end = time.monotonic() + timeout
-        while not self.whole():
+        while not self.is_complete():
             if time.monotonic() > end:
                 raise TimeoutError(
                     f"the cluster is not whole within {timeout} s: "
@@ -349,7 +349,7 @@ class Lab:
                 )
             time.sleep(0.1)
         for node in self.nodes:
-            node.come_up()
+            node.restore_priority()
 
     def wait_trusted(self):
         """Waits until the servers are old enough. On a freshly started server, even a free lease is watched
@@ -358,7 +358,7 @@ class Lab:
             while node.age_s() < TRUSTED_S:
                 time.sleep(0.1)
 
-    def start_whole(self):
+    def start_cluster(self):
         """Starts the cluster after all nodes were down. Nodes that failed together recover together, unless a
         crash during DDL has erased their uuid. Otherwise the most advanced node is bootstrapped, and its uuid
         and sequence numbers continue."""
@@ -368,7 +368,7 @@ class Lab:
         if len(views) == 1 and views != {""} and not erased:
             for node in self.nodes:
                 node.start(position=positions[node][1])
-            self.wait_whole()
+            self.wait_complete()
             return
         best = max(self.nodes, key=positions.get)
         grastate = best.dir / "data" / "grastate.dat"

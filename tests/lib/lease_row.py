@@ -8,7 +8,7 @@ def _node(group):
 
 
 def _value(group, expression):
-    return _node(group).insist(f"SELECT {expression} FROM galera_lease.lease WHERE name = %s",
+    return _node(group).query_retry(f"SELECT {expression} FROM galera_lease.lease WHERE name = %s",
                                (group.lease,))[0][0]
 
 
@@ -17,13 +17,13 @@ def is_marked(group):
 
 
 def pulse(group):
-    return _node(group).insist("SELECT auto_increment FROM information_schema.tables "
+    return _node(group).query_retry("SELECT auto_increment FROM information_schema.tables "
                                "WHERE table_schema = 'galera_lease' "
                                "AND table_name = CONCAT('pulse_', MD5(%s))", (group.lease,))[0][0]
 
 
 def alarms(group):
-    return _node(group).insist("SELECT member, what, reason FROM galera_lease.alarms WHERE lease = %s",
+    return _node(group).query_retry("SELECT member, what, reason FROM galera_lease.alarms WHERE lease = %s",
                                (group.lease,))
 
 

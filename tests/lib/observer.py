@@ -13,7 +13,7 @@ class Observer:
 
     def __init__(self, group):
         self.group = group
-        self.acts = {}  # (member, pid, epoch) -> [first tick, last tick]
+        self.tick_ranges = {}  # (member, pid, epoch) -> [first tick, last tick]
         self.ends = {}  # … -> when the end was seen
         self.alive = {}  # … -> when an ended process was last seen alive
         self.watched = {}
@@ -37,10 +37,10 @@ class Observer:
             for line in text[:end].splitlines():
                 at, pid, epoch = map(int, line.split())
                 key = (m.name, pid, epoch)
-                if key in self.acts:
-                    self.acts[key][1] = at
+                if key in self.tick_ranges:
+                    self.tick_ranges[key][1] = at
                 else:
-                    self.acts[key] = [at, at]
+                    self.tick_ranges[key] = [at, at]
                     self._watch(key, pid)
 
     def _watch(self, key, pid):
@@ -52,25 +52,25 @@ class Observer:
         self.poll.register(fd, select.POLLIN)
 
     def _run(self):
-        looked = 0
+        last_poll = 0
         while not self.stopping:
-            self.wall.look()
+            self.wall.sample()
             with self.lock:
                 self._new_ticks()
-            begun = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
+            poll_start = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
             ready = {fd for fd, _ in self.poll.poll(5)}
             now = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
             with self.lock:
                 for key in [k for k, fd in self.watched.items() if fd in ready]:
                     self.ends[key] = now  # before it is no longer watched: tests look without the lock
-                    self.alive[key] = looked
+                    self.alive[key] = last_poll
                     fd = self.watched.pop(key)
                     self.poll.unregister(fd)
                     os.close(fd)
-            looked = begun
+            last_poll = poll_start
 
     def last_tick(self, member, pid, epoch):
-        return self.acts[(member, pid, epoch)][1]
+        return self.tick_ranges[(member, pid, epoch)][1]
 
     def spans(self):
         """(member, pid, epoch, start, end), sorted by start. The end is normally the last tick. If the
@@ -80,7 +80,7 @@ class Observer:
             self._new_ticks()
             now = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
             found = []
-            for key, (first, last) in self.acts.items():
+            for key, (first, last) in self.tick_ranges.items():
                 end = now if key in self.watched else last
                 if self.alive.get(key, last) - last > 100e6:
                     end = self.alive[key]
@@ -97,7 +97,7 @@ class Observer:
         self.stopping = True
         self.thread.join()
 
-    def judge(self):
+    def violations(self):
         """No two controllers at once (S1), and a higher epoch at every start (S2)."""
         spans = self.spans()
         problems = []
@@ -115,10 +115,10 @@ def spans(group):
     return group.observer.spans()
 
 
-def watched(group):
+def wait_watched(group):
     wait_for("the watch on the controller", lambda: group.observer.watched, 5)
 
 
-def stopped(group, timeout):
+def wait_stopped(group, timeout):
     """The controller must stop within the timeout."""
     wait_for("the controller's end", lambda: not group.observer.watched, timeout, strict=True)

@@ -48,12 +48,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def from_file(self, path):
         try:
-            said = pathlib.Path(path).read_text().split(None, 1)
+            reply = pathlib.Path(path).read_text().split(None, 1)
         except OSError:
-            said = ["404"]
-        if said[0] == "hang":
+            reply = ["404"]
+        if reply[0] == "hang":
             time.sleep(3600)
-        self.answer(int(said[0]), said[1].encode() if len(said) > 1 else b"")
+        self.answer(int(reply[0]), reply[1].encode() if len(reply) > 1 else b"")
 
     def handle_any(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()

@@ -12,20 +12,20 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build")).resolve()
 
 
-def installed(build, folder):
+def installed(build, directory):
     """The files of a build as they lie on a host."""
-    if not folder.exists():
-        subprocess.run(["meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", folder],
+    if not directory.exists():
+        subprocess.run(["meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", directory],
                        check=True)
-    return folder
+    return directory
 
 
 class Release:
     def __init__(self, commit):
         self.commit = commit
 
-    def git(self, *words):
-        done = subprocess.run(["git", "-C", ROOT, *words], capture_output=True)
+    def git(self, *args):
+        done = subprocess.run(["git", "-C", ROOT, *args], capture_output=True)
         if done.returncode != 0:
             pytest.fail(f"NOT RUN: cannot read the released commit {self.commit}. In a shallow clone: "
                         f"git fetch --unshallow\n{done.stderr.decode()}", pytrace=False)

@@ -6,12 +6,12 @@ from sidecars import BUILD
 _edges, _reasons = {}, {}
 
 
-def add(said):
+def add(result):
     """Adds the output of `galera-lease replay --json` for one trace."""
-    for edge in said.get("edges", []):
+    for edge in result.get("edges", []):
         key = (edge["from"], edge["to"])
         _edges[key] = _edges.get(key, 0) + edge["count"]
-    for reason, count in said.get("reasons", {}).items():
+    for reason, count in result.get("reasons", {}).items():
         _reasons[reason] = _reasons.get(reason, 0) + count
 
 

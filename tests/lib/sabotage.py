@@ -16,7 +16,7 @@ def script(member, name, text):
     return path
 
 
-def another_daemon_starts_it(member):
+def start_outside_supervisors(member):
     """So the controller does not live below the supervisors of its promote hook, and nothing but hooks can
     stop it."""
     orders = member.dir / "orders"
@@ -30,7 +30,7 @@ def another_daemon_starts_it(member):
     member.hook["promote"] = str(script(member, "order", f'echo "$GALERA_LEASE_EPOCH" >{orders}\n'))
 
 
-def nothing_stops(member):
+def stop_does_nothing(member):
     """Demote and fence do nothing, and the check reports the state that the sidecar expects."""
     fence_does_nothing(member)
     member.hook["demote"] = "/bin/true"
@@ -38,7 +38,7 @@ def nothing_stops(member):
 
 def fence_does_nothing(member):
     """The fence does nothing, but counts as successful. The test keeps its own demote hook."""
-    another_daemon_starts_it(member)
+    start_outside_supervisors(member)
     member.hook["fence"] = "/bin/true"
     member.hook["check"] = str(
         script(member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n'))
@@ -68,7 +68,7 @@ def guardian_starts_once(member):
     member.options["libexec_dir"] = str(libexec)
 
 
-def check_sees_nothing(member):
+def check_always_agrees(member):
     """The check always reports the expected state, whatever really runs."""
     member.hook["check"] = str(
         script(
@@ -77,7 +77,7 @@ def check_sees_nothing(member):
             'exec %s "$@"\n' % member.hook["check"]))
 
 
-def check_hangs_when_it_cannot_tell(member):
+def check_hangs_on_error(member):
     member.hook["check"] = str(
         script(member, "hangs",
                '%s "$@"\ncode=$?\n[ $code != 1 ] || exec sleep 60\nexit $code\n' % member.hook["check"]))
@@ -107,17 +107,17 @@ def only_the_first_leads(member):
         member.options["priority"] = 0
 
 
-def promote_may_take_for_ever(member):
+def long_promote_budget(member):
     member.options["promote_budget"] = "1h"
 
 
-def time_is_short(member):
+def short_ttl(member):
     """The lease is too short to survive the fault."""
     member.options["ttl"] = "2500ms"
     member.options.pop("check_interval", None)
 
 
-def nobody_leads(member):
+def no_member_leads(member):
     member.options["priority"] = 0
 
 
@@ -134,22 +134,22 @@ def _own_password(member, password):
     member.options["password_file"] = str(file)
 
 
-def keeps_its_password(member):
+def keeps_old_password(member):
     """The member keeps its password when the test changes the group's password."""
     _own_password(member, "secret")
 
 
-def knows_the_next_password(member):
+def uses_new_password(member):
     _own_password(member, "rotated")
 
 
-def a_disk_of_its_own(member):
+def separate_state_dir(member):
     """The member uses a healthy state folder instead of the folder that the test breaks."""
     member.options["state_dir"] = str(member.dir / "own-state")
     (member.dir / "own-state").mkdir(exist_ok=True)
     (member.dir / "own-state/process.conf").write_text(f'COMMAND="{member.command}"\n')
 
 
-def waits_for_ever(member):
+def sidecar_hangs(member):
     """The sidecar hangs instead of reporting the error."""
     member.binary = script(member, "waits", "exec sleep 60\n")

@@ -22,24 +22,24 @@ def boottime_ns():
     return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
 
 
-PATIENT_FROM = 5  # seconds: a timeout this long only waits for an event, and does not check speed
+SCALED_FROM_S = 5  # seconds: a timeout this long only waits for an event, and does not check speed
 # multiplies such timeouts, for busy machines; 1 where they should expire
-patience = int(os.environ.get("PATIENCE", 3))
+timeout_factor = int(os.environ.get("PATIENCE", 3))
 # controllers begin to act so much later: a test that looks too early fails
 LATE_MS = int(os.environ.get("LATE_MS", 0))
-closest = {"used": 0.0, "what": ""}  # the successful wait of this test that came closest to its timeout
+closest_wait = {"used": 0.0, "what": ""}  # the successful wait of this test that came closest to its timeout
 
 
 def wait_for(what, condition, timeout, strict=False):
     """Returns condition() once it is true. After `timeout` seconds, raises an error that names `what`. With
     `strict`, the timeout is not extended."""
-    begun, limit = time.monotonic(), timeout * (patience if timeout >= PATIENT_FROM and not strict else 1)
+    started, limit = time.monotonic(), timeout * (timeout_factor if timeout >= SCALED_FROM_S and not strict else 1)
     while True:
         value = condition()
-        took = time.monotonic() - begun
+        took = time.monotonic() - started
         if value:
-            if took / limit > closest["used"]:
-                closest.update(used=took / limit, what=what)
+            if took / limit > closest_wait["used"]:
+                closest_wait.update(used=took / limit, what=what)
             return value
         if took > limit:
             raise TimeoutError(f"{what}: not within {timeout} s")
@@ -47,7 +47,7 @@ def wait_for(what, condition, timeout, strict=False):
 
 
 # Explicit times, as divisors of the ttl. They give an urgent stop more time than the defaults do.
-TIMES = {"renew": 10, "demote_budget": 4, "kill_budget": 10, "margin": 20, "poll": 40, "check_budget": 10}
+TTL_DIVISORS = {"renew": 10, "demote_budget": 4, "kill_budget": 10, "margin": 20, "poll": 40, "check_budget": 10}
 
 
 class Raw(str):
@@ -55,11 +55,11 @@ class Raw(str):
 
 
 class Sidecar:
-    def __init__(self, group, node, name=None, folder=None, **options):
+    def __init__(self, group, node, name=None, directory=None, **options):
         self.group = group
         self.node = node
         self.name = name or f"m{node.index}"
-        self.dir = group.dir / (folder or self.name)
+        self.dir = group.dir / (directory or self.name)
         self.dir.mkdir()
         self.state = self.dir / "state"
         self.run = self.dir / "run"
@@ -71,7 +71,7 @@ class Sidecar:
         self.environment = {}
         self.cwd = None
         self.derived_times = False  # True: derive the times from the ttl
-        self.disturbed = False  # True after a freeze: the stalls that it measured are not its fault
+        self.ignore_stalls = False  # True after a freeze: the stalls that it measured are not its fault
         self.command = f"{TICKER} {self.ticks}" + (f" --late {LATE_MS}" if LATE_MS else "")
         self.endpoints = None  # its own node's socket, then the others
         self.options = {"ttl": "6s", "check_interval": "500ms", "restarts": 0, "stop_timeout": "3s"} | options
@@ -83,7 +83,7 @@ class Sidecar:
         if self.derived_times or not ttl:
             return {}
         ttl_ms = int(ttl[1]) * (1 if ttl[2] == "ms" else 1000)
-        return {name: f"{ttl_ms // part}ms" for name, part in TIMES.items()}
+        return {name: f"{ttl_ms // part}ms" for name, part in TTL_DIVISORS.items()}
 
     def write_config(self):
         self.state.mkdir(exist_ok=True)
@@ -137,7 +137,7 @@ class Sidecar:
 
     def signal(self, number):
         if number == signal.SIGSTOP:
-            self.disturbed = True
+            self.ignore_stalls = True
             freeze(self.process.pid)
         else:
             self.process.send_signal(number)
@@ -158,14 +158,14 @@ class Sidecar:
                                str(self.trace)], capture_output=True, text=True, timeout=60)
         if done.returncode == 0:
             return json.loads(done.stdout)
-        said = json.loads(done.stdout or "{}")
+        result = json.loads(done.stdout or "{}")
         # A signal can interrupt a write and leave half a line. All earlier lines were compared.
         if self.process.returncode in (
-                -signal.SIGKILL, -signal.SIGABRT) and said.get("what") == "the trace is cut off in this line":
-            return said
-        again = subprocess.run([str(self.binary), "replay", str(self.trace)], capture_output=True, text=True,
+                -signal.SIGKILL, -signal.SIGABRT) and result.get("what") == "the trace is cut off in this line":
+            return result
+        report = subprocess.run([str(self.binary), "replay", str(self.trace)], capture_output=True, text=True,
                                timeout=60)
-        raise AssertionError(f"{self.name}: replay: exit {done.returncode}: {again.stdout}{again.stderr}")
+        raise AssertionError(f"{self.name}: replay: exit {done.returncode}: {report.stdout}{report.stderr}")
 
     def log_text(self):
         return self.log.read_text() if self.log.exists() else ""
@@ -219,7 +219,7 @@ class Group:
             return {}
         stalls = {}
         for m in self.members:
-            status = m.status() if m.process and not m.disturbed and not m.environment else {}
+            status = m.status() if m.process and not m.ignore_stalls and not m.environment else {}
             if status:  # else it ended before it wrote one, or was never started
                 stalls[m.name] = status["loop_stall_own_max_us"] / 1e6
         return stalls
@@ -233,30 +233,30 @@ class Group:
     def wait_leader(self, timeout=20, other_than=None):
         return wait_for("a leader", lambda: m if (m := self.leader()) is not other_than else None, timeout)
 
-    def left(self):
+    def leftovers(self):
         """Whatever still runs of this group: (pid, command line)."""
         found = []
         for entry in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
             try:
-                words = entry.read_bytes().replace(b"\0", b" ").decode(errors="replace")
+                cmdline = entry.read_bytes().replace(b"\0", b" ").decode(errors="replace")
             except OSError:
                 continue
-            if f"{self.dir}/" in words or self._guards(entry.parent, words):
-                found.append((int(entry.parent.name), words.strip()))
+            if f"{self.dir}/" in cmdline or self._is_guardian(entry.parent, cmdline):
+                found.append((int(entry.parent.name), cmdline.strip()))
         return found
 
-    def _guards(self, process, words):
+    def _is_guardian(self, process, cmdline):
         """A guardian's arguments are only numbers, so identify it by the group's lock that it holds."""
-        if "galera-lease-guardian" not in words:
+        if "galera-lease-guardian" not in cmdline:
             return False
         try:
             return any(str(fd.readlink()).startswith(f"{self.dir}/") for fd in (process / "fd").iterdir())
         except OSError:
             return False  # it has just ended
 
-    def slay(self):
+    def kill_leftovers(self):
         """Kills the processes that a sabotage left alive."""
-        for pid, _ in self.left():
+        for pid, _ in self.leftovers():
             try:
                 os.kill(pid, signal.SIGKILL)
             except ProcessLookupError:
@@ -277,5 +277,5 @@ class Group:
     def replay(self):
         """Replays each sidecar's trace and returns the results. Call it after end()."""
         if self.replayed is None:
-            self.replayed = [said for said in (m.replay() for m in self.members if m.process) if said]
+            self.replayed = [result for result in (m.replay() for m in self.members if m.process) if result]
         return self.replayed

@@ -1,8 +1,8 @@
 """Converts the wall-clock times of logs to CLOCK_BOOTTIME, which the rest of the tests use."""
 import time
 
-NOTEWORTHY_NS = 200_000
-AT_ONCE_NS = 50_000
+MIN_STEP_NS = 200_000
+MAX_SAMPLE_NS = 50_000
 
 
 class WallTime:
@@ -10,22 +10,22 @@ class WallTime:
 
     def __init__(self):
         self.changes = []  # (CLOCK_BOOTTIME from which on, how far the wall clock is ahead of it)
-        self.looked = 0
+        self.sampled_ns = 0
         while not self.changes:
-            self.look()
+            self.sample()
 
-    def look(self):
+    def sample(self):
         before = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
         wall = time.clock_gettime_ns(time.CLOCK_REALTIME)
-        if time.clock_gettime_ns(time.CLOCK_BOOTTIME) - before > AT_ONCE_NS:
+        if time.clock_gettime_ns(time.CLOCK_BOOTTIME) - before > MAX_SAMPLE_NS:
             return  # interrupted in between: the next look will tell
-        self.note(before, wall - before)
+        self.record(before, wall - before)
 
-    def note(self, boottime_ns, ahead_ns):
+    def record(self, boottime_ns, ahead_ns):
         """It changed some time after the last look."""
-        if not self.changes or abs(ahead_ns - self.changes[-1][1]) > NOTEWORTHY_NS:
-            self.changes.append((self.looked, ahead_ns))
-        self.looked = boottime_ns
+        if not self.changes or abs(ahead_ns - self.changes[-1][1]) > MIN_STEP_NS:
+            self.changes.append((self.sampled_ns, ahead_ns))
+        self.sampled_ns = boottime_ns
 
     def boottime_ns(self, wall_ns):
         """If the clock was set back, the wall time occurred twice. Returns the later moment."""

@@ -7,7 +7,7 @@ import ssl
 
 CLONE_NEWNET = 0x40000000
 libc = ctypes.CDLL(None, use_errno=True)
-HOME = os.open("/proc/self/ns/net", os.O_RDONLY | os.O_CLOEXEC)
+OWN_NETNS = os.open("/proc/self/ns/net", os.O_RDONLY | os.O_CLOEXEC)
 
 
 def enter(fd):
@@ -15,16 +15,16 @@ def enter(fd):
         raise OSError(ctypes.get_errno(), "setns")
 
 
-def dial(node, address, timeout=5.0):
+def connect_from(node, address, timeout=5.0):
     """A connection from that host to (address, port). The namespace is this thread's, and only for the moment
     of socket()."""
-    there = os.open(f"/run/netns/{node.ns}", os.O_RDONLY)
+    target = os.open(f"/run/netns/{node.ns}", os.O_RDONLY)
     try:
-        enter(there)
+        enter(target)
         connection = socket.socket()
     finally:
-        enter(HOME)
-        os.close(there)
+        enter(OWN_NETNS)
+        os.close(target)
     connection.settimeout(timeout)
     connection.connect(address)
     return connection
@@ -47,10 +47,10 @@ def read_reply(connection, method="GET"):
         raise ConnectionError(f"the reply is cut short: {error!r}") from error
 
 
-def ask(node, address, path, method="GET", headers=None, tls=None, timeout=5.0):
+def http_request(node, address, path, method="GET", headers=None, tls=None, timeout=5.0):
     """One request on a connection of its own; with tls, the certificate that must have signed the
     server's."""
-    with dial(node, address, timeout) as plain:
+    with connect_from(node, address, timeout) as plain:
         connection = plain
         if tls:
             connection = ssl.create_default_context(cafile=str(tls)).wrap_socket(

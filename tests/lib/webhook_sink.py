@@ -6,15 +6,15 @@ import subprocess
 RECEIVER = pathlib.Path(__file__).resolve().parent / "receiver.py"
 
 
-class FarEnd:
+class WebhookSink:
     """On the loopback of a node's host: that is where its sidecar looks for it."""
 
-    def __init__(self, folder, node, certificate=None, key=None):
-        self.log = folder / f"far-end-{node.index}{'-tls' if certificate else ''}"
-        more = [str(certificate), str(key)] if certificate else []
+    def __init__(self, directory, node, certificate=None, key=None):
+        self.log = directory / f"far-end-{node.index}{'-tls' if certificate else ''}"
+        tls_files = [str(certificate), str(key)] if certificate else []
         self.process = subprocess.Popen([
             *node.inside(), "/usr/bin/python3",
-            str(RECEIVER), str(self.log), *more], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+            str(RECEIVER), str(self.log), *tls_files], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
         self.port = int(self.process.stdout.readline())
         self.scheme = "https" if certificate else "http"
 

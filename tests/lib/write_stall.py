@@ -34,9 +34,9 @@ def prepare(lab):
     first = running(lab)[0]
     if not first.causal("SELECT 1 FROM information_schema.tables "
                         "WHERE table_schema = 'stall' AND table_name = 'witness'"):
-        first.insist("CREATE DATABASE IF NOT EXISTS stall")
+        first.query_retry("CREATE DATABASE IF NOT EXISTS stall")
         for table in ("brake", "huge", "witness"):
-            first.insist(f"CREATE TABLE IF NOT EXISTS stall.{table} (id BIGINT PRIMARY KEY AUTO_INCREMENT)")
+            first.query_retry(f"CREATE TABLE IF NOT EXISTS stall.{table} (id BIGINT PRIMARY KEY AUTO_INCREMENT)")
     catch_up(lab)
 
 

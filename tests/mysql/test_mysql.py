@@ -30,21 +30,21 @@ def server(request):
     """Yields its folder, its endpoints, and the message that it causes."""
     method, options, message = METHODS[request.param]
     with tempfile.TemporaryDirectory(prefix="gl-mysql-") as name, socket.socket() as port:
-        folder = pathlib.Path(name)
+        directory = pathlib.Path(name)
         port.bind(("127.0.0.1", 0))
         number = port.getsockname()[1]
         port.close()
-        (folder / "users.sql").write_text(USERS.format(method))
+        (directory / "users.sql").write_text(USERS.format(method))
         mysqld = [
-            os.environ["GALERA_LEASE_MYSQLD"], "--no-defaults", "--user=root", f"--datadir={folder}/data",
-            f"--log-error={folder}/error.log", "--innodb-flush-method=nosync"]
+            os.environ["GALERA_LEASE_MYSQLD"], "--no-defaults", "--user=root", f"--datadir={directory}/data",
+            f"--log-error={directory}/error.log", "--innodb-flush-method=nosync"]
         subprocess.run([*mysqld, "--initialize-insecure"], check=True)
-        process = subprocess.Popen([*mysqld, *options, f"--socket={folder}/socket", "--mysqlx=OFF",
+        process = subprocess.Popen([*mysqld, *options, f"--socket={directory}/socket", "--mysqlx=OFF",
                                     "--bind-address=127.0.0.1", f"--port={number}",
-                                    f"--init-file={folder}/users.sql"])
+                                    f"--init-file={directory}/users.sql"])
         try:
-            wait_for("MySQL", lambda: "ready for connections" in (folder / "error.log").read_text(), 60)
-            yield {"socket": f"unix:{folder}/socket", "tcp": f"127.0.0.1:{number}"}, message
+            wait_for("MySQL", lambda: "ready for connections" in (directory / "error.log").read_text(), 60)
+            yield {"socket": f"unix:{directory}/socket", "tcp": f"127.0.0.1:{number}"}, message
         finally:
             process.kill()
             process.wait()
@@ -63,8 +63,8 @@ def config(request, server, tmp_path):
     return tmp_path / "x.conf"
 
 
-def run(*words, inside=()):
-    return subprocess.run([*inside, BINARY, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+def run(*args, inside=()):
+    return subprocess.run([*inside, BINARY, *args], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=60)
 
 

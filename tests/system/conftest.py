@@ -11,18 +11,18 @@ HERE = pathlib.Path(__file__).resolve().parent
 # the benches load this file, too: for them pytest adds another folder
 sys.path[:0] = [str(HERE.parent / "lib"), str(HERE)]
 
-from event_log import account, contradictions, missing
+from event_log import merged_events, contradictions, first_missing
 from expected_events import ACCOUNTS, FAULTS
 from canary import Canary
 from lab import Lab
 from observer import Observer
 import role_coverage
-from sidecars import Group, closest, wait_for
+from sidecars import Group, closest_wait, wait_for
 
 
 STALL_MAX = 0.05  # seconds that one callback may keep a sidecar's loop
 # Above this share of CPU pressure, a delay in the kernel or below it may hit a sidecar and miss the canary.
-CROWDED, CROWDED_STALL_MAX = 0.25, 0.1
+HIGH_PRESSURE, CROWDED_STALL_MAX = 0.25, 0.1
 
 
 def pytest_sessionfinish(session):
@@ -48,27 +48,27 @@ def pytest_runtest_makereport(item, call):
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_protocol(item):
-    closest.update(used=0.0, what="")
+    closest_wait.update(used=0.0, what="")
     yield
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_teardown(item):
     yield
-    item.user_properties.append(("closest_wait", f"{closest['used']:.2f} {closest['what']}"))
+    item.user_properties.append(("closest_wait", f"{closest_wait['used']:.2f} {closest_wait['what']}"))
 
 
 @pytest.fixture(autouse=True)
-def room(request, tmp_path_factory):
+def cpu_lock(request, tmp_path_factory):
     """Two tests run at a time. A test that uses all CPUs is marked `alone`, because it would distort the
     other test's stall times."""
     alone = request.node.get_closest_marker("alone")
-    folder = tmp_path_factory.getbasetemp().parent  # the same for all workers of a run
-    with open(folder / "next", "w") as turn, open(folder / "room", "w") as room:
+    directory = tmp_path_factory.getbasetemp().parent  # the same for all workers of a run
+    with open(directory / "next", "w") as queue_lock, open(directory / "room", "w") as cpu_lock:
         # While an `alone` test waits for the room, it holds `turn`, so no other test starts.
-        fcntl.flock(turn, fcntl.LOCK_EX)
-        fcntl.flock(room, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
-        fcntl.flock(turn, fcntl.LOCK_UN)
+        fcntl.flock(queue_lock, fcntl.LOCK_EX)
+        fcntl.flock(cpu_lock, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
+        fcntl.flock(queue_lock, fcntl.LOCK_UN)
         yield
 
 
@@ -94,38 +94,38 @@ def group(lab, tmp_path, request):
         print("\n".join(f"---- {m.name}\n{m.log_text()}" for m in group.members))  # shown with the failure
     group.end()
     stalls = group.stalls()
-    worst, crowded = canary.worst(), canary.crowded()
+    canary_s, pressure = canary.stop(), canary.cpu_pressure()
     observer.stop()
     if group.sabotaged:
-        group.slay()
+        group.kill_leftovers()
         return
-    for said in group.replay():
-        role_coverage.add(said)
-    lines = account(group)
+    for result in group.replay():
+        role_coverage.add(result)
+    lines = merged_events(group)
     request.node.user_properties += [("starts", len(observer.spans())),
                                      ("longest_gap_s", observer.longest_gap_s()),
                                      ("account", "\n".join(lines))]
-    problems = observer.judge()
+    problems = observer.violations()
     if problems:
-        group.slay()
+        group.kill_leftovers()
     assert problems == [], "\n".join(m.log_text() for m in group.members)
     try:
-        wait_for("the end of all that it started", lambda: not group.left(), 10)
+        wait_for("the end of all that it started", lambda: not group.leftovers(), 10)
     except TimeoutError as error:
-        raise AssertionError(f"{error}: {group.left()}") from None
+        raise AssertionError(f"{error}: {group.leftovers()}") from None
     finally:
-        group.slay()
+        group.kill_leftovers()
     if not getattr(request.node, "failed", False):
-        judge_account(group, request.node, lines)
+        check_events(group, request.node, lines)
     if stalls:
-        request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), worst)))
+        request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), canary_s)))
     # A delay that also hit the canary is not the sidecar's fault.
-    bound = (CROWDED_STALL_MAX if crowded > CROWDED else STALL_MAX) + worst
+    bound = (CROWDED_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
     assert all(s <= bound for s in
-               stalls.values()), f"the loop stalled: {stalls} s, others here {worst} s, {crowded:.0%} crowded"
+               stalls.values()), f"the loop stalled: {stalls} s, others here {canary_s} s, {pressure:.0%} crowded"
 
 
-def judge_account(group, node, lines):
+def check_events(group, node, lines):
     """Log and history must agree. For a fault test they must contain the story from expected_events.py, in order."""
     if not any(m.process for m in group.members):
         return
@@ -136,7 +136,7 @@ def judge_account(group, node, lines):
                 or node.originalname in ACCOUNTS), ("a fault without an account: system/expected_events.py")
     stories = ACCOUNTS.get(node.name, ACCOUNTS.get(node.originalname, ""))
     for story in (stories,) if isinstance(stories, str) else stories:
-        untold = missing(story, lines)
+        untold = first_missing(story, lines)
         assert untold is None, f"the account does not tell {untold} at its place:\n" + "\n".join(lines)
 
 

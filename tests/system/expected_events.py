@@ -17,10 +17,10 @@ DIED = LED + "; L fence sidecar-died 1"
 TWIN = LED + "; L lost twin 1; L fenced twin *; L fence ordered 1; L stopped twin *"
 
 
-def left(reason, begun=LED, then=HANDED, forced=""):
+def left(reason, started=LED, then=HANDED, forced=""):
     """L stops for that reason, and gives the lease back; O goes on."""
     stop = f"L demoting {reason} 1{forced}; L stopped {reason} 1"
-    return f"{begun}; {stop}{then}", f"{stop}; L released {reason} 1"
+    return f"{started}; {stop}{then}", f"{stop}; L released {reason} 1"
 
 
 FORCED = "; L unstopped step-down 1; L fence ordered 1"
@@ -53,7 +53,7 @@ ACCOUNTS = {
                                                          "lost *; L fence ordered 1; L stopped lost *",
     "test_check_exit_1_does_not_confirm_stop": "* unstopped start *",
     "test_guardian_exits_on_sigterm_if_check_fails": "* leading * *",
-    "test_another_member_leads_after_failed_promote": left("promote-failed", begun="L acquired free 1; L "
+    "test_another_member_leads_after_failed_promote": left("promote-failed", started="L acquired free 1; L "
                                                                               "promoting free 1"),
     "test_interrupted_promote_is_not_resumed": "L acquired free 1; L promoting free 1" + RESUMED,
     "test_sigterm_releases_lease": left("shutdown"),
@@ -108,7 +108,7 @@ ACCOUNTS = {
     "test_sigterm_ends_sidecar_in_every_role[acquiring]": ("L acquired free 1; O leading * *", "L acquired free 1; L "
                                                                                      "released shutdown 1"),
     "test_sigterm_ends_sidecar_in_every_role[promoting]":
-        left("shutdown", begun="L acquired free 1; L promoting free 1"),
+        left("shutdown", started="L acquired free 1; L promoting free 1"),
     "test_sigterm_ends_sidecar_in_every_role[leader]": left("shutdown"),
     "test_sigterm_ends_sidecar_in_every_role[demoting]": left("step-down"),
     "test_sigterm_ends_sidecar_in_every_role[fenced]": TWIN + EXPIRED,

@@ -7,8 +7,8 @@ import pytest
 
 from sidecars import ROOT, TICKER, boottime_ns, wait_for
 
-BOOT = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
-HOOK = """#!/bin/sh
+BOOT_ID = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+ADOPTION_HOOK = """#!/bin/sh
 # The controller that runs without a lease holds the lock.
 if ! flock -n -s {lock} true; then
     case $GALERA_LEASE_HOOK in
@@ -21,17 +21,17 @@ exec {process}
 
 
 @pytest.fixture
-def offer(group):
+def adoptable_controller(group):
     """Starts a controller on a member's host, and requests its adoption."""
     started = []
 
-    def start(member, boot=BOOT, age_s=0, observed=True):
+    def start(member, boot=BOOT_ID, age_s=0, observed=True):
         lock, hook = member.dir / "running", member.dir / "hook"
         ticks = member.ticks if observed else member.dir / "unobserved"
         environment = os.environ | {"GALERA_LEASE_EPOCH": "0"}
         started.append(subprocess.Popen(["flock", "-F", lock, TICKER, ticks], env=environment))
         wait_for("the controller", ticks.exists, 5)
-        hook.write_text(HOOK.format(lock=lock, pid=started[-1].pid, process=ROOT / "hooks/process"))
+        hook.write_text(ADOPTION_HOOK.format(lock=lock, pid=started[-1].pid, process=ROOT / "hooks/process"))
         hook.chmod(0o755)
         member.hook = dict.fromkeys(member.hook, str(hook))
         member.run.mkdir()
@@ -44,9 +44,9 @@ def offer(group):
         process.wait()
 
 
-def test_adopted_controller_runs_until_its_sidecar_dies(group, offer):
+def test_adopted_controller_runs_until_its_sidecar_dies(group, adoptable_controller):
     member = group.add(1)
-    controller = offer(member)
+    controller = adoptable_controller(member)
     group.init().start().wait_leader(10)
     status = member.status()
     assert (status["reason"], status["epoch"], status["adoption"]["done"]) == ("adopt", 1, True)
@@ -57,11 +57,11 @@ def test_adopted_controller_runs_until_its_sidecar_dies(group, offer):
 
 
 @pytest.mark.deep
-def test_adoption_is_refused_when_another_member_leads(group, offer):
+def test_adoption_is_refused_when_another_member_leads(group, adoptable_controller):
     leader = group.add(1)
     group.init().start().wait_leader(10)
     member = group.add(2)
-    controller = offer(member, observed=False)
+    controller = adoptable_controller(member, observed=False)
     member.start()
     wait_for("a follower", lambda: member.role() == "follower", 5)
     controller.wait(5)
@@ -70,9 +70,9 @@ def test_adoption_is_refused_when_another_member_leads(group, offer):
 
 
 @pytest.mark.deep
-def test_adoption_request_is_used_only_once(group, offer):
+def test_adoption_request_is_used_only_once(group, adoptable_controller):
     member = group.add(1, precheck="/bin/false")  # keeps the first sidecar from claiming
-    controller = offer(member)
+    controller = adoptable_controller(member)
     group.init().start()
     wait_for("the wait", lambda: "adoption" in member.status(), 5)
     member.kill()
@@ -83,9 +83,9 @@ def test_adoption_request_is_used_only_once(group, offer):
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("flaw", [{"age_s": 181}, {"boot": BOOT[::-1]}], ids=["old", "other-boot"])
-def test_stale_adoption_request_is_ignored(group, offer, flaw):
+@pytest.mark.parametrize("defect", [{"age_s": 181}, {"boot": BOOT_ID[::-1]}], ids=["old", "other-boot"])
+def test_stale_adoption_request_is_ignored(group, adoptable_controller, defect):
     member = group.add(1)
-    controller = offer(member, **flaw)
+    controller = adoptable_controller(member, **defect)
     group.init().start().wait_leader(10)
     assert "adoption" not in member.status() and controller.poll() is not None

@@ -16,7 +16,7 @@ LONG_PAUSE = 8  # failures; the pause is then 32 s
 def server(lab):
     node = lab.nodes[1]
     yield node
-    node.certify()
+    node.issue_certificate()
 
 
 @pytest.fixture
@@ -34,20 +34,20 @@ def failures(node):
     return int(node.query("SHOW GLOBAL STATUS LIKE 'Aborted_connects'")[0][1])
 
 
-def allowed(begun):
+def max_failures(started):
     """The first connections fail together. Then the pause doubles from 0.25 s."""
-    return 5 + math.log2(1 + 4 * (time.monotonic() - begun))
+    return 5 + math.log2(1 + 4 * (time.monotonic() - started))
 
 
-def connected(member):
+def has_heartbeat(member):
     return member.node.query("SELECT 1 FROM galera_lease.member WHERE lease = %s", (member.group.lease,))
 
 
-@pytest.mark.parametrize("cure", ["reload", pytest.param("new-ca", marks=pytest.mark.full)])
-def test_handshakes_back_off_with_stale_ca(group, member, server, cure):
+@pytest.mark.parametrize("remedy", ["reload", pytest.param("new-ca", marks=pytest.mark.full)])
+def test_handshakes_back_off_with_stale_ca(group, member, server, remedy):
     authority = Authority(group.dir / "new")
-    server.certify(authority=authority)
-    before, begun = failures(server), time.monotonic()
+    server.issue_certificate(authority=authority)
+    before, started = failures(server), time.monotonic()
     for _ in range(3):
         member.start()
         time.sleep(1)
@@ -55,7 +55,7 @@ def test_handshakes_back_off_with_stale_ca(group, member, server, cure):
             done = member.cli(verb, inside=True)
             assert "issuer" in done.stdout + done.stderr and "touch tls_ca" in done.stdout + done.stderr
         member.terminate()
-    assert 3 <= failures(server) - before <= allowed(begun)
+    assert 3 <= failures(server) - before <= max_failures(started)
 
     member.start()
     wait_for("its start", lambda: member.status().get("pid") == member.process.pid, 5)
@@ -64,27 +64,27 @@ def test_handshakes_back_off_with_stale_ca(group, member, server, cure):
         member.signal(signal.SIGHUP)
         wait_for("one more try", lambda before=before: failures(server) > before, 3)
         time.sleep(0.2)  # the sidecar records the failure
-    if cure == "reload":
-        server.certify()
+    if remedy == "reload":
+        server.issue_certificate()
         member.signal(signal.SIGHUP)
     else:
         shutil.copy(authority.certificate, member.options["tls_ca"])
-    wait_for("a heartbeat", lambda: connected(member), 4)
+    wait_for("a heartbeat", lambda: has_heartbeat(member), 4)
     group.wait_leader(10)
 
 
 @pytest.mark.full
 def test_logins_back_off_with_wrong_password(group, member, server):
     file = group.dir / "password"
-    right = file.read_text()
+    correct = file.read_text()
     file.write_text("Another-password-1\n")
-    before, begun = failures(server), time.monotonic()
+    before, started = failures(server), time.monotonic()
     member.start()
     time.sleep(9)  # the next try is after 16 s
-    assert 3 <= failures(server) - before <= allowed(begun)
+    assert 3 <= failures(server) - before <= max_failures(started)
     assert "Access denied" in member.status()["why_not_leader"]
-    file.write_text(right)
-    wait_for("a heartbeat", lambda: connected(member), 4)
+    file.write_text(correct)
+    wait_for("a heartbeat", lambda: has_heartbeat(member), 4)
     group.wait_leader(10)
 
 
@@ -98,11 +98,11 @@ def test_refused_connection_does_not_back_off(group, member, server):
         assert member.cli("list", inside=True).returncode != 0
     server.start()
     server.wait_synced()
-    wait_for("a heartbeat", lambda: connected(member), 4)
+    wait_for("a heartbeat", lambda: has_heartbeat(member), 4)
 
 
 @pytest.fixture
-def resolving(group, server, monkeypatch):
+def resolving_server(group, server, monkeypatch):
     """A server counts errors only for hosts whose names it has resolved. It gets its own /etc/hosts."""
     hosts = group.dir / "hosts"
     hosts.write_text("127.0.0.1 localhost\n" + "".join(f"{n.address} {n.name}\n" for n in group.lab.nodes))
@@ -122,19 +122,19 @@ def resolving(group, server, monkeypatch):
 
 
 @pytest.mark.full
-def test_check_reports_blocked_host(group, member, server, resolving):
+def test_check_reports_blocked_host(group, member, server, resolving_server):
     password = group.dir / "password"
-    right = password.read_text()
+    correct = password.read_text()
     password.write_text("Another-password-1\n")
     for _ in range(4):  # refused logins do not count
         assert "Access denied" in member.cli("list", inside=True).stderr
-    password.write_text(right)
-    server.certify(authority=Authority(group.dir / "new"))
+    password.write_text(correct)
+    server.issue_certificate(authority=Authority(group.dir / "new"))
     for _ in range(3):  # no sidecar has made run_dir, so nothing backs off
         member.cli("list", inside=True)
-    server.certify()
-    said = member.cli("check", inside=True).stdout
-    assert "(error 1129)" in said and "then run mariadb-admin flush-hosts" in " ".join(said.split()), said
+    server.issue_certificate()
+    output = member.cli("check", inside=True).stdout
+    assert "(error 1129)" in output and "then run mariadb-admin flush-hosts" in " ".join(output.split()), output
     member.start()
     wait_for("its reason", lambda: "is blocked" in member.status().get("why_not_leader", ""), 5)
     server.query("FLUSH LOCAL HOSTS")

@@ -17,14 +17,14 @@ LOAD = 30
 
 
 @contextlib.contextmanager
-def crowd():
-    marks = {
+def busy_host():
+    environment = {
         "PATH": os.environ["PATH"], "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_HOOK": "promote",
         "GALERA_LEASE_NAME": "other", "GALERA_LEASE_MEMBER": "m1"}
     # They wait for the end of their input, which comes also where this process is killed.
     idle = subprocess.Popen(
         ["bash", "-c", f"for ((i = 0; i < {FOREIGN}; i++)); do {{ echo; read -r; }} <&0 & done; wait"],
-        env=marks, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+        env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
     started = [idle]
     try:
         for _ in range(FOREIGN):
@@ -39,39 +39,39 @@ def crowd():
             process.wait()
 
 
-def at(member, words):
+def last_log_time(member, pattern):
     """When its log says so for the last time, in seconds."""
-    stamp = re.findall(rf"^ts=(\S+)Z .*{words}", member.log_text(), re.M)[-1]
+    stamp = re.findall(rf"^ts=(\S+)Z .*{pattern}", member.log_text(), re.M)[-1]
     return datetime.datetime.fromisoformat(stamp).timestamp()
 
 
 @pytest.fixture
-def memory():
+def tmpfs_dir():
     """For run_dir, as /run is on a real host: its files must not wait for a disk that a crowd uses."""
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
-        yield pathlib.Path(folder)
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
+        yield pathlib.Path(directory)
 
 
 @pytest.mark.deep
 @pytest.mark.full
 @pytest.mark.alone
-def test_stop_stays_fast_on_busy_host(memory, group, request):
+def test_stop_stays_fast_on_busy_host(tmpfs_dir, group, request):
     """Regression test. A scan of all processes took minutes here, and no member could lead meanwhile. Waiting
     for a CPU made a stop take 0.4 to 0.9 s."""
     m = group.add(1, ttl="20s")
-    m.run = memory
+    m.run = tmpfs_dir
     group.init().start()
     group.wait_leader()
     wait_for("a controller", m.starts, 5)
-    with crowd():
+    with busy_host():
         assert m.terminate(60) == 0
-        planned = at(m, "event=stopped") - at(m, "to=demoting")
+        planned = last_log_time(m, "event=stopped") - last_log_time(m, "to=demoting")
         m.start()
         wait_for("the next controller", lambda: m.role() == "leader" and len(m.starts()) == 2, 30)
         killed = time.time()
         m.kill()
-        wait_for("the fence", lambda: at(m, "event=stopped") > killed, 20)
-        forced = at(m, "event=stopped") - killed
+        wait_for("the fence", lambda: last_log_time(m, "event=stopped") > killed, 20)
+        forced = last_log_time(m, "event=stopped") - killed
     request.node.user_properties.append(("stops_s", (planned, forced)))
     print(f"confirmed after {planned:.3f} s, by force {forced:.3f} s")
     assert planned < 1 and forced < 1  # alone on two cores: 0.15 to 0.4

@@ -10,7 +10,7 @@ import time
 import pymysql
 import pytest
 from sidecars import wait_for
-from test_standalone import Plain
+from test_standalone import ExtraServer
 
 OK, WARN, FAIL, UNKNOWN = range(4)
 PROVIDER = "/usr/lib/galera/libgalera_smm.so"
@@ -23,14 +23,14 @@ def hook_script(member, text):
     return str(path)
 
 
-def by_sockets(member):
+def use_sockets(member):
     """Uses the sockets of all three nodes, so that no connection is unencrypted TCP."""
     nodes = [member.node] + [n for n in member.group.lab.nodes if n is not member.node]
     member.endpoints = [f"unix:{n.socket}" for n in nodes]
     member.write_config()
 
 
-class Checked:
+class CheckReport:
     """What check answered: .code, .first (line), and the findings."""
 
     def __init__(self, member, *args, timeout=15):
@@ -40,19 +40,19 @@ class Checked:
         assert done.returncode == answer["exit"]
         self.code, self.findings, self.text = done.returncode, answer["findings"], done.stdout
 
-    def says(self, level, topic, text, where="", fix=""):
+    def has_finding(self, level, topic, text, where="", fix=""):
         return any(f["level"] == level and f["topic"] == topic and text in f["text"] and where in f["where"]
                    and fix in f["fix"] for f in self.findings)
 
-    def bad(self):
+    def problems(self):
         return [f for f in self.findings if f["level"] in ("WARN", "FAIL")]
 
 
 @pytest.fixture
-def well(group):
+def healthy(group):
     """Three sidecars that run, and configurations under which check has nothing to say."""
     for index in (1, 2, 3):
-        by_sockets(group.add(index))
+        use_sockets(group.add(index))
     group.init().start()
     group.wait_leader(10)
     wait_for("two followers",
@@ -60,27 +60,27 @@ def well(group):
     return group
 
 
-def settled(member, *args):
+def settled_report(member, *args):
     """check shows members as of their last heartbeat. A new lease may have no heartbeat yet."""
     end = time.monotonic() + 10
-    checked = Checked(member, *args)
-    while checked.bad() and time.monotonic() < end:
-        checked = Checked(member, *args)
-    return checked
+    report = CheckReport(member, *args)
+    while report.problems() and time.monotonic() < end:
+        report = CheckReport(member, *args)
+    return report
 
 
-def test_check_passes_on_healthy_lease(well):
-    leader = well.leader()
-    follower, other = (m for m in well.members if m is not leader)
+def test_check_passes_on_healthy_lease(healthy):
+    leader = healthy.leader()
+    follower, other = (m for m in healthy.members if m is not leader)
     for member, what in ((leader, "the controller runs"), (follower, "nothing runs")):
-        checked = settled(member, "--hooks")
-        assert (checked.code, checked.bad()) == (OK, []), checked.text
-        assert checked.says("OK", "times", "ttl 6s tolerates a silence of 2940ms")
-        assert checked.says("OK", "hooks", f"the check hook says that {what}")
+        report = settled_report(member, "--hooks")
+        assert (report.code, report.problems()) == (OK, []), report.text
+        assert report.has_finding("OK", "times", "ttl 6s tolerates a silence of 2940ms")
+        assert report.has_finding("OK", "hooks", f"the check hook says that {what}")
     done = other.cli("check")
     lines = done.stdout.splitlines()
     assert done.returncode == OK
-    assert lines[0].startswith(f"LEASE OK - {well.lease}: 0 failed, 0 warning(s), ")
+    assert lines[0].startswith(f"LEASE OK - {healthy.lease}: 0 failed, 0 warning(s), ")
     assert re.search(r", \d+ passed, 1 skipped$", lines[0])
     assert all(line[:6] in ("OK    ", "SKIP  ") for line in lines[1:])
 
@@ -88,7 +88,7 @@ def test_check_passes_on_healthy_lease(well):
 # Each row has a setting for the running first node, how to undo it, and the expected finding. A group is
 # applied at once, so that one check finds all of it. A setting that is not a statement is a Galera option.
 # (evs.inactive_check_period cannot be set.)
-WRONG = [[
+WRONG_SETTINGS = [[
     ("evs.suspect_timeout=PT2.9S", "evs.suspect_timeout=PT1S", "FAIL", "times", "up to 3450ms", 'ttl = "7s"'),
     ("pc.ignore_sb=true", "pc.ignore_sb=false", "FAIL", "setting", "pc.ignore_sb is ",
      "SET GLOBAL wsrep_provider_"),
@@ -110,37 +110,37 @@ WRONG = [[
            "wsrep_desync is ON", "wsrep_desync = OFF")],]
 
 
-def test_check_reports_wrong_server_settings(well):
+def test_check_reports_wrong_server_settings(healthy):
     """check names each wrong value with its node and its fix. The finding disappears when the value is
     reset."""
-    member = well.members[0]
+    member = healthy.members[0]
     with member.node.connect() as admin, admin.cursor() as cursor:
-        def do(what):
-            for statement in [what] if " " in what else member.node.provided(what):
+        def apply(what):
+            for statement in [what] if " " in what else member.node.provider_statements(what):
                 cursor.execute(statement)
 
-        for group in WRONG:
+        for group in WRONG_SETTINGS:
             for wrong, *_ in group:
-                do(wrong)
+                apply(wrong)
             try:
-                checked = Checked(member)
+                report = CheckReport(member)
             finally:
-                for _, right, *_ in group:
-                    do(right)
-            assert checked.code == FAIL
+                for _, undo, *_ in group:
+                    apply(undo)
+            assert report.code == FAIL
             for wrong, _, level, topic, text, fix in group:
-                assert checked.says(level, topic, text, fix=fix), (wrong, checked.text)
+                assert report.has_finding(level, topic, text, fix=fix), (wrong, report.text)
             # The other two nodes are as they were: nothing is said of them but that times differ.
             assert all(f["where"] not in member.endpoints[1:] or "differ from" in f["text"]
-                       for f in checked.bad()), checked.text
-    checked = settled(member)
-    assert checked.code == OK, checked.text
+                       for f in report.problems()), report.text
+    report = settled_report(member)
+    assert report.code == OK, report.text
 
 
 @pytest.mark.deep
-def test_check_reports_wrong_check_hook_result(well):
-    leader = well.leader()
-    follower = next(m for m in well.members if m is not leader)
+def test_check_reports_wrong_check_hook_result(healthy):
+    leader = healthy.leader()
+    follower = next(m for m in healthy.members if m is not leader)
     for member, answer, text in ((follower, "exit 0", "the controller runs, but this member is follower"),
                                  (leader, "exit 3", "nothing runs, but this member leads"),
                                  (leader, "echo odd; exit 9", "odd"), (follower, "sleep 60",
@@ -148,25 +148,25 @@ def test_check_reports_wrong_check_hook_result(well):
         # of the file that check reads; the sidecar has read its own
         member.hook["check"] = hook_script(member, answer + "\n")
         member.write_config()
-        by_sockets(member)
-        checked = Checked(member, "--hooks")
-        assert checked.code == FAIL and checked.says("FAIL", "hooks", text), checked.text
-    assert Checked(follower).code != FAIL  # the hook runs only on request
+        use_sockets(member)
+        report = CheckReport(member, "--hooks")
+        assert report.code == FAIL and report.has_finding("FAIL", "hooks", text), report.text
+    assert CheckReport(follower).code != FAIL  # the hook runs only on request
 
 
 def test_check_reports_hook_config_errors(group):
     """check shows the hook's own verdict on its configuration file, before the host has to lead."""
     member = group.add(1)
     group.init()
-    by_sockets(member)
+    use_sockets(member)
     conf = member.state / "process.conf"
-    assert Checked(member).says("OK", "config",
-                                "no mistakes") and not Checked(member).says("FAIL", "hooks", "")
+    assert CheckReport(member).has_finding("OK", "config",
+                                "no mistakes") and not CheckReport(member).has_finding("FAIL", "hooks", "")
     conf.write_text("COMAND=/usr/sbin/cmon\n")
-    assert Checked(member).says("FAIL", "hooks", f"{conf} does not set COMMAND, although line 1 seems to try",
+    assert CheckReport(member).has_finding("FAIL", "hooks", f"{conf} does not set COMMAND, although line 1 seems to try",
                                 fix="does not start on this host")
     conf.unlink()
-    assert Checked(member).says("FAIL", "hooks", f"{conf} cannot be read: No such file",
+    assert CheckReport(member).has_finding("FAIL", "hooks", f"{conf} cannot be read: No such file",
                                 fix="write that file")
 
 
@@ -179,7 +179,7 @@ def test_check_shows_output_of_exited_controller(group):
     for log in member.run / "controller.log", member.dir / "cmon.log":
         member.start()
         wait_for(
-            "what it printed", lambda log=log: Checked(member).says(
+            "what it printed", lambda log=log: CheckReport(member).has_finding(
                 "WARN", "members", "controller: no licence", fix=f"read {log}"), 30)
         member.terminate()
         member.command += f'"\nLOG="{member.dir}/cmon.log'
@@ -187,92 +187,92 @@ def test_check_shows_output_of_exited_controller(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_check_reports_hung_or_missing_sidecar(well):
-    member = next(m for m in well.members if m is not well.leader())
+def test_check_reports_hung_or_missing_sidecar(healthy):
+    member = next(m for m in healthy.members if m is not healthy.leader())
     member.signal(19)  # SIGSTOP
-    wait_for("the doctor to notice", lambda: Checked(member).says("FAIL", "sidecar", "it hangs, is stopped"),
+    wait_for("the doctor to notice", lambda: CheckReport(member).has_finding("FAIL", "sidecar", "it hangs, is stopped"),
              10)
     member.signal(18)
     member.terminate()
-    checked = Checked(member)
-    assert checked.code == WARN and checked.says("WARN", "sidecar", "no sidecar of lease")
+    report = CheckReport(member)
+    assert report.code == WARN and report.has_finding("WARN", "sidecar", "no sidecar of lease")
 
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_check_reports_duplicate_member_name(well):
-    one, other = well.members[:2]
+def test_check_reports_duplicate_member_name(healthy):
+    one, other = healthy.members[:2]
     one.options["member"] = other.name
-    by_sockets(one)
-    checked = Checked(one)
-    assert checked.says("FAIL", "members", "uses this member's name", where=other.name)
+    use_sockets(one)
+    report = CheckReport(one)
+    assert report.has_finding("FAIL", "members", "uses this member's name", where=other.name)
 
 
 def test_check_fails_quickly_without_database(group):
     member = group.add(1)
     member.endpoints = [f"unix:{member.dir}/none", "127.0.0.1:1"]
     member.write_config()
-    begun = time.monotonic()
-    checked = Checked(member)
-    assert time.monotonic() - begun < 5
-    assert checked.code == FAIL
+    started = time.monotonic()
+    report = CheckReport(member)
+    assert time.monotonic() - started < 5
+    assert report.code == FAIL
     for endpoint in member.endpoints:
-        assert checked.says("FAIL", "endpoint", "(error 20", where=endpoint, fix="mariadbd")
-    assert checked.says("SKIP", "schema", "no endpoint is usable")
+        assert report.has_finding("FAIL", "endpoint", "(error 20", where=endpoint, fix="mariadbd")
+    assert report.has_finding("SKIP", "schema", "no endpoint is usable")
 
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_silent_endpoint_does_not_delay_check(well):
+def test_silent_endpoint_does_not_delay_check(healthy):
     """A server that is frozen answers nothing; the others are looked at all the same, within the limit."""
-    member = well.members[0]
-    assert settled(member).code == OK
-    well.lab.nodes[2].signal(19)
+    member = healthy.members[0]
+    assert settled_report(member).code == OK
+    healthy.lab.nodes[2].signal(19)
     try:
-        begun = time.monotonic()
-        checked = Checked(member, "--timeout", "4s")
-        assert time.monotonic() - begun < 6
+        started = time.monotonic()
+        report = CheckReport(member, "--timeout", "4s")
+        assert time.monotonic() - started < 6
     finally:
-        well.lab.nodes[2].signal(18)
-    assert checked.says("WARN", "endpoint", "no answer in time", where=str(well.lab.nodes[2].socket))
-    assert checked.says("OK", "endpoint", "is Primary", where=member.endpoints[0])
+        healthy.lab.nodes[2].signal(18)
+    assert report.has_finding("WARN", "endpoint", "no answer in time", where=str(healthy.lab.nodes[2].socket))
+    assert report.has_finding("OK", "endpoint", "is Primary", where=member.endpoints[0])
 
 
 def test_check_reports_wrong_or_exposed_password(group):
     member = group.add(1)
     group.init()
-    by_sockets(member)
+    use_sockets(member)
     password = group.dir / "password"
     password.write_text("wrong\n")
-    checked = Checked(member)
-    assert checked.code == FAIL
+    report = CheckReport(member)
+    assert report.code == FAIL
     assert sum(f["topic"] == "endpoint" and "Access denied" in f["text"] and "(error 1045)" in f["text"]
-               for f in checked.bad()) == 3
+               for f in report.problems()) == 3
     password.write_text("secret\n")
     password.chmod(0o644)
-    checked = Checked(member)
-    assert checked.code == FAIL and checked.says("FAIL", "config", "is not private")
+    report = CheckReport(member)
+    assert report.code == FAIL and report.has_finding("FAIL", "config", "is not private")
     password.chmod(0o600)
 
 
-def test_check_fails_without_quorum(well):
-    member = well.members[0]
-    assert settled(member).code == OK
-    for node in well.lab.nodes:
+def test_check_fails_without_quorum(healthy):
+    member = healthy.members[0]
+    assert settled_report(member).code == OK
+    for node in healthy.lab.nodes:
         node.cut()
     try:
-        wait_for("the loss of quorum", lambda: not any(n.synced() for n in well.lab.nodes), 30)
-        begun = time.monotonic()
-        checked = Checked(member)
-        assert time.monotonic() - begun < 5
+        wait_for("the loss of quorum", lambda: not any(n.synced() for n in healthy.lab.nodes), 30)
+        started = time.monotonic()
+        report = CheckReport(member)
+        assert time.monotonic() - started < 5
     finally:
-        for node in well.lab.nodes:
+        for node in healthy.lab.nodes:
             node.heal()
-    assert checked.code == FAIL
+    assert report.code == FAIL
     assert all(
-        checked.says("FAIL", "quorum", "without a quorum no member can lead", where=e,
+        report.has_finding("FAIL", "quorum", "without a quorum no member can lead", where=e,
                      fix="bring the other nodes back") for e in member.endpoints)
-    assert checked.says("OK", "times", "ttl 6s")  # what can be seen without a quorum is looked at
+    assert report.has_finding("OK", "times", "ttl 6s")  # what can be seen without a quorum is looked at
 
 
 @pytest.mark.deep
@@ -281,36 +281,36 @@ def test_check_reports_two_primary_components(group, lab):
     """One cluster has two Primary components. Each allows a leader, and each looks healthy alone."""
     member = group.add(1)
     group.init()
-    by_sockets(member)
-    assert Checked(member).says("OK", "cluster", "one cluster of 3 node(s)")
-    half = lab.nodes[0]
-    half.cut()
+    use_sockets(member)
+    assert CheckReport(member).has_finding("OK", "cluster", "one cluster of 3 node(s)")
+    isolated = lab.nodes[0]
+    isolated.cut()
     wait_for("no quorum there",
-             lambda: half.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary", 20)
+             lambda: isolated.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary", 20)
     try:
-        half.provide("pc.bootstrap=YES")
-        wait_for("its own component", half.synced, 20)
+        isolated.set_provider("pc.bootstrap=YES")
+        wait_for("its own component", isolated.synced, 20)
         wait_for("the other component",
                  lambda: all(n.synced() and n.cluster_size() == 2 for n in lab.nodes[1:]), 20)
-        checked = Checked(member)
+        report = CheckReport(member)
     finally:
-        half.stop()  # not killed: as the last node of its component it would restart as Primary
-        half.heal()
-        (half.dir / "data/grastate.dat").unlink()  # it takes over all data of the others
-        half.start()
-        lab.wait_whole()
+        isolated.stop()  # not killed: as the last node of its component it would restart as Primary
+        isolated.heal()
+        (isolated.dir / "data/grastate.dat").unlink()  # it takes over all data of the others
+        isolated.start()
+        lab.wait_complete()
         lab.wait_trusted()
-    assert checked.code == FAIL, checked.text
+    assert report.code == FAIL, report.text
     for other in member.endpoints[1:]:
-        assert checked.says("FAIL", "cluster", f"{member.endpoints[0]} in another, of 1 ", where=other,
-                            fix="bootstrapped twice"), checked.text
-    assert not checked.says("OK", "cluster", ""), checked.text
+        assert report.has_finding("FAIL", "cluster", f"{member.endpoints[0]} in another, of 1 ", where=other,
+                            fix="bootstrapped twice"), report.text
+    assert not report.has_finding("OK", "cluster", ""), report.text
 
 
 @pytest.fixture
-def foreign(lab, tmp_path):
+def foreign_cluster(lab, tmp_path):
     """An unrelated one-node cluster without our schema."""
-    server = Plain(lab, tmp_path / "foreign")
+    server = ExtraServer(lab, tmp_path / "foreign")
     server.start(
         "--wsrep-on=ON", f"--wsrep-provider={PROVIDER}", "--wsrep-new-cluster",
         "--wsrep-cluster-address=gcomm://", "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2",
@@ -322,19 +322,19 @@ def foreign(lab, tmp_path):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_check_reports_endpoint_of_another_cluster(group, foreign):
+def test_check_reports_endpoint_of_another_cluster(group, foreign_cluster):
     member = group.add(1)
     group.init()
-    by_sockets(member)
-    member.endpoints[1] = f"unix:{foreign.socket}"
+    use_sockets(member)
+    member.endpoints[1] = f"unix:{foreign_cluster.socket}"
     member.write_config()
-    admin = pymysql.connect(unix_socket=str(foreign.socket), user="root", autocommit=True)
+    admin = pymysql.connect(unix_socket=str(foreign_cluster.socket), user="root", autocommit=True)
     wait_for("its quorum", lambda: query(admin, "SHOW STATUS LIKE 'wsrep_ready'")[0][1] == "ON", 20)
     query(admin, "CREATE USER sidecar@localhost IDENTIFIED BY 'secret'")
-    checked = Checked(member)
-    assert checked.code == FAIL
-    assert checked.says("FAIL", "cluster", "another cluster", where=member.endpoints[1])
-    assert checked.says("FAIL", "schema", "there is no schema galera_lease", where=member.endpoints[1],
+    report = CheckReport(member)
+    assert report.code == FAIL
+    assert report.has_finding("FAIL", "cluster", "another cluster", where=member.endpoints[1])
+    assert report.has_finding("FAIL", "schema", "there is no schema galera_lease", where=member.endpoints[1],
                         fix="galera-lease init")
 
 
@@ -350,7 +350,7 @@ def test_check_reports_dropped_schema_objects(group, lab):
     """Each is named, and init makes it again."""
     member = group.add(1)
     group.init()
-    by_sockets(member)
+    use_sockets(member)
     for drop, topic, text in (("DROP TABLE galera_lease.event", "schema",
                                "1 part(s) are missing: TABLE event"),
                               ("DROP TRIGGER galera_lease.lease_moves_epoch", "schema",
@@ -360,35 +360,35 @@ def test_check_reports_dropped_schema_objects(group, lab):
                                                                "lease", "the lease cannot be read: "),
                               ("DROP PROCEDURE galera_lease.hold", "rights",
                                "EXECUTE on hold"), ("DROP ROLE galera_lease_sidecar", "schema", "")):
-        assert not Checked(member).says("FAIL", topic, text), drop
+        assert not CheckReport(member).has_finding("FAIL", topic, text), drop
         lab.nodes[0].query(drop)
         try:
-            checked = Checked(member)
+            report = CheckReport(member)
         finally:
             group.init()
-        assert checked.code == FAIL and checked.says("FAIL", topic, text,
-                                                     fix="galera-lease init"), (drop, checked.text)
+        assert report.code == FAIL and report.has_finding("FAIL", topic, text,
+                                                     fix="galera-lease init"), (drop, report.text)
     # No sidecar runs here, so nobody leads.
-    assert {f["topic"] for f in Checked(member).findings if f["level"] == "FAIL"} == {"members"}
+    assert {f["topic"] for f in CheckReport(member).findings if f["level"] == "FAIL"} == {"members"}
 
 
 @pytest.mark.deep
 def test_check_reports_unit_that_starts_at_boot(group):
     """The test only writes unit files. It does not reload systemd, and the unit would do nothing."""
     name = f"galera-lease-test-{os.getpid()}.service"
-    folder = pathlib.Path("/etc/systemd/system")
-    unit, wanted = folder / name, folder / "multi-user.target.wants" / name
+    directory = pathlib.Path("/etc/systemd/system")
+    unit, wanted = directory / name, directory / "multi-user.target.wants" / name
     member = group.add(1, controller_unit=name)
     group.init()
-    by_sockets(member)
-    assert Checked(member).says("WARN", "unit", "there is no such unit", where=name)
+    use_sockets(member)
+    assert CheckReport(member).has_finding("WARN", "unit", "there is no such unit", where=name)
     wanted.parent.mkdir(parents=True, exist_ok=True)
     try:
         unit.write_text("[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
-        assert Checked(member).says("OK", "unit", "is disabled", where=name)
+        assert CheckReport(member).has_finding("OK", "unit", "is disabled", where=name)
         wanted.symlink_to(unit)
-        checked = Checked(member)
-        assert checked.code == FAIL and checked.says("FAIL", "unit", "it starts at boot",
+        report = CheckReport(member)
+        assert report.code == FAIL and report.has_finding("FAIL", "unit", "it starts at boot",
                                                      fix=f"systemctl disable {name}")
     finally:
         wanted.unlink(missing_ok=True)
@@ -398,8 +398,8 @@ def test_check_reports_unit_that_starts_at_boot(group):
 def test_check_reports_config_errors(group):
     member = group.add(1, ttl="6")
     member.write_config()
-    checked = Checked(member)
-    assert checked.code == FAIL and checked.says("FAIL", "config", 'ttl: "6" is not a duration')
+    report = CheckReport(member)
+    assert report.code == FAIL and report.has_finding("FAIL", "config", 'ttl: "6" is not a duration')
     for args in (("--config", str(group.dir / "none")), ("--timeout", "1"), ("--nonsense",)):
         assert member.cli("check", *args).returncode == UNKNOWN
 
@@ -410,7 +410,7 @@ def test_check_reports_blocked_http_port(group):
     """Two members serve HTTP to other hosts. The packets of one member are dropped, as by a firewall."""
     for index in (1, 2):
         member = group.add(index, http_listen=f"0.0.0.0:{8000 + index}")
-        by_sockets(member)
+        use_sockets(member)
     group.init().start()
     group.wait_leader(10)
     one, other = group.members

@@ -4,7 +4,7 @@ import time
 
 import pytest
 from sidecars import boottime_ns, wait_for
-from test_history import moment
+from test_history import event_time
 
 TTL = 6.0
 
@@ -41,16 +41,16 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
     assert three.leader() is other
     # Events from the time without a database reach the history later, with their original times.
 
-    def told_late():
+    def late_events():
         done = other.cli("history", "--json")  # refused while the view changes
         events = json.loads(done.stdout) if done.returncode == 0 else []
-        of_the_cut = {
+        during_cut = {
             e["what"] for e in events
             if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"}
-        return {"demoting", "stopped"} <= of_the_cut and events
-    events = wait_for("its story", told_late, 20)
-    assert moment(events, leader.name, "demoting") <= moment(events, leader.name, "stopped", epoch=1) \
-        <= moment(events, other.name, "acquired")
+        return {"demoting", "stopped"} <= during_cut and events
+    events = wait_for("its story", late_events, 20)
+    assert event_time(events, leader.name, "demoting") <= event_time(events, leader.name, "stopped", epoch=1) \
+        <= event_time(events, other.name, "acquired")
 
 
 def test_lease_recovers_after_cluster_restart(three, lab):
@@ -58,6 +58,6 @@ def test_lease_recovers_after_cluster_restart(three, lab):
     for node in lab.nodes:
         node.kill()
     wait_for("the controller's end", lambda: not three.observer.watched, TTL + 1, strict=True)
-    lab.start_whole()
+    lab.start_cluster()
     three.wait_leader(40)
     wait_for("the next controller", lambda: len(three.observer.spans()) >= 2, 15)

@@ -6,7 +6,7 @@ import pymysql
 import pytest
 from sidecars import wait_for
 from test_guard import applier_held
-from test_sql import held  # noqa: F401 (a fixture)
+from test_sql import held_lease  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.deep
 
@@ -67,25 +67,25 @@ def aborts(node):
     return counter(node, "wsrep_local_bf_aborts")
 
 
-def is_true(node, proof, lease):
-    return node.insist(f"SELECT {proof} = %s", (lease,), database="galera_lease") == ((1,),)
+def is_true(node, proof, lease_name):
+    return node.query_retry(f"SELECT {proof} = %s", (lease_name,), database="galera_lease") == ((1,),)
 
 
 def collide(lab, call, write, lock=None):
     """Runs call() on the first node, where it waits for the row that `lock` holds. Then a write from the
     second node aborts it. By default that write is to the same row, and aborts its holder, too."""
-    here, there = lab.nodes[:2]
-    there.causal("SELECT 1 FROM galera_lease.lease")
-    goal = aborts(here) + (1 if lock else 2)
-    with concurrent.futures.ThreadPoolExecutor() as pool, here.connect() as keeper:
-        keeper.begin()
-        keeper.cursor().execute(lock or write)
+    local, remote = lab.nodes[:2]
+    remote.causal("SELECT 1 FROM galera_lease.lease")
+    goal = aborts(local) + (1 if lock else 2)
+    with concurrent.futures.ThreadPoolExecutor() as pool, local.connect() as lock_holder:
+        lock_holder.begin()
+        lock_holder.cursor().execute(lock or write)
         called = pool.submit(call)
-        wait_for("its wait for the row", lambda: lock_waits(here) > 0 or called.done(), 20)
-        there.query(write)
-        wait_for(f"its abort by {write}", lambda: aborts(here) >= goal, 5)
+        wait_for("its wait for the row", lambda: lock_waits(local) > 0 or called.done(), 20)
+        remote.query(write)
+        wait_for(f"its abort by {write}", lambda: aborts(local) >= goal, 5)
         if lock:
-            keeper.rollback()
+            lock_holder.rollback()
         return called.result()
 
 
@@ -102,8 +102,8 @@ def survives(lab, sql, write):
 
 
 @pytest.fixture
-def lease(held, lab):  # noqa: F811
-    node, name = lab.nodes[0], held.lease
+def lease_name(held_lease, lab):  # noqa: F811
+    node, name = lab.nodes[0], held_lease.lease
     node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (name,))
     node.query("UPDATE galera_lease.member SET role = 'ended' WHERE lease = %s AND name = 'm3'", (name,))
     node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
@@ -111,111 +111,111 @@ def lease(held, lab):  # noqa: F811
     return name
 
 
-def test_procedures_retry_after_conflict(lease, lab):
+def test_procedures_retry_after_conflict(lease_name, lab):
     node = lab.nodes[0]
-    (alarm,), = node.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease,))
+    (alarm,), = node.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
     for call, write, proof in CALLS:
-        sql = "CALL galera_lease." + call.format(lease)
+        sql = "CALL galera_lease." + call.format(lease_name)
         # The server ends about 4 in 100 calls that run triggers. Without a handler it would end all.
         for _ in range(10 if write == RENEW else 1):
-            survived = survives(lab, sql, write.format(lease, alarm))
-            assert is_true(node, proof, lease) == survived, call
+            survived = survives(lab, sql, write.format(lease_name, alarm))
+            assert is_true(node, proof, lease_name) == survived, call
             if survived:
                 break
         assert survived, call
     assert node.query("SELECT action, standing FROM galera_lease.requests WHERE lease = %s "
-                      "AND action <> 'step_down'", (lease,)) == (("ack", "done"), ("release", "done"))
+                      "AND action <> 'step_down'", (lease_name,)) == (("ack", "done"), ("release", "done"))
 
 
 @pytest.mark.parametrize("call", ["allow_writer('app', '{0}', 'm2')", "forget_member('{0}', 'm3', '')"])
-def test_procedure_takes_no_shared_lock(lease, lab, call):
+def test_procedure_takes_no_shared_lock(lease_name, lab, call):
     """A transaction has no id before it asks for an exclusive lock. If it gets one while an applier aborts
     it, the abort is lost, and the node applies nothing until innodb_lock_wait_timeout."""
     node = lab.nodes[0]
     waiting = ("SELECT l.lock_mode FROM information_schema.innodb_trx t "
                "JOIN information_schema.innodb_locks l ON l.lock_id = t.trx_requested_lock_id")
-    with concurrent.futures.ThreadPoolExecutor() as pool, node.connect() as keeper:
-        keeper.begin()
-        keeper.cursor().execute(LOCK_LEASE.format(lease))
-        called = pool.submit(run, node, "CALL galera_lease." + call.format(lease))
+    with concurrent.futures.ThreadPoolExecutor() as pool, node.connect() as lock_holder:
+        lock_holder.begin()
+        lock_holder.cursor().execute(LOCK_LEASE.format(lease_name))
+        called = pool.submit(run, node, "CALL galera_lease." + call.format(lease_name))
         wait_for("its wait for the row", lambda: lock_waits(node) > 0, 20)
         time.sleep(0.2)  # InnoDB serves these tables from a cache until it is unused for 0.1 s
         modes = node.query(waiting)
-        keeper.rollback()
+        lock_holder.rollback()
         called.result()
     assert modes == (("X",),)
 
 
-def test_replayed_procedures_record_their_change(lease, lab):
+def test_replayed_procedures_record_their_change(lease_name, lab):
     """After Galera has replayed a statement, ROW_COUNT() is 0."""
-    here, there = lab.nodes[:2]
-    here.query("CREATE DATABASE IF NOT EXISTS app")
-    here.query("CREATE TABLE IF NOT EXISTS app.brake (id SERIAL PRIMARY KEY)")
-    (alarm,), = here.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease,))
+    local, remote = lab.nodes[:2]
+    local.query("CREATE DATABASE IF NOT EXISTS app")
+    local.query("CREATE TABLE IF NOT EXISTS app.brake (id SERIAL PRIMARY KEY)")
+    (alarm,), = local.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
     unrecorded = []
     for call, lock, write, proof in REPLAYED_CALLS:
-        replays = counter(here, "wsrep_local_replays")
-        with concurrent.futures.ThreadPoolExecutor() as pool, here.connect() as keeper:
-            keeper.begin()
-            keeper.cursor().execute(lock.format(lease, alarm))
-            called = pool.submit(run, here, "CALL galera_lease." + call.format(lease))
-            wait_for("its wait for the row", lambda: lock_waits(here) > 0, 20)
+        replays = counter(local, "wsrep_local_replays")
+        with concurrent.futures.ThreadPoolExecutor() as pool, local.connect() as lock_holder:
+            lock_holder.begin()
+            lock_holder.cursor().execute(lock.format(lease_name, alarm))
+            called = pool.submit(run, local, "CALL galera_lease." + call.format(lease_name))
+            wait_for("its wait for the row", lambda: lock_waits(local) > 0, 20)
             with applier_held(lab, 1):
-                there.query(write.format(lease))
-                sent = counter(here, "wsrep_replicated")
-                keeper.rollback()
-                wait_for("its commit", lambda: counter(here, "wsrep_replicated") > sent, 10)
-        assert counter(here, "wsrep_local_replays") == replays + 1, call
-        if called.exception() or not is_true(here, proof, lease):
+                remote.query(write.format(lease_name))
+                sent = counter(local, "wsrep_replicated")
+                lock_holder.rollback()
+                wait_for("its commit", lambda: counter(local, "wsrep_replicated") > sent, 10)
+        assert counter(local, "wsrep_local_replays") == replays + 1, call
+        if called.exception() or not is_true(local, proof, lease_name):
             unrecorded.append((call, called.exception()))
     assert unrecorded == []
 
 
-def test_allow_writer_survives_a_renewal(lease, lab):
+def test_allow_writer_survives_a_renewal(lease_name, lab):
     """It holds a lock on the lease row while it writes."""
-    call = f"CALL galera_lease.allow_writer('app', '{lease}', 'm2')"
-    collide(lab, lambda: run(lab.nodes[0], call), RENEW.format(lease), lock=WRITER.format(lease))
-    members = lab.nodes[0].query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease,))
+    call = f"CALL galera_lease.allow_writer('app', '{lease_name}', 'm2')"
+    collide(lab, lambda: run(lab.nodes[0], call), RENEW.format(lease_name), lock=WRITER.format(lease_name))
+    members = lab.nodes[0].query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease_name,))
     assert members == (("m2",),)
 
 
-def test_callers_transaction_is_not_retried(lease, lab):
+def test_callers_transaction_is_not_retried(lease_name, lab):
     """The conflict has undone the caller's earlier statements, too."""
     node = lab.nodes[0]
-    call = f"CALL galera_lease.exempt_writer('app', '{lease}')"
+    call = f"CALL galera_lease.exempt_writer('app', '{lease_name}')"
     with pytest.raises(pymysql.MySQLError) as caught:
-        collide(lab, lambda: run(node, "BEGIN", call, "COMMIT"), WRITER.format(lease))
+        collide(lab, lambda: run(node, "BEGIN", call, "COMMIT"), WRITER.format(lease_name))
     assert caught.value.args[0] == 1213
-    assert node.query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease,)) == (("m1",),)
+    assert node.query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease_name,)) == (("m1",),)
 
 
-def test_verb_retries_procedure_after_conflict(lease, lab, group):
+def test_verb_retries_procedure_after_conflict(lease_name, lab, group):
     """As the procedures of an earlier schema do."""
     node = lab.nodes[0]
     node.query("CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE "
                "galera_lease.after_conflict(INOUT tries INT) SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213")
-    done = collide(lab, lambda: group.members[0].cli("forget", "--member", "m3"), RENEW.format(lease))
+    done = collide(lab, lambda: group.members[0].cli("forget", "--member", "m3"), RENEW.format(lease_name))
     group.init()
     assert done.returncode == 0, done.stderr
 
 
-def test_allow_writer_locks_no_other_lease(held, lab):  # noqa: F811
-    node, other = lab.nodes[0], "z" + held.lease
+def test_allow_writer_locks_no_other_lease(held_lease, lab):  # noqa: F811
+    node, other = lab.nodes[0], "z" + held_lease.lease
     node.query("INSERT INTO galera_lease.lease (name, ttl_ms) VALUES (%s, 1000)", (other,))
     with node.connect() as caller:
         caller.begin()
-        caller.cursor().execute("CALL galera_lease.allow_writer('app', %s, 'm1')", (held.lease,))
+        caller.cursor().execute("CALL galera_lease.allow_writer('app', %s, 'm1')", (held_lease.lease,))
         node.query("SET STATEMENT innodb_lock_wait_timeout = 0 FOR " + RENEW.format(other))
 
 
-def add_requests(node, lease, count, asked_days, finished_days="NULL"):
+def add_requests(node, lease_name, count, asked_days, finished_days="NULL"):
     node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
                f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, "
-               f"UTC_TIMESTAMP() - INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}", (lease,))
+               f"UTC_TIMESTAMP() - INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}", (lease_name,))
 
 
-def count_requests(node, lease):
-    return node.query("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s", (lease,))[0][0]
+def count_requests(node, lease_name):
+    return node.query("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s", (lease_name,))[0][0]
 
 
 def test_leader_prunes_old_requests(group, lab):
@@ -232,13 +232,13 @@ def test_leader_prunes_old_requests(group, lab):
     assert (count_requests(node, group.lease), count_requests(node, other)) == (3, 1)
 
 
-def test_pruning_does_not_block_new_request(held, lab):  # noqa: F811
+def test_pruning_does_not_block_new_request(held_lease, lab):  # noqa: F811
     node = lab.nodes[0]
     node.query("DELETE FROM galera_lease.request")
-    add_requests(node, held.lease, 10, 99, 99)
+    add_requests(node, held_lease.lease, 10, 99, 99)
     with node.connect() as leader:
         leader.begin()
-        leader.cursor().execute("CALL galera_lease.prune_requests(%s, 90)", (held.lease,))
-        run(node, "SET innodb_lock_wait_timeout = 0", f"CALL galera_lease.unhold('{held.lease}')")
+        leader.cursor().execute("CALL galera_lease.prune_requests(%s, 90)", (held_lease.lease,))
+        run(node, "SET innodb_lock_wait_timeout = 0", f"CALL galera_lease.unhold('{held_lease.lease}')")
         leader.commit()
-    assert count_requests(node, held.lease) == 1
+    assert count_requests(node, held_lease.lease) == 1

@@ -5,12 +5,12 @@ import signal
 
 import pytest
 from sidecars import wait_for
-from test_http import add, metrics
+from test_http import add_http_member, metrics
 
 LOOP = "galera_lease_crash_loop"
 
 
-def listed(member):
+def listed_loop(member):
     return json.loads(member.cli("list", "--json").stdout)["crash_loop"]
 
 
@@ -25,12 +25,12 @@ def crashes(group):
         (group.lease,)))
 
 
-def controller(group, epoch):
+def wait_controller(group, epoch):
     """Waits until a member leads with this epoch. Returns it, and the pid of its controller."""
     def find():
         leader = group.leader()
         if leader and leader.status().get("epoch") == epoch:
-            return next(((leader, pid) for pid, its, _, _ in leader.starts() if its == epoch), None)
+            return next(((leader, pid) for pid, start_epoch, _, _ in leader.starts() if start_epoch == epoch), None)
     return wait_for(f"the controller of epoch {epoch}", find, 20)
 
 
@@ -43,16 +43,16 @@ def script(member, name, body):
 
 @pytest.mark.deep
 def test_loop_across_hosts_is_reported_and_clears(group):
-    members = [add(group, 1, restarts=1), add(group, 2, restarts=1), add(group, 3, priority=0)]
+    members = [add_http_member(group, 1, restarts=1), add_http_member(group, 2, restarts=1), add_http_member(group, 3, priority=0)]
     group.init().start()
     hosts = []
     for epoch in (1, 2, 3):
-        leader, pid = controller(group, epoch)
-        assert listed(leader) is None and metrics(leader)[LOOP] == 0
+        leader, pid = wait_controller(group, epoch)
+        assert listed_loop(leader) is None and metrics(leader)[LOOP] == 0
         hosts.append(leader.name)
         os.kill(pid, signal.SIGKILL)
     assert len(set(hosts)) == 2
-    controller(group, 4)
+    wait_controller(group, 4)
     reason = "unhealthy: killed by signal 9"
     for member in members:
         wait_for("the metric", lambda: metrics(member)[LOOP] == 1, 10)
@@ -73,12 +73,12 @@ def test_loop_across_hosts_is_reported_and_clears(group):
 @pytest.mark.deep
 def test_failed_starts_count_as_loop(group):
     for index in (1, 2, 3):
-        member = add(group, index)
+        member = add_http_member(group, index)
         # Only the start with epoch 2 finds its own status in this file.
         member.hook["promote"] = script(
             member, "promote", r'printf "2 status \"7\"\033\n" >$GALERA_LEASE_RUNDIR/controller.exit; exit 1')
     group.init().start()
-    wait_for("the warning", lambda: listed(member), 20)
+    wait_for("the warning", lambda: listed_loop(member), 20)
     assert crashes(group)[:3] == [(1, "promote-failed"), (2, 'promote-failed: status "7"?'),
                                   (3, "promote-failed")]
     assert "(promote-failed)" in warnings(member, "check")
@@ -91,7 +91,7 @@ def test_immediate_exit_is_recorded_with_status(group):
         member = group.add(index)
         member.command = script(member, "controller", "exit 7")
     group.init().start()
-    wait_for("the warning", lambda: listed(member), 20)
+    wait_for("the warning", lambda: listed_loop(member), 20)
     assert {reason.partition(": ")[2] for _, reason in crashes(group)} == {"exit status 7"}
 
 
@@ -103,7 +103,7 @@ def test_step_down_and_follower_stop_are_not_crashes(group):
         follower, "check", f'[ ! -e {broken} ] || exit 1\nexec {follower.hook["check"]} "$@"')
     group.add(3)
     group.init().start()
-    controller(group, 1)
+    wait_controller(group, 1)
     wait_for("two followers", lambda: [m.role() for m in group.members].count("follower") == 2, 10)
     assert first.cli("step-down", "--reason", "test").returncode == 0
     broken.touch()
@@ -133,4 +133,4 @@ def test_loop_is_detected_from_history(group):
             member.node.causal("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) "
                                "VALUES (%s, 1, 'm1', 'crashed', %s, UTC_TIMESTAMP(3) - INTERVAL %s SECOND)",
                                (group.lease, reason, age_s))
-        assert (listed(member) or {}).get("crashes") == count, (reason, ages_s)
+        assert (listed_loop(member) or {}).get("crashes") == count, (reason, ages_s)

@@ -7,32 +7,32 @@ import time
 
 import pytest
 from sidecars import wait_for
-from test_http import TTL, add, code, three_served, web
+from test_http import TTL, add_http_member, status_code, start_three_with_http, fetch
 
-EVIL = "<script>alert(1)</script><img src=x onerror=\"alert('x')\">"
+HOSTILE_HTML = "<script>alert(1)</script><img src=x onerror=\"alert('x')\">"
 
 
-def shown(member):
-    reply = web(member, "/status.json")
+def read_dashboard(member):
+    reply = fetch(member, "/status.json")
     assert reply.status == 200 and reply.headers["Content-Type"] == "application/json"
     return json.loads(reply.body)
 
 
-def whole(member):
+def wait_dashboard(member):
     """Waits until the dashboard has also read the history."""
     return wait_for("the history", lambda: (lambda s: s
-                                            if s["history_read_s"] is not None else None)(shown(member)), 5)
+                                            if s["history_read_s"] is not None else None)(read_dashboard(member)), 5)
 
 
-def names(entries):
+def states(entries):
     return {e["name"]: e["state"] for e in entries}
 
 
 def test_page_allows_only_its_own_script(group):
     """Runs its own script and nothing else, and health checks that ask for / with OPTIONS are answered as
     before."""
-    m = three_served(group).members[0]
-    page = web(m, "/")
+    m = start_three_with_http(group).members[0]
+    page = fetch(m, "/")
     assert page.status == 200 and page.headers["Content-Type"] == "text/html; charset=utf-8"
     policy = page.headers["Content-Security-Policy"]
     assert policy.startswith("default-src 'none'; ") and "unsafe" not in policy and "http" not in policy
@@ -41,103 +41,103 @@ def test_page_allows_only_its_own_script(group):
         digest = base64.b64encode(hashlib.sha256(texts[0].encode()).digest()).decode()
         assert len(texts) == 1 and f"{tag}-src 'sha256-{digest}'" in policy
     assert not re.search(r"(src|href)=\"?(https?:)?//", page.body)
-    assert web(m, "/", method="HEAD").status == 200 and web(m, "/", method="OPTIONS").status == 204
+    assert fetch(m, "/", method="HEAD").status == 200 and fetch(m, "/", method="OPTIONS").status == 204
     # A browser has cookies of whatever else runs on that host.
-    assert web(m, "/", headers={"Cookie": "a" * 5000}).status == 200
+    assert fetch(m, "/", headers={"Cookie": "a" * 5000}).status == 200
 
 
 def test_all_members_show_the_same_state(group):
     """Every member shows the same, through a switchover, a hold and an alarm; texts of people stay as they
     were typed."""
-    three_served(group)
+    start_three_with_http(group)
     leader = group.leader()
     other, third = (m for m in group.members if m is not leader)
-    assert leader.cli("switchover", "--to", other.name, "--reason", EVIL).returncode == 0
+    assert leader.cli("switchover", "--to", other.name, "--reason", HOSTILE_HTML).returncode == 0
     for m in group.members:
         wait_for("the new leader", lambda m=m: (lambda s: (s["state"], s["holder"]) == ("leads", other.name))
-                 (shown(m)), 5)
-        wait_for("all of them", lambda m=m: sorted(names(shown(m)["members"]).values()) == ["f", "f", "l"], 5)
+                 (read_dashboard(m)), 5)
+        wait_for("all of them", lambda m=m: sorted(states(read_dashboard(m)["members"]).values()) == ["f", "f", "l"], 5)
         s = wait_for(
             "the answer", lambda m=m:
             (lambda s: s
-             if any(e["what"] == "answered: switchover" for e in s["events"]) else None)(whole(m)), 5)
+             if any(e["what"] == "answered: switchover" for e in s["events"]) else None)(wait_dashboard(m)), 5)
         assert (s["lease"], s["member"], s["epoch"], s["unwell"]) == (group.lease, m.name, 2, "")
         assert s["since"] and s["hold"] is None and s["alarms"] == [] and s["redirect"]
-        asked, = (e for e in s["events"] if e["what"] == "asked: switchover")
-        assert asked["reason"] == EVIL and asked["who"] and asked["member"] == other.name
+        request_event, = (e for e in s["events"] if e["what"] == "asked: switchover")
+        assert request_event["reason"] == HOSTILE_HTML and request_event["who"] and request_event["member"] == other.name
         assert [e["at"] for e in s["events"]] == sorted((e["at"] for e in s["events"]), reverse=True)
         assert {e["member"] for e in s["events"] if e["what"] == "leading"} == {leader.name, other.name}
         assert {p["page"] for p in s["members"]} == {f"http://{p.node.address}:8008/" for p in group.members}
     assert other.cli("hold", "--for", "10m", "--reason", "new disks").returncode == 0
-    wait_for("the hold", lambda: "new disks" in (shown(third)["hold"] or {"reason": ""})["reason"], 5)
+    wait_for("the hold", lambda: "new disks" in (read_dashboard(third)["hold"] or {"reason": ""})["reason"], 5)
     assert other.cli("unhold").returncode == 0
-    wait_for("its end", lambda: shown(third)["hold"] is None, 5)
+    wait_for("its end", lambda: read_dashboard(third)["hold"] is None, 5)
     # Database content is untrusted, both member rows and alarms.
     group.lab.nodes[0].query(
         "INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) VALUES (%s, 7, "
         "'m9', 'rogue', %s, "
-        "UTC_TIMESTAMP(3), 1)", (group.lease, EVIL))
+        "UTC_TIMESTAMP(3), 1)", (group.lease, HOSTILE_HTML))
     group.lab.nodes[0].query(
         "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, role, address, "
         "http_port, seen_at) "
-        "VALUES (%s, 'm9', '', 1, 1, %s, 'x/?<b>', 80, UTC_TIMESTAMP(3))", (group.lease, EVIL))
-    s = wait_for("the alarm", lambda: (lambda s: s if s["alarms"] and "m9" in names(s["members"]) else None)
-                 (shown(third)), 5)
-    assert [(a["what"], a["member"], a["reason"]) for a in s["alarms"]] == [("rogue", "m9", EVIL)]
+        "VALUES (%s, 'm9', '', 1, 1, %s, 'x/?<b>', 80, UTC_TIMESTAMP(3))", (group.lease, HOSTILE_HTML))
+    s = wait_for("the alarm", lambda: (lambda s: s if s["alarms"] and "m9" in states(s["members"]) else None)
+                 (read_dashboard(third)), 5)
+    assert [(a["what"], a["member"], a["reason"]) for a in s["alarms"]] == [("rogue", "m9", HOSTILE_HTML)]
     assert [m["page"] for m in s["members"] if m["name"] == "m9"] == [""]
 
 
 @pytest.mark.deep
 def test_first_view_has_open_alarms(group):
     """Also the first view after a pause, when the sidecar still has the history of the last viewer."""
-    m = add(group, 1)
+    m = add_http_member(group, 1)
     group.init().start()
-    wait_for("its yes", lambda: code(m, "/leader") == 200, 15)
+    wait_for("its yes", lambda: status_code(m, "/leader") == 200, 15)
     for count, pause in ((1, 0), (2, 5.5)):
         m.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) "
                      "VALUES (%s, %s, 'm9', 'rogue', 'none', UTC_TIMESTAMP(3), 1)", (group.lease, count))
         time.sleep(pause)
-        first = shown(m)
+        first = read_dashboard(m)
         assert first["history_read_s"] is not None and len(first["alarms"]) == count
 
 
 def test_last_known_state_is_shown_without_database(group):
     """The dashboard shows since when the state is unknown, the last known state, and this member's own later
     events."""
-    three_served(group)
+    start_three_with_http(group)
     leader = group.leader()
-    before = whole(leader)
-    leader.disturbed = True
+    before = wait_dashboard(leader)
+    leader.ignore_stalls = True
     leader.node.cut()
     try:
         s = wait_for("the word about it", lambda: (lambda s: s if s["state"] == "unknown" else None)
-                     (shown(leader)), 3 * TTL)
+                     (read_dashboard(leader)), 3 * TTL)
         assert s["unwell"] == "the database does not answer"
         s = wait_for(
             "its own stop", lambda: (lambda s: s
                                      if any(e["what"] == "stopped" and not e["stored"]
-                                            for e in s["events"]) else None)(shown(leader)), 3 * TTL)
+                                            for e in s["events"]) else None)(read_dashboard(leader)), 3 * TTL)
         assert s["database_heard_s"] >= TTL / 2 and s["members_read_s"] >= TTL / 2
-        assert names(s["members"]).keys() == names(before["members"]).keys() and names(
+        assert states(s["members"]).keys() == states(before["members"]).keys() and states(
             s["members"])[leader.name] != "l"
         assert all(e in s["events"] for e in before["events"])
     finally:
         leader.node.heal()
     wait_for("its return",
-             lambda: shown(leader)["state"] == "leads" and all(e["stored"] for e in shown(leader)["events"]),
+             lambda: read_dashboard(leader)["state"] == "leads" and all(e["stored"] for e in read_dashboard(leader)["events"]),
              60)
 
 
 def test_history_is_read_only_while_viewed(group):
-    m = three_served(group).members[0]
+    m = start_three_with_http(group).members[0]
     node = m.node
 
-    def reads(seconds, look):
+    def reads(seconds, viewing):
         node.query("TRUNCATE mysql.general_log")
         end = time.monotonic() + seconds
         while time.monotonic() < end:
-            if look:
-                shown(m)
+            if viewing:
+                read_dashboard(m)
             time.sleep(0.05)
         return node.query(
             "SELECT COUNT(*) FROM mysql.general_log WHERE argument LIKE %s AND argument NOT LIKE %s",

@@ -5,13 +5,13 @@ import subprocess
 import time
 
 import pytest
-from observer import spans, stopped, watched
+from observer import spans, wait_stopped, wait_watched
 from sidecars import wait_for
 
 TTL = 6.0
 
 
-def signed(text):
+def with_checksum(text):
     """A state file's text, with its sum."""
     total = 0xcbf29ce484222325
     for byte in text.encode():
@@ -36,58 +36,58 @@ def frozen_log(group):
     """The log of the first member on a file system that can be frozen, as a snapshot or a failing array does
     it."""
     m = group.add(1)
-    image, folder = group.dir / "log.image", group.dir / "log.d"
-    folder.mkdir()
+    image, directory = group.dir / "log.image", group.dir / "log.d"
+    directory.mkdir()
     subprocess.run(["truncate", "-s", "16M", str(image)], check=True)
     subprocess.run(["mkfs.ext4", "-q", str(image)], check=True)
-    subprocess.run(["mount", "-o", "loop", str(image), str(folder)], check=True)
-    m.log = folder / "log"
-    yield m, folder
-    subprocess.run(["fsfreeze", "-u", str(folder)], check=False, stderr=subprocess.DEVNULL)
+    subprocess.run(["mount", "-o", "loop", str(image), str(directory)], check=True)
+    m.log = directory / "log"
+    yield m, directory
+    subprocess.run(["fsfreeze", "-u", str(directory)], check=False, stderr=subprocess.DEVNULL)
     group.end()
     text = m.log_text()
     m.log = m.dir / "log"  # the account is taken from there
     m.log.write_text(text)
-    subprocess.run(["umount", "-l", str(folder)], check=True)
+    subprocess.run(["umount", "-l", str(directory)], check=True)
 
 
-def fill(folder):
-    subprocess.run(f"cat /dev/zero > {folder}/fill 2>/dev/null", shell=True, check=False)
+def fill_disk(directory):
+    subprocess.run(f"cat /dev/zero > {directory}/fill 2>/dev/null", shell=True, check=False)
 
 
-def spend(folder):
+def make_read_only(directory):
     """Read only, as a kernel makes a file system whose disk fails."""
-    subprocess.run(["mount", "--bind", str(folder), str(folder)], check=True)
-    subprocess.run(["mount", "-o", "remount,bind,ro", str(folder)], check=True)
+    subprocess.run(["mount", "--bind", str(directory), str(directory)], check=True)
+    subprocess.run(["mount", "-o", "remount,bind,ro", str(directory)], check=True)
 
 
-def mend(folder):
-    subprocess.run(["mount", "-o", "remount,bind,rw", str(folder)], check=True)
-    (folder / "fill").unlink(missing_ok=True)
+def repair_disk(directory):
+    subprocess.run(["mount", "-o", "remount,bind,rw", str(directory)], check=True)
+    (directory / "fill").unlink(missing_ok=True)
 
 
-@pytest.mark.parametrize("spoil", [fill, pytest.param(spend, marks=pytest.mark.deep)])
-def test_release_waits_for_writable_state_dir(group, small_disk, spoil):
+@pytest.mark.parametrize("damage", [fill_disk, pytest.param(make_read_only, marks=pytest.mark.deep)])
+def test_release_waits_for_writable_state_dir(group, small_disk, damage):
     """Renewals go on; the lease is not given back before the stored deadline can be erased."""
     group.add(2, priority=50)
     group.init()
     small_disk.start()
     group.wait_leader(10)
     group.members[1].start()
-    watched(group)
-    spoil(small_disk.state)
+    wait_watched(group)
+    damage(small_disk.state)
     time.sleep(TTL)
     assert group.leader() is small_disk and len(spans(group)) == 1
     checked = small_disk.cli("check")
-    known = len(small_disk.log_text())
+    log_offset = len(small_disk.log_text())
     small_disk.cli("step-down", "--no-wait")
-    wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[known:], 10)
+    wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[log_offset:], 10)
     time.sleep(TTL / 2)  # the lease does not run out by itself meanwhile
     assert len(spans(group)) == 1 and group.leader() is None
     assert "it can be written" in small_disk.log_text()
-    word = "full" if spoil is fill else "read-only"
-    assert re.search(f"^FAIL  sidecar .*: state_dir is {word}: ", checked.stdout, re.MULTILINE)
-    mend(small_disk.state)
+    problem = "full" if damage is fill_disk else "read-only"
+    assert re.search(f"^FAIL  sidecar .*: state_dir is {problem}: ", checked.stdout, re.MULTILINE)
+    repair_disk(small_disk.state)
     assert group.wait_leader(10) is group.members[1]
 
 
@@ -97,16 +97,16 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
     group.init()
     small_disk.start()
     group.wait_leader(10)
-    watched(group)
+    wait_watched(group)
     assert small_disk.cli("hold", "--for", "100s", "--reason", "new disks").returncode == 0
-    fill(small_disk.state)
+    fill_disk(small_disk.state)
     refused = small_disk.cli("unhold", "--timeout", "30s")
     assert refused.returncode == 1 and "refused: not confirmed in time" in refused.stdout, (refused.stdout,
                                                                                             refused.stderr)
-    known = len(small_disk.log_text())
+    log_offset = len(small_disk.log_text())
     small_disk.cli("step-down", "--no-wait")
-    wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[known:], 10)
-    mend(small_disk.state)
+    wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[log_offset:], 10)
+    repair_disk(small_disk.state)
 
 
 def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
@@ -114,8 +114,8 @@ def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
     leader, disk = frozen_log
     group.init().start()
     group.wait_leader(10)
-    watched(group)
-    leader.disturbed = True  # a log that is a file is written on the loop
+    wait_watched(group)
+    leader.ignore_stalls = True  # a log that is a file is written on the loop
     subprocess.run(["fsfreeze", "-f", str(disk)], check=True)
     group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
                              (group.lease,))
@@ -130,14 +130,14 @@ def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk):
     group.init()
     small_disk.write_config()
     (small_disk.state / "lock").touch()
-    spend(small_disk.state)
+    make_read_only(small_disk.state)
     small_disk.write_config = lambda: None
     small_disk.start()
     assert small_disk.process.wait(10) == 1
     (line,) = re.findall("level=error .*", small_disk.log_text())
     assert (f"path={small_disk.state} " in line and 'error="Read-only file system"' in line
             and "The sidecar cannot start" in line)
-    mend(small_disk.state)
+    repair_disk(small_disk.state)
     small_disk.start()
     assert group.wait_leader(15) is small_disk
 
@@ -145,14 +145,14 @@ def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk):
 def test_promotion_waits_for_space_in_state_dir(group, small_disk):
     group.init()
     small_disk.write_config()
-    fill(small_disk.state)
+    fill_disk(small_disk.state)
     small_disk.process = None
     small_disk.write_config = lambda: None
     small_disk.start()
     time.sleep(TTL / 2)
     assert spans(group) == [] and small_disk.process.poll() is None  # no start unless its epoch is saved
     assert f'why="state_dir {small_disk.state} is full"' in small_disk.log_text()
-    mend(small_disk.state)
+    repair_disk(small_disk.state)
     assert group.wait_leader(15) is small_disk
 
 
@@ -170,27 +170,27 @@ def test_promotion_waits_until_epoch_is_saved(group):
     assert group.wait_leader(15) is member
 
 
-def truncated(file):
+def truncate(file):
     file.write_bytes(file.read_bytes()[:-3])
 
 
-def of_another_boot(file):
+def change_boot_id(file):
     """As after a reboot: its deadline was on a clock that has begun anew."""
     text = re.sub("boot [0-9a-f-]+", "boot 01234567-89ab-cdef-0123-456789abcdef", file.read_text())
-    file.write_text(signed(text[:text.index("sum ")]))
+    file.write_text(with_checksum(text[:text.index("sum ")]))
 
 
-@pytest.mark.parametrize("spoil, says", [(truncated, "damaged"), (of_another_boot, "found=other-boot")],
+@pytest.mark.parametrize("damage, message", [(truncate, "damaged"), (change_boot_id, "found=other-boot")],
                          ids=["truncated", "another_boot"])
-def test_invalid_state_file_is_not_resumed(three, spoil, says):
+def test_invalid_state_file_is_not_resumed(three, damage, message):
     """The sidecar does not resume from such a state file."""
     leader = three.leader()
-    watched(three)
+    wait_watched(three)
     leader.kill()
-    spoil(leader.state / "state")
+    damage(leader.state / "state")
     leader.start()
-    stopped(three, 3)
+    wait_stopped(three, 3)
     wait_for("a follower", lambda: leader.role() == "follower", 10)
-    assert says in leader.log_text() and "reason=resume" not in leader.log_text()
+    assert message in leader.log_text() and "reason=resume" not in leader.log_text()
     three.wait_leader(15)
     wait_for("the next controller", lambda: len(spans(three)) == 2, 5)

@@ -8,7 +8,7 @@ from sidecars import Raw, wait_for
 TEXT = "# the same everywhere\nhostname = {}\njobs = 4\n"
 
 
-def member(group, index, **options):
+def add_member(group, index, **options):
     m = group.add(index, **options)
     m.file = m.dir.parent / f"etc-{index}" / "cmon.cnf"
     m.file.parent.mkdir()
@@ -20,41 +20,41 @@ def member(group, index, **options):
     return m
 
 
-def comment(m, about):
-    line = next((row for row in m.cli("list", "--long").stdout.splitlines() if f" {about.name} " in row), "")
+def list_comment(m, subject):
+    line = next((row for row in m.cli("list", "--long").stdout.splitlines() if f" {subject.name} " in row), "")
     return line
 
 
-def view(m, about):
+def view_comment(m, subject):
     return m.node.query("SELECT comment FROM galera_lease.controllers WHERE lease = %s AND name = %s",
-                        (m.group.lease, about.name))[0][0]
+                        (m.group.lease, subject.name))[0][0]
 
 
-def follow(m):
+def start_follower(m):
     m.start()
     wait_for("a follower", lambda: m.role() == "follower", 10)
 
 
 def test_drifted_member_is_reported_and_ranked_last(group):
-    first, second, third = (member(group, i) for i in (1, 2, 3))
+    first, second, third = (add_member(group, i) for i in (1, 2, 3))
     second.options["priority"] = 900
     group.init()
     first.start()
     assert group.wait_leader(15) is first
-    follow(second)
-    follow(third)
+    start_follower(second)
+    start_follower(third)
     # Lines that are ignored do not count: all three differ in one.
     wait_for("all digests", lambda: all("event=files" in m.log_text() for m in group.members), 10)
     wait_for("a second that competes, and differs in nothing",
-             lambda: comment(first, second).endswith("Accepting heartbeats."), 10)
+             lambda: list_comment(first, second).endswith("Accepting heartbeats."), 10)
     assert second.status()["drift"] == ""
     # A fresh member makes sure of its name first, and does not compete until then.
-    wait_for("a third that competes", lambda: comment(first, third).endswith("Accepting heartbeats."), 10)
+    wait_for("a third that competes", lambda: list_comment(first, third).endswith("Accepting heartbeats."), 10)
     second.file.write_text(TEXT.format("m2").replace("4", "5"))
-    said = "Accepting heartbeats. cmon.cnf differs from the leader's."
-    wait_for("the list", lambda: comment(third, second).endswith(said), 10)
-    assert view(third, second) == said and "differs" not in comment(
-        first, third) and "differs" not in comment(second, first)
+    expected = "Accepting heartbeats. cmon.cnf differs from the leader's."
+    wait_for("the list", lambda: list_comment(third, second).endswith(expected), 10)
+    assert view_comment(third, second) == expected and "differs" not in list_comment(
+        first, third) and "differs" not in list_comment(second, first)
     wait_for("its own status", lambda: second.status()["drift"] == "cmon.cnf differs from the leader's.", 10)
     assert "drift:      cmon.cnf differs from the leader's." in second.cli("status").stdout
     # The drifted member ranks last, whatever its priority, and stays there. The current leader's files are
@@ -63,15 +63,15 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     moved = second.cli("switchover", "--to", third.name, "--reason", "x")
     assert moved.returncode == 0 and group.wait_leader(15, other_than=first) is third, moved.stderr
     assert first.terminate() == 0
-    assert comment(third, second).endswith("cmon.cnf differs from the leader's.")
-    wait_for("the list", lambda: comment(third, second).endswith(said), 5)
+    assert list_comment(third, second).endswith("cmon.cnf differs from the leader's.")
+    wait_for("the list", lambda: list_comment(third, second).endswith(expected), 5)
     # A missing file is reported as missing. The drift ends when the files are equal again.
     second.file.unlink()
-    wait_for("missing", lambda: comment(third, second).endswith("cmon.cnf is missing; the leader has it."),
+    wait_for("missing", lambda: list_comment(third, second).endswith("cmon.cnf is missing; the leader has it."),
              10)
     wait_for("its own news", lambda: "is missing" in second.status()["drift"], 10)
     second.file.write_text(TEXT.format("elsewhere"))
-    wait_for("a match", lambda: comment(third, second).endswith("Accepting heartbeats."), 10)
+    wait_for("a match", lambda: list_comment(third, second).endswith("Accepting heartbeats."), 10)
     wait_for("its own news", lambda: "files match the leader's" in second.log_text(), 10)
     assert second.log_text().count("event=drift") == 3
     third.signal(signal.SIGTERM)
@@ -81,17 +81,17 @@ def test_drifted_member_is_reported_and_ranked_last(group):
 
 @pytest.mark.deep
 def test_drifted_member_does_not_lead_with_require_match(group):
-    first, second = (member(group, i) for i in (1, 2))
+    first, second = (add_member(group, i) for i in (1, 2))
     second.file.write_text(TEXT.format("m2") + "more = 1\n")
     first.options["require_match"] = second.options["require_match"] = True
     group.init()
     first.start()
     assert group.wait_leader(15) is first
-    follow(second)
-    why = (
+    start_follower(second)
+    reason = (
         "Its files are not known to match the leader's: it does not lead. cmon.cnf differs from the leader's."
     )
-    wait_for("its reason", lambda: comment(first, second).endswith(why), 10)
+    wait_for("its reason", lambda: list_comment(first, second).endswith(reason), 10)
     refused = second.cli("switchover", "--to", second.name, "--reason", "x")
     assert (refused.returncode == 1
             and "cannot take the lease now: Its files are not known to match" in refused.stderr)

@@ -5,22 +5,22 @@ import time
 
 import pytest
 from sidecars import wait_for
-from test_endpoints import setting
+from test_endpoints import global_variable
 from test_guard import applier_held
 from test_sidecar import hook_script
 
 TTL = 6.0
 
 
-def written(member):
+def status_mtime(member):
     return (member.run / "status.json").stat().st_mtime_ns if member.status() else None
 
 
-def looks(member, count):
+def wait_member_reads(member, count):
     """Waits until it has read the members that often: it writes its status each time."""
     for _ in range(count):
-        before = written(member)
-        wait_for("another look at the members", lambda before=before: written(member) not in (None, before),
+        before = status_mtime(member)
+        wait_for("another look at the members", lambda before=before: status_mtime(member) not in (None, before),
                  10)
 
 
@@ -41,25 +41,25 @@ def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     member.start()
     lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
     lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.brake (id INT PRIMARY KEY AUTO_INCREMENT)")
-    late = lab.nodes[1]
-    wait_for("its heartbeat everywhere", lambda: heartbeat(late, member)[1] > 0, 10)
-    with setting(late, "wsrep_desync", 1):
-        with applier_held(lab, late.index):
-            incarnation, seen = heartbeat(late, member)
+    lagging = lab.nodes[1]
+    wait_for("its heartbeat everywhere", lambda: heartbeat(lagging, member)[1] > 0, 10)
+    with global_variable(lagging, "wsrep_desync", 1):
+        with applier_held(lab, lagging.index):
+            incarnation, seen = heartbeat(lagging, member)
             wait_for("heartbeats that are not applied there",
                      lambda: heartbeat(member.node, member)[1] > seen + 3, 20)
             guardian = member.guardian()
             member.kill()
-            wait_for("the end of its guardian", lambda: guardian not in [pid for pid, _ in group.left()], 10)
+            wait_for("the end of its guardian", lambda: guardian not in [pid for pid, _ in group.leftovers()], 10)
             shutil.rmtree(member.run)  # as a reboot leaves it
-            member.endpoints = [f"unix:{late.socket}"] + [
-                f"{n.address}:3306" for n in lab.nodes if n is not late]
+            member.endpoints = [f"unix:{lagging.socket}"] + [
+                f"{n.address}:3306" for n in lab.nodes if n is not lagging]
             member.start()
             wait_for("a follower", lambda: member.role() == "follower", 10)
-            looks(member, 2)
-            assert heartbeat(late, member) == (incarnation, seen)
-        wait_for("its own heartbeat", lambda: heartbeat(late, member)[0] not in (None, incarnation), 20)
-    looks(member, 3)
+            wait_member_reads(member, 2)
+            assert heartbeat(lagging, member) == (incarnation, seen)
+        wait_for("its own heartbeat", lambda: heartbeat(lagging, member)[0] not in (None, incarnation), 20)
+    wait_member_reads(member, 3)
     assert member.process.poll() is None and member.role() == "follower", member.log_text()
 
 
@@ -76,7 +76,7 @@ def test_member_is_not_elected_without_controller_endpoint(group):
     first = group.add(1, priority=200).start()
     wait_for("a follower that may lead",
              lambda: first.status().get("why_not_leader") == "Another member holds the lease.", 10)
-    with setting(first.node, "wsrep_reject_queries", "ALL"):
+    with global_variable(first.node, "wsrep_reject_queries", "ALL"):
         wait_for("its word about it", lambda: UNREACHED in first.status().get("why_not_leader", ""), 5)
         wait_for("the others' knowledge", lambda: UNREACHED in leader.cli("list").stdout, 5)
         refused = leader.cli("switchover", "--to", first.name)
@@ -99,9 +99,9 @@ def test_election_waits_for_controller_endpoint(group):
     assert member.role() == "follower" and member.node.causal(
         "SELECT epoch FROM galera_lease.lease WHERE name = %s", (group.lease,)) == ((0,),)
     assert UNREACHED in member.cli("list").stdout and UNREACHED in member.cli("status").stdout
-    said = member.cli("check").stdout
-    assert (f"this one says: {UNREACHED}" in said
-            and "until it answers, this member is not elected" in said), said
+    output = member.cli("check").stdout
+    assert (f"this one says: {UNREACHED}" in output
+            and "until it answers, this member is not elected" in output), output
     socket.symlink_to(member.node.socket)
     group.wait_leader(5)
 
@@ -122,7 +122,7 @@ def test_switchover_to_dead_member_is_refused(three):
 
 
 @pytest.fixture
-def two(group):
+def two_long_ttl(group):
     """At a ttl of 20 s, a back-off of 10 s cannot be taken for a slow machine. No server is so young that a
     free lease is watched."""
     for index in (1, 2):
@@ -134,7 +134,7 @@ def two(group):
     return group
 
 
-def begin(group):
+def start_both(group):
     first, second = group.members
     first.start()
     group.wait_leader(10)
@@ -145,25 +145,25 @@ def begin(group):
     return first, second
 
 
-def test_two_members_hand_over_without_delay(two):
+def test_two_members_hand_over_without_delay(two_long_ttl):
     """Each takes the lease at once, also the one that has just given it away."""
-    begin(two)
+    start_both(two_long_ttl)
     for count in range(2, 6):
-        leader = two.wait_leader(10)
+        leader = two_long_ttl.wait_leader(10)
         assert leader.cli("step-down").returncode == 0
-        wait_for("the next controller", lambda count=count: len(two.observer.spans()) == count, 20)
-        two.wait_leader(10, other_than=leader)
-    assert two.observer.longest_gap_s() < 4  # 0.2 s where a CPU is free
+        wait_for("the next controller", lambda count=count: len(two_long_ttl.observer.spans()) == count, 20)
+        two_long_ttl.wait_leader(10, other_than=leader)
+    assert two_long_ttl.observer.longest_gap_s() < 4  # 0.2 s where a CPU is free
 
 
-def test_old_leader_returns_when_successor_fails(two):
+def test_old_leader_returns_when_successor_fails(two_long_ttl):
     """The successor takes and releases the lease between two reads of the old leader. The old leader need not
     wait any longer."""
-    for m in two.members:
+    for m in two_long_ttl.members:
         m.options["poll"] = "2s"
-    broken = two.members[1]
+    broken = two_long_ttl.members[1]
     broken.hook["promote"] = hook_script(broken, "promote", "exit 1\n")
-    first, _ = begin(two)
+    first, _ = start_both(two_long_ttl)
     assert first.cli("step-down").returncode == 0
-    wait_for("its next controller", lambda: len(two.observer.spans()) == 2, 20)
-    assert [span[2] for span in two.observer.spans()] == [1, 3] and two.observer.longest_gap_s() < 7
+    wait_for("its next controller", lambda: len(two_long_ttl.observer.spans()) == 2, 20)
+    assert [span[2] for span in two_long_ttl.observer.spans()] == [1, 3] and two_long_ttl.observer.longest_gap_s() < 7

@@ -15,7 +15,7 @@ PROXY = pathlib.Path(__file__).resolve().parents[1] / "lib/faulty_proxy.py"
 
 
 @pytest.fixture
-def crooked(group):
+def proxied(group):
     """The first host's member reaches its own node through a proxy only, which turns as `mode` says; the
     others are as usual."""
     member = group.add(1)
@@ -29,7 +29,7 @@ def crooked(group):
     assert proxy.stdout.readline() == "ready\n"
     member.endpoints = ["127.0.0.1:3399"] + [f"{n.address}:3306" for n in group.lab.nodes[1:]]
     member.options["controller_endpoint"] = member.endpoints[1]
-    member.turn = mode.write_text
+    member.set_mode = mode.write_text
     group.init()
     yield member
     group.end()  # while the proxy still does what the test ended with
@@ -41,7 +41,7 @@ def in_use(member):
     return [e["endpoint"] for e in member.status().get("endpoints", []) if e["in_use"]]
 
 
-def elsewhere(member, first):
+def uses_other_than(member, first):
     used = in_use(member)  # once: the file may change meanwhile
     return bool(used) and used[0] != first
 
@@ -51,91 +51,91 @@ def error_of(member, endpoint):
     return next((e["error"] for e in member.status().get("endpoints", []) if e["endpoint"] == endpoint), "")
 
 
-def says(member, endpoint):
+def logged_error(member, endpoint):
     return f"endpoint={endpoint} error=" in member.log_text()
 
 
-def terminate_at_once(member, limit):
+def assert_exits_within(member, limit):
     """Demote and release included; the database is not waited for."""
-    begun = time.monotonic()
+    started = time.monotonic()
     assert member.terminate() == 0
-    assert time.monotonic() - begun < limit
+    assert time.monotonic() - started < limit
 
 
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
-def test_leader_switches_away_from_faulty_endpoint(crooked, group, mode):
-    crooked.start()
+def test_leader_switches_away_from_faulty_endpoint(proxied, group, mode):
+    proxied.start()
     group.wait_leader(10)
-    wait_for("the first endpoint", lambda: in_use(crooked) == crooked.endpoints[:1], 5)
-    crooked.turn(mode)
-    wait_for("another endpoint", lambda: elsewhere(crooked, crooked.endpoints[0]), 5)
+    wait_for("the first endpoint", lambda: in_use(proxied) == proxied.endpoints[:1], 5)
+    proxied.set_mode(mode)
+    wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 5)
     time.sleep(TTL / 2)  # past the deadline that it had when this began
-    assert crooked.role() == "leader"
+    assert proxied.role() == "leader"
     assert [span[2] for span in group.observer.spans()] == [1]
-    assert says(crooked, crooked.endpoints[0])
-    terminate_at_once(crooked, 4)
+    assert logged_error(proxied, proxied.endpoints[0])
+    assert_exits_within(proxied, 4)
 
 
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
-def test_follower_takes_over_despite_faulty_endpoint(crooked, group, mode):
+def test_follower_takes_over_despite_faulty_endpoint(proxied, group, mode):
     leader = group.add(2).start()
     group.wait_leader(10)
-    crooked.turn(mode)
-    crooked.start()
+    proxied.set_mode(mode)
+    proxied.start()
     wait_for("a follower",
-             lambda: crooked.role() == "follower" and crooked.status().get("holder") == leader.name, 8)
+             lambda: proxied.role() == "follower" and proxied.status().get("holder") == leader.name, 8)
     killed = boottime_ns()
     leader.kill()
     group.wait_leader(TTL + 6, other_than=leader)
     start = wait_for("its controller", lambda: group.observer.spans()[1:], 5)[0]
-    assert start[0] == crooked.name
+    assert start[0] == proxied.name
     assert (start[3] - killed) / 1e9 < TTL * 1.01 + 3.5
-    terminate_at_once(crooked, 4)
+    assert_exits_within(proxied, 4)
 
 
-def test_follower_does_not_wait_for_silent_endpoint(crooked, group):
+def test_follower_does_not_wait_for_silent_endpoint(proxied, group):
     """It counts the ttl from its first sight of the last renewal, so each second without a read delays a
     failover."""
     leader = group.add(2).start()
     group.wait_leader(10)
-    crooked.options |= {"ttl": "60s", "renew": "500ms", "poll": "500ms"}  # an endpoint may be silent for 24 s
-    crooked.start()
+    proxied.options |= {"ttl": "60s", "renew": "500ms", "poll": "500ms"}  # an endpoint may be silent for 24 s
+    proxied.start()
     wait_for(
         "a follower",
-        lambda: crooked.status().get("holder") == leader.name and in_use(crooked) == crooked.endpoints[:1], 8)
-    crooked.turn("silent")
-    wait_for("another endpoint", lambda: elsewhere(crooked, crooked.endpoints[0]), 10, strict=True)
-    crooked.turn("pass")
-    crooked.terminate()
+        lambda: proxied.status().get("holder") == leader.name and in_use(proxied) == proxied.endpoints[:1], 8)
+    proxied.set_mode("silent")
+    wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 10, strict=True)
+    proxied.set_mode("pass")
+    proxied.terminate()
 
 
 @pytest.mark.deep
-def test_leader_fails_back_to_first_endpoint(crooked, group):
+def test_leader_fails_back_to_first_endpoint(proxied, group):
     """Not before about three ttl have passed, and without a new epoch."""
-    crooked.options["ttl"] = "5s"
-    crooked.start()
+    proxied.options["ttl"] = "5s"
+    proxied.start()
     group.wait_leader(10)
-    crooked.turn("reset")
-    wait_for("another endpoint", lambda: elsewhere(crooked, crooked.endpoints[0]), 5)
+    proxied.set_mode("reset")
+    wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 5)
     moved = time.monotonic()
-    crooked.turn("pass")
+    proxied.set_mode("pass")
     # a look that meets a renewal is repeated 16 s later
-    wait_for("the first endpoint", lambda: in_use(crooked) == crooked.endpoints[:1], 60)
+    wait_for("the first endpoint", lambda: in_use(proxied) == proxied.endpoints[:1], 60)
     assert time.monotonic() - moved > 12
     time.sleep(1)
-    assert in_use(crooked) == crooked.endpoints[:1]
+    assert in_use(proxied) == proxied.endpoints[:1]
     assert [span[2] for span in group.observer.spans()] == [1]
 
 
 @contextlib.contextmanager
-def setting(node, name, bad):
+def global_variable(node, name, bad):
     good = node.query(f"SELECT @@{name}")[0][0]
     node.query(f"SET GLOBAL {name} = %s", (bad,))
     try:
         yield
     finally:
         # with max_connections the last ones may not have ended yet
-        node.insist(f"SET GLOBAL {name} = %s", (good,))
+        node.query_retry(f"SET GLOBAL {name} = %s", (good,))
 
 
 def kill_sessions(nodes):
@@ -148,50 +148,50 @@ def kill_sessions(nodes):
 @pytest.mark.parametrize("name, bad, error", [("wsrep_reject_queries", "ALL", 1047), ("read_only", 1, 1290)])
 def test_leader_stays_when_its_node_refuses_writes(three, name, bad, error):
     leader = three.leader()
-    with setting(leader.node, name, bad):
-        wait_for("another endpoint", lambda: elsewhere(leader, f"unix:{leader.node.socket}"), 5)
+    with global_variable(leader.node, name, bad):
+        wait_for("another endpoint", lambda: uses_other_than(leader, f"unix:{leader.node.socket}"), 5)
         time.sleep(TTL / 2)
         assert three.leader() is leader
         assert f"endpoint=unix:{leader.node.socket} error={error}" in leader.log_text()
         assert [span[2] for span in three.observer.spans()] == [1]
-        terminate_at_once(leader, 4)
+        assert_exits_within(leader, 4)
 
 
 def test_verbs_write_through_writable_endpoint(group):
     """The first endpoint refuses writes, or may lag without limit. If there is no other endpoint, its error
     is reported."""
-    leader, asked = group.add(1), group.add(2)
+    leader, client = group.add(1), group.add(2)
     group.init()
     leader.start()
     group.wait_leader(10)
-    words = ("hold", "--for", "20s", "--reason", "test")
+    args = ("hold", "--for", "20s", "--reason", "test")
 
     def newest_is_from(node):
         """Each node gives its requests numbers of its own."""
         newest = max(
-            n.query("SELECT MAX(id) FROM galera_lease.request")[0][0] for n in (leader.node, asked.node))
+            n.query("SELECT MAX(id) FROM galera_lease.request")[0][0] for n in (leader.node, client.node))
         step, first = node.query("SELECT @@auto_increment_increment, @@auto_increment_offset")[0]
         return step > 1 and (newest - first) % step == 0
 
-    def through(*endpoints):
-        asked.endpoints = endpoints
-        asked.write_config()
+    def use_endpoints(*endpoints):
+        client.endpoints = endpoints
+        client.write_config()
 
-    through(f"unix:{asked.node.socket}", f"unix:{leader.node.socket}")
-    with setting(asked.node, "read_only", 1):
-        done = asked.cli(*words)
+    use_endpoints(f"unix:{client.node.socket}", f"unix:{leader.node.socket}")
+    with global_variable(client.node, "read_only", 1):
+        done = client.cli(*args)
         assert done.returncode == 0 and "done" in done.stdout, done.stdout + done.stderr
-        through(f"unix:{asked.node.socket}", f"unix:{asked.dir}/none")
-        refused = asked.cli(*words)
+        use_endpoints(f"unix:{client.node.socket}", f"unix:{client.dir}/none")
+        refused = client.cli(*args)
         assert refused.returncode == 1 and "--read-only" in refused.stderr, refused.stdout + refused.stderr
-    through(f"unix:{asked.node.socket}", f"unix:{leader.node.socket}")
-    with setting(asked.node, "wsrep_desync", 1):
-        done = asked.cli("step-down")
+    use_endpoints(f"unix:{client.node.socket}", f"unix:{leader.node.socket}")
+    with global_variable(client.node, "wsrep_desync", 1):
+        done = client.cli("step-down")
         assert done.returncode == 0 and "done" in done.stdout, done.stdout + done.stderr
     assert newest_is_from(leader.node)
     group.wait_leader(10)
     # well again, it is the first
-    assert asked.cli(*words, "--no-wait").returncode == 0 and newest_is_from(asked.node)
+    assert client.cli(*args, "--no-wait").returncode == 0 and newest_is_from(client.node)
 
 
 def test_member_leads_when_first_endpoint_is_full(group, lab):
@@ -200,7 +200,7 @@ def test_member_leads_when_first_endpoint_is_full(group, lab):
     member.options["controller_endpoint"] = member.endpoints[1]
     group.init()
     others = []
-    with setting(member.node, "max_connections", 10):
+    with global_variable(member.node, "max_connections", 10):
         try:
             with contextlib.suppress(pymysql.MySQLError):
                 while True:
@@ -209,7 +209,7 @@ def test_member_leads_when_first_endpoint_is_full(group, lab):
             group.wait_leader(10)
             assert in_use(member)[0] in member.endpoints[1:]  # the second, unless it is slow
             assert f"endpoint={member.endpoints[0]} error=1040" in member.log_text()
-            terminate_at_once(member, 4)
+            assert_exits_within(member, 4)
         finally:
             for connection in others:
                 connection.close()
@@ -224,11 +224,11 @@ def test_leader_stays_when_its_node_is_full(group):
     group.init().start()
     group.wait_leader(10)
     others = [member.node.connect() for _ in range(12)]
-    with setting(member.node, "max_connections", 10):
+    with global_variable(member.node, "max_connections", 10):
         try:
             with others[0].cursor() as cursor:
                 cursor.execute("KILL USER sidecar@localhost")
-            wait_for("another endpoint", lambda: elsewhere(member, f"unix:{member.node.socket}"), 5)
+            wait_for("another endpoint", lambda: uses_other_than(member, f"unix:{member.node.socket}"), 5)
             wait_for("its try to go back",
                      lambda: "Too many connections" in error_of(member, f"unix:{member.node.socket}"), 45)
             assert member.role() == "leader"
@@ -284,4 +284,4 @@ def test_member_follows_if_password_is_wrong_at_start(group, passwords):
     group.start()
     wait_for("its complaint", lambda: "error=1045" in member.log_text(), 5)
     wait_for("a follower", lambda: member.role() == "follower", 5)
-    terminate_at_once(member, 2)
+    assert_exits_within(member, 2)

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 
 import pytest
-from observer import spans, stopped, watched
+from observer import spans, wait_stopped, wait_watched
 from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for
 
 TTL = 6.0
@@ -22,7 +22,7 @@ def cgroup_mount_point():
     raise AssertionError("no cgroup v2 on this machine")
 
 
-def clean(ticker, ticks, *options):
+def without_environment(ticker, ticks, *options):
     """The ticker command, with only the epoch in its environment. Its file is opened beforehand, because
     other users cannot reach the path. The name at the end lets the cleanup find the process."""
     return " ".join([
@@ -38,33 +38,33 @@ def as_user(command):
 # What the controller's command does, as a shell script.
 FORMS = {
     "su":
-    lambda ticker, ticks, cgroup: f"exec {as_user(clean(ticker, ticks))}", "daemon":
-    lambda ticker, ticks, cgroup: f"exec {clean(ticker, ticks, '--stubborn')}", "login":
-    lambda ticker, ticks, cgroup: f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(clean(ticker, ticks))}",
+    lambda ticker, ticks, cgroup: f"exec {as_user(without_environment(ticker, ticks))}", "daemon":
+    lambda ticker, ticks, cgroup: f"exec {without_environment(ticker, ticks, '--stubborn')}", "login":
+    lambda ticker, ticks, cgroup: f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(without_environment(ticker, ticks))}",
     "all":
     lambda ticker, ticks, cgroup:
-    f"echo 0 >{cgroup}/cgroup.procs; {as_user(clean(ticker, ticks, '--stubborn'))} &",}
+    f"echo 0 >{cgroup}/cgroup.procs; {as_user(without_environment(ticker, ticks, '--stubborn'))} &",}
 
 
 @pytest.fixture
 def session_cgroup(lab):
     """As logind makes one for each login."""
-    folder = cgroup_mount_point() / f"galera-lease-test-{lab.tag}.scope"
-    folder.mkdir(exist_ok=True)
-    yield folder
-    wait_for("an empty session", lambda: "populated 0" in (folder / "cgroup.events").read_text(), 10)
-    folder.rmdir()
+    directory = cgroup_mount_point() / f"galera-lease-test-{lab.tag}.scope"
+    directory.mkdir(exist_ok=True)
+    yield directory
+    wait_for("an empty session", lambda: "populated 0" in (directory / "cgroup.events").read_text(), 10)
+    directory.rmdir()
 
 
 @pytest.fixture(scope="module")
 def ticker():
     """Where every user may execute it."""
-    with tempfile.TemporaryDirectory() as folder:
-        pathlib.Path(folder).chmod(0o755)
-        yield shutil.copy(TICKER, folder)
+    with tempfile.TemporaryDirectory() as directory:
+        pathlib.Path(directory).chmod(0o755)
+        yield shutil.copy(TICKER, directory)
 
 
-def escapes(member, ticker, form, cgroup):
+def use_escaping_controller(member, ticker, form, cgroup):
     member.ticks.touch()
     member.ticks.chmod(0o666)
     script = member.dir / "controller"
@@ -73,14 +73,14 @@ def escapes(member, ticker, form, cgroup):
     member.command = str(script)
 
 
-def killed_for_good(group, leader):
+def kill_sidecar(group, leader):
     leader.kill()
-    stopped(group, 2)
+    wait_stopped(group, 2)
 
 
 def cut_off(group, leader):
     leader.node.cut()
-    stopped(group, TTL + 1)
+    wait_stopped(group, TTL + 1)
 
 
 def step_down(group, leader):
@@ -88,51 +88,51 @@ def step_down(group, leader):
     assert done.returncode == 0, done.stderr
 
 
-ENDS = {"killed": killed_for_good, "cut_off": cut_off, "step_down": step_down}
+FAULTS = {"killed": kill_sidecar, "cut_off": cut_off, "step_down": step_down}
 
 
-def reign_ends(group, ticker, form, cgroup, end, options):
+def run_failover(group, ticker, form, cgroup, end, options):
     for index in (1, 2):
-        escapes(group.add(index, **options), ticker, form, cgroup)
+        use_escaping_controller(group.add(index, **options), ticker, form, cgroup)
     group.init().start()
     leader = group.wait_leader(10)
     wait_for("its controller", lambda: spans(group), 5)
-    watched(group)
-    ENDS[end](group, leader)
+    wait_watched(group)
+    FAULTS[end](group, leader)
     group.wait_leader(20, other_than=leader)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
     # The fixture checks that the controllers did not overlap, and that no process is left.
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("end", ENDS)
+@pytest.mark.parametrize("end", FAULTS)
 def test_fully_detached_controller_is_stopped(session_cgroup, group, ticker, end):
     """In the background, in another session, another cgroup, as another user, without its environment, deaf
     to TERM."""
-    reign_ends(group, ticker, "all", session_cgroup, end, {})
+    run_failover(group, ticker, "all", session_cgroup, end, {})
 
 
 @pytest.mark.deep
 @pytest.mark.full
-@pytest.mark.parametrize("end", ENDS)
+@pytest.mark.parametrize("end", FAULTS)
 @pytest.mark.parametrize("form", ["su", "daemon", "login"])
 def test_detached_controller_is_stopped_without_cgroups(session_cgroup, group, ticker, form, end):
     """The sidecar cannot create cgroups, as with cgroup v1 or in an unprivileged container."""
-    reign_ends(group, ticker, form, session_cgroup, end, {"cgroup": "off"})
+    run_failover(group, ticker, form, session_cgroup, end, {"cgroup": "off"})
 
 
 def test_controller_ends_when_supervisor_is_killed(session_cgroup, group, ticker):
     """Killing the supervisor or the standby ends the controller, and nothing else."""
     m = group.add(1, restarts=2)
-    escapes(m, ticker, "all", session_cgroup)
+    use_escaping_controller(m, ticker, "all", session_cgroup)
     group.init().start()
     group.wait_leader(10)
     for which, epoch in ((2, 1), (4, 2)):  # fields of the record: the supervisor's number, the standby's
         wait_for("a controller", lambda e=epoch: len(spans(group)) == e, 10)
-        watched(group)
+        wait_watched(group)
         record = (m.run / "controller.0").read_text().split()
         subprocess.run(["kill", "-9", record[which]], check=True)
-        stopped(group, 2)
+        wait_stopped(group, 2)
     wait_for("the third", lambda: len(spans(group)) == 3, 10)
     assert m.role() == "leader"
 
@@ -143,7 +143,7 @@ def test_controller_death_is_noticed_at_once(group):
     group.init().start()
     group.wait_leader(10)
     (_, pid, _, _, _), = wait_for("its controller", lambda: spans(group), 5)
-    watched(group)
+    wait_watched(group)
     killed = boottime_ns()
     subprocess.run(["kill", "-9", str(pid)], check=True)
     second = wait_for("the next start", lambda: spans(group)[1:], 5)[0]
@@ -185,7 +185,7 @@ esac
         m.hook = dict.fromkeys(m.hook, str(script))
     group.init().start()
     leader = group.wait_leader(10)
-    watched(group)
+    wait_watched(group)
     step_down(group, leader)
     assert "hook-output" not in leader.log_text()
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
@@ -217,13 +217,13 @@ def test_controller_is_stopped_at_process_limit(group, lab):
     m.start()
     group.wait_leader(20)
     wait_for("its controller", lambda: spans(group), 10)
-    watched(group)
+    wait_watched(group)
     m.binary = LIBEXEC.parent / "cli/galera-lease"
     wait_for("nothing can be forked", lambda: "cannot fork" in (m.run / "controller.log").read_text().lower(),
              10)
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     m.node.cut()
-    stopped(group, TTL + 1)
+    wait_stopped(group, TTL + 1)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 20)
     m.signal(signal.SIGTERM)

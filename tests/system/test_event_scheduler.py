@@ -7,13 +7,13 @@ import time
 import pytest
 from sidecars import ROOT, wait_for
 
-HOOK = ROOT / "hooks/event-scheduler"
+SCHEDULER_HOOK = ROOT / "hooks/event-scheduler"
 RUNNING, STOPPED = 0, 3
 GRANTS = "SUPER, SET USER, PROCESS, CONNECTION ADMIN, EVENT"
 
 
 @pytest.fixture
-def events(lab):
+def event_schema(lab):
     """A schema in which events note on which node they run."""
     lab.repair()
     node = lab.nodes[0]
@@ -26,7 +26,7 @@ def events(lab):
     node.query("DROP DATABASE ev")
 
 
-def every_second(node, name="ev.tick", body="INSERT INTO ev.t (node, at) VALUES (@@wsrep_node_name, NOW(3))"):
+def create_event(node, name="ev.tick", body="INSERT INTO ev.t (node, at) VALUES (@@wsrep_node_name, NOW(3))"):
     node.query(f"CREATE EVENT {name} ON SCHEDULE EVERY 1 SECOND DO {body}")
 
 
@@ -40,21 +40,21 @@ def statuses(node):
         node.query("SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME), STATUS FROM information_schema.EVENTS"))
 
 
-def hook(node, kind, folder, budget_ms=3000, run_dir=None, **conf):
+def run_scheduler_hook(node, kind, directory, budget_ms=3000, run_dir=None, **conf):
     settings = {"SOCKET": str(node.socket)} | conf
-    (folder / "event-scheduler.conf").write_text("".join(f'{k}="{v}"\n' for k, v in settings.items()))
+    (directory / "event-scheduler.conf").write_text("".join(f'{k}="{v}"\n' for k, v in settings.items()))
     environment = {
         "PATH": os.environ["PATH"], "LANG": "C.UTF-8", "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR":
-        str(folder), "GALERA_LEASE_BUDGET_MS": str(budget_ms)}
+        str(directory), "GALERA_LEASE_BUDGET_MS": str(budget_ms)}
     if run_dir:  # promote stores per-host state there; some tests use one folder for several hosts
         environment["GALERA_LEASE_RUNDIR"] = str(run_dir)
-    return subprocess.run([str(HOOK)], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    return subprocess.run([str(SCHEDULER_HOOK)], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=20)
 
 
-def test_promote_enables_events_and_keeps_definitions(events, tmp_path):
+def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
     """With an account that has no more than the script's comment asks for."""
-    first, second, third = events.nodes
+    first, second, third = event_schema.nodes
     first.query("CREATE USER ev_switch@localhost IDENTIFIED BY 'x'")
     first.query(f"GRANT {GRANTS} ON *.* TO ev_switch@localhost")
     first.query("CREATE USER `o'd@d``user`@localhost IDENTIFIED BY 'x'")
@@ -62,7 +62,7 @@ def test_promote_enables_events_and_keeps_definitions(events, tmp_path):
     cnf = tmp_path / "cnf"
     cnf.write_text("[client]\nuser=ev_switch\npassword=x\n")
     try:
-        every_second(first)
+        create_event(first)
         with first.connect() as c, c.cursor() as cursor:
             cursor.execute("SET sql_mode = 'ANSI_QUOTES', time_zone = '+03:00'")
             cursor.execute(
@@ -76,114 +76,114 @@ def test_promote_enables_events_and_keeps_definitions(events, tmp_path):
             " EVENT_COMMENT, CHARACTER_SET_CLIENT, COLLATION_CONNECTION, DATABASE_COLLATION"))
         before = first.query(f"SELECT {columns} FROM information_schema.EVENTS ORDER BY 1")
         assert len(before) == 3
-        assert hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
-        done = hook(second, "promote", tmp_path, DEFAULTS_FILE=cnf)
+        assert run_scheduler_hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
+        done = run_scheduler_hook(second, "promote", tmp_path, DEFAULTS_FILE=cnf)
         assert done.returncode == 0, done.stdout
-        assert hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == RUNNING
-        assert hook(first, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
+        assert run_scheduler_hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == RUNNING
+        assert run_scheduler_hook(first, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
         assert second.query(f"SELECT {columns} FROM information_schema.EVENTS ORDER BY 1") == before
         assert statuses(second) == {
             "ev.tick": "ENABLED", "ev.a\\b`c\n'd": "ENABLED", "ev.off": "SLAVESIDE_DISABLED"}
         assert statuses(third)["ev.tick"] == statuses(first)["ev.tick"] == "SLAVESIDE_DISABLED"
         wait_for("an event", lambda: ran_on(second), 5)
         assert ran_on(second, "1 HOUR") == {"n2"}
-        done = hook(second, "fence", tmp_path, DEFAULTS_FILE=cnf)
+        done = run_scheduler_hook(second, "fence", tmp_path, DEFAULTS_FILE=cnf)
         assert done.returncode == 0, done.stdout
-        assert hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
+        assert run_scheduler_hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
     finally:
         first.query("DROP USER ev_switch@localhost, `o'd@d``user`@localhost")
 
 
 @pytest.mark.parametrize("kind, least, most", [("demote", 2.0, 4), ("fence", 0, 2)])
-def test_stop_ends_running_events(events, tmp_path, kind, least, most):
-    node = events.nodes[1]
-    every_second(node, "ev.slow", "BEGIN DO SLEEP(60); INSERT INTO ev.t (node) VALUES ('late'); END")
-    assert hook(node, "promote", tmp_path).returncode == 0
+def test_stop_ends_running_events(event_schema, tmp_path, kind, least, most):
+    node = event_schema.nodes[1]
+    create_event(node, "ev.slow", "BEGIN DO SLEEP(60); INSERT INTO ev.t (node) VALUES ('late'); END")
+    assert run_scheduler_hook(node, "promote", tmp_path).returncode == 0
     wait_for("the event",
              lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
              5)
     node.query("SET GLOBAL event_scheduler = OFF")  # as a person would
-    assert hook(node, "check", tmp_path).returncode == RUNNING  # not stopped while an event is running
+    assert run_scheduler_hook(node, "check", tmp_path).returncode == RUNNING  # not stopped while an event is running
     start = time.monotonic()
-    done = hook(node, kind, tmp_path)
+    done = run_scheduler_hook(node, kind, tmp_path)
     took = time.monotonic() - start
     assert done.returncode == 0 and least <= took <= most, done.stdout
-    assert hook(node, "check", tmp_path).returncode == STOPPED
+    assert run_scheduler_hook(node, "check", tmp_path).returncode == STOPPED
     assert not node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'")
     assert node.query("SELECT COUNT(*) FROM ev.t") == ((0,),)
 
 
-def test_demote_lets_short_events_finish(events, tmp_path):
-    node = events.nodes[1]
+def test_demote_lets_short_events_finish(event_schema, tmp_path):
+    node = event_schema.nodes[1]
     node.query("CREATE EVENT ev.short ON SCHEDULE AT NOW() ON COMPLETION PRESERVE DO BEGIN DO SLEEP(1);"
                " INSERT INTO ev.t (node) VALUES ('done'); END")
-    assert hook(node, "promote", tmp_path).returncode == 0
+    assert run_scheduler_hook(node, "promote", tmp_path).returncode == 0
     wait_for("the event",
              lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
              5)
-    assert hook(node, "demote", tmp_path).returncode == 0
+    assert run_scheduler_hook(node, "demote", tmp_path).returncode == 0
     assert node.query("SELECT COUNT(*) FROM ev.t") == ((1,),)
 
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_only_dead_server_counts_as_stopped(events, tmp_path):
-    node = events.nodes[1]
-    every_second(node)
-    assert hook(node, "promote", tmp_path).returncode == 0
+def test_only_dead_server_counts_as_stopped(event_schema, tmp_path):
+    node = event_schema.nodes[1]
+    create_event(node)
+    assert run_scheduler_hook(node, "promote", tmp_path).returncode == 0
     node.signal(signal.SIGSTOP)
     try:
         for kind in ("check", "fence"):
             with pytest.raises(subprocess.TimeoutExpired):  # the budget ends it: that is not "stopped"
                 subprocess.run(
-                    [str(HOOK)], timeout=2, env={
+                    [str(SCHEDULER_HOOK)], timeout=2, env={
                         "PATH": os.environ["PATH"], "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR":
                         str(tmp_path), "GALERA_LEASE_BUDGET_MS": "2000"})
     finally:
         node.signal(signal.SIGCONT)
     node.wait_synced()
-    assert hook(node, "check", tmp_path).returncode == RUNNING
+    assert run_scheduler_hook(node, "check", tmp_path).returncode == RUNNING
     node.kill()
-    assert hook(node, "check", tmp_path).returncode == STOPPED
-    assert hook(node, "demote", tmp_path).returncode == 0
-    refused = hook(node, "promote", tmp_path)
+    assert run_scheduler_hook(node, "check", tmp_path).returncode == STOPPED
+    assert run_scheduler_hook(node, "demote", tmp_path).returncode == 0
+    refused = run_scheduler_hook(node, "promote", tmp_path)
     assert refused.returncode == 1 and "2002" in refused.stdout
-    assert hook(events.nodes[0], "check", tmp_path, DEFAULTS_FILE="/nowhere").returncode == 1
+    assert run_scheduler_hook(event_schema.nodes[0], "check", tmp_path, DEFAULTS_FILE="/nowhere").returncode == 1
 
 
-def test_events_are_stopped_despite_broken_config(events, tmp_path):
+def test_events_are_stopped_despite_broken_config(event_schema, tmp_path):
     """Events run on a server that the file does not name any more: they are seen, and stopped."""
-    node = events.nodes[1]
-    every_second(node)
+    node = event_schema.nodes[1]
+    create_event(node)
 
     def run(kind, socket):
-        return hook(node, kind, tmp_path, run_dir=tmp_path, SOCKET=socket)
+        return run_scheduler_hook(node, kind, tmp_path, run_dir=tmp_path, SOCKET=socket)
 
-    spoilt = f"{node.socket}k"
-    never = run("check", spoilt)
+    wrong_socket = f"{node.socket}k"
+    never = run("check", wrong_socket)
     assert never.returncode == 1 and "no server has ever answered" in never.stdout
     assert run("promote", node.socket).returncode == 0
-    assert run("check", spoilt).returncode == RUNNING
-    assert run("demote", spoilt).returncode == 0
+    assert run("check", wrong_socket).returncode == RUNNING
+    assert run("demote", wrong_socket).returncode == 0
     assert node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),)
-    assert run("check", spoilt).returncode == STOPPED
-    assert run("promote", spoilt).returncode == 1
+    assert run("check", wrong_socket).returncode == STOPPED
+    assert run("promote", wrong_socket).returncode == 1
     assert node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),)
 
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_events_run_on_leaders_node_only(events, three):
-    lab = events
+def test_events_run_on_leaders_node_only(event_schema, three):
+    lab = event_schema
     three.end()
     for m in three.members:
-        m.hook = {kind: str(HOOK) for kind in m.hook}
+        m.hook = {kind: str(SCHEDULER_HOOK) for kind in m.hook}
         m.options["ttl"] = "12s"  # a client starts in each hook, and wants its share of K
         (m.state / "event-scheduler.conf").write_text(f'SOCKET="{m.node.socket}"\n')
         m.start()
     first = three.wait_leader(20)
-    every_second(lab.nodes[0])  # wherever it is made
-    every_second(first.node, "ev.tock")
+    create_event(lab.nodes[0])  # wherever it is made
+    create_event(first.node, "ev.tock")
     wait_for("events of the leader's node", lambda: ran_on(lab.nodes[0]) == {first.node.name}, 10)
 
     # The leader's host is cut off: its node is non-Primary, and its scheduler is off before another's is on.

@@ -8,9 +8,9 @@ import sys
 import time
 
 import pytest
-from observer import spans, stopped, watched
+from observer import spans, wait_stopped, wait_watched
 from sidecars import BUILD, LIBEXEC, boottime_ns, wait_for
-from test_endpoints import terminate_at_once
+from test_endpoints import assert_exits_within
 from test_guard import applier_held
 
 TTL = 6.0
@@ -19,10 +19,10 @@ TTL = 6.0
 def test_controller_stops_without_quorum(three, lab):
     """All nodes are isolated: they answer, but cannot commit. The leader stops in time. Later a member leads
     again without help."""
-    watched(three)
+    wait_watched(three)
     for node in lab.nodes:
         node.cut()
-    stopped(three, TTL + 1)
+    wait_stopped(three, TTL + 1)
     assert three.leader() is None
     for node in lab.nodes:
         node.heal()
@@ -34,7 +34,7 @@ def test_leader_stays_when_commit_outcome_is_unknown(three, lab):
     """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The
     nonce resolves them."""
     leader = three.leader()
-    watched(three)
+    wait_watched(three)
     rules = ("add table inet deaf; add chain inet deaf incoming { type filter hook input priority 0; };"
              "add rule inet deaf incoming tcp dport 4567 drop;"
              "add rule inet deaf incoming tcp sport 4567 drop")
@@ -50,7 +50,7 @@ def test_leader_stays_when_commit_outcome_is_unknown(three, lab):
         subprocess.run([*nft, "delete table inet deaf"], check=True)
 
 
-def without_pulses(group):
+def disable_pulses(group):
     """Returns the leader, which no longer survives a write stall."""
     leader = group.leader()
     leader.options["stall_timeout"] = 0
@@ -63,8 +63,8 @@ def without_pulses(group):
 def test_controller_stops_in_long_flow_control(three, lab):
     """Flow control stops every write of the cluster, on every endpoint: a clean step-down, and back
     afterwards."""
-    leader = without_pulses(three)
-    watched(three)
+    leader = disable_pulses(three)
+    wait_watched(three)
     other = next(n for n in lab.nodes if n is not leader.node)
     lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
     lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.brake (id INT PRIMARY KEY AUTO_INCREMENT)")
@@ -76,7 +76,7 @@ def test_controller_stops_in_long_flow_control(three, lab):
             "CREATE DATABASE IF NOT EXISTS app; CREATE TABLE IF NOT EXISTS app.fill (id INT PRIMARY KEY "
             "AUTO_INCREMENT);"
             + "INSERT INTO app.fill VALUES ();" * 400], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        stopped(three, 2 * TTL)
+        wait_stopped(three, 2 * TTL)
         assert "reason=deadline" in leader.log_text()
     filler.wait(60)
     three.wait_leader(30)
@@ -88,9 +88,9 @@ def long_ddl(node, seconds):
     for it."""
     work = "SHA2(REPEAT('x', 8000000), 512)"
     with node.connect() as connection, connection.cursor() as cursor:
-        begun = time.monotonic()
+        started = time.monotonic()
         cursor.execute(f"SELECT BENCHMARK(5, {work})")
-        rows = int(seconds / ((time.monotonic() - begun) / 5)) + 1
+        rows = int(seconds / ((time.monotonic() - started) / 5)) + 1
         cursor.execute("CREATE DATABASE IF NOT EXISTS app")
         cursor.execute("CREATE OR REPLACE TABLE app.long_ddl (id INT PRIMARY KEY, x VARBINARY(1) NOT NULL)")
         cursor.execute("INSERT INTO app.long_ddl VALUES " + ", ".join(f"({i}, 'x')" for i in range(rows)))
@@ -105,10 +105,10 @@ def long_ddl(node, seconds):
 @pytest.mark.full
 def test_controller_stops_in_long_ddl(three, lab):
     """The controller stops in time, no controllers overlap, and a member leads again without help."""
-    leader = without_pulses(three)
-    watched(three)
+    leader = disable_pulses(three)
+    wait_watched(three)
     ddl = long_ddl(next(n for n in lab.nodes if n is not leader.node), 1.5 * TTL)
-    stopped(three, 2 * TTL)
+    wait_stopped(three, 2 * TTL)
     assert ddl.poll() is None  # it was this that stopped the writes
     assert "reason=deadline" in leader.log_text()
     assert ddl.wait(120) == 0
@@ -136,7 +136,7 @@ def test_sidecar_waits_for_quorum_at_start(group, lab):
             lambda m=m: "no quorum" in m.status().get("why_not_leader", "") or m.status().get("last_error"),
             15)
         assert m.role() in ("boot", "follower")
-    terminate_at_once(second, 4)
+    assert_exits_within(second, 4)
     for node in lab.nodes:
         node.heal()
     assert group.wait_leader(30) is first
@@ -151,7 +151,7 @@ def clocks_with(environment):
     return map(float, done.stdout.split())
 
 
-def guardian_in(environment, member):
+def wrap_guardian(environment, member):
     """The sidecar does not pass its environment to the guardian, so this sets it."""
     libexec = member.dir / "libexec"
     libexec.mkdir()
@@ -179,7 +179,7 @@ def test_wall_clock_jump_does_not_affect_lease(group):
         offsets.append(offset)
         m.environment = {
             "LD_PRELOAD": str(BUILD / "tests/lib/libwallclock.so"), "WALLCLOCK_OFFSET": str(offset)}
-        guardian_in(m.environment, m)
+        wrap_guardian(m.environment, m)
     group.init().start()
     leader = group.wait_leader(10)
     for change in ("3600", "-3600", "0"):

@@ -13,26 +13,26 @@ RUNNING, STOPPED = 0, 3
 
 
 class Host:
-    def __init__(self, net, name, address, folder):
+    def __init__(self, net, name, address, directory):
         self.ns = f"{net.prefix}{name}"
-        self.dir = folder / name
+        self.dir = directory / name
         self.dir.mkdir()
         self.conf = self.dir / "floating-ip.conf"
         sh("ip", "netns", "add", self.ns)
-        net.spaces.append(self.ns)
+        net.namespaces.append(self.ns)
         sh("ip", "link", "add", f"{self.ns}v", "type", "veth", "peer", "name", "eth0", "netns", self.ns)
         sh("ip", "link", "set", f"{self.ns}v", "netns", net.switch)
         sh("nsenter", f"--net=/run/netns/{net.switch}", "ip", "link", "set", f"{self.ns}v", "master", "br0",
            "up")
-        for words in ("link set lo up", "link set eth0 up", f"addr add {address}/24 dev eth0"):
-            self.ip(*words.split())
+        for text in ("link set lo up", "link set eth0 up", f"addr add {address}/24 dev eth0"):
+            self.ip(*text.split())
         self.mac = self.ip("-o", "link", "show", "eth0").split("link/ether ")[1].split()[0]
 
     def inside(self, *command):
         return ["nsenter", f"--net=/run/netns/{self.ns}", *command]
 
-    def ip(self, *words):
-        return sh(*self.inside("ip", *words))
+    def ip(self, *text):
+        return sh(*self.inside("ip", *text))
 
     def configure(self, address="10.9.8.100/24", interface="eth0"):
         self.conf.write_text(f'ADDRESS="{address}"\nINTERFACE="{interface}"\n')
@@ -48,29 +48,29 @@ class Host:
 
 
 class Net:
-    def __init__(self, folder):
+    def __init__(self, directory):
         self.prefix = f"glf{os.getpid()}"
         self.switch = f"{self.prefix}s"
-        self.spaces = [self.switch]
+        self.namespaces = [self.switch]
         sh("ip", "netns", "add", self.switch)
         sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", "link", "add", "br0", "type", "bridge")
         sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", "link", "set", "br0", "up")
-        self.a, self.b, self.neighbour = (Host(self, n, f"10.9.8.{i}", folder)
+        self.a, self.b, self.neighbour = (Host(self, n, f"10.9.8.{i}", directory)
                                           for i, n in enumerate("abn", 1))
         for host in (self.a, self.b):
             host.configure()
-        self.heard = folder / "heard"
+        self.arp_log = directory / "heard"
         self.watcher = subprocess.Popen(
             self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
-            stdout=open(self.heard, "wb"))
-        wait_for("the neighbour's ear", lambda: self.heard.read_text().startswith("ready"), 5)
+            stdout=open(self.arp_log, "wb"))
+        wait_for("the neighbour's ear", lambda: self.arp_log.read_text().startswith("ready"), 5)
 
     def announced(self, host, address="10.9.8.100"):
         return {
-            line.split()[0] for line in self.heard.read_text().splitlines()[1:]
+            line.split()[0] for line in self.arp_log.read_text().splitlines()[1:]
             if line.split()[1:] == [address, host.mac]}
 
-    def believed(self, address="10.9.8.100"):
+    def cached_mac(self, address="10.9.8.100"):
         """The MAC in the neighbour's cache. Reading it sends no request."""
         return next((w for w in self.neighbour.ip("neigh", "show", address).split() if w.count(":") == 5),
                     None)
@@ -78,8 +78,8 @@ class Net:
     def end(self):
         self.watcher.send_signal(signal.SIGTERM)
         self.watcher.wait(5)
-        for space in self.spaces:
-            sh("ip", "netns", "del", space, check=False)
+        for namespace in self.namespaces:
+            sh("ip", "netns", "del", namespace, check=False)
 
 
 @pytest.fixture
@@ -96,11 +96,11 @@ def test_neighbour_learns_moved_address(net):
     assert net.b.hook("check").returncode == STOPPED  # true of this host only
     assert net.announced(net.a) == {"request", "reply"}
     sh(*net.neighbour.inside("ping", "-c", "1", "-W", "2", "10.9.8.100"))
-    assert net.believed() == net.a.mac
+    assert net.cached_mac() == net.a.mac
     # Host a is cut off and keeps its address. Only the announcement informs the neighbour.
     net.a.ip("link", "set", "eth0", "down")
     assert net.b.hook("promote").returncode == 0
-    assert net.believed() == net.b.mac
+    assert net.cached_mac() == net.b.mac
     assert net.announced(net.b) == {"request", "reply"}
     sh(*net.neighbour.inside("ping", "-c", "1", "-W", "2", "10.9.8.100"))
 
@@ -141,9 +141,9 @@ def test_hooks_fail_when_ip_fails(net, tmp_path):
     tools.mkdir()
     (tools / "ip").write_text("#!/bin/sh\nexit 1\n")
     (tools / "ip").chmod(0o755)
-    blind = f"{tools}:/usr/bin:/bin"
+    broken_path = f"{tools}:/usr/bin:/bin"
     for kind in ("check", "demote", "fence", "promote"):
-        done = net.a.hook(kind, path=blind)
+        done = net.a.hook(kind, path=broken_path)
         assert done.returncode == 1 and "cannot tell" in done.stdout, kind
     assert net.a.has()
 
@@ -172,7 +172,7 @@ def test_leading_zero_is_refused(net):
     assert "10.9.8.56" not in net.a.ip("-o", "addr", "show")
 
 
-@pytest.mark.parametrize("address, interface, words", [("", "eth0", "not an IPv4 address"),
+@pytest.mark.parametrize("address, interface, text", [("", "eth0", "not an IPv4 address"),
                                                        ("fd00::1", "eth0", "not an IPv4 address"),
                                                        ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
                                                        ("10.9.8", "eth0", "not an IPv4 address"),
@@ -180,10 +180,10 @@ def test_leading_zero_is_refused(net):
                                                        ("10.9.8.100", "-all", "not a valid interface"),
                                                        ("10.9.8.300", "eth0", "10.9.8.300"),
                                                        ("10.9.8.100", "eth7", "cannot be added to eth7")])
-def test_invalid_config_adds_no_address(net, address, interface, words):
+def test_invalid_config_adds_no_address(net, address, interface, text):
     net.a.configure(address, interface)
     done = net.a.hook("promote")
-    assert done.returncode == 1 and words in done.stdout
+    assert done.returncode == 1 and text in done.stdout
     assert not net.a.has()
 
 
@@ -194,11 +194,11 @@ def test_address_moves_with_leader(three, tmp_path):
     three.end()
     for m in three.members:
         for kind in ("promote", "demote", "fence", "check"):
-            folder = m.dir / f"{kind}.d"
-            folder.mkdir()
-            (folder / "10-floating-ip").symlink_to(HOOK)
-            (folder / "20-process").symlink_to(ROOT / "hooks/process")
-            m.hook[kind] = str(folder)
+            directory = m.dir / f"{kind}.d"
+            directory.mkdir()
+            (directory / "10-floating-ip").symlink_to(HOOK)
+            (directory / "20-process").symlink_to(ROOT / "hooks/process")
+            m.hook[kind] = str(directory)
         (m.state / "floating-ip.conf").write_text(f'ADDRESS="{address}/24"\nINTERFACE="eth0"\n')
         m.start()
 

@@ -15,7 +15,7 @@ import pytest
 from sidecars import wait_for
 
 DEADLOCK, NO_PARENT, LOCK_WAIT, SIGNAL, CHANGED, READ_ONLY = 1213, 1452, 1205, 1644, 1020, 1792
-SETUP = """
+APP_SCHEMA = """
 CREATE DATABASE IF NOT EXISTS app
 CREATE TABLE IF NOT EXISTS app.work (id BIGINT AUTO_INCREMENT PRIMARY KEY, lease VARCHAR(63), epoch BIGINT, what VARCHAR(63)) ENGINE=InnoDB
 CREATE TABLE IF NOT EXISTS app.job (id INT PRIMARY KEY, v INT) ENGINE=InnoDB
@@ -42,7 +42,7 @@ class Session:
                     return error.args[0]
         return rows
 
-    def later(self, *statements):
+    def in_background(self, *statements):
         """Runs them in a thread; .result once it has ended."""
         def run():
             thread.result = self(*statements)
@@ -51,7 +51,7 @@ class Session:
         return thread
 
 
-class Lease:
+class GuardedLease:
     def __init__(self, group, lab):
         self.name = group.lease
         self.lab = lab
@@ -72,7 +72,7 @@ class Lease:
         wait_for("a takeover", lambda: self.root[node - 1](self.statement(self.epoch, holder)) == (), 10)
         return self.epoch
 
-    def settle(self):
+    def wait_applied(self):
         """Until every node has applied what was committed before."""
         for root in self.root:
             assert root("SET wsrep_sync_wait = 1", "SELECT COUNT(*) FROM galera_lease.lease") != ()
@@ -87,7 +87,7 @@ class Lease:
     def work(self, epoch, what):
         return f"INSERT INTO app.work (lease, epoch, what) VALUES ('{self.name}', {epoch}, '{what}')"
 
-    def done(self):
+    def committed_work(self):
         """What was committed, as seen by every node; the nodes agree."""
         seen = [
             self.root[n]("SET wsrep_sync_wait = 1",
@@ -117,7 +117,7 @@ def applier_held(lab, index):
         brake.connection.close()
 
 
-def still_running(thread):
+def assert_blocked(thread):
     """The statement was sent, and waits behind the write sets that are not applied yet."""
     time.sleep(0.3)
     assert thread.is_alive()
@@ -127,12 +127,12 @@ def still_running(thread):
 def lease(group, lab):
     group.add(1)
     group.init()
-    for sql in SETUP.strip().splitlines():
+    for sql in APP_SCHEMA.strip().splitlines():
         lab.nodes[0].query(sql.replace("%", "%%"), ())
     lab.nodes[0].query("CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT) ENGINE=InnoDB")
-    lease = Lease(group, lab)
+    lease = GuardedLease(group, lab)
     lease.take(1, "m2")
-    lease.settle()
+    lease.wait_applied()
     yield lease
     for root in lease.root:
         root.connection.close()
@@ -148,13 +148,13 @@ def test_commit_after_takeover_is_rejected(lease, lab, guarded):
     stale("START TRANSACTION", lease.guard(1) if guarded else "DO 0", lease.work(1, "stale"))
     with applier_held(lab, 2):
         lease.take(1, "m1")
-        commit = stale.later("COMMIT")
-        still_running(commit)
+        commit = stale.in_background("COMMIT")
+        assert_blocked(commit)
         assert lab.nodes[1].query("SELECT epoch FROM galera_lease.lease WHERE name = %s",
                                   lease.name) == ((1,),)
     commit.join()
     assert commit.result == (DEADLOCK if guarded else ())
-    assert lease.done() == ([] if guarded else [(1, "stale")])
+    assert lease.committed_work() == ([] if guarded else [(1, "stale")])
     assert stale("START TRANSACTION", lease.guard(1)) == NO_PARENT
 
 
@@ -165,11 +165,11 @@ def test_stale_commit_on_lagging_node_is_rejected(lease, lab, guarded):
         lease.take(1, "m1")
         # Here the old epoch still looks alive, and the guard lets it begin.
         assert stale("START TRANSACTION", lease.guard(1) if guarded else "DO 0", lease.work(1, "stale")) == ()
-        commit = stale.later("COMMIT")
-        still_running(commit)
+        commit = stale.in_background("COMMIT")
+        assert_blocked(commit)
     commit.join()
     assert commit.result == (DEADLOCK if guarded else ())
-    assert lease.done() == ([] if guarded else [(1, "stale")])
+    assert lease.committed_work() == ([] if guarded else [(1, "stale")])
 
 
 def test_guard_refuses_once_takeover_is_applied(lease, lab):
@@ -179,7 +179,7 @@ def test_guard_refuses_once_takeover_is_applied(lease, lab):
     # a future epoch is refused too
     assert stale("ROLLBACK", "START TRANSACTION", lease.guard(3)) == NO_PARENT
     assert stale("ROLLBACK", "START TRANSACTION", lease.guard(2), lease.work(2, "living"), "COMMIT") == ()
-    assert lease.done() == [(2, "living")]
+    assert lease.committed_work() == [(2, "living")]
 
 
 def test_open_transaction_blocks_only_local_takeover(lease, lab):
@@ -187,13 +187,13 @@ def test_open_transaction_blocks_only_local_takeover(lease, lab):
     stale("START TRANSACTION", lease.guard(1), lease.work(1, "stale"))
     lease.root[0]("SET innodb_lock_wait_timeout = 1")
     assert lease.root[0](lease.statement(2, "m1")) == LOCK_WAIT
-    begun = time.monotonic()
+    started = time.monotonic()
     lease.epoch = 1
     lease.take(2, "m1")
-    assert time.monotonic() - begun < 2
+    assert time.monotonic() - started < 2
     wait_for("the abort", lambda: stale("DO 0") == DEADLOCK, 5)
     stale("COMMIT")
-    assert lease.done() == []
+    assert lease.committed_work() == []
 
 
 def test_guard_survives_rollback_to_savepoint(lease, lab):
@@ -202,11 +202,11 @@ def test_guard_survives_rollback_to_savepoint(lease, lab):
           lease.work(1, "second"))
     with applier_held(lab, 2):
         lease.take(1, "m1")
-        commit = stale.later("COMMIT")
-        still_running(commit)
+        commit = stale.in_background("COMMIT")
+        assert_blocked(commit)
     commit.join()
     assert commit.result == DEADLOCK
-    assert lease.done() == []
+    assert lease.committed_work() == []
 
 
 def test_late_acquire_does_not_reopen_epoch(lease, lab):
@@ -215,8 +215,8 @@ def test_late_acquire_does_not_reopen_epoch(lease, lab):
     with applier_held(lab, 2):
         lease.take(1, "m1")
         lease.take(1, "m1")
-        acquire = late.later(lease.statement(2, "m3", expected=1))
-        still_running(acquire)
+        acquire = late.in_background(lease.statement(2, "m3", expected=1))
+        assert_blocked(acquire)
     acquire.join()
     # () is no change: the server tried again and found no such version
     assert acquire.result in (DEADLOCK, ())
@@ -244,7 +244,7 @@ def test_same_epoch_does_not_conflict(lease, lab):
     for thread in threads:
         thread.join()
     assert failures == []
-    assert len(lease.done()) == 800
+    assert len(lease.committed_work()) == 800
     assert [lease.rows("galera_lease.guard", n) for n in (1, 2, 3)] == [()] * 3
 
 
@@ -256,9 +256,9 @@ def test_guard_refuses_unsafe_session(lease, lab):
         assert session(f"SET @was = @@{setting}", f"SET {setting} = {value}", "START TRANSACTION",
                        lease.guard(1)) == SIGNAL
         assert session("ROLLBACK", f"SET {setting} = @was") == ()
-    for lax in ("STRICT_TRANS_TABLES", ""):
+    for sql_mode in ("STRICT_TRANS_TABLES", ""):
         for name, epoch in (("NULL", "1"), (f"'{lease.name}'", "NULL"), (f"'{lease.name}'", "0")):
-            assert session(f"SET sql_mode = '{lax}'", "START TRANSACTION",
+            assert session(f"SET sql_mode = '{sql_mode}'", "START TRANSACTION",
                            f"CALL galera_lease.guard({name}, {epoch})") == SIGNAL
             session("ROLLBACK")
     assert session("START TRANSACTION", "CALL galera_lease.guard('nosuch', 1)") == NO_PARENT
@@ -274,24 +274,24 @@ def test_nothing_commits_after_guard_error(
     assert controller(f"SET autocommit = {autocommit} "
                       f"/*M!100618 , innodb_snapshot_isolation = {snapshot} */") == ()
 
-    def goes_on(call, *before):
+    def continue_after(call, *before):
         assert controller("START TRANSACTION", lease.work(1, "before"), *before) == ()
         answer = controller(call)
         assert controller(lease.work(1, "after")) == READ_ONLY, answer
-        assert controller("COMMIT") == () and lease.done() == []
+        assert controller("COMMIT") == () and lease.committed_work() == []
         return answer
-    assert goes_on(lease.guard(7)) == NO_PARENT
-    assert goes_on(lease.guard(1), "SET foreign_key_checks = 0") == SIGNAL
+    assert continue_after(lease.guard(7)) == NO_PARENT
+    assert continue_after(lease.guard(1), "SET foreign_key_checks = 0") == SIGNAL
     assert controller("SET foreign_key_checks = 1", "START TRANSACTION",
                       "SELECT COUNT(*) FROM app.job") == ((0,),)
     lease.take(2, "m1")
-    lease.settle()
+    lease.wait_applied()
     if snapshot:
         assert controller(lease.guard(2)) == CHANGED
         assert controller(lease.work(2, "after")) == READ_ONLY
         assert controller("COMMIT", "START TRANSACTION") == ()
     assert controller(lease.guard(2), lease.work(2, "living"), "COMMIT") == ()
-    assert lease.done() == [(2, "living")]
+    assert lease.committed_work() == [(2, "living")]
 
 
 def test_guard_refuses_statement_in_trigger(lease, lab):
@@ -311,11 +311,11 @@ def test_idle_transaction_delays_takeover_briefly(lease, lab):
     idle = Session(lab.nodes[0])
     idle("SET idle_write_transaction_timeout = 600", "START TRANSACTION", lease.guard(1),
          lease.work(1, "stale"))
-    begun = time.monotonic()
+    started = time.monotonic()
     assert lease.root[0](lease.statement(2, "m1")) == ()
-    assert 2 < time.monotonic() - begun < 12
+    assert 2 < time.monotonic() - started < 12
     assert idle("COMMIT") in (2006, 2013)
-    assert lease.done() == []
+    assert lease.committed_work() == []
 
 
 # ---------------------------------------------------------------- protected tables
@@ -326,7 +326,7 @@ def protected(lease, lab):
     for user, member in (("cmon_m1", "m1"), ("cmon_m2", "m2")):
         assert lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')") == ()
     assert lease.root[0](f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')") == ()
-    lease.settle()
+    lease.wait_applied()
     yield lease
     assert lease.root[0]("CALL galera_lease.unprotect_table('app', 'job')") == ()
     assert lease.root[0](
@@ -340,14 +340,14 @@ def test_stale_write_to_protected_table_is_rejected(lease, lab, protect, autocom
         lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')")
     if protect:
         lease.root[0](f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')")
-    lease.settle()
+    lease.wait_applied()
     stale = Session(lab.nodes[1], "cmon_m2")
     assert stale("INSERT INTO app.job VALUES (1, 1)") == ()
     with applier_held(lab, 2):
         lease.take(1, "m1")
-        write = stale.later(*(["INSERT INTO app.job VALUES (2, 2)"] if autocommit else
+        write = stale.in_background(*(["INSERT INTO app.job VALUES (2, 2)"] if autocommit else
                               ["START TRANSACTION", "INSERT INTO app.job VALUES (2, 2)", "COMMIT"]))
-        still_running(write)
+        assert_blocked(write)
     write.join()
     # An autocommit statement is tried again by the server, and then meets the epoch that is over.
     assert write.result in ((DEADLOCK, NO_PARENT) if protect else ((),))
@@ -356,8 +356,8 @@ def test_stale_write_to_protected_table_is_rejected(lease, lab, protect, autocom
         assert stale("UPDATE app.job SET v = 3") == NO_PARENT
         # a new connection, another node
         assert Session(lab.nodes[2], "cmon_m2")("DELETE FROM app.job") == NO_PARENT
-        living = Session(lab.nodes[2], "cmon_m1")
-        wait_for("the takeover applied", lambda: living("UPDATE app.job SET v = 4") == (), 5)
+        current = Session(lab.nodes[2], "cmon_m1")
+        wait_for("the takeover applied", lambda: current("UPDATE app.job SET v = 4") == (), 5)
         lease.root[0]("CALL galera_lease.unprotect_table('app', 'job')")
 
 
@@ -390,7 +390,7 @@ def test_protected_table_takes_no_unguarded_row(protected, lab, snapshot):
         assert session(f"SET innodb_snapshot_isolation = {snapshot}", "START TRANSACTION",
                        "SELECT COUNT(*) FROM app.job") == ((0,),)
     lease.take(2, "m1")
-    lease.settle()
+    lease.wait_applied()
     statements = ("INSERT INTO app.job VALUES (1, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)",
                   "REPLACE INTO app.job VALUES (3, 1)")
     refusals = {session(sql) for session in (stale, new) for sql in statements}
@@ -492,7 +492,7 @@ def test_write_access_moves_with_lease(group, lab):
         group.add(index, restarts=3)
     group.init()
     root = Session(lab.nodes[0])
-    for sql in SETUP.strip().splitlines():
+    for sql in APP_SCHEMA.strip().splitlines():
         assert root(sql) == ()
     for sql in ("CREATE OR REPLACE TABLE app.job (id INT AUTO_INCREMENT PRIMARY KEY, v INT) ENGINE=InnoDB",
                 f"CALL galera_lease.allow_writer('cmon_m1', '{group.lease}', 'm1')",
@@ -553,17 +553,17 @@ def test_no_stale_commit_under_load(lease, lab, how):
             else:
                 session("ROLLBACK")
 
-    lease.settle()
+    lease.wait_applied()
     members = ["m2", "m1"]
-    for turn in range(10):
+    for cycle in range(10):
         epoch, end = lease.epoch, [time.monotonic() + 60]
         threads = [
-            threading.Thread(target=write, args=(n % 2, n, epoch, members[turn % 2], end)) for n in range(4)]
+            threading.Thread(target=write, args=(n % 2, n, epoch, members[cycle % 2], end)) for n in range(4)]
         for thread in threads:
             thread.start()
         time.sleep(0.2)
         assert lease.root[2]("UPDATE app.lag SET v = v + 1") == ()
-        lease.take(3, members[(turn + 1) % 2])
+        lease.take(3, members[(cycle + 1) % 2])
         taken[lease.epoch] = int(lease.root[2](seqno)[0][0])
         end[0] = time.monotonic() + 0.3
         for thread in threads:

@@ -2,7 +2,7 @@
 import pytest
 import test_guard
 from sidecars import wait_for
-from test_guard import DEADLOCK, NO_PARENT, SIGNAL, Session, applier_held, still_running
+from test_guard import DEADLOCK, NO_PARENT, SIGNAL, Session, applier_held, assert_blocked
 
 lease, protected = test_guard.lease, test_guard.protected
 
@@ -46,8 +46,8 @@ def assert_fenced(lease, stale, statement="INSERT IGNORE INTO app.job VALUES (10
     """The session's node commits nothing before the stale write, so only the session changes its stamp."""
     with applier_held(lease.lab, 2):
         lease.take(1, "m1")
-        write = stale.later(statement, "COMMIT")
-        still_running(write)
+        write = stale.in_background(statement, "COMMIT")
+        assert_blocked(write)
     write.join()
     assert write.result in (DEADLOCK, NO_PARENT)
     assert lease.rows("app.job WHERE id >= 1000") == ()
@@ -55,7 +55,7 @@ def assert_fenced(lease, stale, statement="INSERT IGNORE INTO app.job VALUES (10
 
 def test_large_statements_replicate_few_guards(protected, lab):
     assert protected.root[0]("CREATE OR REPLACE TABLE app.plain LIKE app.job") == ()
-    protected.settle()
+    protected.wait_applied()
     session = writer(lab)
 
     def replicated(sql):
@@ -78,21 +78,21 @@ def test_receipt_ends_with_its_guard(protected, lab, level):
         stale.connection.close()
         protected.take(1, "m2")
         assert protected.root[0]("TRUNCATE app.job") == ()
-        protected.settle()
+        protected.wait_applied()
 
 
 @pytest.mark.deep
 def test_receipt_ends_with_replayed_commit(protected, lab):
     """An applier needs a row that the committing transaction has only locked. Galera then replays it."""
     assert protected.root[0](protected.work(1, "locked")) == ()
-    protected.settle()
+    protected.wait_applied()
     stale = writer(lab, FREEZE)
     replays = status(stale, "wsrep_local_replays")
     with applier_held(lab, 2):
         assert protected.root[0](f"DELETE FROM app.work WHERE lease = '{protected.name}'") == ()
         assert stale("BEGIN", "SELECT COUNT(*) FROM app.work FOR UPDATE", bulk()) == ()
-        commit = stale.later("COMMIT")
-        still_running(commit)
+        commit = stale.in_background("COMMIT")
+        assert_blocked(commit)
     commit.join()
     assert commit.result == () and status(stale, "wsrep_local_replays") == replays + 1
     assert_fenced(protected, stale)
@@ -101,7 +101,7 @@ def test_receipt_ends_with_replayed_commit(protected, lab):
 @pytest.mark.deep
 def test_commit_with_own_gtid_leaves_no_receipt(protected, lab):
     assert protected.root[1](f"CALL galera_lease.allow_writer('root', '{protected.name}', 'm2')") == ()
-    protected.settle()
+    protected.wait_applied()
     stale = Session(lab.nodes[1])
     assert stale(FREEZE, "SET gtid_seq_no = 1000000", bulk()) == ()
     assert_fenced(protected, stale)
@@ -144,7 +144,7 @@ def test_receipts_do_not_conflict(protected, lab, snapshot):
     settings = f"SET innodb_snapshot_isolation = {snapshot}, innodb_lock_wait_timeout = 1"
     root, first = protected.root[0], 1
     assert root(settings, "TRUNCATE galera_lease.guard_receipt") == ()
-    protected.settle()
+    protected.wait_applied()
     for level in LEVELS:
         sessions = [writer(lab, settings, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", node=node)
                     for node in (1, 1, 1, 2)]
@@ -155,7 +155,7 @@ def test_receipts_do_not_conflict(protected, lab, snapshot):
             assert root("INSERT INTO galera_lease.guard_receipt VALUES (1, '', '')",
                         "CALL galera_lease.prune_receipts()") == ()
             assert [session(end) for session in sessions] == [()] * 4
-            protected.settle()
+            protected.wait_applied()
     assert len(protected.rows("app.job")) == len(LEVELS) * 2 * 4 * 200
 
 

@@ -2,43 +2,43 @@
 import time
 
 import pytest
-from webhook_sink import FarEnd
+from webhook_sink import WebhookSink
 from sidecars import wait_for
-from test_http import PORT, metrics
+from test_http import HTTP_PORT, metrics
 
 
 @pytest.fixture
 def pair(group):
     """Two members. Each has an HTTP receiver that reads its answer from its own file."""
-    ends = []
+    sinks = []
     for i in (1, 2):
         m = group.add(i)
-        m.far_end = FarEnd(group.dir, m.node)
+        m.sink = WebhookSink(group.dir, m.node)
         m.health = m.dir / "health"
         m.health.write_text("200 all is well")
-        ends.append(m.far_end)
+        sinks.append(m.sink)
         m.options |= {
-            "restarts": 2, "check_failures": 2, "health_url": m.far_end.url(f"/file{m.health}"),
+            "restarts": 2, "check_failures": 2, "health_url": m.sink.url(f"/file{m.health}"),
             "health_text": "is well", "health_timeout": "300ms", "start_timeout": "1s", "http_listen":
-            f"{m.node.address}:{PORT}"}
+            f"{m.node.address}:{HTTP_PORT}"}
     group.init()
     yield group
-    for end in ends:
+    for end in sinks:
         end.end()
 
 
-def asked(m):
-    return len(m.far_end.requests(f"/file{m.health}"))
+def request_count(m):
+    return len(m.sink.requests(f"/file{m.health}"))
 
 
 def epochs(m):
     return sorted(epoch for _, epoch, _, _ in m.starts())
 
 
-@pytest.mark.parametrize("answer, why", [("500 all is well", "it answered 500"),
+@pytest.mark.parametrize("answer, reason", [("500 all is well", "it answered 500"),
                                          ("200 all is lost", "without the expected text"),
                                          ("hang", "timed out")])
-def test_unhealthy_controller_is_restarted_then_released(pair, answer, why):
+def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
     first, second = pair.members
     first.start()
     assert pair.wait_leader(15) is first
@@ -47,9 +47,9 @@ def test_unhealthy_controller_is_restarted_then_released(pair, answer, why):
     wait_for("a good answer", lambda: first.status().get("health_url", {}).get("state") == "healthy", 10)
     assert "health URL: healthy" in first.cli("status").stdout
     # a follower's controller is stopped
-    assert asked(second) == 0 and second.status()["health_url"]["state"] == "not asked"
+    assert request_count(second) == 0 and second.status()["health_url"]["state"] == "not asked"
     first.health.write_text(answer)
-    wait_for("a bad answer", lambda: why in first.status().get("health_url", {}).get("why", ""), 10)
+    wait_for("a bad answer", lambda: reason in first.status().get("health_url", {}).get("why", ""), 10)
     pair.wait_leader(30, other_than=first)
     wait_for("its controller", lambda: epochs(second) == [3], 10)
     assert epochs(first) == [1, 2] and pair.leader() is second  # its second start never answered well

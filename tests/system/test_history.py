@@ -5,7 +5,7 @@ import signal
 import time
 
 import pytest
-from observer import watched
+from observer import wait_watched
 from sidecars import wait_for
 
 TTL = 6.0
@@ -17,11 +17,11 @@ def history(member):
     return json.loads(done.stdout)
 
 
-def told(events, *story):
+def assert_in_order(events, *sequence):
     """The story's (member, what, part of the reason) come in that order; other events may stand between
     them."""
     rest = iter(events)
-    for member, what, reason in story:
+    for member, what, reason in sequence:
         for e in rest:
             if (e["member"], e["what"]) == (member, what) and reason in e["reason"]:
                 break
@@ -32,9 +32,9 @@ def told(events, *story):
                             for e in events))
 
 
-def moment(events, member, what, **more):
+def event_time(events, member, what, **extra):
     """The event's time by the member's clock, as sortable text."""
-    return next(e["at"] for e in events if e.items() >= ({"member": member, "what": what} | more).items())
+    return next(e["at"] for e in events if e.items() >= ({"member": member, "what": what} | extra).items())
 
 
 def edit(group, sql):
@@ -61,12 +61,12 @@ def test_history_is_pruned_after_history_days(group):
     member.start()
     group.wait_leader(10)
 
-    def kept():
+    def remaining():
         return {
             what
             for what, in node.causal("SELECT what FROM galera_lease.event WHERE lease = %s", (group.lease,))}
-    wait_for("the end of what is old", lambda: "old" not in kept(), 5)
-    assert {"young", "old alarm", "acquired"} <= kept()
+    wait_for("the end of what is old", lambda: "old" not in remaining(), 5)
+    assert {"young", "old alarm", "acquired"} <= remaining()
 
 
 def test_history_records_step_down(three):
@@ -76,16 +76,16 @@ def test_history_records_step_down(three):
     last = {(leader.name, "released"), (leader.name, "answered: step_down"), (other.name, "leading")}
     wait_for("the last events", lambda: last <= {(e["member"], e["what"]) for e in history(leader)}, 5)
     events = history(leader)
-    told(events, (leader.name, "acquired", "free"), (leader.name, "promoting", "free"),
+    assert_in_order(events, (leader.name, "acquired", "free"), (leader.name, "promoting", "free"),
          (leader.name, "leading", "free"), ("", "asked: step_down", "new disk"),
          (leader.name, "demoting", "step-down, asked by sidecar@"),
          (leader.name, "stopped", "step-down, asked by"), (leader.name, "released", "step-down"))
-    told(events, (leader.name, "stopped", "step-down, asked by"),
+    assert_in_order(events, (leader.name, "stopped", "step-down, asked by"),
          (leader.name, "answered: step_down", "done: the controller is stopped"))
     # A fast successor takes the lease before the old leader's release is confirmed.
-    told(events, (leader.name, "leading", "free"), (other.name, "acquired", "free"),
+    assert_in_order(events, (leader.name, "leading", "free"), (other.name, "acquired", "free"),
          (other.name, "leading", "free"))
-    assert moment(events, leader.name, "stopped", epoch=1) <= moment(events, other.name, "acquired", epoch=2)
+    assert event_time(events, leader.name, "stopped", epoch=1) <= event_time(events, other.name, "acquired", epoch=2)
     assert [e["epoch"] for e in events if e["what"] == "leading"] == [1, 2]
     table = leader.cli("history", "--since", "1h").stdout
     assert table.startswith("AT") and "new disk" in table
@@ -123,7 +123,7 @@ def test_lowered_epoch_raises_lasting_alarm(three):
 
 def test_controller_stops_when_row_is_deleted(three):
     leader = three.leader()
-    watched(three)
+    wait_watched(three)
     three.lab.nodes[0].query("DELETE FROM galera_lease.epoch WHERE name = %s", (three.lease,))
     three.lab.nodes[0].query("DELETE FROM galera_lease.lease WHERE name = %s", (three.lease,))
     wait_for("the controller's end", lambda: not three.observer.watched, 5)
@@ -145,7 +145,7 @@ def test_edited_ttl_is_overwritten(three):
 
 
 def test_edited_counter_counts_as_twin(three):
-    watched(three)
+    wait_watched(three)
     edit(three, "counter = counter + 1000")
     wait_for("the controller's end", lambda: not three.observer.watched, 5)
     wait_for("the next leader", lambda: len(three.observer.spans()) == 2, 4 * TTL)
@@ -172,11 +172,11 @@ def test_release_frees_lease_of_dead_host(three):
     assert done.returncode == 0 and "is released" in done.stdout, done.stderr
     three.wait_leader(5, other_than=leader)
     wait_for("its controller", lambda: len(three.observer.spans()) == 2, 5)
-    told(history(other), ("", "asked: release", "switched off"), ("", "answered: release", "done"))
+    assert_in_order(history(other), ("", "asked: release", "switched off"), ("", "answered: release", "done"))
 
 
-@pytest.mark.parametrize("said_last", ["leader", "follower", "demoting"])
-def test_release_refuses_leader_without_heartbeat(group, said_last):
+@pytest.mark.parametrize("last_role", ["leader", "follower", "demoting"])
+def test_release_refuses_leader_without_heartbeat(group, last_role):
     """The member table shows the leader as gone, or in its earlier role. The lease row shows that it is
     alive."""
     leader = group.add(1)
@@ -188,11 +188,11 @@ def test_release_refuses_leader_without_heartbeat(group, said_last):
         "END IF"
     )
     try:
-        node.query("UPDATE galera_lease.member SET role = %s WHERE lease = %s", (said_last, group.lease))
+        node.query("UPDATE galera_lease.member SET role = %s WHERE lease = %s", (last_role, group.lease))
         silent = "SELECT 1 FROM galera_lease.controllers WHERE lease = %s AND seen_s > 4"
         wait_for("its silence", lambda: node.query(silent, (group.lease,)), 15)
         listed = leader.cli("list", "--long").stdout
-        assert ("Acting as leader" if said_last == "leader" else "Not seen") in listed, listed
+        assert ("Acting as leader" if last_role == "leader" else "Not seen") in listed, listed
         refused = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone")
         assert (refused.returncode == 1
                 and "renewed the lease just now" in refused.stderr), (refused.stdout + refused.stderr)
@@ -224,8 +224,8 @@ def test_history_is_flushed_at_exit_after_outage(group):
         time.sleep(1.1)  # a try since
     finally:
         read_only(0)
-    begun = time.monotonic()
+    started = time.monotonic()
     assert leader.terminate() == 0
-    assert time.monotonic() - begun < 2 + 2  # 2 s extra for a busy machine
-    told(history(leader), (leader.name, "demoting", "deadline"), (leader.name, "stopped", "deadline"))
+    assert time.monotonic() - started < 2 + 2  # 2 s extra for a busy machine
+    assert_in_order(history(leader), (leader.name, "demoting", "deadline"), (leader.name, "stopped", "deadline"))
     assert "event=history " not in leader.log_text()

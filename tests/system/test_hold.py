@@ -9,7 +9,7 @@ import signal
 import time
 
 import pytest
-from test_disk import of_another_boot
+from test_disk import change_boot_id
 from sidecars import Sidecar, wait_for
 
 TTL = 6.0
@@ -41,7 +41,7 @@ def test_hold_survives_cluster_outage(three):
         node.kill()
     time.sleep(2.5 * TTL)
     assert three.leader() is leader
-    three.lab.start_whole()
+    three.lab.start_cluster()
     wait_for("a renewal", lambda: row(three)[2] < 110000 - 2500 * TTL, 15)
     assert leader.cli("unhold").returncode == 0
     state, holder, ttl_ms, until, reason = row(three)
@@ -83,14 +83,14 @@ def test_hold_resumes_after_shutdown_without_database(pair):
     leader.signal(signal.SIGTERM)
     assert leader.process.wait(4 * TTL) == 0
     assert not pair.observer.watched
-    pair.lab.start_whole()
+    pair.lab.start_cluster()
     leader.start()
     wait_for("the resume", lambda: leader.role() == "leader", 5 * TTL)
     assert leader.status()["epoch"] == 2 and leader.status()["hold_left_ms"] > 0
     assert {span[0] for span in pair.observer.spans()} == {leader.name}
 
 
-def reset(member):
+def reset_host(member):
     """As when its host loses power: all processes end at once, and what lies in memory is gone. Its state is
     that of an earlier boot."""
     for pid in (member.process.pid, member.guardian(), member.starts()[-1][0]):
@@ -98,7 +98,7 @@ def reset(member):
             os.kill(pid, signal.SIGKILL)
     member.process.wait()
     shutil.rmtree(member.run)
-    of_another_boot(member.state / "state")
+    change_boot_id(member.state / "state")
 
 
 def test_lease_is_released_after_host_reset_in_hold(pair):
@@ -106,7 +106,7 @@ def test_lease_is_released_after_host_reset_in_hold(pair):
     and releases the lease."""
     leader = pair.leader()
     assert leader.cli("hold", "--for", "600s", "--reason", "new kernel").returncode == 0
-    reset(leader)
+    reset_host(leader)
     leader.start()
     pair.wait_leader(2 * TTL)
     assert "This host was restarted while it held the lease" in leader.log_text()
@@ -121,14 +121,14 @@ def test_cloned_disk_does_not_release_held_lease(pair):
     leader.node.cut()
     try:
         copy = Sidecar(pair, next(n for n in pair.lab.nodes if n not in [m.node for m in pair.members]),
-                       name=leader.name, folder="copy", cgroup="off")
+                       name=leader.name, directory="copy", cgroup="off")
         # the lab's hosts share one kernel: the shipped one would find the original's controller
         hook = copy.dir / "hook"
         hook.write_text('#!/bin/sh\n[ "$GALERA_LEASE_HOOK" != check ] || exit 3\n')
         hook.chmod(0o755)
         copy.hook = dict.fromkeys(copy.hook, str(hook))
         shutil.copytree(leader.state, copy.state)
-        of_another_boot(copy.state / "state")
+        change_boot_id(copy.state / "state")
         pair.members.append(copy.start())
         wait_for("the copy as a follower", lambda: copy.role() == "follower", 10)
         time.sleep(2 * TTL)
@@ -137,26 +137,26 @@ def test_cloned_disk_does_not_release_held_lease(pair):
         leader.node.heal()
 
 
-def ask(group, call, *args):
+def send_request(group, call, *args):
     """Sends a request through SQL. Returns its id."""
     group.lab.nodes[0].query(f"CALL galera_lease.{call}", (group.lease, *args))
     return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s",
                                     (group.lease,))[0][0]
 
 
-def outcome(group, request):
+def wait_outcome(group, request):
     return wait_for(f"the outcome of request {request}", lambda: group.lab.nodes[0].query(
         "SELECT outcome FROM galera_lease.request WHERE id = %s", (request,))[0][0], 15)
 
 
-def steps_down(group, leader):
+def assert_steps_down(group, leader):
     """A leader with an open request accepts no other request."""
-    assert outcome(group, ask(group, "step_down(%s, %s)", "still heard?")).startswith("done: ")
+    assert wait_outcome(group, send_request(group, "step_down(%s, %s)", "still heard?")).startswith("done: ")
     group.wait_leader(15, other_than=leader)
 
 
 @contextlib.contextmanager
-def trigger(group, table, condition, action):
+def update_trigger(group, table, condition, action):
     """Adds a trigger that runs before each change of a matching row of this lease, on every node."""
     group.lab.nodes[0].query(
         f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} FOR EACH ROW "
@@ -171,34 +171,34 @@ def test_unconfirmed_hold_is_refused(pair):
     """No write with the hold succeeds, and the core does not report the hold's end. The next request must
     still be handled."""
     leader = pair.leader()
-    with trigger(pair, "lease", f"NEW.name = '{pair.lease}' AND NEW.hold_until IS NOT NULL",
+    with update_trigger(pair, "lease", f"NEW.name = '{pair.lease}' AND NEW.hold_until IS NOT NULL",
                  "SIGNAL SQLSTATE '45000'"):
-        request = ask(pair, "hold(%s, %s, %s)", "1", "short")
-        assert outcome(pair, request) == "refused: the hold was over before the database confirmed it"
+        request = send_request(pair, "hold(%s, %s, %s)", "1", "short")
+        assert wait_outcome(pair, request) == "refused: the hold was over before the database confirmed it"
     assert leader.role() == "leader"
-    steps_down(pair, leader)
+    assert_steps_down(pair, leader)
 
 
 def test_request_gets_outcome_after_claim_timeout(pair):
     """The claim is applied after the sidecar gave up on it. The request is not executed, but still gets an
     outcome."""
     leader = pair.leader()
-    with trigger(pair, "request", f"NEW.lease = '{pair.lease}' AND OLD.claimed_by = ''",
+    with update_trigger(pair, "request", f"NEW.lease = '{pair.lease}' AND OLD.claimed_by = ''",
                  f"DO SLEEP({0.75 * TTL})"):
-        request = ask(pair, "hold(%s, %s, %s)", "600", "long")
-        assert outcome(pair, request).startswith("refused: the database did not say in time")
+        request = send_request(pair, "hold(%s, %s, %s)", "600", "long")
+        assert wait_outcome(pair, request).startswith("refused: the database did not say in time")
     assert row(pair)[3] == 0 and leader.role() == "leader"
-    steps_down(pair, leader)
+    assert_steps_down(pair, leader)
 
 
 def test_newcomer_with_duplicate_name_exits(three):
     follower = next(m for m in three.members if m is not three.leader())
-    elsewhere = next(n for n in three.lab.nodes if n is not follower.node)
-    twin = Sidecar(three, elsewhere, name=follower.name, folder="twin").start()
+    other_node = next(n for n in three.lab.nodes if n is not follower.node)
+    twin = Sidecar(three, other_node, name=follower.name, directory="twin").start()
     three.members.append(twin)
     assert twin.process.wait(15) == 6
     text = twin.log_text()
-    assert f'this_host="{elsewhere.address}"' in text and f'other_host="{follower.node.address}"' in text
+    assert f'this_host="{other_node.address}"' in text and f'other_host="{follower.node.address}"' in text
     time.sleep(1)
     assert follower.role() == "follower"
     assert len(three.observer.spans()) == 1

@@ -13,47 +13,47 @@ from freezer import freeze, frozen
 from sidecars import BUILD, boottime_ns, wait_for
 from test_reload import reload
 from test_sidecar import hook_script
-from webclient import ask, dial, read_reply
+from webclient import http_request, connect_from, read_reply
 
 TTL = 6.0
-PORT = 8008
+HTTP_PORT = 8008
 PATHS = ("/leader", "/follower", "/health", "/redirect")
 
 
-def add(group, index, **options):
+def add_http_member(group, index, **options):
     member = group.add(index, controller_port=9500 + index, **options)
-    member.options.setdefault("http_listen", f"{member.node.address}:{PORT}")
+    member.options.setdefault("http_listen", f"{member.node.address}:{HTTP_PORT}")
     return member
 
 
-def web(member, path, **how):
-    return ask(member.node, (member.node.address, PORT), path, **how)
+def fetch(member, path, **options):
+    return http_request(member.node, (member.node.address, HTTP_PORT), path, **options)
 
 
-def code(member, path):
+def status_code(member, path):
     try:
-        return web(member, path).status
+        return fetch(member, path).status
     except OSError:
         return 0
 
 
-def codes(member):
-    return {path: code(member, path) for path in PATHS}
+def status_codes(member):
+    return {path: status_code(member, path) for path in PATHS}
 
 
 def metrics(member):
     """name{labels without the lease's} -> value"""
     found = {}
-    for line in web(member, "/metrics").body.splitlines():
+    for line in fetch(member, "/metrics").body.splitlines():
         if not line.startswith("#"):
             name, value = line.rsplit(" ", 1)
             found[re.sub(r'\{lease="[^"]*",?', "{", name).replace("{}", "")] = float(value)
     return found
 
 
-def three_served(group):
+def start_three_with_http(group):
     for index in (1, 2, 3):
-        add(group, index)
+        add_http_member(group, index)
     group.init().start()
     group.wait_leader(10)
     wait_for("two followers",
@@ -63,91 +63,91 @@ def three_served(group):
 
 def test_status_codes_match_each_role(group):
     """Takes one member through all lasting roles. A slow hook prolongs each role."""
-    m = add(group, 1, demote_budget="2500ms", kill_budget="1500ms")
+    m = add_http_member(group, 1, demote_budget="2500ms", kill_budget="1500ms")
     m.hook["promote"] = hook_script(m, "promote", f"sleep 1\nexec {m.hook['promote']}\n")
     m.hook["demote"] = hook_script(m, "demote", f"sleep 1.5\nexec {m.hook['demote']}\n")
     m.hook["fence"] = hook_script(m, "fence", f"sleep 0.5\nexec {m.hook['fence']}\n")
     group.init().start()
-    nobody = {"/leader": 503, "/follower": 503, "/health": 200, "/redirect": 503}
+    no_leader = {"/leader": 503, "/follower": 503, "/health": 200, "/redirect": 503}
 
-    def shows(role, wanted):
+    def assert_codes(role, wanted):
         wait_for(role, lambda: m.role() == role, 15)
         # Within a role that lasts a second.
-        wait_for(f"{role}: {wanted}", lambda: codes(m) == wanted and m.role() == role, 0.9)
-    shows("boot", nobody)
-    shows("promoting", nobody)
-    shows("leader", {"/leader": 200, "/follower": 503, "/health": 200, "/redirect": 307})
-    assert web(m, "/redirect").headers["Location"] == f"http://{m.node.address}:9501/"
+        wait_for(f"{role}: {wanted}", lambda: status_codes(m) == wanted and m.role() == role, 0.9)
+    assert_codes("boot", no_leader)
+    assert_codes("promoting", no_leader)
+    assert_codes("leader", {"/leader": 200, "/follower": 503, "/health": 200, "/redirect": 307})
+    assert fetch(m, "/redirect").headers["Location"] == f"http://{m.node.address}:9501/"
     reload(m, priority=0)  # or it would lead again at once
     m.cli("step-down", "--no-wait")
-    shows("demoting", nobody)
-    shows("follower", nobody | {"/follower": 200})
+    assert_codes("demoting", no_leader)
+    assert_codes("follower", no_leader | {"/follower": 200})
     reload(m, priority=100)
     wait_for("leader again", lambda: m.role() == "leader", 15)
     group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
                              (group.lease,))
-    shows("fenced", nobody)
+    assert_codes("fenced", no_leader)
 
 
 def test_leader_path_fails_before_demote_hook(group):
     """Requests /leader just before each hook starts. It may answer yes only before a check hook."""
-    m = add(group, 1, http_listen=f"127.0.0.1:{PORT}", restarts=1)
+    m = add_http_member(group, 1, http_listen=f"127.0.0.1:{HTTP_PORT}", restarts=1)
     # the shipped one alone need not run
     m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")
     log = m.dir / "asked"
     m.environment = {
-        "LD_PRELOAD": str(BUILD / "tests/lib/libasker.so"), "ASKER_PORT": str(PORT), "ASKER_LOG": str(log)}
+        "LD_PRELOAD": str(BUILD / "tests/lib/libasker.so"), "ASKER_PORT": str(HTTP_PORT), "ASKER_LOG": str(log)}
     group.init().start()
 
-    def asked(*hooks):
+    def responses(*hooks):
         return [line for line in log.read_text().splitlines() if line.split()[0] in hooks]
     group.wait_leader(10)
-    wait_for("a check while leading", lambda: "check 200" in asked("check"), 5)
+    wait_for("a check while leading", lambda: "check 200" in responses("check"), 5)
     # No handover is announced before a restart in place: finding the controller dead and stopping it are one
     # step.
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
     os.kill(group.observer.spans()[-1][1], signal.SIGKILL)
-    wait_for("the restart", lambda: len(asked("promote")) == 2 and m.role() == "leader", 10)
+    wait_for("the restart", lambda: len(responses("promote")) == 2 and m.role() == "leader", 10)
     m.cli("step-down")
     group.wait_leader(10)
     group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
                              (group.lease,))
-    wait_for("the fence", lambda: asked("fence"), 5)
+    wait_for("the fence", lambda: responses("fence"), 5)
     wait_for("leader again", lambda: m.role() == "leader", 15)
     assert m.terminate() == 0
-    assert len(asked("promote")) >= 4 and set(asked("promote")) == {"promote 503"}
-    assert len(asked("demote")) >= 4
+    assert len(responses("promote")) >= 4 and set(responses("promote")) == {"promote 503"}
+    assert len(responses("demote")) >= 4
     # The first demote is that of the boot: maybe nobody listens yet.
-    assert asked("demote")[0] in ("demote 0", "demote 503") and set(asked("demote")[1:]) == {
-        "demote 503"}, asked("demote")
-    assert set(asked("fence")) == {"fence 503"}
+    assert responses("demote")[0] in ("demote 0", "demote 503") and set(responses("demote")[1:]) == {
+        "demote 503"}, responses("demote")
+    assert set(responses("fence")) == {"fence 503"}
 
 
 def test_leader_path_fails_when_loop_hangs(group):
     """The event loop hangs, but the HTTP process runs. It uses the deadline to answer no before the guardian
     fences."""
-    three_served(group)
+    start_three_with_http(group)
     leader = group.leader()
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
-    last_yes = boottime_ns()
-    leader.disturbed = True
+    last_ok = boottime_ns()
+    leader.ignore_stalls = True
     with frozen(leader.process.pid):
         began = boottime_ns()
-        while code(leader, "/leader") == 200:
-            last_yes = boottime_ns()
-            assert last_yes - began < 2 * TTL * 1e9
+        while status_code(leader, "/leader") == 200:
+            last_ok = boottime_ns()
+            assert last_ok - began < 2 * TTL * 1e9
         assert group.observer.watched, "the controller was stopped before /leader said no"
         health = wait_for("the word about it", lambda: (lambda r: r if r.status == 503 else None)
-                          (web(leader, "/health")), 5)
+                          (fetch(leader, "/health")), 5)
         assert health.body == "the sidecar's loop hangs\n"
-        assert web(leader, "/redirect").status == 503
-        assert json.loads(web(leader, "/status").body)["answers"] is False
+        assert fetch(leader, "/redirect").status == 503
+        assert json.loads(fetch(leader, "/status").body)["answers"] is False
         wait_for("the fence", lambda: not group.observer.watched, TTL)
     (_, end), = group.observer.ends.items()
     # Between the two is D, a quarter of the ttl.
-    assert (end - last_yes) / 1e9 > TTL / 8
+    assert (end - last_ok) / 1e9 > TTL / 8
     other = group.wait_leader(15, other_than=leader)
-    wait_for("its yes", lambda: code(other, "/leader") == 200, 2)
+    wait_for("its yes", lambda: status_code(other, "/leader") == 200, 2)
 
 
 def http_process(member):
@@ -156,58 +156,58 @@ def http_process(member):
 
 def test_leader_path_fails_after_thaw_past_deadline(group):
     """Asked while everything is frozen. The HTTP process thaws first, and has only the leader's old view."""
-    three_served(group)
+    start_three_with_http(group)
     leader = group.leader()
-    wait_for("its yes", lambda: code(leader, "/leader") == 200, 3)
+    wait_for("its yes", lambda: status_code(leader, "/leader") == 200, 3)
     leader.signal(signal.SIGSTOP)
     freeze(http_process(leader))
     waiting = []
     for _ in range(20):
-        waiting.append(dial(leader.node, (leader.node.address, PORT)))
+        waiting.append(connect_from(leader.node, (leader.node.address, HTTP_PORT)))
         waiting[-1].sendall(b"GET /leader HTTP/1.1\r\nHost: x\r\n\r\n")
     group.wait_leader(15, other_than=leader)
     assert select.select(waiting, [], [], 0)[0] == []  # none was answered before, when it was true
     os.kill(http_process(leader), signal.SIGCONT)
     assert {read_reply(c).status for c in waiting} == {503}
     leader.signal(signal.SIGCONT)
-    wait_for("a follower", lambda: code(leader, "/follower") == 200, 10)
+    wait_for("a follower", lambda: status_code(leader, "/follower") == 200, 10)
 
 
 @pytest.mark.deep
 def test_lease_survives_http_process_failure(group):
-    m = add(group, 1)
+    m = add_http_member(group, 1)
     group.init().start()
-    wait_for("its yes", lambda: code(m, "/leader") == 200, 15)
+    wait_for("its yes", lambda: status_code(m, "/leader") == 200, 15)
     first = http_process(m)
     freeze(first)
     assert m.cli("step-down").returncode == 0
     wait_for("the next start", lambda: len(m.starts()) == 2, 15)
     os.kill(first, signal.SIGKILL)
-    wait_for("a yes of the next one", lambda: code(m, "/leader") == 200, 10)
+    wait_for("a yes of the next one", lambda: status_code(m, "/leader") == 200, 10)
     assert len(m.starts()) == 2
     m.kill()
-    wait_for("no answer", lambda: code(m, "/leader") == 0, 1)
+    wait_for("no answer", lambda: status_code(m, "/leader") == 0, 1)
 
 
 def test_stalled_clients_do_not_block_others(group):
     """500 clients that say half a request: others are answered at once, the lease and the memory do not
     notice."""
-    m = add(group, 1)
+    m = add_http_member(group, 1)
     group.init().start()
     group.wait_leader(10)
-    wait_for("its yes", lambda: code(m, "/leader") == 200, 3)
+    wait_for("its yes", lambda: status_code(m, "/leader") == 200, 3)
 
     def rss_kb():
         return int(re.search(r"VmRSS:\s+(\d+)", open(f"/proc/{http_process(m)}/status").read()).group(1))
     before = rss_kb()
     stalled = []
     for _ in range(500):
-        stalled.append(dial(m.node, (m.node.address, PORT)))
+        stalled.append(connect_from(m.node, (m.node.address, HTTP_PORT)))
         stalled[-1].sendall(b"GET /lea")
     for _ in range(10):
-        begun = time.monotonic()
-        assert code(m, "/leader") == 200
-        assert time.monotonic() - begun < 1
+        started = time.monotonic()
+        assert status_code(m, "/leader") == 200
+        assert time.monotonic() - started < 1
         time.sleep(0.1)
     found = metrics(m)
     assert found["galera_lease_http_connections_dropped_total"] > 400
@@ -228,68 +228,68 @@ def test_tls_certificate_is_served_and_reloaded(group):
     for file in cert, key:  # as Windows saves them
         file.write_bytes(file.read_text().replace("\n", "\r\n").encode("utf-8-sig"))
     m.options |= {
-        "http_listen": f"{m.node.address}:{PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
+        "http_listen": f"{m.node.address}:{HTTP_PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
     group.init().start()
     group.wait_leader(10)
-    wait_for("its yes", lambda: web(m, "/leader", tls=authority.certificate).status == 200, 3)
-    assert web(m, "/metrics", tls=authority.certificate).body.startswith("# HELP")
+    wait_for("its yes", lambda: fetch(m, "/leader", tls=authority.certificate).status == 200, 3)
+    assert fetch(m, "/metrics", tls=authority.certificate).body.startswith("# HELP")
     with pytest.raises(OSError):
-        web(m, "/leader")  # in clear
-    stalled = [dial(m.node, (m.node.address, PORT)) for _ in range(100)]
-    begun = time.monotonic()
-    assert web(m, "/leader", tls=authority.certificate).status == 200
-    assert time.monotonic() - begun < 1
+        fetch(m, "/leader")  # in clear
+    stalled = [connect_from(m.node, (m.node.address, HTTP_PORT)) for _ in range(100)]
+    started = time.monotonic()
+    assert fetch(m, "/leader", tls=authority.certificate).status == 200
+    assert time.monotonic() - started < 1
     for connection in stalled:
         connection.close()
     # A renewed certificate is loaded. An invalid one is reported, and the old certificate stays in use.
     authority.issue(cert, key, "http", address=m.node.address)
     wait_for("the renewed one", lambda: m.log_text().count("tls=yes") == 2, 15)
-    assert web(m, "/leader", tls=authority.certificate).status == 200
+    assert fetch(m, "/leader", tls=authority.certificate).status == 200
     cert.write_text("nothing\n")
     wait_for("the word about it", lambda: "are no certificate and its key" in m.log_text(), 15)
-    assert web(m, "/leader", tls=authority.certificate).status == 200
+    assert fetch(m, "/leader", tls=authority.certificate).status == 200
 
 
 def test_busy_port_does_not_affect_lease(group):
-    m = add(group, 1, http_listen=f"127.0.0.1:{PORT}")
-    squatter = subprocess.Popen([
+    m = add_http_member(group, 1, http_listen=f"127.0.0.1:{HTTP_PORT}")
+    blocker = subprocess.Popen([
         *m.node.inside(), "python3", "-c", "import socket, time\n"
-        f"s = socket.create_server(('127.0.0.1', {PORT}))\nprint('ready', flush=True)\ntime.sleep(600)"],
+        f"s = socket.create_server(('127.0.0.1', {HTTP_PORT}))\nprint('ready', flush=True)\ntime.sleep(600)"],
                                 stdout=subprocess.PIPE)
-    squatter.stdout.readline()
+    blocker.stdout.readline()
     try:
         group.init().start()
         assert group.wait_leader(10) is m
         wait_for("the word about it",
                  lambda: "event=http" in m.log_text() and "Address already in use" in m.log_text(), 5)
     finally:
-        squatter.kill()
-        squatter.wait()
-        squatter.stdout.close()
+        blocker.kill()
+        blocker.wait()
+        blocker.stdout.close()
     wait_for("the next try",
-             lambda: f"event=http lease={group.lease} listen=127.0.0.1:{PORT} tls=no" in m.log_text(), 10)
-    assert ask(m.node, ("127.0.0.1", PORT), "/leader").status == 200
+             lambda: f"event=http lease={group.lease} listen=127.0.0.1:{HTTP_PORT} tls=no" in m.log_text(), 10)
+    assert http_request(m.node, ("127.0.0.1", HTTP_PORT), "/leader").status == 200
 
 
 def test_reports_follow_a_switchover(group):
     """Status, metrics and redirects of three members, through a switchover."""
-    three_served(group)
+    start_three_with_http(group)
     leader = group.leader()
     other = next(m for m in group.members if m is not leader)
     for m in group.members:
-        wait_for("the way to the leader", lambda m=m: web(m, "/redirect").headers["Location"] ==
+        wait_for("the way to the leader", lambda m=m: fetch(m, "/redirect").headers["Location"] ==
                  f"http://{leader.node.address}:{leader.options['controller_port']}/", 5)
     with leader.node.connect() as connection, connection.cursor() as cursor:
         cursor.execute("SELECT DISTINCT http_port FROM galera_lease.member WHERE lease = %s", (group.lease,))
-        assert cursor.fetchall() == ((PORT,),)
+        assert cursor.fetchall() == ((HTTP_PORT,),)
     # The same as the command line's.
-    ours, theirs = json.loads(web(other, "/status").body), json.loads(other.cli("status", "--json").stdout)
+    ours, theirs = json.loads(fetch(other, "/status").body), json.loads(other.cli("status", "--json").stdout)
     assert ours.keys() == theirs.keys()
     assert ours["role"] == theirs["role"] == "follower" and ours["answers"]
-    wait_for("the holder", lambda: json.loads(web(other, "/status").body)["holder"] == leader.name, 5)
-    assert 0 < json.loads(web(leader, "/status").body)["time_left_ms"] < TTL * 1000
+    wait_for("the holder", lambda: json.loads(fetch(other, "/status").body)["holder"] == leader.name, 5)
+    assert 0 < json.loads(fetch(leader, "/status").body)["time_left_ms"] < TTL * 1000
     # What Prometheus' own tool finds.
-    checked = subprocess.run(["promtool", "check", "metrics"], input=web(leader, "/metrics").body, text=True,
+    checked = subprocess.run(["promtool", "check", "metrics"], input=fetch(leader, "/metrics").body, text=True,
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert checked.returncode == 0 and checked.stdout == "", checked.stdout
     before = wait_for(
@@ -306,9 +306,9 @@ def test_reports_follow_a_switchover(group):
         "the endpoint", lambda: sum(v for k, v in metrics(leader).items()
                                     if k.startswith("galera_lease_endpoint_in_use")) == 1, 5)
     assert leader.cli("switchover", "--to", other.name, "--reason", "x").returncode == 0
-    wait_for("the other's yes", lambda: code(other, "/leader") == 200, 10)
+    wait_for("the other's yes", lambda: status_code(other, "/leader") == 200, 10)
     for m in group.members:
-        wait_for("the way to the new leader", lambda m=m: web(m, "/redirect").headers["Location"] ==
+        wait_for("the way to the new leader", lambda m=m: fetch(m, "/redirect").headers["Location"] ==
                  f"http://{other.node.address}:{other.options['controller_port']}/", 5)
     after = metrics(leader)
     assert (after["galera_lease_leader"] == 0
@@ -319,21 +319,21 @@ def test_reports_follow_a_switchover(group):
         if m is not leader:
             m.signal(signal.SIGSTOP)
     leader.options["priority"] = 0
-    wait_for("nobody", lambda: web(leader, "/redirect").status == 503, TTL)
+    wait_for("nobody", lambda: fetch(leader, "/redirect").status == 503, TTL)
     for m in group.members:
         m.signal(signal.SIGCONT)
 
 
 def test_bad_requests_are_rejected(group):
-    m = add(group, 1)
+    m = add_http_member(group, 1)
     group.init().start()
-    wait_for("health", lambda: code(m, "/health") == 200, 10)
+    wait_for("health", lambda: status_code(m, "/health") == 200, 10)
     for method, wanted in (("HEAD", 200), ("OPTIONS", 204), ("POST", 405), ("DELETE", 405), ("TRACE", 405)):
-        reply = web(m, "/health", method=method)
+        reply = fetch(m, "/health", method=method)
         assert reply.status == wanted and reply.body == ""
         assert (reply.headers["Allow"] == "GET, HEAD, OPTIONS") == (method != "HEAD")
-    assert web(m, "/nowhere").status == 404 and web(m, "/leader/../health").status == 404
-    assert web(m, "/health?x=1").status == 200
-    assert web(m, "/health", headers={"X-Long": "a" * 20000}).status == 431
-    assert web(m, "/" + "a" * 20000).status == 414
-    assert code(m, "/health") == 200
+    assert fetch(m, "/nowhere").status == 404 and fetch(m, "/leader/../health").status == 404
+    assert fetch(m, "/health?x=1").status == 200
+    assert fetch(m, "/health", headers={"X-Long": "a" * 20000}).status == 431
+    assert fetch(m, "/" + "a" * 20000).status == 414
+    assert status_code(m, "/health") == 200

@@ -15,36 +15,36 @@ HOSTS = 10
 ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))  # of each kind
 # seconds that an ordinary INSERT may be held: a deadlock never ends, and one DDL on a busy disk can take a
 # second
-HELD_MAX = 4.0
-DDL = "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(
+BLOCKED_MAX_S = 4.0
+DDL_COUNT = "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(
     ", ".join(f"'Com_{word}'" for word in ("create_db", "create_table", "create_user", "create_role",
                                            "create_view", "create_function", "create_procedure",
                                            "create_trigger", "alter_user", "grant", "grant_role")))
 
 
-class Writer(threading.Thread):
+class LatencyProbe(threading.Thread):
     """Inserts rows through one node, one after the other, and keeps what the slowest took."""
 
     def __init__(self, node):
         super().__init__(daemon=True)
         self.node, self.longest, self.rows, self.ended = node, 0.0, 0, threading.Event()
-        self.begun = None
+        self.started = None
         self.start()
 
     def run(self):
         with self.node.connect() as connection, connection.cursor() as cursor:
             while not self.ended.is_set():
-                self.begun = time.monotonic()
+                self.started = time.monotonic()
                 with contextlib.suppress(pymysql.err.OperationalError):  # a conflict; it was answered
                     cursor.execute("INSERT INTO app.written VALUES ()")
-                self.longest = max(self.longest, time.monotonic() - self.begun)
+                self.longest = max(self.longest, time.monotonic() - self.started)
                 self.rows += 1
                 time.sleep(0.002)
 
     def end(self):
         self.ended.set()
         self.join(5)
-        return max(self.longest, time.monotonic() - self.begun if self.is_alive() else 0)
+        return max(self.longest, time.monotonic() - self.started if self.is_alive() else 0)
 
 
 @pytest.fixture
@@ -62,30 +62,30 @@ def hosts(group, lab):
     lab.nodes[0].query("DROP DATABASE app")
 
 
-def begin(member, *args):
+def start_init(member, *args):
     return subprocess.Popen(
         [str(BINARY), "init", "--config",
          str(member.config), "--socket",
          str(member.node.socket), *args], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
-def forget(lab):
-    lab.nodes[0].insist("DROP DATABASE IF EXISTS galera_lease")
-    lab.nodes[0].insist("DROP USER IF EXISTS sidecar@'%%', sidecar@localhost", ())
+def drop_schema(lab):
+    lab.nodes[0].query_retry("DROP DATABASE IF EXISTS galera_lease")
+    lab.nodes[0].query_retry("DROP USER IF EXISTS sidecar@'%%', sidecar@localhost", ())
     for role in ("reader", "operator", "sidecar", "controller"):
-        lab.nodes[0].insist(f"DROP ROLE IF EXISTS galera_lease_{role}")
+        lab.nodes[0].query_retry(f"DROP ROLE IF EXISTS galera_lease_{role}")
 
 
-def together(hosts, lab):
+def run_inits(hosts, lab):
     """All at one instant: how long the slowest took, and the longest that a write was held meanwhile."""
-    writers = [Writer(node) for node in lab.nodes]
-    begun = time.monotonic()
-    inits = [begin(member) for member in hosts]
-    said = [process.communicate(timeout=90)[0] for process in inits]
-    took = time.monotonic() - begun
-    held = max(writer.end() for writer in writers)
-    assert [process.returncode for process in inits] == [0] * len(inits), "".join(said)
-    return took, held
+    writers = [LatencyProbe(node) for node in lab.nodes]
+    started = time.monotonic()
+    inits = [start_init(member) for member in hosts]
+    output = [process.communicate(timeout=90)[0] for process in inits]
+    took = time.monotonic() - started
+    blocked_s = max(writer.end() for writer in writers)
+    assert [process.returncode for process in inits] == [0] * len(inits), "".join(output)
+    return took, blocked_s
 
 
 @pytest.mark.deep
@@ -94,56 +94,56 @@ def test_concurrent_inits_all_succeed(hosts, group, lab):
         seen = []
         for _ in range(ROUNDS):
             if kind == "without the schema":
-                forget(lab)
+                drop_schema(lab)
             if kind == "with an older one":
-                lab.nodes[0].insist("DROP TABLE galera_lease.schema_code")
-            seen.append(together(hosts, lab))
+                lab.nodes[0].query_retry("DROP TABLE galera_lease.schema_code")
+            seen.append(run_inits(hosts, lab))
             for node in lab.nodes:
                 assert node.causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name IN (%s, %s)",
                                    (group.lease, f"{group.lease}.b")) == ((2,),)
                 assert node.causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((1,),)
-        took, held = (max(values) for values in zip(*seen))
+        took, blocked_s = (max(values) for values in zip(*seen))
         print(
-            f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, a write was held for {held:.3f} s at "
+            f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, a write was held for {blocked_s:.3f} s at "
             "most: "
             f"{' '.join(f'{h:.3f}' for _, h in seen)}")
-        assert held < HELD_MAX, seen
+        assert blocked_s < BLOCKED_MAX_S, seen
 
 
 def test_init_runs_no_ddl_on_complete_schema(hosts, lab):
     """Every change of a schema or an account stops all writes of the cluster."""
-    together(hosts[:1], lab)
-    before = [node.query(DDL) for node in lab.nodes]
-    together(hosts[:3], lab)
-    assert [node.query(DDL) for node in lab.nodes] == before
+    run_inits(hosts[:1], lab)
+    before = [node.query(DDL_COUNT) for node in lab.nodes]
+    run_inits(hosts[:3], lab)
+    assert [node.query(DDL_COUNT) for node in lab.nodes] == before
 
 
 def test_init_waits_for_schema_lock(hosts, lab):
     """Two simultaneous runs can block the cluster, but not every time. So the test takes the lock itself."""
-    together(hosts[:1], lab)
+    run_inits(hosts[:1], lab)
     lab.nodes[0].query("DROP VIEW galera_lease.leader")
     set_lock = "UPDATE galera_lease.schema_lock SET nonce = UNHEX(%s), counter = counter + 1 WHERE id = 1"
     lab.nodes[0].query(set_lock, ("AB" * 16,))
-    before = [node.causal(DDL) for node in lab.nodes]
-    late = begin(hosts[1])
+    before = [node.causal(DDL_COUNT) for node in lab.nodes]
+    late = start_init(hosts[1])
     try:
         for _ in range(2):
             end = time.monotonic() + 6.5  # writes stall this long when a database node dies
             while time.monotonic() < end:
                 time.sleep(0.2)
-                assert late.poll() is None and [node.query(DDL) for node in lab.nodes] == before
+                assert late.poll() is None and [node.query(DDL_COUNT) for node in lab.nodes] == before
             lab.nodes[0].query(set_lock, ("AB" * 16,))
     finally:
         lab.nodes[0].query(set_lock, ("00" * 16,))
-        said = late.communicate(timeout=60)[0]
-    assert late.returncode == 0, said
-    assert [node.query(DDL) for node in lab.nodes] != before
+        output = late.communicate(timeout=60)[0]
+    assert late.returncode == 0, output
+    assert [node.query(DDL_COUNT) for node in lab.nodes] != before
 
 
 def test_init_completes_work_of_killed_init(hosts, lab):
     """The next init sees that the lock is not renewed, takes it, and creates the rest."""
-    forget(lab)
-    first = begin(hosts[0])
+    drop_schema(lab)
+    first = start_init(hosts[0])
     wait_for(
         "the first has begun with what comes after the tables", lambda: lab.nodes[0].query(
             "SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = 'galera_lease'")[0][0] >
@@ -151,6 +151,6 @@ def test_init_completes_work_of_killed_init(hosts, lab):
     first.send_signal(signal.SIGKILL)
     first.wait()
     assert lab.nodes[0].causal("SELECT COUNT(*) FROM galera_lease.schema_version") == ((0,),)
-    took, held = together(hosts[1:4], lab)
-    assert took < 30 and held < HELD_MAX
+    took, blocked_s = run_inits(hosts[1:4], lab)
+    assert took < 30 and blocked_s < BLOCKED_MAX_S
     assert lab.nodes[0].causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((1,),)

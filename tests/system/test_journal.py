@@ -7,12 +7,12 @@ import subprocess
 from sidecars import BINARY, wait_for
 
 
-def start_under_a_journal(member, folder):
+def start_with_journal(member, directory):
     """As systemd starts it: stderr is a socket that JOURNAL_STREAM names, and the journal's own stands in
     /run/systemd/journal; here only in a mount namespace of the sidecar's."""
-    folder.mkdir()
+    directory.mkdir()
     journal = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-    journal.bind(str(folder / "socket"))
+    journal.bind(str(directory / "socket"))
     ours, stderr = socket.socketpair()
     at = os.fstat(stderr.fileno())
     member.write_config()
@@ -23,7 +23,7 @@ def start_under_a_journal(member, folder):
     member.process = subprocess.Popen([
         "nsenter", f"--net=/run/netns/{member.node.ns}", "unshare", "--mount", "--propagation", "private",
         "sh", "-c", inside,
-        str(folder),
+        str(directory),
         str(BINARY), "run", "--config",
         str(member.config)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=stderr,
                                       start_new_session=True,
@@ -48,18 +48,18 @@ def test_guardian_entries_have_priority_and_lease(group, tmp_path):
     member = group.add(1)
     member.trace = None
     group.init()
-    journal, stderr = start_under_a_journal(member, tmp_path / "journal")
+    journal, stderr = start_with_journal(member, tmp_path / "journal")
     group.wait_leader(10)
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
-    told = entries(journal)
+    received = entries(journal)
     member.kill()
     wait_for("the controller's end", lambda: not group.observer.watched, 5)
     wait_for("the guardian's words",
-             lambda: told.extend(entries(journal)) or [e for e in told if e["GALERA_LEASE_EVENT"] == "fence"],
+             lambda: received.extend(entries(journal)) or [e for e in received if e["GALERA_LEASE_EVENT"] == "fence"],
              5)
-    by_event = {e["GALERA_LEASE_EVENT"]: e for e in told}
+    by_event = {e["GALERA_LEASE_EVENT"]: e for e in received}
     assert by_event["acquired"]["PRIORITY"] == "6" and by_event["fence"]["PRIORITY"] == "4"
     assert "reason=sidecar-died" in by_event["fence"]["MESSAGE"]
-    assert {e["GALERA_LEASE_NAME"] for e in told} == {group.lease}
+    assert {e["GALERA_LEASE_NAME"] for e in received} == {group.lease}
     journal.close()
     stderr.close()

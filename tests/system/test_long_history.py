@@ -2,15 +2,15 @@
 import time
 
 from sidecars import wait_for
-from test_dashboard import whole
-from test_http import PORT
-from test_server_options import cluster, done, made  # noqa: F401: fixtures
+from test_dashboard import wait_dashboard
+from test_http import HTTP_PORT
+from test_server_options import start_cluster, run_ok, initialized_cluster  # noqa: F401: fixtures
 
 EVENTS, REQUESTS = 100_000, 20_000
 FEW = 10_000  # rows; a look that goes through the whole history reads ten times as many
 
 
-def fill(server, lease):
+def fill_history(server, lease):
     """Inserts events half a minute apart, up to now, and requests that were answered without a sidecar."""
     server.query(
         "INSERT INTO event (lease, epoch, member, what, reason, at, origin, number, alarm, acked_at) SELECT "
@@ -32,10 +32,10 @@ def reads(server):
     return sum(int(value) for _, value in server.query("SHOW GLOBAL STATUS LIKE 'Handler_read%'"))
 
 
-def test_queries_read_few_rows_of_long_history(made, group):  # noqa: F811 (the fixture)
-    server, member = made
-    fill(server, group.lease)
-    member.options["http_listen"] = f"{member.node.address}:{PORT}"
+def test_queries_read_few_rows_of_long_history(initialized_cluster, group):  # noqa: F811 (the fixture)
+    server, member = initialized_cluster
+    fill_history(server, group.lease)
+    member.options["http_listen"] = f"{member.node.address}:{HTTP_PORT}"
     member.start()
     group.wait_leader(10)
     before = reads(server)
@@ -45,22 +45,22 @@ def test_queries_read_few_rows_of_long_history(made, group):  # noqa: F811 (the 
     for verb, most in ("list", FEW), ("history --since 1h", FEW + 3 * REQUESTS), ("history --since 8760h",
                                                                                   FEW + 3 * REQUESTS):
         before = reads(server)
-        done(member, verb)
+        run_ok(member, verb)
         assert reads(server) - before < most, verb
 
     other = group.add(2, ttl="10s")
     other.derived_times, other.endpoints = True, member.endpoints
     other.start()
-    wait_for("a follower", lambda: "Accepting heartbeats." in done(member, "list"), 10)
+    wait_for("a follower", lambda: "Accepting heartbeats." in run_ok(member, "list"), 10)
     server.query(
         "UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'of somebody else' AND number = 100")
     cost = {}
-    for name, works in (("page", lambda: whole(member)["alarms"]),
-                        ("ack", lambda: "1 alarm(s)" in done(member, "alarm ack", "--reason", "seen")),
+    for name, action in (("page", lambda: wait_dashboard(member)["alarms"]),
+                        ("ack", lambda: "1 alarm(s)" in run_ok(member, "alarm ack", "--reason", "seen")),
                         ("switchover",
-                         lambda: "leads now" in done(member, "switchover", "--to", other.name))):
+                         lambda: "leads now" in run_ok(member, "switchover", "--to", other.name))):
         before = reads(server)
-        assert works(), name
+        assert action(), name
         cost[name] = reads(server) - before
     assert max(cost.values()) < EVENTS / 2, cost
 
@@ -69,26 +69,26 @@ def test_queries_read_few_rows_of_long_history(made, group):  # noqa: F811 (the 
         "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
         "SELECT %s, CONCAT('gone-', seq), 'x', 1, 0, 'ended', UTC_TIMESTAMP(3) FROM seq_1_to_300",
         (group.lease,), database="galera_lease")
-    assert done(member, "list").count("gone-") == 300
+    assert run_ok(member, "list").count("gone-") == 300
 
 
-def test_old_history_is_pruned_in_batches(made, group):  # noqa: F811 (the fixture)
+def test_old_history_is_pruned_in_batches(initialized_cluster, group):  # noqa: F811 (the fixture)
     """Old history is deleted in several small batches."""
-    server, member = made
+    server, member = initialized_cluster
     server.query(
         "INSERT INTO event (lease, epoch, member, what, at) SELECT %s, 0, 'm1', 'leading', UTC_TIMESTAMP(3) "
         "- INTERVAL 1 YEAR "
         "FROM seq_1_to_350", (group.lease,), database="galera_lease")
     member.start()
     group.wait_leader(10)
-    left = []
+    counts = []
 
-    def gone():
-        left.append(
+    def pruned():
+        counts.append(
             server.query(
                 "SELECT COUNT(*) FROM galera_lease.event WHERE at < UTC_TIMESTAMP() - INTERVAL 100 DAY")[0]
             [0])
-        return left[-1] == 0
+        return counts[-1] == 0
 
-    wait_for("the end of old events", gone, 15)
-    assert set(left) <= {350, 250, 150, 50, 0}, left
+    wait_for("the end of old events", pruned, 15)
+    assert set(counts) <= {350, 250, 150, 50, 0}, counts

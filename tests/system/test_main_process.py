@@ -4,7 +4,7 @@ import signal
 import time
 
 import pytest
-from observer import spans, watched
+from observer import spans, wait_watched
 from sidecars import TICKER, boottime_ns, wait_for
 
 # The ticker is the child that stays. The main process ends with status 7 on SIGUSR2.
@@ -12,7 +12,7 @@ MAIN = "trap 'exit 7' USR2; echo $$ >{dir}/main.pid; echo its last words; {ticke
 STARTS = {"foreground": "exec sh {dir}/main", "daemon": "(setsid sh {dir}/main &) &"}
 
 
-def lead(group, start):
+def start_member(group, start):
     member = group.add(1, restarts=1, check_interval="60s", ttl="20s")
     for name, text in (("main", MAIN), ("start", start)):
         (member.dir / name).write_text(text.format(dir=member.dir, ticker=f"{TICKER} {member.ticks}"))
@@ -24,14 +24,14 @@ def lead(group, start):
 def wait_running(group):
     group.wait_leader(10)
     wait_for("its controller", lambda: spans(group), 5)
-    watched(group)
+    wait_watched(group)
 
 
 @pytest.mark.parametrize("start, number, text", [("foreground", signal.SIGKILL, "killed by signal 9"),
                                                  ("daemon", signal.SIGUSR2, "exit status 7")],
                          ids=list(STARTS))
 def test_death_is_seen_despite_children(group, start, number, text):
-    member = lead(group, STARTS[start])
+    member = start_member(group, STARTS[start])
     wait_running(group)
     killed = boottime_ns()
     os.kill(int((member.dir / "main.pid").read_text()), number)
@@ -39,14 +39,14 @@ def test_death_is_seen_despite_children(group, start, number, text):
     before, after = spans(group)
     assert killed < after[3] and before[4] - killed < 1e9  # the stop can come before the next tick
     assert "its last words" in member.log_text()
-    watched(group)
+    wait_watched(group)
     assert member.terminate() == 0  # a stop that we ask for leaves no note
     assert (member.run / "controller.exit").read_text() == f"1 {text}\n"
 
 
 @pytest.mark.deep
 def test_several_daemons_have_no_main_process(group):
-    member = lead(group, "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids")
+    member = start_member(group, "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids")
     wait_running(group)
     wait_for("no main process", lambda: " promote 0 0 " in (member.run / "process.record").read_text(), 5)
     for pid in (member.dir / "pids").read_text().split():
@@ -59,5 +59,5 @@ def test_several_daemons_have_no_main_process(group):
 @pytest.mark.deep
 @pytest.mark.parametrize("status", [0, 5])
 def test_immediate_exit_is_recorded(group, status):
-    note = lead(group, f"exit {status}").run / "controller.exit"
+    note = start_member(group, f"exit {status}").run / "controller.exit"
     wait_for("the second exit", lambda: note.exists() and note.read_text() == f"2 exit status {status}\n", 15)

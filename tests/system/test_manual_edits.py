@@ -3,7 +3,7 @@ import re
 import time
 
 import pytest
-from observer import spans, stopped, watched
+from observer import spans, wait_stopped, wait_watched
 from sidecars import boottime_ns, wait_for
 from test_endpoints import kill_sessions
 
@@ -12,9 +12,9 @@ TTL = 6.0
 
 def test_controller_stops_when_schema_is_dropped(three, lab):
     leader = three.leader()
-    watched(three)
+    wait_watched(three)
     lab.nodes[0].query("DROP DATABASE galera_lease")
-    stopped(three, TTL)
+    wait_stopped(three, TTL)
     assert all(m.process.poll() is None for m in three.members)
     time.sleep(TTL)
     assert three.leader() is None
@@ -24,62 +24,62 @@ def test_controller_stops_when_schema_is_dropped(three, lab):
 
 
 @pytest.fixture
-def schema(lab):
+def set_schema_version(lab):
     """Sets the schema's version, on every node; it is the known one again afterwards."""
-    def to(version):
+    def set_version(version):
         lab.nodes[0].query("UPDATE galera_lease.schema_version SET version = %s", (version,))
         for node in lab.nodes:
             assert node.causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((version,),)
 
-    yield to
-    to(1)
+    yield set_version
+    set_version(1)
 
 
-def test_sidecar_exits_on_unknown_schema_version(group, schema):
+def test_sidecar_exits_on_unknown_schema_version(group, set_schema_version):
     """Waiting cannot fix this, so the sidecar prints one line and exits with the code for a bad
     configuration."""
     member = group.add(1)
     group.init()
-    schema(99)
+    set_schema_version(99)
     group.start()
     assert member.process.wait(10) == 2
     (line,) = re.findall("level=error .*", member.log_text())
     assert ('event=schema ' in line and "the database's schema has version 99, this program knows 1" in line
             and "this sidecar ends" in line)
     assert spans(group) == []
-    schema(1)
+    set_schema_version(1)
     member.start()
     group.wait_leader(10)
 
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_controller_stops_on_unknown_schema_version(group, lab, schema):
+def test_controller_stops_on_unknown_schema_version(group, lab, set_schema_version):
     """Open connections keep working. Running sidecars refuse to use new connections, but do not exit."""
     for index in (1, 2):
         group.add(index)
     group.init().start()
     leader = group.wait_leader(10)
-    watched(group)
-    schema(99)
+    wait_watched(group)
+    set_schema_version(99)
     kill_sessions(lab.nodes)
-    stopped(group, TTL + 1)
+    wait_stopped(group, TTL + 1)
     for m in group.members:
         wait_for("its word about it", lambda m=m: "schema has version 99" in m.status().get("last_error", ""),
                  5)
     time.sleep(TTL)
     assert group.leader() is None and all(m.process.poll() is None for m in group.members)
     assert "reason=deadline" in leader.log_text()
-    schema(1)
+    set_schema_version(1)
     group.wait_leader(30)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
 
 
-def put_back(group):
+def run_init(group):
     assert group.members[1].cli("init", "--socket", str(group.lab.nodes[1].socket)).returncode == 0
 
 
-def last_resort(group):
+def release_by_hand(group):
     """Even an absurd ttl is respected, because a holder may rely on it. An operator must confirm that the
     holder is gone."""
     time.sleep(TTL)
@@ -89,24 +89,24 @@ def last_resort(group):
     assert done.returncode == 0, done.stderr
 
 
-HANDS = {  # the edit made while no member leads, the follower's message, and the repair
+EDITS = {  # the edit made while no member leads, the follower's message, and the repair
     "row_deleted": (("DELETE FROM galera_lease.epoch WHERE name = '{0}'", "DELETE FROM galera_lease.lease "
                                                                           "WHERE name = '{0}'"),
-                    "does not exist", put_back),
+                    "does not exist", run_init),
     "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter "
                     "+ 1 WHERE name = '{0}'",), "silent for", None),
-    "schema_dropped": (("DROP DATABASE galera_lease",), "doesn't exist", put_back),
+    "schema_dropped": (("DROP DATABASE galera_lease",), "doesn't exist", run_init),
     "epoch_lowered": (("UPDATE galera_lease.lease SET epoch = 0, counter = counter - 1 WHERE name = "
                        "'{0}'",), "silent for", None),
-    "ttl_absurd": (("UPDATE galera_lease.lease SET ttl_ms = 86400000 WHERE name = '{0}'",), "silent for", last_resort),
+    "ttl_absurd": (("UPDATE galera_lease.lease SET ttl_ms = 86400000 WHERE name = '{0}'",), "silent for", release_by_hand),
 }
 
 
 @pytest.mark.deep
 @pytest.mark.full
-@pytest.mark.parametrize("what", HANDS)
+@pytest.mark.parametrize("what", EDITS)
 def test_follower_takes_over_after_manual_edit(group, lab, what):
-    statements, says, cure = HANDS[what]
+    statements, message, repair = EDITS[what]
     for index in (1, 2):
         group.add(index)
     group.init()
@@ -121,14 +121,14 @@ def test_follower_takes_over_after_manual_edit(group, lab, what):
     for sql in statements:
         lab.nodes[0].query(sql.format(group.lease))
     wait_for(
-        "its word about it", lambda: says in "".join([
+        "its word about it", lambda: message in "".join([
             follower.status().get("why_not_leader", ""),
             follower.status().get("last_error", ""),
             follower.log_text()]), 10)
     time.sleep(1)
     assert follower.process.poll() is None and follower.role() == "follower"
-    if cure:
-        cure(group)
+    if repair:
+        repair(group)
     group.wait_leader(4 * TTL)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
     name, _, epoch, start, *_ = spans(group)[-1]

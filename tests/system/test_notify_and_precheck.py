@@ -17,7 +17,7 @@ def receiver(member, name="notify"):
     return next((r for r in member.status().get("receivers", []) if r["name"] == name), {})
 
 
-def heard(path):
+def read_notices(path):
     return [line.split("|") for line in path.read_text().splitlines()] if path.exists() else []
 
 
@@ -32,8 +32,8 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     group.init().start()
     leader = group.wait_leader(15)
     other = next(m for m in group.members if m is not leader)
-    wait_for("the news", lambda: any(h[0] == leader.name and h[3] == "leader" for h in heard(log)), 5)
-    mine = [h for h in heard(log) if h[0] == leader.name and h[1] == "role"]
+    wait_for("the news", lambda: any(h[0] == leader.name and h[3] == "leader" for h in read_notices(log)), 5)
+    mine = [h for h in read_notices(log) if h[0] == leader.name and h[1] == "role"]
     assert [h[2] for h in mine] == ["boot"] + [h[3] for h in mine[:-1]]
     assert mine[-1][2:] == ["promoting", "leader", "free", "1", "0"]
     # A rogue controller on a follower raises an alarm. A booting member would stop it silently.
@@ -41,13 +41,13 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     rogue = subprocess.Popen(["sleep", "60"], env=os.environ | {
         "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_NAME": group.lease, "GALERA_LEASE_MEMBER": other.name})
     wait_for("the alarm",
-             lambda: [h[0] for h in heard(log) if h[1] == "rogue" and h[6] == "1"] == [other.name], 10)
+             lambda: [h[0] for h in read_notices(log) if h[1] == "rogue" and h[6] == "1"] == [other.name], 10)
     rogue.wait(10)
     # The notices of the shutdown are delivered too.
     leader.terminate()
     wait_for(
         "its end",
-        lambda: any(h[0] == leader.name and h[3] == "follower" and h[4] == "shutdown" for h in heard(log)), 5)
+        lambda: any(h[0] == leader.name and h[3] == "follower" and h[4] == "shutdown" for h in read_notices(log)), 5)
     group.wait_leader(15, other_than=leader)
 
 

@@ -42,10 +42,10 @@ class Site:
     def check(self):
         return self.member.cli("check", inside=True)
 
-    def follow(self, said):
+    def follow_advice(self, output):
         """Does what a line of advice says about init."""
-        advice = [line for line in said.splitlines() if "do:" in line and "galera-lease init" in line]
-        assert advice, said
+        advice = [line for line in output.splitlines() if "do:" in line and "galera-lease init" in line]
+        assert advice, output
         return self.init(*(["--change-password"] if "--change-password" in advice[0] else []))
 
     def hosts_with_password(self):
@@ -64,9 +64,9 @@ class Site:
             self.member.terminate()
         self.member.start()
         self.group.wait_leader(15)
-        said = self.check().stdout
-        assert "Access denied" not in said and "not allowed to connect" not in said, said
-        assert "\nFAIL  endpoint" not in said, said
+        output = self.check().stdout
+        assert "Access denied" not in output and "not allowed to connect" not in output, output
+        assert "\nFAIL  endpoint" not in output, output
 
     def add_account(self, host, login, role=True):
         self.node.query(f"CREATE USER {self.user}@'{host}' IDENTIFIED {login}")
@@ -96,12 +96,12 @@ def plugin(node, library):
 def test_password_change_reaches_all_accounts(site):
     site.init()
     site.add_other_nodes()
-    site.follow(site.check().stdout)
+    site.follow_advice(site.check().stdout)
     assert site.hosts_with_password() == ["%", "localhost"]
     site.assert_healthy_after_restart()
 
     site.new_password()
-    assert site.follow(site.check().stdout).stderr == ""
+    assert site.follow_advice(site.check().stdout).stderr == ""
     assert site.hosts_with_password() == ["%", "localhost"]
     site.assert_healthy_after_restart()
     assert site.is_in_cache(site.user) and not site.is_in_cache(site.password)
@@ -119,13 +119,13 @@ def test_account_with_old_password_is_reported(site, verb):
     site.node.query("ALTER USER %s@'%%' IDENTIFIED BY %s", (site.user, site.password))
     if verb == "check":
         checked = site.check()
-        said = checked.stdout
-        assert checked.returncode == 2 and "after a restart this member is not elected" in said, said
+        output = checked.stdout
+        assert checked.returncode == 2 and "after a restart this member is not elected" in output, output
     else:
-        said = site.init().stderr
-        assert f"'{site.user}'@'localhost' does not take the password" in said
+        output = site.init().stderr
+        assert f"'{site.user}'@'localhost' does not take the password" in output
     assert site.hosts_with_password() == ["%"]
-    site.follow(said)
+    site.follow_advice(output)
     site.assert_healthy_after_restart()
 
 
@@ -154,7 +154,7 @@ def test_clear_text_is_sent_only_if_hashes_are_refused(site, lab, printed):
     """A refused hash would throw the node out of the cluster."""
     run = site.run_printed if printed else site.init
     warning = "the password is sent in clear text"
-    site.group.add(2, folder="other", user=site.user + "_other").write_config()
+    site.group.add(2, directory="other", user=site.user + "_other").write_config()
     assert site.group.members[1].cli("init", "--socket", str(site.node.socket)).returncode == 0
     with plugin(site.node, "simple_password_check"):
         done = run()
@@ -170,7 +170,7 @@ def test_clear_text_is_sent_only_if_hashes_are_refused(site, lab, printed):
             site.node.query("SET GLOBAL strict_password_validation = ON")
         assert printed or done.stderr == ""
         assert not site.is_in_cache(site.password) and site.hosts_with_password() == ["localhost"]
-    assert lab.whole()
+    assert lab.is_complete()
 
 
 def test_password_is_not_in_general_log(site):

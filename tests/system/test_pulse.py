@@ -82,19 +82,19 @@ def test_init_repairs_the_pulse_table(three, damage):
 def test_member_that_cannot_read_the_pulse_unmarks_the_row(three):
     """An account with privileges of its own, as an earlier version needed them. It must still take over."""
     root, leader = three.lab.nodes[0], three.leader()
-    other, heir = (m for m in three.members if m is not leader)
+    other, successor = (m for m in three.members if m is not leader)
     wait_for("the mark", lambda: marked(three), 10)
     root.query("CREATE OR REPLACE USER no_role@'%' IDENTIFIED BY 'secret'")
     for name in ("lease", "lease_and_epoch", "member", "request", "event", "schema_version"):
         root.query(f"GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.{name} TO no_role@'%'")
     root.query("GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO no_role@'%'")
     other.terminate()
-    heir.terminate()
-    heir.options["user"] = "no_role"
-    heir.start()
+    successor.terminate()
+    successor.options["user"] = "no_role"
+    successor.start()
     wait_for("no mark", lambda: not marked(three), 10)
     leader.kill()
-    assert three.wait_leader(20, other_than=leader) is heir
+    assert three.wait_leader(20, other_than=leader) is successor
 
 
 def test_locked_out_leader_stops_pulsing(group):
@@ -104,9 +104,9 @@ def test_locked_out_leader_stops_pulsing(group):
     password.write_text("secret\n")
     leader = group.add(1, password_file=str(password))
     group.init().start().wait_leader(10)
-    heir = group.add(2).start()
-    wait_for("a follower and the mark", lambda: heir.role() == "follower" and marked(group), 10)
+    successor = group.add(2).start()
+    wait_for("a follower and the mark", lambda: successor.role() == "follower" and marked(group), 10)
     password.write_text("wrong\n")
     with write_stall.Ddl(group.lab, 9):
         wait_for("the stall", lambda: "event=stalled" in leader.log_text(), 10)
-    assert group.wait_leader(30, other_than=leader) is heir
+    assert group.wait_leader(30, other_than=leader) is successor

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 import released
-from observer import spans, stopped, watched
+from observer import spans, wait_stopped, wait_watched
 from sidecars import BINARY, BUILD, LIBEXEC, TICKER, wait_for
 
 PREFIX = "usr/local/libexec/galera-lease"
@@ -17,7 +17,7 @@ each_release = pytest.mark.parametrize("release", released.ALL, ids=lambda relea
 def wait_start(group, count):
     wait_for(f"start {count}", lambda: len(spans(group)) == count, 30)
     group.wait_leader(10)
-    watched(group)
+    wait_watched(group)
 
 
 def add_released(group, release, **options):
@@ -28,7 +28,7 @@ def add_released(group, release, **options):
     member.hook = dict.fromkeys(member.hook, str(libexec / "hooks/process"))
     member.binary = release.tree() / "usr/local/bin/galera-lease"
     member.trace = None  # only the build that wrote a trace can replay it
-    member.disturbed = True  # its stall times are not this build's
+    member.ignore_stalls = True  # its stall times are not this build's
     return member
 
 
@@ -49,14 +49,14 @@ def kill_sidecar_and_guardian(member):
 
 def stop_restart_and_fence(group, member):
     assert member.terminate() == 0
-    stopped(group, 2)
+    wait_stopped(group, 2)
     member.start()
     wait_start(group, 2)
     os.kill(spans(group)[-1][1], signal.SIGKILL)
     wait_start(group, 3)
     assert "event=fence" not in member.log_text()
     member.kill()
-    stopped(group, 2)
+    wait_stopped(group, 2)
     wait_for("the fence", lambda: "event=stopped" in member.log_text().partition("event=fence")[2], 5)
 
 
@@ -108,4 +108,4 @@ def test_orphan_kills_released_controller_by_its_session(group):
         os.kill(pid, number)
     orphan = [LIBEXEC / "galera-lease-guardian", "--orphan", group.lease, member.run, member.state]
     assert subprocess.run(orphan, check=False).returncode == 1
-    stopped(group, 2)
+    wait_stopped(group, 2)

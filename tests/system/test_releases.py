@@ -10,7 +10,7 @@ import pytest
 import released as releases
 import write_stall
 from sidecars import BUILD, wait_for
-from test_guard import NO_PARENT, SETUP, Session
+from test_guard import NO_PARENT, APP_SCHEMA, Session
 
 pytestmark = pytest.mark.deep
 
@@ -25,16 +25,16 @@ def release(request):
 
 
 @pytest.fixture
-def released(release):
+def released_tree(release):
     return release.tree()
 
 
 @pytest.fixture
-def current(tmp_path):
+def current_tree(tmp_path):
     return releases.installed(BUILD, tmp_path / "root")
 
 
-def sample(member, release):
+def sample_config(member, release):
     """The configuration that came with the release, with what every user has to change, and one ttl."""
     text = release.source("packaging/galera-lease.conf.sample")
     nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
@@ -50,7 +50,7 @@ def sample(member, release):
     return text.replace("/" + PREFIX, f"{member.dir}/libexec").replace('tls_ca = "', '# tls_ca = "')
 
 
-def install(member, root):
+def install_tree(member, root):
     """Its sidecar ends; the files are replaced; configuration and state stay."""
     if member.process and member.process.poll() is None:
         assert member.terminate(40) == 0
@@ -59,29 +59,29 @@ def install(member, root):
     member.binary = root / "usr/local/bin/galera-lease"
 
 
-def add(group, index, release, root):
+def add_released(group, index, release, root):
     member = group.add(index)
     member.trace = None  # only the build that wrote a trace can replay it
-    member.disturbed = True  # its stall times come from two builds
+    member.ignore_stalls = True  # its stall times come from two builds
     member.write_config()  # and what its controller is
-    member.config.write_text(sample(member, release))
+    member.config.write_text(sample_config(member, release))
     member.write_config = lambda: None
-    install(member, root)
+    install_tree(member, root)
     return member
 
 
-def verb(member, *words):
-    done = subprocess.run([member.binary, *words, "--config", member.config], stdout=subprocess.PIPE,
+def run_verb(member, *args):
+    done = subprocess.run([member.binary, *args, "--config", member.config], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=90)
     assert done.returncode == 0, done.stdout
     return done.stdout
 
 
-def init(member):
-    return verb(member, "init", "--socket", member.node.socket)
+def run_init(member):
+    return run_verb(member, "init", "--socket", member.node.socket)
 
 
-def lead_in_turn(group, rounds=1):
+def hand_over_and_back(group, rounds=1):
     """Each hands over to the other and gets it back, with a controller that runs each time."""
     for _ in range(2 * rounds):
         leader = group.wait_leader(30)
@@ -90,17 +90,17 @@ def lead_in_turn(group, rounds=1):
             "a follower that stands back no more", lambda: other.role() == "follower" and leader.node.query(
                 "SELECT priority > 0 FROM galera_lease.member WHERE lease = %s AND name = %s",
                 (group.lease, other.name)) == ((1,),), 30)
-        verb(other, "switchover", "--to", other.name, "--reason", "its turn")
+        run_verb(other, "switchover", "--to", other.name, "--reason", "its turn")
         assert group.wait_leader(30, other_than=leader) is other
         wait_for("its controller", lambda: [key[0] for key in group.observer.watched] == [other.name], 10)
 
 
-def forget_schema(node):
-    node.insist("DROP DATABASE IF EXISTS galera_lease")
+def drop_schema(node):
+    node.query_retry("DROP DATABASE IF EXISTS galera_lease")
     for account in ("USER IF EXISTS galera_lease_owner@localhost",
                     *(f"ROLE IF EXISTS galera_lease_{role}"
                       for role in ("reader", "operator", "sidecar", "controller"))):
-        node.insist(f"DROP {account}")
+        node.query_retry(f"DROP {account}")
 
 
 def marked(group):
@@ -131,7 +131,7 @@ def start_follower(member):
     wait_for("a follower", lambda: member.role() == "follower", 30)
 
 
-def check(member):
+def wait_check_passes(member):
     """Its output, once it passes. A member that has handed over stands back for a while."""
     def passed():
         done = subprocess.run([member.binary, "check", "--config", member.config], stdout=subprocess.PIPE,
@@ -142,58 +142,58 @@ def check(member):
 
 
 @pytest.fixture
-def pair(group, lab, release, released, current):
+def mixed_pair(group, lab, release, released_tree, current_tree):
     """A released member and a new one. Neither runs, and there is no schema."""
-    forget_schema(lab.nodes[0])
-    return add(group, 1, release, released), add(group, 2, release, current)
+    drop_schema(lab.nodes[0])
+    return add_released(group, 1, release, released_tree), add_released(group, 2, release, current_tree)
 
 
 @pytest.fixture
-def marked_pair(group, pair):
+def marked_pair(group, mixed_pair):
     """The new member leads alone on the new schema."""
-    _, new = pair
-    init(new)
+    _, new = mixed_pair
+    run_init(new)
     start_leader(new)
     wait_marked(group)
-    return pair
+    return mixed_pair
 
 
-def test_lease_survives_rolling_upgrade(group, pair, released, current):
+def test_lease_survives_rolling_upgrade(group, mixed_pair, released_tree, current_tree):
     """The schema is upgraded under a released leader. The last member follows later."""
-    old, new = pair
-    install(new, released)
-    init(old)
+    old, new = mixed_pair
+    install_tree(new, released_tree)
+    run_init(old)
     start_leader(old)
     start_follower(new)
-    lead_in_turn(group)
-    install(new, current)
+    hand_over_and_back(group)
+    install_tree(new, current_tree)
     new.start()
-    lead_in_turn(group)
+    hand_over_and_back(group)
     wait_for("its warning", lambda: re.search("event=schema .*run galera-lease init once", new.log_text()),
              10)
-    assert re.search("WARN  schema: .* from an earlier version", check(new))
+    assert re.search("WARN  schema: .* from an earlier version", wait_check_passes(new))
     starts = len(group.observer.spans())
-    assert "schema: replaced PROCEDURE release_stopped\n" in init(new)
-    assert init(new).startswith("lease ")  # nothing is left to repair
+    assert "schema: replaced PROCEDURE release_stopped\n" in run_init(new)
+    assert run_init(new).startswith("lease ")  # nothing is left to repair
     assert_stays_unmarked(group)
     assert group.leader() is old and len(group.observer.spans()) == starts
-    lead_in_turn(group)
+    hand_over_and_back(group)
     logged = len(old.log_text())
-    install(old, current)
+    install_tree(old, current_tree)
     old.start()
     wait_marked(group)
-    lead_in_turn(group)
+    hand_over_and_back(group)
     assert "event=schema " not in old.log_text()[logged:]
 
 
 @pytest.mark.full
-def test_init_enables_pulses_under_running_sidecars(group, lab, pair, current):
-    old, new = pair
-    init(old)
-    install(old, current)
+def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_pair, current_tree):
+    old, new = mixed_pair
+    run_init(old)
+    install_tree(old, current_tree)
     start_leader(new)
     start_follower(old)
-    init(new)
+    run_init(new)
     wait_marked(group)
     with write_stall.Ddl(lab, 1.5 * TTL_S):
         pass
@@ -203,36 +203,36 @@ def test_init_enables_pulses_under_running_sidecars(group, lab, pair, current):
     group.wait_leader(3 * TTL_S)  # the follower has learnt to take a marked row
 
 
-def test_released_member_works_on_new_schema(group, lab, pair):
+def test_released_member_works_on_new_schema(group, lab, mixed_pair):
     """One host was forgotten at the upgrade. Its verbs work, and it takes over from a dead new leader."""
-    old, new = pair
-    init(new)
+    old, new = mixed_pair
+    run_init(new)
     code = "SELECT * FROM galera_lease.schema_code ORDER BY object"
     before = lab.nodes[0].causal(code)
-    init(old)
-    assert lab.nodes[0].causal(code) == before and init(new).startswith("lease ")
+    run_init(old)
+    assert lab.nodes[0].causal(code) == before and run_init(new).startswith("lease ")
     start_leader(new)
     start_follower(old)
-    lead_in_turn(group)
+    hand_over_and_back(group)
     assert_stays_unmarked(group)
-    check(old)
-    assert re.search(rf"(?m)^l .* {new.name} ", verb(old, "list"))
+    wait_check_passes(old)
+    assert re.search(rf"(?m)^l .* {new.name} ", run_verb(old, "list"))
     new.kill()
     assert group.wait_leader(3 * TTL_S) is old
 
 
 @pytest.mark.full
-def test_row_stays_unmarked_until_new_init(group, pair):
+def test_row_stays_unmarked_until_new_init(group, mixed_pair):
     """It has no pulse table until the new init runs."""
-    old, new = pair
+    old, new = mixed_pair
     config = new.config.read_text()
     new.config.write_text(config.replace(f'name = "{group.lease}"', 'name = "another"'))
-    init(new)
+    run_init(new)
     new.config.write_text(config)
-    init(old)
+    run_init(old)
     start_leader(new)
     assert_stays_unmarked(group)
-    init(new)
+    run_init(new)
     wait_marked(group)
     assert len(group.observer.spans()) == 1
 
@@ -244,7 +244,7 @@ def test_late_released_member_cannot_take_marked_row(group, marked_pair):
     old.start()
     wait_for("its claim", lambda: CHECK_FAILED in old.log_text() or old.starts(), 3 * TTL_S)
     assert marked(group) and not old.starts()
-    verb(old, "release", "--i-stopped-it", "--reason", "its sidecar is dead")
+    run_verb(old, "release", "--i-stopped-it", "--reason", "its sidecar is dead")
     assert group.wait_leader(3 * TTL_S) is old and not marked(group)
 
 
@@ -261,21 +261,21 @@ def test_leader_stays_when_old_member_joins_in_stall(group, lab, release, marked
 
 
 @pytest.mark.full
-def test_downgraded_follower_unmarks_row(group, marked_pair, released, current):
+def test_downgraded_follower_unmarks_row(group, marked_pair, released_tree, current_tree):
     """Its row in the member table still has the pulses_at of the new build."""
     old, _ = marked_pair
-    install(old, current)
+    install_tree(old, current_tree)
     start_follower(old)
-    lead_in_turn(group)
+    hand_over_and_back(group)
     wait_marked(group)
-    install(old, released)
+    install_tree(old, released_tree)
     old.start()
     wait_for("no mark", lambda: not marked(group), 3 * TTL_S)
-    lead_in_turn(group)
+    hand_over_and_back(group)
 
 
 @pytest.mark.full
-def test_stall_timeout_zero_allows_downgrade(group, marked_pair, released):
+def test_stall_timeout_zero_allows_downgrade(group, marked_pair, released_tree):
     """The leader dies without a release. Then the released build starts on its state files."""
     old, new = marked_pair
     config = new.config.read_text()
@@ -285,25 +285,25 @@ def test_stall_timeout_zero_allows_downgrade(group, marked_pair, released):
     new.kill()
     start_leader(old)
     new.config.write_text(config)
-    install(new, released)
+    install_tree(new, released_tree)
     new.start()
-    lead_in_turn(group)
+    hand_over_and_back(group)
     assert CHECK_FAILED not in old.log_text() + new.log_text()
 
 
-def test_protected_table_survives_upgrade(group, pair):
+def test_protected_table_survives_upgrade(group, mixed_pair):
     """Its triggers stay, and so does the controller's connection."""
-    old, new = pair
-    init(old)
+    old, new = mixed_pair
+    run_init(old)
     root, update = Session(new.node), "UPDATE app.job SET v = v + 1"
     take = "UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', nonce = '1', holder = '{}'"
-    assert root(*SETUP.strip().splitlines(), "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
+    assert root(*APP_SCHEMA.strip().splitlines(), "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
                 "INSERT INTO app.job SELECT seq, 0 FROM app.seq_1_to_100", take.format("m2"),
                 f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
                 f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')") == ()
     controller = Session(new.node, "cmon_m2")
     assert controller(update) == ()
-    init(new)
+    run_init(new)
     assert controller(update) == () and root("SELECT COUNT(*) FROM galera_lease.guard_receipt") == ((1,),)
     assert root(take.format("m1")) == () and controller(update) == NO_PARENT
     assert root("CALL galera_lease.unprotect_table('app', 'job')") == ()

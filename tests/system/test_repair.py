@@ -9,16 +9,16 @@ from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 
-LIMIT, MOST, DAY = 2 ** 62 - 1, 2 ** 64 - 1, 86400000
+LIMIT, UINT64_MAX, DAY = 2 ** 62 - 1, 2 ** 64 - 1, 86400000
 HELD = "state = 'held', nonce = REPEAT('x', 16), mark = NULL"
 RELEASE = "galera-lease release --i-stopped-it"
 
 # The edit, and what release says that it has repaired. Each one keeps all members from leading.
 LOCKS_OUT = {
-    "epoch": (f"{HELD}, epoch = {MOST}", "epoch"),
+    "epoch": (f"{HELD}, epoch = {UINT64_MAX}", "epoch"),
     "epoch_of_a_free_row": (f"epoch = {2 ** 63 - 1}", "epoch"),
     "epoch_below_the_last_limit": (f"epoch = {LIMIT + 2 ** 48 - 1}", "epoch"),
-    "counter": (f"{HELD}, counter = {MOST}", "counter"),
+    "counter": (f"{HELD}, counter = {UINT64_MAX}", "counter"),
     "counter_of_a_free_row": (f"counter = {LIMIT + 1}", "counter"),
     "state_empty": ("state = 'nonsense'", "state"),
     "free_with_a_nonce": (f"nonce = REPEAT('x', 16), ttl_ms = {DAY}", "state, ttl_ms"),
@@ -31,7 +31,7 @@ LOCKS_OUT = {
     "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY}", "ttl_ms"),
     "hold_for_ever": (f"{HELD}, ttl_ms = {DAY}, hold_until = '9999-12-31', mark = REPEAT('x', 16), "
                       f"pulse_ttl_ms = {2 ** 32 - 1}", ""),
-    "everything": (f"epoch = {MOST}, counter = {MOST}, nonce = 'x', state = '', holder = '.', target = ' ', "
+    "everything": (f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, nonce = 'x', state = '', holder = '.', target = ' ', "
                    "ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
                    "epoch, counter, state, holder, target, ttl_ms, mark"),
 }
@@ -46,7 +46,7 @@ HARMLESS = {
 }
 
 
-class Lease:
+class EditableLease:
     def __init__(self, group):
         self.group = group
         self.member = group.add(1, ttl="2s")
@@ -97,11 +97,11 @@ class Lease:
 
 
 @pytest.fixture
-def lease(group):
-    lease = Lease(group)
-    yield lease
+def editable(group):
+    editable = EditableLease(group)
+    yield editable
     group.end()
-    lease.node.query("DELETE FROM galera_lease.lease WHERE name = %s", (group.lease,))
+    editable.node.query("DELETE FROM galera_lease.lease WHERE name = %s", (group.lease,))
 
 
 def in_ci(table, *names):
@@ -109,119 +109,119 @@ def in_ci(table, *names):
 
 
 @pytest.mark.parametrize("name", in_ci(LOCKS_OUT, "everything", "free_with_a_nonce"))
-def test_release_fixes_damaged_row(lease, name):
+def test_release_fixes_damaged_row(editable, name):
     edit, repaired = LOCKS_OUT[name]
-    member, key = lease.member, lease.group.lease
-    lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
-    first = lease.lead_once()
-    lease.edit(edit)
+    member, key = editable.member, editable.group.lease
+    editable.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
+    first = editable.lead_once()
+    editable.edit(edit)
     member.start()
     wait_for("its advice", lambda: RELEASE in member.status().get("action", ""), 10)
     for verb in "status", "list", "check":
-        said = member.cli(verb, inside=True)
-        assert RELEASE in said.stdout + said.stderr, f"{verb}: {said.stdout}{said.stderr}"
-    assert len(spans(lease.group)) == 1
+        result = member.cli(verb, inside=True)
+        assert RELEASE in result.stdout + result.stderr, f"{verb}: {result.stdout}{result.stderr}"
+    assert len(spans(editable.group)) == 1
 
-    done = lease.release()
+    done = editable.release()
     assert done.returncode == 0 and done.stdout.partition("repaired: ")[2].strip() == repaired, done
-    wait_for("the next controller", lambda: len(spans(lease.group)) == 2, 15)
-    epoch = spans(lease.group)[-1][2]
-    assert first < epoch < 2000 and lease.value("flaws", "flaws") is None
-    assert lease.value("epoch", "writer") == lease.value("epoch", "epoch") == epoch
-    assert (lease.guard(first), lease.guard(epoch)) == (1452, 0)
+    wait_for("the next controller", lambda: len(spans(editable.group)) == 2, 15)
+    epoch = spans(editable.group)[-1][2]
+    assert first < epoch < 2000 and editable.value("flaws", "flaws") is None
+    assert editable.value("epoch", "writer") == editable.value("epoch", "epoch") == epoch
+    assert (editable.guard(first), editable.guard(epoch)) == (1452, 0)
 
 
 @pytest.mark.parametrize("name", in_ci(HARMLESS, "epoch_below_the_limit"))
-def test_members_lead_despite_harmless_edit(lease, name):
-    epochs = [lease.lead_once()]
-    lease.edit(HARMLESS[name])
-    epochs += [lease.lead_once() for _ in range(3)]
+def test_members_lead_despite_harmless_edit(editable, name):
+    epochs = [editable.lead_once()]
+    editable.edit(HARMLESS[name])
+    epochs += [editable.lead_once() for _ in range(3)]
     assert epochs == sorted(set(epochs))
 
 
 @pytest.mark.full
-def test_used_epoch_never_decreases(lease):
+def test_used_epoch_never_decreases(editable):
     """The member table and the state file have an epoch above the limit. Then the row loses it twice."""
-    lease.edit(f"epoch = {LIMIT}")
-    used = lease.lead_once()
+    editable.edit(f"epoch = {LIMIT}")
+    used = editable.lead_once()
     assert used > LIMIT
-    for edit in f"epoch = {MOST}", "counter = 0":
-        lease.edit(edit)
-        assert "repaired: epoch" in lease.release().stdout
-        assert lease.value("epoch") > used and lease.guard(used) == 1452
-        used = lease.lead_once()
+    for edit in f"epoch = {UINT64_MAX}", "counter = 0":
+        editable.edit(edit)
+        assert "repaired: epoch" in editable.release().stdout
+        assert editable.value("epoch") > used and editable.guard(used) == 1452
+        used = editable.lead_once()
 
 
 @pytest.mark.full
-def test_counter_is_fixed_only_without_live_leader(lease):
+def test_counter_is_fixed_only_without_live_leader(editable):
     """Its renewals go on, so release must not overrule it."""
-    lease.edit(f"counter = {LIMIT - 20}")
-    first = lease.lead()
-    wait_for("the limit", lambda: lease.value("counter") > LIMIT, 15)
-    refused = lease.release()
+    editable.edit(f"counter = {LIMIT - 20}")
+    first = editable.lead()
+    wait_for("the limit", lambda: editable.value("counter") > LIMIT, 15)
+    refused = editable.release()
     assert refused.returncode == 1 and "end that sidecar first" in refused.stderr, refused
-    lease.member.terminate()
-    assert "repaired: counter" in lease.release().stdout
-    assert lease.lead() > first
+    editable.member.terminate()
+    assert "repaired: counter" in editable.release().stdout
+    assert editable.lead() > first
 
 
-def test_database_refuses_damaging_edits(lease):
-    high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2 ** 61 + 1, LIMIT - 1, MOST)]
+def test_database_refuses_damaging_edits(editable):
+    high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2 ** 61 + 1, LIMIT - 1, UINT64_MAX)]
     forged = f"epoch = {LIMIT + 2 ** 48 - 1}, counter = {2 ** 48}, renewed_at = NOW()"
     for edit in *high, forged, "name = 'other'":
         with pytest.raises(pymysql.MySQLError, match="too high|cannot be renamed"):
-            lease.node.query(f"UPDATE galera_lease.lease SET {edit} WHERE name = %s", (lease.group.lease,))
-    assert lease.release().returncode == 3  # nothing to repair
+            editable.node.query(f"UPDATE galera_lease.lease SET {edit} WHERE name = %s", (editable.group.lease,))
+    assert editable.release().returncode == 3  # nothing to repair
 
 
-def test_release_fixes_damaged_epoch_table(lease):
+def test_release_fixes_damaged_epoch_table(editable):
     """Someone has set the row back by hand. No epoch in between may pass the guard afterwards."""
-    lease.edit("epoch = 7")
-    lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (lease.group.lease,))
-    lease.edit(f"epoch = {MOST}, holder = 'm1'")
-    lease.edit("epoch = 7")
-    assert "repaired: epoch" in lease.release().stdout
-    assert lease.value("epoch") == lease.value("epoch", "epoch") > 7
-    assert lease.value("epoch", "writer") == 0
+    editable.edit("epoch = 7")
+    editable.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (editable.group.lease,))
+    editable.edit(f"epoch = {UINT64_MAX}, holder = 'm1'")
+    editable.edit("epoch = 7")
+    assert "repaired: epoch" in editable.release().stdout
+    assert editable.value("epoch") == editable.value("epoch", "epoch") > 7
+    assert editable.value("epoch", "writer") == 0
 
 
-def test_release_keeps_stop_and_retirement(lease):
-    key = (lease.group.lease,)
-    lease.edit(f"epoch = {MOST}, counter = {MOST}, stopped_at = '0000-00-00', stop_reason = '\\0', "
+def test_release_keeps_stop_and_retirement(editable):
+    key = (editable.group.lease,)
+    editable.edit(f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, stopped_at = '0000-00-00', stop_reason = '\\0', "
                "retired_at = '9999-12-31', retired_by = ' .', reviving = -1")
-    assert "repaired: epoch, counter" in lease.release().stdout
-    assert lease.value("(stopped_at IS NOT NULL) + (retired_at IS NOT NULL)") == 2
-    assert lease.node.query("CALL galera_lease.start(%s)", key) == ((1,),)
-    lease.node.query("CALL galera_lease.revive(%s, NULL)", key)
-    lease.lead()
+    assert "repaired: epoch, counter" in editable.release().stdout
+    assert editable.value("(stopped_at IS NOT NULL) + (retired_at IS NOT NULL)") == 2
+    assert editable.node.query("CALL galera_lease.start(%s)", key) == ((1,),)
+    editable.node.query("CALL galera_lease.revive(%s, NULL)", key)
+    editable.lead()
 
 
 @pytest.mark.full
-def test_init_restores_renamed_lease(lease):
-    first = lease.lead_once()
-    lease.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
-    lease.node.query("UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s",
-                     (lease.group.lease,))
-    assert "run galera-lease init" in lease.release().stderr
-    lease.group.init()
-    assert lease.lead() > first
+def test_init_restores_renamed_lease(editable):
+    first = editable.lead_once()
+    editable.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
+    editable.node.query("UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s",
+                     (editable.group.lease,))
+    assert "run galera-lease init" in editable.release().stderr
+    editable.group.init()
+    assert editable.lead() > first
 
 
 @pytest.mark.full
-def test_damage_on_released_schema_needs_init(lease):
-    member = lease.member
-    lease.node.query("DROP DATABASE galera_lease")
+def test_damage_on_released_schema_needs_init(editable):
+    member = editable.member
+    editable.node.query("DROP DATABASE galera_lease")
     released = LATEST.tree() / "usr/local/bin/galera-lease"
-    subprocess.run([released, "init", "--config", member.config, "--socket", lease.node.socket], check=True)
-    lease.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
-                     "VALUES (%s, 0, '', 'old', '2000-01-01')", (lease.group.lease,))
-    first = lease.lead()
-    wait_for("its cleanup", lambda: lease.value("SUM(what = 'old')", "event") == 0, 10)
+    subprocess.run([released, "init", "--config", member.config, "--socket", editable.node.socket], check=True)
+    editable.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
+                     "VALUES (%s, 0, '', 'old', '2000-01-01')", (editable.group.lease,))
+    first = editable.lead()
+    wait_for("its cleanup", lambda: editable.value("SUM(what = 'old')", "event") == 0, 10)
     member.terminate()
     assert "event=database" not in member.log_text()
-    lease.node.query(f"UPDATE galera_lease.lease SET epoch = {MOST}")
-    refused = lease.release()
+    editable.node.query(f"UPDATE galera_lease.lease SET epoch = {UINT64_MAX}")
+    refused = editable.release()
     assert refused.returncode == 1 and "do: galera-lease init, then repeat this" in refused.stderr, refused
-    lease.group.init()
-    assert "repaired: epoch" in lease.release().stdout
-    assert lease.lead() > first
+    editable.group.init()
+    assert "repaired: epoch" in editable.release().stdout
+    assert editable.lead() > first

@@ -12,7 +12,7 @@ TTL = 6
 
 
 @pytest.fixture
-def configured(lab):
+def restart_with(lab):
     """Restarts the whole cluster with other options, as after a change of every my.cnf. In the end all is as
     it was."""
     server = labmodule.Node._server
@@ -24,7 +24,7 @@ def configured(lab):
             node.kill()
         labmodule.Node._server = lambda self, binlog=True: server(self, binlog) + (options or {}).get(
             self.index, [])
-        lab.start_whole()
+        lab.start_cluster()
         lab.wait_trusted()
 
     yield restart
@@ -32,27 +32,27 @@ def configured(lab):
     labmodule.Node._server = server
     if filtered:  # the test failed on the way
         restart()
-        lab.nodes[0].insist("DROP DATABASE IF EXISTS galera_lease")
+        lab.nodes[0].query_retry("DROP DATABASE IF EXISTS galera_lease")
 
 
-def acted(group):
+def start_count(group):
     return len(group.observer.spans())
 
 
-def leads_nowhere(group, why, verdict):
+def assert_no_leader(group, reason, verdict):
     """Every diagnostic verb names the option at fault."""
     m = group.members[0]
-    wait_for("its reason", lambda: why in m.status().get("why_not_leader", ""), TTL)
-    assert why in m.cli("status").stdout
+    wait_for("its reason", lambda: reason in m.status().get("why_not_leader", ""), TTL)
+    assert reason in m.cli("status").stdout
     listed = m.cli("list", inside=True)
-    assert listed.returncode == 3 and re.search(f"^Nobody can lead through .*{why}", listed.stdout,
+    assert listed.returncode == 3 and re.search(f"^Nobody can lead through .*{reason}", listed.stdout,
                                                 re.M), listed.stdout
-    assert why in json.loads(m.cli("list", "--json", inside=True).stdout)["obstacle"]
+    assert reason in json.loads(m.cli("list", "--json", inside=True).stdout)["obstacle"]
     checked = m.cli("check", inside=True)
     assert checked.returncode == 2 and verdict in checked.stdout, checked.stdout
 
 
-def same_everywhere(lab):
+def members_match(lab):
     """Compares only the member rows, because the lease is renewed between two reads."""
     return len({
         node.causal("SELECT lease, name FROM galera_lease.member ORDER BY lease, name")
@@ -63,14 +63,14 @@ def same_everywhere(lab):
                          ["MyISAM", *(pytest.param(e, marks=pytest.mark.deep) for e in ("Aria", "MEMORY"))])
 def test_no_member_leads_on_unreplicated_engine(three, lab, engine):
     """ALTER TABLE, or a restore with another default engine, while one leads."""
-    starts = acted(three)
+    starts = start_count(three)
     lab.nodes[0].query(f"ALTER TABLE galera_lease.lease ENGINE = {engine}")
     try:
         wait_for("the leader's end", lambda: not three.leader(), TTL + 2)
         wait_for("a reason in every log",
                  lambda: all(f"has the engine {engine}" in m.log_text() for m in three.members), 3 * TTL)
-        assert acted(three) == starts
-        leads_nowhere(three, f"has the engine {engine}", f"the table's engine is {engine}")
+        assert start_count(three) == starts
+        assert_no_leader(three, f"has the engine {engine}", f"the table's engine is {engine}")
     finally:
         lab.nodes[0].query("ALTER TABLE galera_lease.lease ENGINE = InnoDB")
     three.wait_leader(4 * TTL)
@@ -78,22 +78,22 @@ def test_no_member_leads_on_unreplicated_engine(three, lab, engine):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_no_member_leads_behind_binlog_filter(group, lab, configured):
+def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
     """my.cnf as for an asynchronous replica, in both ways to write it."""
     for index in (1, 2, 3):
         group.add(index)
     group.init()
-    configured({1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"], 3: ["--binlog-do-db=app"]})
+    restart_with({1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"], 3: ["--binlog-do-db=app"]})
     group.start()
     wait_for("a reason in every log",
              lambda: all("binlog_ignore_db or binlog_do_db" in m.log_text() for m in group.members), 3 * TTL)
-    assert acted(group) == 0
-    leads_nowhere(group, "binlog_ignore_db or binlog_do_db", "binlog_ignore_db or binlog_do_db")
-    configured()
+    assert start_count(group) == 0
+    assert_no_leader(group, "binlog_ignore_db or binlog_do_db", "binlog_ignore_db or binlog_do_db")
+    restart_with()
     group.wait_leader(4 * TTL)
     # No node has rows of its own: the first replicated write to one would throw the others out.
-    wait_for("the same rows", lambda: same_everywhere(lab), 5)
-    assert lab.whole()
+    wait_for("the same rows", lambda: members_match(lab), 5)
+    assert lab.is_complete()
 
 
 @pytest.mark.deep
@@ -103,7 +103,7 @@ def test_lease_recovers_after_full_stop(three, lab):
     for node in lab.nodes:
         node.stop()
     wait_for("the leader's end", lambda: not three.leader(), TTL + 2)
-    lab.start_whole()
+    lab.start_cluster()
     three.wait_leader(40)
 
 
@@ -122,13 +122,13 @@ def split(three, lab):
     m.node.stop()
     (m.node.dir / "data/grastate.dat").unlink()  # it joins, and takes over all data of the others
     m.node.start()
-    lab.wait_whole()
+    lab.wait_complete()
 
 
 @pytest.mark.deep
 @pytest.mark.full
 def test_new_cluster_must_be_confirmed(three, split):
-    leader, why = three.leader(), "the lease belongs to cluster"
+    leader, reason = three.leader(), "the lease belongs to cluster"
     by_sockets = [
         f"unix:{n.socket}" for n in (split.node, *(m.node for m in three.members if m is not split))]
 
@@ -139,9 +139,9 @@ def test_new_cluster_must_be_confirmed(three, split):
     wait_for("it follows",
              lambda: split.role() == "follower" and by_sockets[0] in split.status()["why_not_leader"],
              3 * TTL)
-    assert why in split.log_text()
+    assert reason in split.log_text()
     checked = split.cli("check", inside=True).stdout
-    assert re.search(f"^WARN  cluster {by_sockets[0]}: .*{why}", checked,
+    assert re.search(f"^WARN  cluster {by_sockets[0]}: .*{reason}", checked,
                      re.M) and "FAIL  cluster" not in checked, checked
     assert split.cli("list", inside=True).returncode == 0
     split.terminate()
@@ -149,11 +149,11 @@ def test_new_cluster_must_be_confirmed(three, split):
     # Without other endpoints the member waits, and every verb gives the same reason.
     split.endpoints = by_sockets[:1]
     split.start()
-    wait_for("its reason", lambda: why in split.status().get("why_not_leader", ""), 3 * TTL)
-    assert why in split.cli("status").stdout
-    assert why in split.cli("list", inside=True).stderr
+    wait_for("its reason", lambda: reason in split.status().get("why_not_leader", ""), 3 * TTL)
+    assert reason in split.cli("status").stdout
+    assert reason in split.cli("list", inside=True).stderr
     checked = split.cli("check", inside=True)
-    assert checked.returncode == 2 and re.search(f"^FAIL  cluster {by_sockets[0]}: .*{why}", checked.stdout,
+    assert checked.returncode == 2 and re.search(f"^FAIL  cluster {by_sockets[0]}: .*{reason}", checked.stdout,
                                                  re.M), checked.stdout
     assert three.leader() is leader and not split.starts()
 

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 from sidecars import BINARY, wait_for
-from test_hold import ask, outcome, trigger
+from test_hold import send_request, wait_outcome, update_trigger
 from test_sidecar import hook_script
 
 UNKNOWN = "unknown: the sidecar that had begun it ended; the history tells what came of it"
@@ -19,13 +19,13 @@ def request_row(group, request):
     """(standing, member, outcome, the answers in the history) as people see them."""
     query = group.lab.nodes[0].causal
     (row,) = query("SELECT standing, member, outcome FROM galera_lease.requests WHERE id = %s", (request,))
-    ((told,),) = query(
+    ((found,),) = query(
         "SELECT COUNT(*) FROM galera_lease.history WHERE lease = %s AND what LIKE 'answered: %%'",
         (group.lease,))
-    return (*row, told)
+    return (*row, found)
 
 
-def claimed(group):
+def claimed_request(group):
     rows = group.lab.nodes[0].query(
         "SELECT id FROM galera_lease.request WHERE lease = %s AND claimed_by = 'm1' AND outcome = ''",
         (group.lease,))
@@ -33,7 +33,7 @@ def claimed(group):
 
 
 @pytest.fixture
-def slow(group):
+def slow_demote(group):
     """Its leader, m1, takes a second to stop its controller, so that a request stays claimed for as long. m2
     asks."""
     leader = group.add(1)
@@ -48,7 +48,7 @@ def slow(group):
     return group
 
 
-def asked_by_hand(group, member):
+def insert_claimed_request(group, member):
     """Inserts a claimed request without an outcome."""
     group.lab.nodes[0].query(
         "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, claimed_by, claimed_at) "
@@ -58,79 +58,79 @@ def asked_by_hand(group, member):
                                     (group.lease,))[0][0]
 
 
-def test_outcome_is_unknown_after_sidecar_kill(slow):
+def test_outcome_is_unknown_after_sidecar_kill(slow_demote):
     """The restarted sidecar reports the outcome, also to the waiting client. It leaves the requests of other
     members alone."""
-    leader, other = slow.members
-    of_another = asked_by_hand(slow, "m3")
-    asking = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "25s"],
+    leader, other = slow_demote.members
+    foreign = insert_claimed_request(slow_demote, "m3")
+    client = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "25s"],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    request = wait_for("its claim", lambda: claimed(slow), 5)
+    request = wait_for("its claim", lambda: claimed_request(slow_demote), 5)
     leader.kill()
     leader.start()
-    out, said = asking.communicate(timeout=30)
-    assert (asking.returncode, out) == (FAILED, f"{leader.name}: {UNKNOWN}\n"), (out, said)
-    assert request_row(slow, request) == ("unknown", leader.name, UNKNOWN, 1)
-    assert request_row(slow, of_another)[:3] == ("claimed", "m3", "")
+    out, stderr = client.communicate(timeout=30)
+    assert (client.returncode, out) == (FAILED, f"{leader.name}: {UNKNOWN}\n"), (out, stderr)
+    assert request_row(slow_demote, request) == ("unknown", leader.name, UNKNOWN, 1)
+    assert request_row(slow_demote, foreign)[:3] == ("claimed", "m3", "")
     # This applies only to requests of the previous run. New requests get their own outcome.
-    slow.wait_leader(20)
-    assert outcome(slow, ask(slow, "step_down(%s, %s)", "still heard?")).startswith("done: ")
+    slow_demote.wait_leader(20)
+    assert wait_outcome(slow_demote, send_request(slow_demote, "step_down(%s, %s)", "still heard?")).startswith("done: ")
 
 
-def test_outcome_is_unknown_after_failed_write(slow):
-    leader, _ = slow.members
-    with trigger(slow, "request", f"NEW.lease = '{slow.lease}' AND NEW.outcome <> ''",
+def test_outcome_is_unknown_after_failed_write(slow_demote):
+    leader, _ = slow_demote.members
+    with update_trigger(slow_demote, "request", f"NEW.lease = '{slow_demote.lease}' AND NEW.outcome <> ''",
                  "SIGNAL SQLSTATE '45000'"):
-        request = ask(slow, "step_down(%s, %s)", "ends before it can say so")
-        wait_for("its claim", lambda: claimed(slow), 5)
+        request = send_request(slow_demote, "step_down(%s, %s)", "ends before it can say so")
+        wait_for("its claim", lambda: claimed_request(slow_demote), 5)
         assert leader.terminate() == 0
-    assert request_row(slow, request)[0] == "claimed"
+    assert request_row(slow_demote, request)[0] == "claimed"
     leader.start()
-    assert outcome(slow, request) == UNKNOWN
+    assert wait_outcome(slow_demote, request) == UNKNOWN
 
 
-def test_outcome_write_is_retried(slow):
+def test_outcome_write_is_retried(slow_demote):
     """The first writes of the outcome are refused, then one times out. The sidecar retries until the outcome
     is stored, exactly once."""
-    leader, _ = slow.members
+    leader, _ = slow_demote.members
     leader.signal(signal.SIGSTOP)  # or this run mistakes some requests for those of the previous run
-    requests = [asked_by_hand(slow, leader.name) for _ in range(40)]
+    requests = [insert_claimed_request(slow_demote, leader.name) for _ in range(40)]
     leader.kill()
-    with trigger(slow, "request", f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'",
+    with update_trigger(slow_demote, "request", f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'",
                  "SIGNAL SQLSTATE '45000'"):
         leader.start()
         wait_for("a refusal", lambda: "error=1644" in leader.log_text(), 15)
-    with trigger(slow, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'", "DO SLEEP(4)"):
+    with update_trigger(slow_demote, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'", "DO SLEEP(4)"):
         wait_for("the lost answer", lambda: "no answer in time" in leader.log_text(), 15)
     for request in requests:
-        assert outcome(slow, request) == UNKNOWN
-    assert request_row(slow, requests[0])[3] == len(requests)
+        assert wait_outcome(slow_demote, request) == UNKNOWN
+    assert request_row(slow_demote, requests[0])[3] == len(requests)
 
 
-def test_switchover_returns_when_next_controller_runs(slow):
-    leader, other = slow.members
+def test_switchover_returns_when_next_controller_runs(slow_demote):
+    leader, other = slow_demote.members
     other.hook["promote"] = hook_script(other, "promote", f"sleep 1\nexec {other.hook['promote']}\n")
     other.terminate()
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     listed = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND role = 'follower' AND priority > 0"
-    wait_for("its heartbeat", lambda: leader.node.causal(listed, (slow.lease,)), 10)
+    wait_for("its heartbeat", lambda: leader.node.causal(listed, (slow_demote.lease,)), 10)
     done = leader.cli("switchover", "--to", other.name)
     assert "to=leader" in other.log_text(), done.stderr  # already
     assert done.returncode == 0, done.stderr
     stopped, leads = done.stdout.splitlines()
     assert stopped == f"{leader.name}: done: the controller is stopped and the lease is given back"
-    told = re.fullmatch(rf"{other.name} leads now with epoch 2; no controller acted for about (\d+\.\d) s",
+    found = re.fullmatch(rf"{other.name} leads now with epoch 2; no controller acted for about (\d+\.\d) s",
                         leads)
-    assert told and float(told[1]) >= 1, leads
+    assert found and float(found[1]) >= 1, leads
     # Hand the lease back, without a target and with JSON output.
     done = other.cli("step-down", "--json")
     answer = json.loads(done.stdout)
     assert (answer["done"], answer["member"], answer["leader"], answer["epoch"]) == (True, other.name,
                                                                                      leader.name, 3), done
-    stop, start = (slow.lab.nodes[0].causal(
+    stop, start = (slow_demote.lab.nodes[0].causal(
         "SELECT at FROM galera_lease.event WHERE lease = %s AND epoch = %s AND what = %s",
-        (slow.lease, *event))[0][0] for event in ((2, "stopped"), (3, "leading")))
+        (slow_demote.lease, *event))[0][0] for event in ((2, "stopped"), (3, "leading")))
     assert answer["gap_ms"] == (start - stop) // datetime.timedelta(milliseconds=1)
 
 
@@ -150,7 +150,7 @@ def test_switchover_back_waits_for_no_heartbeat(group):
 
 
 @pytest.fixture
-def starting(group):
+def slow_promote(group):
     """m1 leads as soon as its promote hook finds the file "go"; m2 follows."""
     leader = group.add(1, promote_budget="40s")
     leader.hook["promote"] = hook_script(
@@ -166,12 +166,12 @@ def starting(group):
 
 
 @pytest.mark.parametrize("verb", [("step-down",), ("switchover", "--to", "m2")], ids=lambda v: v[0])
-def test_operator_can_abort_hung_promote(starting, verb):
-    leader, other = starting.members
-    able = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0", (
-        starting.lease, other.name)
-    wait_for("a follower that can lead", lambda: other.node.query(*able), 10)
-    hold = ask(starting, "hold(%s, %s, %s)", "60", "not while it starts")
+def test_operator_can_abort_hung_promote(slow_promote, verb):
+    leader, other = slow_promote.members
+    electable = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0", (
+        slow_promote.lease, other.name)
+    wait_for("a follower that can lead", lambda: other.node.query(*electable), 10)
+    hold = send_request(slow_promote, "hold(%s, %s, %s)", "60", "not while it starts")
     done = other.cli(*verb, "--timeout", "12s")
     assert (done.returncode == 0
             and "done: the controller is stopped and the lease is given back" in done.stdout), (done.stdout,
@@ -179,28 +179,28 @@ def test_operator_can_abort_hung_promote(starting, verb):
     # No member led before, so there is no time to report.
     assert done.stdout.splitlines()[1:] == [f"{other.name} leads now with epoch 2"]
     # left alone by m1
-    assert request_row(starting, hold)[:2] in (("open", ""), ("claimed", other.name), ("refused", other.name))
-    assert starting.wait_leader(15) is other
-    assert outcome(starting, hold) == "refused: it was meant for another epoch"
-    wait_for("its controller", starting.observer.spans, 5)
-    assert {span[0] for span in starting.observer.spans()} == {other.name}
+    assert request_row(slow_promote, hold)[:2] in (("open", ""), ("claimed", other.name), ("refused", other.name))
+    assert slow_promote.wait_leader(15) is other
+    assert wait_outcome(slow_promote, hold) == "refused: it was meant for another epoch"
+    wait_for("its controller", slow_promote.observer.spans, 5)
+    assert {span[0] for span in slow_promote.observer.spans()} == {other.name}
 
 
-def test_hold_waits_until_promotion_ends(starting):
-    leader, other = starting.members
-    request = ask(starting, "hold(%s, %s, %s)", "60", "once it leads")
+def test_hold_waits_until_promotion_ends(slow_promote):
+    leader, other = slow_promote.members
+    request = send_request(slow_promote, "hold(%s, %s, %s)", "60", "once it leads")
     with pytest.raises(TimeoutError):
-        wait_for("its claim", lambda: request_row(starting, request)[0] != "open", 1)
+        wait_for("its claim", lambda: request_row(slow_promote, request)[0] != "open", 1)
     assert leader.role() == "promoting"
     (leader.dir / "go").touch()
-    assert outcome(starting, request).startswith("done: the lease lasts for")
-    assert starting.leader() is leader
+    assert wait_outcome(slow_promote, request).startswith("done: the lease lasts for")
+    assert slow_promote.leader() is leader
 
 
-def test_switchover_reports_hung_successor(slow):
+def test_switchover_reports_hung_successor(slow_demote):
     """The successor's promote hook hangs. The old leader has done its part, and the operator is told what
     blocks the start."""
-    leader, other = slow.members
+    leader, other = slow_demote.members
     other.hook["promote"] = hook_script(
         other, "promote",
         f'while [ ! -e "{other.dir}/go" ]; do sleep 0.05; done\nexec {other.hook["promote"]}\n')
@@ -214,4 +214,4 @@ def test_switchover_reports_hung_successor(slow):
             and f"  {other.name}: promoting: Its promote hook is running.\n" in done.stderr), done.stderr
     assert other.role() == "promoting"
     (other.dir / "go").touch()
-    assert slow.wait_leader(10) is other
+    assert slow_demote.wait_leader(10) is other

@@ -6,7 +6,7 @@ import time
 
 import pytest
 from freezer import freeze
-from observer import spans, watched
+from observer import spans, wait_watched
 from sidecars import boottime_ns, wait_for
 from test_sidecar import hook_script
 
@@ -33,7 +33,7 @@ def slow_claims(group):
     node.query("DROP TRIGGER IF EXISTS galera_lease.slow_claims")
 
 
-def in_role(group, role, slow_claims):
+def enter_role(group, role, slow_claims):
     """A first member in @role, and a second one beside it; only the first may be slow."""
     first = group.add(1, priority=200, demote_budget="2500ms")
     group.add(2)
@@ -76,7 +76,7 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
 def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
     """The sidecar exits cleanly: none of its processes is left, its row says so, and the other member
     leads."""
-    member = in_role(group, role, slow_claims)
+    member = enter_role(group, role, slow_claims)
     assert member.terminate(15) == 0
     assert [key for key in group.observer.watched if key[0] == member.name] == []
     assert re.search("event=signal .* signal=15 ", member.log_text()) and "event=end " in member.log_text()
@@ -89,7 +89,7 @@ def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
                          ids=("at_once", "after_ttl"))
 @pytest.mark.parametrize("role", ROLES)
 def test_lease_recovers_from_kill_in_every_role(group, role, later, slow_claims):
-    member = in_role(group, role, slow_claims)
+    member = enter_role(group, role, slow_claims)
     member.kill()
     if later:
         time.sleep(TTL * 1.1)
@@ -116,7 +116,7 @@ def test_first_thawed_process_stops_controller(group, first):
                 f"exec {member.hook['demote']} \"$@\"\n")
     group.init().start()
     leader = group.wait_leader(10)
-    watched(group)
+    wait_watched(group)
     old = spans(group)[0]
     guardian = leader.guardian()
     freeze(guardian)

@@ -26,17 +26,17 @@ from expected_events import ACCOUNTS
 from mutant import Mutants
 from sidecars import wait_for
 from test_disk import small_disk
-from test_endpoints import crooked, passwords
-from test_manual_edits import schema
+from test_endpoints import proxied, passwords
+from test_manual_edits import set_schema_version
 from test_hold import pair
-from test_eligibility import two
+from test_eligibility import two_long_ttl
 from test_roles import slow_claims
 
 pytestmark = pytest.mark.deep
 
 OVERLAP = "overlap of"
-ENDS = "the controller's end"
-LEADER = "a leader: not within"
+NOT_STOPPED = "the controller's end"
+NO_LEADER = "a leader: not within"
 
 # Tests that a mutant in tests/mutants names as its driver are proven there, and are not repeated here.
 # Columns: test, what is broken (a sabotage, a mutant, or a mutant for the second start only), expected text,
@@ -44,49 +44,49 @@ LEADER = "a leader: not within"
 ROWS = [
     (test_sidecar.test_simultaneous_start_elects_one_leader, "r4-no-watch", "== 1", {}),
     (test_sidecar.test_follower_restart_does_not_affect_leader, "restarted r4-no-watch", "a follower: not within",
-     {}), (test_sidecar.test_killed_sidecar_is_fenced_and_resumes, sabotage.guardian_never_fences, ENDS, {}),
-    (test_sidecar.test_lease_fails_over_when_sidecar_stays_dead, sabotage.nothing_stops, OVERLAP, {}),
+     {}), (test_sidecar.test_killed_sidecar_is_fenced_and_resumes, sabotage.guardian_never_fences, NOT_STOPPED, {}),
+    (test_sidecar.test_lease_fails_over_when_sidecar_stays_dead, sabotage.stop_does_nothing, OVERLAP, {}),
     (test_sidecar.test_lease_fails_over_when_sidecar_stays_dead, sabotage.guardian_never_fences, OVERLAP, {}),
     (test_sidecar.test_lease_fails_over_when_sidecar_freezes, sabotage.guardian_never_fences, OVERLAP, {}),
     (test_sidecar.test_killed_guardian_is_restarted, sabotage.guardian_starts_once, "is <sidecars.Sidecar",
      {}),
-    (test_sidecar.test_leader_steps_down_after_guardian_deaths, sabotage.only_the_first_leads, LEADER, {}),
-    (test_sidecar.test_dead_controller_is_restarted_then_released, sabotage.check_sees_nothing,
+    (test_sidecar.test_leader_steps_down_after_guardian_deaths, sabotage.only_the_first_leads, NO_LEADER, {}),
+    (test_sidecar.test_dead_controller_is_restarted_then_released, sabotage.check_always_agrees,
      "a controller", {}),
-    (test_sidecar.test_rogue_controller_is_stopped, sabotage.check_sees_nothing,
+    (test_sidecar.test_rogue_controller_is_stopped, sabotage.check_always_agrees,
      "the alarm", {}),
-    (test_sidecar.test_controller_ignoring_sigterm_is_killed, sabotage.nothing_stops, "expected 1, got 0",
+    (test_sidecar.test_controller_ignoring_sigterm_is_killed, sabotage.stop_does_nothing, "expected 1, got 0",
      {}),
-    (test_sidecar.test_controller_is_killed_without_cgroups, sabotage.nothing_stops, "expected 1, got 0", {}),
+    (test_sidecar.test_controller_is_killed_without_cgroups, sabotage.stop_does_nothing, "expected 1, got 0", {}),
     (test_sidecar.test_hung_demote_is_fenced_before_release, sabotage.fence_does_nothing, OVERLAP, {}),
-    (test_sidecar.test_another_member_leads_after_failed_promote, sabotage.only_the_first_leads, LEADER,
+    (test_sidecar.test_another_member_leads_after_failed_promote, sabotage.only_the_first_leads, NO_LEADER,
      {"how": "exit 1"}),
-    (test_sidecar.test_another_member_leads_after_failed_promote, sabotage.promote_may_take_for_ever,
+    (test_sidecar.test_another_member_leads_after_failed_promote, sabotage.long_promote_budget,
      "the failed start", {"how": "sleep 600"}),
-    (test_sidecar.test_sigterm_releases_lease, sabotage.only_the_first_leads, LEADER, {}),
-    (test_sidecar.test_twenty_step_downs_all_hand_over, sabotage.only_the_first_leads, LEADER, {}),
+    (test_sidecar.test_sigterm_releases_lease, sabotage.only_the_first_leads, NO_LEADER, {}),
+    (test_sidecar.test_twenty_step_downs_all_hand_over, sabotage.only_the_first_leads, NO_LEADER, {}),
     (test_cluster.test_leader_stays_when_its_node_is_killed, sabotage.own_node_only,
      "is <sidecars.Sidecar", {}),
     (test_cluster.test_leader_stays_when_another_node_is_killed,
      sabotage.another_node_only, "is <sidecars.Sidecar", {}),
-    (test_cluster.test_lease_fails_over_when_leader_is_cut_off, sabotage.nothing_stops, OVERLAP, {}),
-    (test_cluster.test_lease_recovers_after_cluster_restart, sabotage.nothing_stops, ENDS, {}),
-    (test_faults.test_controller_stops_without_quorum, sabotage.nothing_stops, ENDS, {}),
+    (test_cluster.test_lease_fails_over_when_leader_is_cut_off, sabotage.stop_does_nothing, OVERLAP, {}),
+    (test_cluster.test_lease_recovers_after_cluster_restart, sabotage.stop_does_nothing, NOT_STOPPED, {}),
+    (test_faults.test_controller_stops_without_quorum, sabotage.stop_does_nothing, NOT_STOPPED, {}),
     (test_faults.test_leader_stays_when_commit_outcome_is_unknown, sabotage.own_node_only, "is <sidecars.Sidecar", {}),
-    (test_faults.test_controller_stops_in_long_flow_control, sabotage.nothing_stops, ENDS, {}),
-    (test_faults.test_controller_stops_in_long_ddl, sabotage.nothing_stops, ENDS, {}),
-    (test_manual_edits.test_controller_stops_when_schema_is_dropped, sabotage.nothing_stops, ENDS, {}),
-    (test_manual_edits.test_controller_stops_on_unknown_schema_version, sabotage.nothing_stops, ENDS, {}),
-    (test_faults.test_sidecar_waits_for_quorum_at_start, sabotage.nobody_leads, LEADER, {}), *[
+    (test_faults.test_controller_stops_in_long_flow_control, sabotage.stop_does_nothing, NOT_STOPPED, {}),
+    (test_faults.test_controller_stops_in_long_ddl, sabotage.stop_does_nothing, NOT_STOPPED, {}),
+    (test_manual_edits.test_controller_stops_when_schema_is_dropped, sabotage.stop_does_nothing, NOT_STOPPED, {}),
+    (test_manual_edits.test_controller_stops_on_unknown_schema_version, sabotage.stop_does_nothing, NOT_STOPPED, {}),
+    (test_faults.test_sidecar_waits_for_quorum_at_start, sabotage.no_member_leads, NO_LEADER, {}), *[
         (test_manual_edits.test_follower_takes_over_after_manual_edit, sabotage.guardian_never_fences, OVERLAP, {
-            "what": what}) for what in test_manual_edits.HANDS],
-    (test_disk.test_invalid_state_file_is_not_resumed, sabotage.nothing_stops, ENDS,
-     {"spoil": test_disk.truncated, "says": "damaged"}),
+            "what": what}) for what in test_manual_edits.EDITS],
+    (test_disk.test_invalid_state_file_is_not_resumed, sabotage.stop_does_nothing, NOT_STOPPED,
+     {"damage": test_disk.truncate, "message": "damaged"}),
     (test_disk.test_invalid_state_file_is_not_resumed, "r7-resume-in-another-boot", "a follower: not within",
-     {"spoil": test_disk.of_another_boot, "says": "event=state"}),
-    (test_disk.test_release_waits_for_writable_state_dir, sabotage.a_disk_of_its_own, "2 == 1",
-     {"spoil": test_disk.fill}),
-    (test_disk.test_sidecar_exits_if_state_dir_is_read_only, sabotage.waits_for_ever, "timed out", {}), *[
+     {"damage": test_disk.change_boot_id, "message": "event=state"}),
+    (test_disk.test_release_waits_for_writable_state_dir, sabotage.separate_state_dir, "2 == 1",
+     {"damage": test_disk.fill_disk}),
+    (test_disk.test_sidecar_exits_if_state_dir_is_read_only, sabotage.sidecar_hangs, "timed out", {}), *[
         (test_roles.test_sigterm_ends_sidecar_in_every_role, sabotage.only_the_first_leads, "the other to lead", {
             "role": role}) for role in ("boot", "acquiring", "promoting", "leader", "demoting", "fenced")], *[
                 (test_roles.test_lease_recovers_from_kill_in_every_role, sabotage.starts_once, "two members at rest", {
@@ -94,9 +94,9 @@ ROWS = [
                 for role in ("boot", "follower", "acquiring", "promoting", "demoting")], *[
                     (test_roles.test_lease_recovers_from_kill_in_every_role, sabotage.guardian_never_fences, OVERLAP, {
                         "role": role, "later": True}) for role in ("leader", "fenced")],
-    (test_roles.test_first_thawed_process_stops_controller, sabotage.nothing_stops, "its end",
+    (test_roles.test_first_thawed_process_stops_controller, sabotage.stop_does_nothing, "its end",
      {"first": "guardian"}),
-    (test_roles.test_leader_survives_short_freeze, sabotage.time_is_short, "is <sidecars.Sidecar",
+    (test_roles.test_leader_survives_short_freeze, sabotage.short_ttl, "is <sidecars.Sidecar",
      {}), *[(test_endpoints.test_leader_switches_away_from_faulty_endpoint, sabotage.first_endpoint_only,
              "another endpoint", {"mode": mode}) for mode in ("silent", "garbage", "reset")], *[
                  (test_endpoints.test_follower_takes_over_despite_faulty_endpoint, sabotage.first_endpoint_only, "a follower", {
@@ -105,34 +105,34 @@ ROWS = [
      {"name": "read_only", "bad": 1, "error": 1290}),
     (test_endpoints.test_leader_stays_when_its_node_refuses_writes, sabotage.own_node_only, "another endpoint",
      {"name": "wsrep_reject_queries", "bad": "ALL", "error": 1047}),
-    (test_endpoints.test_member_leads_when_first_endpoint_is_full, sabotage.first_endpoint_only, LEADER, {}),
+    (test_endpoints.test_member_leads_when_first_endpoint_is_full, sabotage.first_endpoint_only, NO_LEADER, {}),
     (test_endpoints.test_leader_stays_when_its_node_is_full, sabotage.own_node_only, "another endpoint", {}),
-    (test_endpoints.test_leader_stays_through_password_rotation, sabotage.keeps_its_password, "is <sidecars.Sidecar",
+    (test_endpoints.test_leader_stays_through_password_rotation, sabotage.keeps_old_password, "is <sidecars.Sidecar",
      {}),
-    (test_endpoints.test_member_follows_if_password_is_wrong_at_start, sabotage.knows_the_next_password, "its complaint",
+    (test_endpoints.test_member_follows_if_password_is_wrong_at_start, sabotage.uses_new_password, "its complaint",
      {}),
-    (test_endpoints.test_leader_stops_until_password_is_fixed, sabotage.nothing_stops, "no controller",
-     {}), (test_history.test_lowered_epoch_raises_lasting_alarm, sabotage.nothing_stops, ENDS, {}),
-    (test_history.test_controller_stops_when_row_is_deleted, sabotage.nothing_stops, ENDS, {}),
+    (test_endpoints.test_leader_stops_until_password_is_fixed, sabotage.stop_does_nothing, "no controller",
+     {}), (test_history.test_lowered_epoch_raises_lasting_alarm, sabotage.stop_does_nothing, NOT_STOPPED, {}),
+    (test_history.test_controller_stops_when_row_is_deleted, sabotage.stop_does_nothing, NOT_STOPPED, {}),
     (test_disk.test_promotion_waits_for_space_in_state_dir, "r11-a-full-state-dir-does-not-count", "is full", {}),
     (test_disk.test_promotion_waits_until_epoch_is_saved, "r8-promote-before-it-is-remembered", "is None)", {}),
-    (test_history.test_edited_counter_counts_as_twin, "r2-twin-counts-as-ours", ENDS, {}),
+    (test_history.test_edited_counter_counts_as_twin, "r2-twin-counts-as-ours", NOT_STOPPED, {}),
     (test_sidecar.test_step_down_reports_lost_lease, "r2-another-nonce-is-waited-out", "event=lost",
      {}),
     (test_hold.test_hold_survives_sidecar_restart, "r12-a-hold-ends-with-its-sidecar", "> 40000",
      {}), (test_hold.test_newcomer_with_duplicate_name_exits, "r10-newer-duplicate-keeps-running", "timed out", {}),
-    (test_hold.test_lease_is_released_after_host_reset_in_hold, "r7-a-reset-during-a-hold-is-waited-out", LEADER, {}),
+    (test_hold.test_lease_is_released_after_host_reset_in_hold, "r7-a-reset-during-a-hold-is-waited-out", NO_LEADER, {}),
     (test_hold.test_cloned_disk_does_not_release_held_lease, "r7-machine-id-is-ignored", OVERLAP, {}),
     (test_eligibility.test_two_members_hand_over_without_delay, sabotage.only_the_first_leads,
      "a follower that may lead", {}),
     (test_sidecar.test_check_exit_1_does_not_confirm_stop, "term-waits-for-failing-check",
      "timed out", {}),
     (test_sidecar.test_guardian_exits_on_sigterm_if_check_fails,
-     sabotage.check_hangs_when_it_cannot_tell, "The guardian ends", {}),]
+     sabotage.check_hangs_on_error, "The guardian ends", {}),]
 
 
 # The tests in those files that are not fault tests: verbs, stories, and recovery.
-BESIDE = {
+WITHOUT_SABOTAGE = {
     "test_history_is_pruned_after_history_days", "test_hung_fence_script_does_not_block_others",
     "test_history_is_flushed_at_exit_after_outage", "test_leader_fails_back_to_first_endpoint",
     "test_request_gets_outcome_after_claim_timeout", "test_history_records_step_down",
@@ -144,35 +144,35 @@ BESIDE = {
 
 @pytest.fixture(scope="session")
 def mutants():
-    all_of_them = Mutants()
-    yield all_of_them
-    all_of_them.clean()
+    cache = Mutants()
+    yield cache
+    cache.clean()
 
 
-def spoiler(how, mutants):
+def make_sabotage(how, mutants):
     if callable(how):
         return how
     binary = mutants.binary(how.removeprefix("restarted "))
 
-    def spoil(member):
+    def sabotage_member(member):
         if member.process or not how.startswith("restarted "):
             member.binary = binary
-    return spoil
+    return sabotage_member
 
 
 def name_of(row):
     test, how, _, parameters = row
-    words = [
+    expected = [
         test.__name__.removeprefix("test_"), *(getattr(v, "__name__", str(v)) for v in parameters.values()),
         how if isinstance(how, str) else how.__name__]
-    return "-".join(words).replace(" ", "_")
+    return "-".join(expected).replace(" ", "_")
 
 
 # CI runs only these rows.
 IN_CI = {
     "follower_restart_does_not_affect_leader-restarted_r4-no-watch",
     "lease_fails_over_when_sidecar_stays_dead-guardian_never_fences",
-    "controller_ignoring_sigterm_is_killed-nothing_stops",
+    "controller_ignoring_sigterm_is_killed-stop_does_nothing",
     "sigterm_ends_sidecar_in_every_role-promoting-only_the_first_leads",
     "lease_recovers_from_kill_in_every_role-acquiring-False-starts_once",
     "step_down_reports_lost_lease-r2-another-nonce-is-waited-out",
@@ -186,36 +186,36 @@ def sampled(row):
 
 @pytest.mark.parametrize("row", map(sampled, ROWS), ids=name_of)
 def test_fails_under_sabotage(request, group, mutants, monkeypatch, row):
-    test, how, words, parameters = row
-    monkeypatch.setattr(sidecars, "patience", 1)
+    test, how, expected, parameters = row
+    monkeypatch.setattr(sidecars, "timeout_factor", 1)
     group.sabotaged = True
-    group.sabotage = spoiler(how, mutants)
-    said = ""
+    group.sabotage = make_sabotage(how, mutants)
+    message = ""
     values = {name: parameters[name] if name in parameters else request.getfixturevalue(name)
               for name in inspect.signature(test).parameters}
     try:
         test(**values)
     except (AssertionError, TimeoutError, ValueError, subprocess.TimeoutExpired) as failure:
-        said = f"{type(failure).__name__}: {failure}"
+        message = f"{type(failure).__name__}: {failure}"
     finally:
-        judged = group.observer.judge()
+        violations = group.observer.violations()
         for member in group.members:
             if member.process and member.process.poll() is None:
                 member.signal(signal.SIGCONT)
                 member.kill()
-        group.slay()
-    said = " ".join([said, *judged])
-    request.node.user_properties.append(("said", said))
-    assert said.strip(), "it has not noticed"
-    assert words in said
+        group.kill_leftovers()
+    message = " ".join([message, *violations])
+    request.node.user_properties.append(("message", message))
+    assert message.strip(), "it has not noticed"
+    assert expected in message
 
 
 def test_every_fault_has_a_sabotage():
     faults = {name.partition("[")[0] for name in ACCOUNTS}
     drivers = "".join(patch.read_text() for patch in (sidecars.ROOT / "tests/mutants").glob("*.patch"))
-    spoiled = {row[0].__name__
+    sabotaged = {row[0].__name__
                for row in ROWS} | set(re.findall(r"^Driver: system .*::(test_\w+)", drivers, re.M))
-    assert faults - spoiled == BESIDE
+    assert faults - sabotaged == WITHOUT_SABOTAGE
 
 
 def test_freeze_without_sabotage_has_no_overlap(group):
@@ -227,6 +227,6 @@ def test_freeze_without_sabotage_has_no_overlap(group):
     leader.signal(signal.SIGSTOP)
     group.wait_leader(20, other_than=leader)
     time.sleep(0.5)
-    assert [p for p in group.observer.judge() if p.startswith("overlap")] == []
+    assert [p for p in group.observer.violations() if p.startswith("overlap")] == []
     os.kill(leader.process.pid, signal.SIGCONT)
     wait_for("the old leader to follow", lambda: leader.role() == "follower", 10)

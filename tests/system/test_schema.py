@@ -7,8 +7,8 @@ import time
 
 import pytest
 from sidecars import wait_for
-from test_init import DDL, Writer
-from test_sql import answer, login
+from test_init import DDL_COUNT, LatencyProbe
+from test_sql import execute, login
 
 DAMAGE = {  # what happened to the schema, and how init names what it mends
     "DROP TABLE galera_lease.event": "added TABLE event",
@@ -42,24 +42,24 @@ def init(member, *args):
 
 
 @pytest.fixture
-def one(group):
+def initialized(group):
     member = group.add(1)
     group.init()
     yield member
     group.init()  # all tests share the schema
 
 
-def test_init_repairs_damaged_objects(one, group, lab):
+def test_init_repairs_damaged_objects(initialized, group, lab):
     """init repairs and names each damaged object, with its dependencies. A second run finds nothing to do."""
     root = lab.nodes[0].connect()
-    lease = answer(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'")
-    for damage, mended in DAMAGE.items():
-        assert not isinstance(answer(root, damage), int), damage
-        said = init(one)
-        assert mended in said and len(said) <= 12, (damage, said)
-        before = answer(root, DDL)
-        assert init(one) == [] and answer(root, DDL) == before, damage
-    assert answer(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
+    lease = execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'")
+    for damage, repair in DAMAGE.items():
+        assert not isinstance(execute(root, damage), int), damage
+        repairs = init(initialized)
+        assert repair in repairs and len(repairs) <= 12, (damage, repairs)
+        before = execute(root, DDL_COUNT)
+        assert init(initialized) == [] and execute(root, DDL_COUNT) == before, damage
+    assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
 
 
 def test_leader_stays_while_routines_are_replaced(group, lab):
@@ -70,12 +70,12 @@ def test_leader_stays_while_routines_are_replaced(group, lab):
     lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
     lab.nodes[0].query(
         "CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) ENGINE=InnoDB")
-    writers = [Writer(node) for node in lab.nodes]
+    writers = [LatencyProbe(node) for node in lab.nodes]
     try:
         for _ in range(3):
             lab.nodes[0].query("DELETE FROM galera_lease.schema_code")
-            said = init(leader)
-            assert "replaced TRIGGER lease_moves_epoch" in said and len(said) > 25, said
+            repairs = init(leader)
+            assert "replaced TRIGGER lease_moves_epoch" in repairs and len(repairs) > 25, repairs
     finally:
         held = max(writer.end() for writer in writers)
         lab.nodes[0].query("DROP DATABASE app")
@@ -83,7 +83,7 @@ def test_leader_stays_while_routines_are_replaced(group, lab):
     assert group.leader() is leader and [span[2] for span in group.observer.spans()] == [1]
 
 
-def test_init_keeps_objects_of_later_revision(one, lab):
+def test_init_keeps_objects_of_later_revision(initialized, lab):
     """This build's init runs after a later build's. It keeps the later view, and creates the missing
     objects."""
     root = lab.nodes[0].connect()
@@ -91,23 +91,23 @@ def test_init_keeps_objects_of_later_revision(one, lab):
         "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost VIEW galera_lease.alarms AS SELECT "
         "'later' AS lease"
     )
-    answer(root, later)
-    answer(
+    execute(root, later)
+    execute(
         root,
         "UPDATE galera_lease.schema_code SET revision = 999, source = 'later' WHERE object IN ('VIEW "
         "alarms', 'SCHEMA')"
     )
-    answer(root, "DROP VIEW galera_lease.requests")
+    execute(root, "DROP VIEW galera_lease.requests")
     try:
-        assert init(one) == ["added VIEW requests"]
-        assert answer(root, "SELECT lease FROM galera_lease.alarms") == (("later",),)
-        assert answer(root,
+        assert init(initialized) == ["added VIEW requests"]
+        assert execute(root, "SELECT lease FROM galera_lease.alarms") == (("later",),)
+        assert execute(root,
                       "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'") == ((999,),)
     finally:
-        answer(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
+        execute(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
 
 
-def test_init_restores_rights_on_protected_tables(one, group, lab):
+def test_init_restores_rights_on_protected_tables(initialized, group, lab):
     """The owner's rights were dropped too, so no account could write to the tables."""
     root = lab.nodes[0].connect()
     for sql in ("CREATE DATABASE `it's ``app`",
@@ -115,15 +115,15 @@ def test_init_restores_rights_on_protected_tables(one, group, lab):
                 f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
                 f"CALL galera_lease.protect_table('it''s `app', 'a table', '{group.lease}')",
                 "INSERT INTO `it's ``app`.`a table` VALUES (1)", "DROP USER galera_lease_owner@localhost"):
-        assert not isinstance(answer(root, sql), int), sql
+        assert not isinstance(execute(root, sql), int), sql
     try:
-        assert isinstance(answer(root, "INSERT INTO `it's ``app`.`a table` VALUES (2)"), int)
-        assert "granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost" in init(one)
+        assert isinstance(execute(root, "INSERT INTO `it's ``app`.`a table` VALUES (2)"), int)
+        assert "granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost" in init(initialized)
         for node in lab.nodes:  # a new connection: rights are read when it begins
             node.query(f"INSERT INTO `it's ``app`.`a table` VALUES ({10 + node.index})")
-        assert init(one) == []
+        assert init(initialized) == []
     finally:
-        answer(root, "DROP DATABASE `it's ``app`")
+        execute(root, "DROP DATABASE `it's ``app`")
 
 
 def test_init_completes_dump_without_routines(group, lab):
@@ -135,29 +135,29 @@ def test_init_completes_dump_without_routines(group, lab):
     client = ["--no-defaults", f"--socket={node.socket}", "--user=root"]
     dump = subprocess.run(["mariadb-dump", *client, "--single-transaction", "--databases", "galera_lease"],
                           stdout=subprocess.PIPE, check=True).stdout
-    node.insist("DROP DATABASE galera_lease")
+    node.query_retry("DROP DATABASE galera_lease")
     restored = subprocess.run(["mariadb", *client], input=dump, capture_output=True)
     assert restored.returncode == 1 and b"file_drift does not exist" in restored.stderr
-    said = init(member)
+    repairs = init(member)
     assert {"added FUNCTION file_drift", "added VIEW controllers",
-            "added PROCEDURE switchover"} <= set(said), said
+            "added PROCEDURE switchover"} <= set(repairs), repairs
     assert init(member) == []
     member.start()
     group.wait_leader(20)
 
 
-def test_printed_sql_equals_init(one, lab):
+def test_printed_sql_equals_init(initialized, lab):
     """The printed SQL is for an administrator to run. Afterwards init has nothing to do."""
     node = lab.nodes[0]
-    sql = one.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
-    node.insist("DROP VIEW galera_lease.leader")
-    node.insist("DELETE FROM galera_lease.schema_code")
+    sql = initialized.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
+    node.query_retry("DROP VIEW galera_lease.leader")
+    node.query_retry("DELETE FROM galera_lease.schema_code")
     subprocess.run(["mariadb", "--no-defaults", f"--socket={node.socket}", "--user=root"], input=sql,
                    text=True, check=True)
-    assert init(one) == []
+    assert init(initialized) == []
 
 
-def test_init_changes_nothing_without_privileges(one, group, lab):
+def test_init_changes_nothing_without_privileges(initialized, group, lab):
     """The administrator has rights only on tables. init checks the rights before it changes anything."""
     root = lab.nodes[0].connect()
     (group.dir / "dba").write_text("secret\n")
@@ -167,26 +167,26 @@ def test_init_changes_nothing_without_privileges(one, group, lab):
                 "GRANT ALL ON galera_lease.* TO dba3@localhost WITH GRANT OPTION",
                 "DROP TABLE galera_lease.writer",
                 "CREATE OR REPLACE VIEW galera_lease.alarms AS SELECT 1 AS lease"):
-        assert not isinstance(answer(root, sql), int), sql
-    arguments = ("init", "--socket", str(one.node.socket), "--user", "dba3", "--password-file",
+        assert not isinstance(execute(root, sql), int), sql
+    arguments = ("init", "--socket", str(initialized.node.socket), "--user", "dba3", "--password-file",
                  str(group.dir / "dba"))
-    before = answer(root, DDL)
-    done = one.cli(*arguments)
+    before = execute(root, DDL_COUNT)
+    done = initialized.cli(*arguments)
     assert (done.returncode == 1
             and "it lacks CREATE USER, SET USER, SUPER. Nothing was changed" in done.stderr), done.stderr
-    assert answer(root, DDL) == before
-    answer(
+    assert execute(root, DDL_COUNT) == before
+    execute(
         root,
         "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
         "epoch BIGINT, PRIMARY KEY (lease, account))"
     )
-    done = one.cli(*arguments)  # what is left works as it is
+    done = initialized.cli(*arguments)  # what is left works as it is
     assert (done.returncode == 0
             and "schema: left as it is: this account lacks CREATE USER, SET USER, SUPER\n"
             in done.stdout), (done.stdout + done.stderr)
-    answer(root, "DROP TABLE galera_lease.writer")
-    answer(root, "DROP USER dba3@localhost")
-    assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(one))
+    execute(root, "DROP TABLE galera_lease.writer")
+    execute(root, "DROP USER dba3@localhost")
+    assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(initialized))
 
 
 # ---- a member that is gone for good
@@ -195,12 +195,12 @@ def test_forget_removes_only_dead_member(three, lab):
     """forget refuses a live member and the leader. It removes a member whose host is gone from all lists."""
     leader = three.leader()
     follower, gone = (m for m in three.members if m is not leader)
-    for member, why in ((follower, "is alive"), (leader, "holds the lease")):
+    for member, reason in ((follower, "is alive"), (leader, "holds the lease")):
         refused = gone.cli("forget", "--member", member.name)
-        assert refused.returncode == 1 and f"{member.name} {why}" in refused.stderr, refused.stderr
+        assert refused.returncode == 1 and f"{member.name} {reason}" in refused.stderr, refused.stderr
     guardian = gone.guardian()
     gone.kill()
-    wait_for("the end of its guardian", lambda: not any(pid == guardian for pid, _ in three.left()), 10)
+    wait_for("the end of its guardian", lambda: not any(pid == guardian for pid, _ in three.leftovers()), 10)
     done = follower.cli("forget", "--member", gone.name, "--reason", "scrapped")
     assert done.returncode == 0 and f"{gone.name} is forgotten" in done.stdout, done.stderr
     assert gone.name not in follower.cli("list").stdout
@@ -211,40 +211,40 @@ def test_forget_removes_only_dead_member(three, lab):
     wait_for("its return", lambda: gone.name in follower.cli("list").stdout, 15)
 
 
-def test_forget_refuses_member_with_higher_epoch(one, group, lab):
+def test_forget_refuses_member_with_higher_epoch(initialized, group, lab):
     """forget refuses a member that remembers a higher epoch than the lease: commits were lost, and the next
     epoch must be higher still. It also refuses a live member whose clock differs."""
     root = lab.nodes[0].connect()
-    answer(
+    execute(
         root,
         "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) "
         "VALUES "
         f"('{group.lease}', 'm7', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 DAY, 'ended')")
-    answer(root, "CREATE OR REPLACE USER alice@localhost IDENTIFIED BY 'secret'")
-    answer(root, "GRANT galera_lease_operator TO alice@localhost")
-    answer(root, "SET DEFAULT ROLE galera_lease_operator FOR alice@localhost")
+    execute(root, "CREATE OR REPLACE USER alice@localhost IDENTIFIED BY 'secret'")
+    execute(root, "GRANT galera_lease_operator TO alice@localhost")
+    execute(root, "SET DEFAULT ROLE galera_lease_operator FOR alice@localhost")
     alice = login(lab.nodes[0], "alice")
     call = f"CALL galera_lease.forget_member('{group.lease}', 'm7', 'gone')"
-    assert answer(alice, call) == 1644
-    answer(root, f"UPDATE galera_lease.lease SET epoch = 7, counter = 1 WHERE name = '{group.lease}'")
-    assert answer(alice, call) == ((1,),)
-    assert answer(root, f"SELECT what, reason FROM galera_lease.history WHERE lease = '{group.lease}'") == ((
+    assert execute(alice, call) == 1644
+    execute(root, f"UPDATE galera_lease.lease SET epoch = 7, counter = 1 WHERE name = '{group.lease}'")
+    assert execute(alice, call) == ((1,),)
+    assert execute(root, f"SELECT what, reason FROM galera_lease.history WHERE lease = '{group.lease}'") == ((
         "forgotten", "alice@localhost: gone"),)
-    answer(root, "DROP USER alice@localhost")
+    execute(root, "DROP USER alice@localhost")
 
 
-def test_forget_refuses_member_after_write_stall(one, group, lab):
+def test_forget_refuses_member_after_write_stall(initialized, group, lab):
     """When a database node dies, all writes stall for 6.5 s, including heartbeats."""
     root = lab.nodes[0].connect()
-    answer(root, f"UPDATE galera_lease.lease SET ttl_ms = 10000 WHERE name = '{group.lease}'")
-    answer(
+    execute(root, f"UPDATE galera_lease.lease SET ttl_ms = 10000 WHERE name = '{group.lease}'")
+    execute(
         root,
         "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) "
         "VALUES "
         f"('{group.lease}', 'm8', '', 1, 0, UTC_TIMESTAMP(3), 'follower')")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        forgetting = pool.submit(one.cli, "forget", "--member", "m8", timeout=60)
+        forgetting = pool.submit(initialized.cli, "forget", "--member", "m8", timeout=60)
         time.sleep(7)
-        answer(root, f"UPDATE galera_lease.member SET heartbeat = 2 WHERE lease = '{group.lease}'")
+        execute(root, f"UPDATE galera_lease.member SET heartbeat = 2 WHERE lease = '{group.lease}'")
         assert "m8 is alive" in forgetting.result().stderr
-    answer(root, f"DELETE FROM galera_lease.member WHERE lease = '{group.lease}'")
+    execute(root, f"DELETE FROM galera_lease.member WHERE lease = '{group.lease}'")

@@ -10,7 +10,7 @@ import tempfile
 import pymysql
 import pytest
 from sidecars import wait_for
-from test_standalone import Plain
+from test_standalone import ExtraServer
 
 GALERA = ("--wsrep-on=ON", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", "--wsrep-new-cluster",
           "--wsrep-cluster-address=gcomm://", "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2",
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.deep
 PASSWORD = "Gl-0a1b2c3d4e5f"  # has every character class that password plugins require
 PASSWORD_PLUGINS = ("--plugin-load-add=simple_password_check", "--plugin-load-add=password_reuse_check")
 
-WORKS = {
+SUPPORTED = {
     "latin1": [
         "--character-set-server=latin1", "--skip-character-set-client-handshake",
         "--default-time-zone=-07:00", "--sql-mode=", "--lower-case-table-names=1",
@@ -50,7 +50,7 @@ WORKS = {
     ],}
 
 
-class Cluster(Plain):
+class SingleNodeCluster(ExtraServer):
     def query(self, sql, args=None, **options):
         """As root, in a session that any client could have; the options are the server's own."""
         with pymysql.connect(**{"unix_socket": str(self.socket), "user": "root", "autocommit": True}
@@ -63,11 +63,11 @@ class Cluster(Plain):
 
 
 @pytest.fixture
-def cluster(lab):
+def start_cluster(lab):
     """Uses a separate folder, because anything left in the test's folder would be blamed on the sidecars."""
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="gl-server-"))
-    folder.chmod(0o755)
-    server = Cluster(lab, folder / "server")
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="gl-server-"))
+    directory.chmod(0o755)
+    server = SingleNodeCluster(lab, directory / "server")
 
     def start(*options):
         server.start(*GALERA, *(o for o in options if o.startswith("--")))
@@ -79,10 +79,10 @@ def cluster(lab):
     yield start
     if server.process.poll() is None:
         server.stop(9)
-    shutil.rmtree(folder)
+    shutil.rmtree(directory)
 
 
-def on(group, server, password=PASSWORD):
+def add_member_on(group, server, password=PASSWORD):
     (group.dir / "password").write_text(password + "\n")
     member = group.add(1, ttl="10s")
     member.derived_times = True  # as a user's configuration: Galera has its default times here
@@ -91,38 +91,38 @@ def on(group, server, password=PASSWORD):
     return member
 
 
-def done(member, *args):
+def run_ok(member, *args):
     answer = member.cli(*args)
     assert answer.returncode == 0, f"{args}: {answer.returncode}: {answer.stdout}{answer.stderr}"
     return answer.stdout
 
 
-@pytest.mark.parametrize("name", WORKS)
+@pytest.mark.parametrize("name", SUPPORTED)
 @pytest.mark.full
-def test_lease_works_with_server_options(cluster, group, name):
+def test_lease_works_with_server_options(start_cluster, group, name):
     """A lease from nothing: made, taken, looked at, held and given back."""
-    server = cluster(*WORKS[name])
-    member = on(group, server)
-    done(member, "init", "--socket", str(server.socket))
-    done(member, "init", "--socket", str(server.socket))  # again, as configuration management does
+    server = start_cluster(*SUPPORTED[name])
+    member = add_member_on(group, server)
+    run_ok(member, "init", "--socket", str(server.socket))
+    run_ok(member, "init", "--socket", str(server.socket))  # again, as configuration management does
     member.start()
     group.wait_leader(10)
     wait_for("its word in the database", lambda: member.cli("list").returncode == 0, 5)
-    done(member, "hold", "--for", "10s", "--reason", "it's \\ \"quoted\"")
-    done(member, "unhold")
-    assert "it's \\ \"quoted\"" in done(member, "history")
-    assert "Acting as leader." in done(member, "list")
+    run_ok(member, "hold", "--for", "10s", "--reason", "it's \\ \"quoted\"")
+    run_ok(member, "unhold")
+    assert "it's \\ \"quoted\"" in run_ok(member, "history")
+    assert "Acting as leader." in run_ok(member, "list")
     checked = member.cli("check")
     assert " 0 failed" in checked.stdout, checked.stdout
     assert "event=role" in member.log_text() and " level=warning " not in member.log_text(), member.log_text()
 
 
 @pytest.fixture
-def made(cluster, group):
+def initialized_cluster(start_cluster, group):
     """A cluster with a lease, and a member that is not started yet."""
-    server = cluster()
-    member = on(group, server)
-    done(member, "init", "--socket", str(server.socket))
+    server = start_cluster()
+    member = add_member_on(group, server)
+    run_ok(member, "init", "--socket", str(server.socket))
     return server, member
 
 
@@ -131,7 +131,7 @@ RENEWED = (
     "renewed_at) ON galera_lease.lease"
 )
 INIT = "init"
-OBSTACLES = {  # what is done; what undoes it; the reason; what to do
+CAUSES = {  # what is done; what undoes it; the reason; what to do
     "updates": ("ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1", "ALTER USER sidecar@localhost "
                                                                             "WITH MAX_UPDATES_PER_HOUR 0",
                 "has exceeded the 'max_updates_per_hour' resource", "MAX_UPDATES_PER_HOUR 0"),
@@ -151,34 +151,34 @@ OBSTACLES = {  # what is done; what undoes it; the reason; what to do
 }
 
 
-def same_word(member, reason, action):
+def assert_same_cause(member, reason, action):
     """Every verb gives this reason for the missing leader, and the same first step."""
     wait_for("its reason", lambda: reason in member.status().get("why_not_leader", ""), 10)
     status, listed, checked = (member.cli(verb) for verb in ("status", "list", "check"))
-    for verb, said in ("status", status.stdout), ("list", listed.stdout + listed.stderr), ("check",
+    for verb, output in ("status", status.stdout), ("list", listed.stdout + listed.stderr), ("check",
                                                                                            checked.stdout):
-        assert reason in said and any("do:" in line and action in line
-                                      for line in said.splitlines()), f"{verb}: {said}"
+        assert reason in output and any("do:" in line and action in line
+                                      for line in output.splitlines()), f"{verb}: {output}"
     assert listed.returncode in (1, 3, 4) and checked.returncode == 2, checked.stdout
     assert " 0 failed" not in checked.stdout
 
 
-def test_all_verbs_report_the_same_cause(made, group):
-    server, member = made
-    for name, (wrong, right, reason, action) in OBSTACLES.items():
+def test_all_verbs_report_the_same_cause(initialized_cluster, group):
+    server, member = initialized_cluster
+    for name, (wrong, right, reason, action) in CAUSES.items():
         server.query(wrong)
         if name == "updates":  # the only one is used up
             server.query("UPDATE galera_lease.member SET heartbeat = 0 WHERE lease = ''", user="sidecar",
                          password=PASSWORD)
         member.start()
         try:
-            same_word(member, reason, action)
+            assert_same_cause(member, reason, action)
         except AssertionError as error:
             raise AssertionError(f"{name}: {error}") from None
         assert not member.starts(), name
         member.terminate()
         if right == INIT:
-            done(member, "init", "--socket", str(server.socket))
+            run_ok(member, "init", "--socket", str(server.socket))
         else:
             server.query(right)
     member.start()
@@ -186,16 +186,16 @@ def test_all_verbs_report_the_same_cause(made, group):
 
 
 @pytest.mark.full
-def test_all_verbs_report_failing_check_hook(made, group):
+def test_all_verbs_report_failing_check_hook(initialized_cluster, group):
     """The only member never confirms that its controller is stopped. The database does not know this
     member."""
-    _, member = made
+    _, member = initialized_cluster
     hook = member.hook["check"]
     member.hook["check"] = str(member.dir / "hook")
     (member.dir / "hook").write_text("#!/bin/sh\nexit 9\n")
     (member.dir / "hook").chmod(0o755)
     member.start()
-    same_word(member, "exit code 9", "run the check hook by hand")
+    assert_same_cause(member, "exit code 9", "run the check hook by hand")
     member.terminate()
     member.hook["check"] = hook
     member.start()
@@ -203,9 +203,9 @@ def test_all_verbs_report_failing_check_hook(made, group):
 
 
 @pytest.mark.full
-def test_init_reports_refused_password(cluster, group):
-    server = cluster(*PASSWORD_PLUGINS)
-    refused = on(group, server, "0a1b2c3d4e5f").cli("init", "--socket", str(server.socket))
+def test_init_reports_refused_password(start_cluster, group):
+    server = start_cluster(*PASSWORD_PLUGINS)
+    refused = add_member_on(group, server, "0a1b2c3d4e5f").cli("init", "--socket", str(server.socket))
     assert (refused.returncode == 1
             and "do: a password plugin of the server refuses the password in password_file"
             in refused.stderr), refused.stderr
@@ -213,10 +213,10 @@ def test_init_reports_refused_password(cluster, group):
 
 @pytest.mark.parametrize("option", ["--binlog-do-db=app", "--binlog-ignore-db=galera_lease"])
 @pytest.mark.full
-def test_init_refuses_binlog_filter(cluster, group, option):
+def test_init_refuses_binlog_filter(start_cluster, group, option):
     """Each node would have a lock of its own, and several init would make the schema at one time."""
-    server = cluster(option)
-    member = on(group, server)
+    server = start_cluster(option)
+    member = add_member_on(group, server)
     for _ in range(2):
         refused = member.cli("init", "--socket", str(server.socket))
         assert (refused.returncode == 1 and "binlog_ignore_db or binlog_do_db" in refused.stderr
@@ -231,32 +231,32 @@ def test_init_refuses_binlog_filter(cluster, group, option):
 
 @pytest.mark.parametrize("right", ["BINLOG ADMIN", ""])
 @pytest.mark.full
-def test_printed_sql_sets_up_empty_server(cluster, group, right):
+def test_printed_sql_sets_up_empty_server(start_cluster, group, right):
     """Runs the printed SQL with the client on an empty server. Only the last part needs a special
     privilege."""
-    server = cluster()
-    member = on(group, server)
+    server = start_cluster()
+    member = add_member_on(group, server)
     server.query(f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'")
     server.query("GRANT ALL ON *.* TO dba@localhost WITH GRANT OPTION")
     if not right:
         server.query("REVOKE BINLOG ADMIN ON *.* FROM dba@localhost")
-    sql = done(member, "init", "--print-sql").replace("<password>", f"'{PASSWORD}'")
+    sql = run_ok(member, "init", "--print-sql").replace("<password>", f"'{PASSWORD}'")
     ran = subprocess.run([
         "mariadb", "--no-defaults", "--skip-ssl", f"--socket={server.socket}", "--user=dba",
         f"--password={PASSWORD}"], input=sql, capture_output=True, text=True)
     assert ran.returncode == (0 if right else 1), ran.stderr
-    said = done(member, "init", "--socket", str(server.socket)) if right else "lease "
-    assert said.startswith("lease "), said  # nothing was left to do
+    output = run_ok(member, "init", "--socket", str(server.socket)) if right else "lease "
+    assert output.startswith("lease "), output  # nothing was left to do
     member.start()
     group.wait_leader(10)
 
 
 @pytest.mark.full
-def test_init_lists_missing_privileges(cluster, group):
+def test_init_lists_missing_privileges(start_cluster, group):
     """Without the right to create triggers, init changes nothing. With only the rights that it names, it
     creates everything."""
-    server = cluster()
-    member = on(group, server)
+    server = start_cluster()
+    member = add_member_on(group, server)
     for sql in (f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'",
                 "GRANT ALL ON galera_lease.* TO dba@localhost WITH GRANT OPTION", "CREATE ROLE dbas",
                 "GRANT CREATE USER, SET USER ON *.* TO dbas", "GRANT dbas TO dba@localhost",
@@ -266,14 +266,14 @@ def test_init_lists_missing_privileges(cluster, group):
               str(group.dir / "password"))
 
     def refused(lacks):
-        said = member.cli(*as_dba)
-        assert said.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in said.stderr, said.stderr
+        output = member.cli(*as_dba)
+        assert output.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in output.stderr, output.stderr
     refused("SUPER, UPDATE ON mysql.*")
     assert server.query(
         "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'") == ((0,),)
     server.query("SET GLOBAL log_bin_trust_function_creators = 1")
     server.query("GRANT UPDATE ON mysql.* TO dbas")
-    done(member, *as_dba)
+    run_ok(member, *as_dba)
     member.start()
     group.wait_leader(10)
 
@@ -282,28 +282,28 @@ def test_init_lists_missing_privileges(cluster, group):
     server.query("DROP TRIGGER galera_lease.lease_makes_epoch")
     refused("SUPER")
     server.query("GRANT SUPER ON *.* TO dbas")
-    assert "added TRIGGER lease_makes_epoch" in done(member, *as_dba)
+    assert "added TRIGGER lease_makes_epoch" in run_ok(member, *as_dba)
 
 
 @pytest.mark.full
 def test_all_verbs_report_server_out_of_space(lab, group):
     """With a binary log commits wait for room, and reads are answered."""
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="gl-disk-"))
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=420m,mode=755", "tmpfs", str(folder)], check=True)
-    server = Cluster(lab, folder / "server")
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="gl-disk-"))
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=420m,mode=755", "tmpfs", str(directory)], check=True)
+    server = SingleNodeCluster(lab, directory / "server")
     try:
         server.start(*GALERA, "--log-bin=b")
         wait_for("its quorum", server.ready, 20)
-        member = on(group, server)
+        member = add_member_on(group, server)
         member.options["stall_timeout"] = "5s"
-        done(member, "init", "--socket", str(server.socket))
+        run_ok(member, "init", "--socket", str(server.socket))
         member.start()
         group.wait_leader(20)
-        subprocess.run(f"cat /dev/zero > {folder}/fill", shell=True, check=False, stderr=subprocess.DEVNULL)
+        subprocess.run(f"cat /dev/zero > {directory}/fill", shell=True, check=False, stderr=subprocess.DEVNULL)
         wait_for("its end", lambda: member.role() == "follower", 60)
-        same_word(member, "answer", "full disk")
+        assert_same_cause(member, "answer", "full disk")
     finally:
         group.end()
         server.stop(9)
-        subprocess.run(["umount", "-l", str(folder)], check=True)
-        folder.rmdir()
+        subprocess.run(["umount", "-l", str(directory)], check=True)
+        directory.rmdir()

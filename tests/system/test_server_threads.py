@@ -13,7 +13,7 @@ pytestmark = pytest.mark.deep
 THREADS_MAX, WAITING_MAX = 8, 3
 
 
-class Census(threading.Thread):
+class ThreadSampler(threading.Thread):
     """The most threads that the member had on one node. A thread counts if two samples in a row show it."""
 
     def __init__(self, lab):
@@ -56,7 +56,7 @@ class Census(threading.Thread):
 def two_accounts(lab):
     """Socket and TCP log in to different accounts, as after init --account-host: see init()."""
     yield
-    lab.nodes[0].insist("DROP USER IF EXISTS sidecar@localhost")
+    lab.nodes[0].query_retry("DROP USER IF EXISTS sidecar@localhost")
 
 
 def init(group):
@@ -133,13 +133,13 @@ def test_threads_are_bounded(group, lab, kind, shape, ttl):
     member = held_leader(group, endpoints_of(lab, shape), ttl)
     period_s = max(2, int(ttl[:-1]))
     stall = donors(lab.nodes[:1]) if kind == "donor" else write_stall.KINDS[kind](lab, 4 * period_s + 10)
-    with Census(lab) as census, stall:
+    with ThreadSampler(lab) as sampler, stall:
         monitor(member, 2 * period_s)
         for _ in range(2):
             member.kill()
             member.start()
             monitor(member, period_s)
-    census.assert_bounded()
+    sampler.assert_bounded()
     wait_renewal(member, 3 * period_s)
 
 
@@ -159,9 +159,9 @@ def test_connections_stay_open(group, lab, shape):
         time.sleep(8)
         before = logins(lab)
         time.sleep(stall.left_s() - 1)
-        made = logins(lab) - before
-        print(made, "logins")
-        assert made <= (0 if shape == "socket" else 6)  # surveys, and another try of the third node
+        new_logins = logins(lab) - before
+        print(new_logins, "logins")
+        assert new_logins <= (0 if shape == "socket" else 6)  # surveys, and another try of the third node
         if shape == "socket":  # lease, background and probe
             assert len(connection_ids(lab, "COALESCE(info, '') NOT LIKE '%/*%'")) <= 3
             assert "error=65020" in member.log_text()  # a leader that pulses does not log it

@@ -21,13 +21,13 @@ def test_init_accepts_this_server(group):
     assert init(member).stderr == ""
 
 
-@pytest.mark.parametrize("body, says", [
+@pytest.mark.parametrize("body, message", [
     ("DO galera_lease.not_on_this_server()", "not_on_this_server does not exist"),
     ("SET NEW.name = (SELECT MIN(name) FROM galera_lease.epoch), "
      "NEW.epoch = (SELECT epoch FROM galera_lease.epoch WHERE name = NEW.name)",
      "stale controller can commit"),
 ], ids=["fails", "accepts"])
-def test_init_reports_broken_guard(group, body, says):
+def test_init_reports_broken_guard(group, body, message):
     member = group.add(1)
     group.init()
     member.node.query("CREATE TRIGGER galera_lease.spoil BEFORE INSERT ON galera_lease.guard "
@@ -37,7 +37,7 @@ def test_init_reports_broken_guard(group, body, says):
     finally:
         member.node.query("DROP TRIGGER galera_lease.spoil")
     assert done.returncode == 1
-    assert "guard() does not work" in done.stderr and says in done.stderr, done.stderr
+    assert "guard() does not work" in done.stderr and message in done.stderr, done.stderr
     assert init(member).returncode == 0
 
 

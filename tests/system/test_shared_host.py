@@ -4,25 +4,25 @@ import os
 import pytest
 from sidecars import Group, wait_for
 from test_sidecar import hook_script
-from test_standalone import plain  # noqa: F401 (a fixture)
+from test_standalone import plain_server  # noqa: F401 (a fixture)
 
 
 @pytest.fixture
-def neighbour(group, lab, plain, tmp_path):  # noqa: F811 (it is the fixture)
+def neighbour(group, lab, plain_server, tmp_path):  # noqa: F811 (it is the fixture)
     """A sidecar on the same host, for a lease and a member of the same names, in another database."""
     (tmp_path / "neighbour").mkdir()
     other = Group(lab, tmp_path / "neighbour", group.lease)
     member = other.add(1, standalone=True)
-    member.endpoints = [f"unix:{plain.socket}"]
+    member.endpoints = [f"unix:{plain_server.socket}"]
     member.write_config()
     done = member.cli("init")
     assert done.returncode == 0, done.stderr
     yield member
     other.end()
     try:
-        wait_for("the neighbour's end", lambda: not other.left(), 10)
+        wait_for("the neighbour's end", lambda: not other.leftovers(), 10)
     finally:
-        other.slay()
+        other.kill_leftovers()
 
 
 def controllers(member):

@@ -20,17 +20,17 @@ def test_simultaneous_start_elects_one_leader(group):
     for index in (1, 2, 3):
         group.add(index)
     group.init()
-    begun = boottime_ns()
+    started = boottime_ns()
     group.start()
     group.wait_leader(10)
     spans = wait_for("a controller", group.observer.spans, 5)
-    assert (spans[0][3] - begun) / 1e9 < 2 + 2  # 2 s extra for a busy machine
+    assert (spans[0][3] - started) / 1e9 < 2 + 2  # 2 s extra for a busy machine
     time.sleep(1.5)
     assert len(group.observer.spans()) == 1
     assert sorted(m.role() for m in group.members) == ["follower", "follower", "leader"]
 
 
-def stays(member, role):
+def keeps_role(member, role):
     """For a second: longer than it takes to read the lease, and to take it. Every sidecar that starts is a
     follower for a moment."""
     end = time.monotonic() + 1
@@ -47,7 +47,7 @@ def test_follower_restart_does_not_affect_leader(three):
     for end in (follower.kill, follower.terminate):
         end()
         follower.start()
-        wait_for("a follower", lambda: stays(follower, "follower"), 10)
+        wait_for("a follower", lambda: keeps_role(follower, "follower"), 10)
     assert three.leader() is leader
     assert len(three.observer.spans()) == 1
 
@@ -67,13 +67,13 @@ def test_killed_sidecar_is_fenced_and_resumes(three):
     wait_for("its controller", lambda: epochs(three) == [1, 2], 3)
     assert "reason=resume" in leader.log_text()
     # No sidecar was running to write the fence to the history when it happened.
-    told = (
+    history_sql = (
         "SELECT what, reason, epoch FROM galera_lease.event WHERE lease = %s AND member = %s ORDER BY at, "
         "number"
     )
     wait_for(
         "the fence in the history", lambda:
-        ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(told, (three.lease, leader.name)), 5)
+        ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(history_sql, (three.lease, leader.name)), 5)
 
 
 def test_lease_fails_over_when_sidecar_stays_dead(three):
@@ -159,7 +159,7 @@ def test_rogue_controller_is_stopped(three):
     assert os.spawnve(os.P_WAIT, follower.hook["promote"], [follower.hook["promote"]], environment) == 0
     pid = int(wait_for("its ticks", lambda: ticks.exists() and ticks.read_text(), 5).split()[1])
     wait_for("the alarm", lambda: "event=rogue" in follower.log_text(), 10)
-    wait_for("its end", lambda: not lives(pid), 10)
+    wait_for("its end", lambda: not is_alive(pid), 10)
     wait_for("a follower again", lambda: follower.role() == "follower", 10)
     wait_for("the alarm that lasts", lambda: ("rogue", follower.name) in three.lab.nodes[0].causal(
         "SELECT what, member FROM galera_lease.alarms WHERE lease = %s", (three.lease,)), 5)
@@ -260,13 +260,13 @@ def test_check_exit_1_does_not_confirm_stop(group):
     m.hook["check"] = hook_script(m, "check", "exit 1\n")
     group.init().start()
     wait_for("the fence", lambda: "event=unstopped" in m.log_text(), 10)
-    why = wait_for("what is expected", lambda: (lambda w: w if "exit code 1" in w else "")
+    reason = wait_for("what is expected", lambda: (lambda w: w if "exit code 1" in w else "")
                    (m.status().get("why_not_leader", "")), 10)
-    assert "3: nothing of it is left" in why
+    assert "3: nothing of it is left" in reason
     assert m.terminate() == 1
     assert "It has started no controller" in m.log_text() and m.starts() == []
     wait_for("the guardian's end",
-             lambda: not [words for _, words in group.left() if "galera-lease-guardian" in words], 5)
+             lambda: not [cmdline for _, cmdline in group.leftovers() if "galera-lease-guardian" in cmdline], 5)
 
 
 def test_guardian_exits_on_sigterm_if_check_fails(group):
@@ -302,7 +302,7 @@ def test_another_member_leads_after_failed_promote(group, how):
     assert group.wait_leader(20) is group.members[1]
 
 
-def lives(pid):
+def is_alive(pid):
     try:
         return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] not in "ZX"
     except OSError:
@@ -333,7 +333,7 @@ def test_interrupted_promote_is_not_resumed(group, cgroup):
     m.signal(signal.SIGSTOP)  # it would start another one at once
     os.kill(guardian, signal.SIGKILL)
     m.kill()
-    wait_for("the end of the second part", lambda: not lives(hook) and not lives(forked), 5)
+    wait_for("the end of the second part", lambda: not is_alive(hook) and not is_alive(forked), 5)
     assert group.observer.watched
     m.start()
     assert group.wait_leader(15) is m
@@ -346,13 +346,13 @@ def test_sigterm_releases_lease(three):
     assert leader.terminate() == 0
     log = leader.log_text()
     assert log.index("event=stopped") < log.index("event=released")
-    begun = time.monotonic()
+    started = time.monotonic()
     three.wait_leader(5, other_than=leader)
-    assert time.monotonic() - begun < 2
+    assert time.monotonic() - started < 2
     assert "kind=cgroup path=" in log or 'kind=session why="no writable cgroup v2' in log
     if "kind=cgroup path=" in log:
-        folder = log.split("kind=cgroup path=")[1].split()[0]
-        wait_for("its cgroup folders to go", lambda: not os.path.exists(folder), 5)
+        directory = log.split("kind=cgroup path=")[1].split()[0]
+        wait_for("its cgroup folders to go", lambda: not os.path.exists(directory), 5)
 
 
 def test_second_sigterm_changes_nothing(group):

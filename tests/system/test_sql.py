@@ -87,7 +87,7 @@ def login(node, user):
                            read_timeout=20)
 
 
-def answer(connection, sql):
+def execute(connection, sql):
     """Rows of the last statement, or the error number."""
     with connection.cursor() as cursor:
         try:
@@ -97,7 +97,7 @@ def answer(connection, sql):
             return error.args[0]
 
 
-def complaint(connection, sql):
+def signal_text(connection, sql):
     with connection.cursor() as cursor, pytest.raises(pymysql.MySQLError) as caught:
         cursor.execute(sql)
     assert caught.value.args[0] == SIGNAL, caught.value
@@ -105,7 +105,7 @@ def complaint(connection, sql):
 
 
 @pytest.fixture
-def held(group, lab):
+def held_lease(group, lab):
     """A lease that m1 holds at epoch 7, a member m2, and an account for every role."""
     group.add(1)
     group.init()
@@ -114,15 +114,15 @@ def held(group, lab):
         for sql in ("CREATE USER IF NOT EXISTS sql_{0}@localhost IDENTIFIED BY 'secret'",
                     "GRANT galera_lease_{0} TO sql_{0}@localhost",
                     "SET DEFAULT ROLE galera_lease_{0} FOR sql_{0}@localhost"):
-            answer(root, sql.format(role))
-    answer(
+            execute(root, sql.format(role))
+    execute(
         root,
         "UPDATE galera_lease.lease SET epoch = 7, counter = 1, nonce = UNHEX(MD5(UUID())), holder = 'm1', "
         "state = 'held', "
         f"acquired_at = UTC_TIMESTAMP(3), renewed_at = UTC_TIMESTAMP(3) WHERE name = '{group.lease}'")
     for name, role, priority, age in (("m1", "leader", 100, 0), ("m2", "follower", 100, 0), ("m3", "follower",
                                                                                              0, 3600)):
-        answer(
+        execute(
             root,
             "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
             "role, priority, address, "
@@ -135,73 +135,73 @@ def held(group, lab):
 
 
 @pytest.mark.deep
-def test_roles_have_exactly_their_privileges(held, lab):
+def test_roles_have_exactly_their_privileges(held_lease, lab):
     wrong = []
-    request = answer(held.root, f"CALL galera_lease.unhold('{held.lease}')")[0][0]
+    request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
     for role in ROLES:
         # Nodes apply accounts as they apply rows: this one is the node where they were made.
         connection = login(lab.nodes[0], f"sql_{role}")
         for sql, allowed, errors in MATRIX:
-            answer(connection, "START TRANSACTION")
-            got = answer(connection, sql.format(lease=held.lease, request=request))
-            answer(connection, "ROLLBACK")
+            execute(connection, "START TRANSACTION")
+            got = execute(connection, sql.format(lease=held_lease.lease, request=request))
+            execute(connection, "ROLLBACK")
             refused = got if isinstance(got, int) else 0
             expected = (0,) if role in allowed.split() else errors if isinstance(errors, tuple) else (errors,)
             if refused not in expected:
                 wrong.append(f"{role}: {sql}: {refused}, not {expected}")
         connection.close()
     assert wrong == []
-    assert answer(held.root, f"SELECT epoch FROM galera_lease.lease WHERE name = '{held.lease}'") == ((7,),)
+    assert execute(held_lease.root, f"SELECT epoch FROM galera_lease.lease WHERE name = '{held_lease.lease}'") == ((7,),)
 
 
-def test_verbs_work_with_operator_role(held):
+def test_verbs_work_with_operator_role(held_lease):
     """The verbs for people work with the operator's role, and the history says who asked."""
-    member = held.members[0]
+    member = held_lease.members[0]
     member.options["user"] = "sql_operator"
     member.write_config()
-    for words in (("list --long",), ("history",), ("hold --no-wait", "--for", "1m", "--reason", "disks")):
-        done = member.cli(*words)
-        assert done.returncode == 0, (words, done.stderr)
+    for args in (("list --long",), ("history",), ("hold --no-wait", "--for", "1m", "--reason", "disks")):
+        done = member.cli(*args)
+        assert done.returncode == 0, (args, done.stderr)
     assert "sql_operator@localhost" in member.cli("history").stdout
 
 
-def test_history_shows_newest_500_events(held):
+def test_history_shows_newest_500_events(held_lease):
     """There are more events than fit in one answer. The newest are shown, in order."""
     rows = ", ".join(
-        f"('{held.lease}', {n}, 'm1', 'promoted', 'start {n}', UTC_TIMESTAMP(3) - INTERVAL {2000 - n} SECOND)"
+        f"('{held_lease.lease}', {n}, 'm1', 'promoted', 'start {n}', UTC_TIMESTAMP(3) - INTERVAL {2000 - n} SECOND)"
         for n in range(1200))
-    answer(held.root,
+    execute(held_lease.root,
            f"INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) VALUES {rows}")
-    done = held.members[0].cli("history", "--json")
+    done = held_lease.members[0].cli("history", "--json")
     assert done.returncode == 0 and "these are the newest 500" in done.stderr, done.stderr
     assert [e["epoch"] for e in json.loads(done.stdout)] == list(range(700, 1200))
-    short = held.members[0].cli("history --json", "--since", "20m")
+    short = held_lease.members[0].cli("history --json", "--since", "20m")
     assert short.returncode == 0 and short.stderr == "" and 300 < len(json.loads(short.stdout)) < 500
 
 
-def test_switchover_reports_target_in_backoff(held, lab):
-    answer(
-        held.root,
+def test_switchover_reports_target_in_backoff(held_lease, lab):
+    execute(
+        held_lease.root,
         "UPDATE galera_lease.member SET priority = 0, why_not = 'It backs off after a failed start or a "
         "step-down.' "
-        f"WHERE lease = '{held.lease}' AND name = 'm2'")
-    text = complaint(login(lab.nodes[0], "sql_operator"),
-                     f"CALL galera_lease.switchover('{held.lease}', 'm2', 'back')")
+        f"WHERE lease = '{held_lease.lease}' AND name = 'm2'")
+    text = signal_text(login(lab.nodes[0], "sql_operator"),
+                     f"CALL galera_lease.switchover('{held_lease.lease}', 'm2', 'back')")
     assert "m2 cannot take the lease now: It backs off after a failed start or a step-down." in text
 
 
-def test_switchover_to_ended_member_lists_candidates(held, lab):
-    answer(
-        held.root,
+def test_switchover_to_ended_member_lists_candidates(held_lease, lab):
+    execute(
+        held_lease.root,
         "UPDATE galera_lease.member SET role = 'ended', priority = 0, seen_at = '2026-01-02 03:04:05' "
-        f"WHERE lease = '{held.lease}' AND name = 'm3'")
-    text = complaint(login(lab.nodes[0], "sql_operator"),
-                     f"CALL galera_lease.switchover('{held.lease}', 'm3', 'back')")
+        f"WHERE lease = '{held_lease.lease}' AND name = 'm3'")
+    text = signal_text(login(lab.nodes[0], "sql_operator"),
+                     f"CALL galera_lease.switchover('{held_lease.lease}', 'm3', 'back')")
     assert ("m3 is not alive: its sidecar ended at 2026-01-02 03:04:05 (UTC). Alive and able to lead: m2"
             in text)
 
 
-@pytest.mark.parametrize("call, says", [
+@pytest.mark.parametrize("call, message", [
     ("hold(NULL, 60, 'disks')", "which lease?"),
     ("hold('', 60, 'disks')", "which lease?"),
     ("hold('a b', 60, 'disks')", "cannot be the name of a lease"),
@@ -230,89 +230,89 @@ def test_switchover_to_ended_member_lists_candidates(held, lab):
     ("request_outcome(0)", "there is no such request"),
     ("request_outcome(NULL)", "there is no such request"),
 ])
-def test_procedures_refuse_bad_arguments(held, lab, call, says):
+def test_procedures_refuse_bad_arguments(held_lease, lab, call, message):
     connection = login(lab.nodes[0], "sql_operator")
     for mode in ("STRICT_TRANS_TABLES", ""):  # a lax mode must not cut an argument into a good one
-        answer(connection, f"SET sql_mode = '{mode}'")
-        text = complaint(connection, "CALL galera_lease." + call.format(lease=held.lease, long="x" * 70))
-        assert says in text and text.startswith("galera_lease." + call.split("(")[0] + ": "), text
-    assert answer(held.root,
-                  f"SELECT COUNT(*) FROM galera_lease.request WHERE lease = '{held.lease}'") == ((0,),)
+        execute(connection, f"SET sql_mode = '{mode}'")
+        text = signal_text(connection, "CALL galera_lease." + call.format(lease=held_lease.lease, long="x" * 70))
+        assert message in text and text.startswith("galera_lease." + call.split("(")[0] + ": "), text
+    assert execute(held_lease.root,
+                  f"SELECT COUNT(*) FROM galera_lease.request WHERE lease = '{held_lease.lease}'") == ((0,),)
 
 
-def test_only_alarm_ack_works_without_leader(held, lab):
-    answer(
-        held.root,
-        f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held.lease}'")
+def test_only_alarm_ack_works_without_leader(held_lease, lab):
+    execute(
+        held_lease.root,
+        f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held_lease.lease}'")
     connection = login(lab.nodes[0], "sql_operator")
     for call in ("step_down('{0}', '')", "switchover('{0}', 'm2', '')", "hold('{0}', 60, 'disks')",
                  "unhold('{0}')", "release_stopped('{0}', 7, 'off')"):
-        assert "nobody holds" in complaint(connection, "CALL galera_lease." + call.format(held.lease))
-    assert answer(connection, f"CALL galera_lease.alarm_ack('{held.lease}', 'restored on purpose')")[0][0] > 0
+        assert "nobody holds" in signal_text(connection, "CALL galera_lease." + call.format(held_lease.lease))
+    assert execute(connection, f"CALL galera_lease.alarm_ack('{held_lease.lease}', 'restored on purpose')")[0][0] > 0
 
 
-def test_requests_record_caller_and_replicate(held, lab):
+def test_requests_record_caller_and_replicate(held_lease, lab):
     operator = login(lab.nodes[0], "sql_operator")
     ids = {}
     for action, call in (("hold", "hold('{0}', 600, 'new disks')"), ("unhold", "unhold('{0}')"),
                          ("ack", "alarm_ack('{0}', 'seen')"),
                          ("switchover", "switchover('{0}', 'm2', 'new kernel')"), ("step_down",
                                                                                    "step_down('{0}', NULL)")):
-        ids[action] = answer(operator, "CALL galera_lease." + call.format(held.lease))[0][0]
+        ids[action] = execute(operator, "CALL galera_lease." + call.format(held_lease.lease))[0][0]
     assert len(set(ids.values())) == 5
-    rows = answer(held.root, "SELECT action, target, hold_ms, epoch, who, why FROM galera_lease.request "
-                             f"WHERE lease = '{held.lease}' ORDER BY id")
+    rows = execute(held_lease.root, "SELECT action, target, hold_ms, epoch, who, why FROM galera_lease.request "
+                             f"WHERE lease = '{held_lease.lease}' ORDER BY id")
     who = "sql_operator@localhost"  # the caller, not the owner of the procedure
     assert rows == (("hold", "", 600000, 7, who, "new disks"), ("unhold", "", 0, 7, who, ""),
                     ("ack", "", 0, 7, who, "seen"), ("switchover", "m2", 0, 7, who,
                                                      "new kernel"), ("step_down", "", 0, 7, who, ""))
 
-    answer(held.root, "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'done: held until noon', "
+    execute(held_lease.root, "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'done: held until noon', "
                       f"finished_at = UTC_TIMESTAMP(3) WHERE id = {ids['hold']}")
     # a node applies accounts as it applies rows
     lab.nodes[1].causal("SELECT COUNT(*) FROM mysql.global_priv")
     elsewhere = login(lab.nodes[1], "sql_operator")
-    (row,) = answer(elsewhere, f"CALL galera_lease.request_outcome({ids['hold']})")
-    assert row[0] == ids["hold"] and row[2:7] == (held.lease, "hold", "", 600,
+    (row,) = execute(elsewhere, f"CALL galera_lease.request_outcome({ids['hold']})")
+    assert row[0] == ids["hold"] and row[2:7] == (held_lease.lease, "hold", "", 600,
                                                   who) and row[8:11] == ("done", "m1",
                                                                          "done: held until noon")
-    (row,) = answer(elsewhere, f"CALL galera_lease.request_outcome({ids['unhold']})")
+    (row,) = execute(elsewhere, f"CALL galera_lease.request_outcome({ids['unhold']})")
     assert row[8] == "open"
 
 
-def test_alarms_last_until_acknowledged(held, lab):
+def test_alarms_last_until_acknowledged(held_lease, lab):
     operator = login(lab.nodes[0], "sql_operator")
-    of_lease = f"WHERE lease = '{held.lease}'"
+    of_lease = f"WHERE lease = '{held_lease.lease}'"
 
     def outcome(call):
-        request = answer(operator, "CALL galera_lease." + call.format(held.lease))[0][0]
-        return answer(operator, f"CALL galera_lease.request_outcome({request})")[0][8:11]
+        request = execute(operator, "CALL galera_lease." + call.format(held_lease.lease))[0][0]
+        return execute(operator, f"CALL galera_lease.request_outcome({request})")[0][8:11]
     assert outcome("alarm_ack('{0}', 'seen')") == ("refused", "", "refused: there is no open alarm")
     for member in ("m1", "m2"):
-        answer(held.root, "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES "
-                          f"('{held.lease}', 7, '{member}', 'regression', UTC_TIMESTAMP(3), TRUE)")
-    assert answer(operator,
+        execute(held_lease.root, "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES "
+                          f"('{held_lease.lease}', 7, '{member}', 'regression', UTC_TIMESTAMP(3), TRUE)")
+    assert execute(operator,
                   f"SELECT member, what FROM galera_lease.alarms {of_lease}") == (("m1", "regression"),
                                                                                   ("m2", "regression"))
     assert outcome("alarm_ack('{0}', 'restored on purpose')") == ("done", "", "done: 2 alarm(s) acknowledged")
-    assert answer(operator, f"SELECT * FROM galera_lease.alarms {of_lease}") == ()
-    assert answer(operator,
+    assert execute(operator, f"SELECT * FROM galera_lease.alarms {of_lease}") == ()
+    assert execute(operator,
                   f"SELECT DISTINCT acked_by, ack_reason FROM galera_lease.event {of_lease} AND alarm") == ((
                       "sql_operator@localhost", "restored on purpose"),)
 
 
-def test_release_frees_only_the_given_epoch(held, lab):
+def test_release_frees_only_the_given_epoch(held_lease, lab):
     operator = login(lab.nodes[0], "sql_operator")
     row = (
         "SELECT state, epoch, counter, HEX(nonce) = REPEAT('0', 32) FROM galera_lease.lease WHERE name = "
-        f"'{held.lease}'"
+        f"'{held_lease.lease}'"
     )
-    for epoch, standing in (("6", "refused"), ("NULL", "refused"), ("8", "refused"), ("7", "done")):
-        assert answer(held.root, row) == (("held", 7, 1, 0),)
-        request = answer(
-            operator, f"CALL galera_lease.release_stopped('{held.lease}', {epoch}, 'its host is off')")[0][0]
-        assert answer(operator, f"CALL galera_lease.request_outcome({request})")[0][8] == standing
-    assert answer(held.root, row) == (("free", 7, 2, 1),)
+    for epoch, state in (("6", "refused"), ("NULL", "refused"), ("8", "refused"), ("7", "done")):
+        assert execute(held_lease.root, row) == (("held", 7, 1, 0),)
+        request = execute(
+            operator, f"CALL galera_lease.release_stopped('{held_lease.lease}', {epoch}, 'its host is off')")[0][0]
+        assert execute(operator, f"CALL galera_lease.request_outcome({request})")[0][8] == state
+    assert execute(held_lease.root, row) == (("free", 7, 2, 1),)
 
 
 def columns(connection, view):
@@ -321,42 +321,42 @@ def columns(connection, view):
         return [c[0] for c in cursor.description]
 
 
-def test_views_show_members_and_leader(held, lab):
+def test_views_show_members_and_leader(held_lease, lab):
     reader = login(lab.nodes[0], "sql_reader")
     assert columns(reader, "controllers") == [
         "lease", "name", "standing", "version", "address", "port", "epoch", "seen_s", "priority", "comment"]
-    rows = answer(
+    rows = execute(
         reader,
-        f"SELECT name, standing, epoch, comment FROM galera_lease.controllers WHERE lease = '{held.lease}'")
+        f"SELECT name, standing, epoch, comment FROM galera_lease.controllers WHERE lease = '{held_lease.lease}'")
     assert rows[0] == ("m1", "leader", 7, "Acting as leader.")
     assert rows[1] == ("m2", "follower", 7, "Accepting heartbeats.")
     assert rows[2][:3] == ("m3", "not seen", 7) and rows[2][3].startswith("Not seen since ")
 
-    answer(held.root,
-           f"UPDATE galera_lease.member SET role = 'ended' WHERE name = 'm2' AND lease = '{held.lease}'")
-    ((standing, comment),) = answer(
+    execute(held_lease.root,
+           f"UPDATE galera_lease.member SET role = 'ended' WHERE name = 'm2' AND lease = '{held_lease.lease}'")
+    ((state, comment),) = execute(
         reader, "SELECT standing, comment FROM galera_lease.controllers WHERE name = 'm2' AND "
-        f"lease = '{held.lease}'")
-    assert standing == "ended" and comment.startswith("Ended at ")
+        f"lease = '{held_lease.lease}'")
+    assert state == "ended" and comment.startswith("Ended at ")
 
     assert columns(reader, "leader") == [
         "lease", "leader", "state", "epoch", "address", "port", "since", "renewed_at", "ttl_ms", "hold_until",
         "hold_reason"]
-    assert answer(
+    assert execute(
         reader,
-        f"SELECT leader, state, epoch, address FROM galera_lease.leader WHERE lease = '{held.lease}'") == ((
+        f"SELECT leader, state, epoch, address FROM galera_lease.leader WHERE lease = '{held_lease.lease}'") == ((
             "m1", "held", 7, "10.0.0.1"),)
-    answer(
-        held.root,
-        f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held.lease}'")
-    assert answer(
+    execute(
+        held_lease.root,
+        f"UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 WHERE name = '{held_lease.lease}'")
+    assert execute(
         reader,
-        f"SELECT leader, state, address FROM galera_lease.leader WHERE lease = '{held.lease}'") == ((None,
+        f"SELECT leader, state, address FROM galera_lease.leader WHERE lease = '{held_lease.lease}'") == ((None,
                                                                                                      "free",
                                                                                                      None),)
     # A member that reports "leader" without holding the lease is not shown as leader.
-    assert answer(reader, "SELECT standing FROM galera_lease.controllers WHERE name = 'm1' AND "
-                          f"lease = '{held.lease}'") == (("unclear",),)
+    assert execute(reader, "SELECT standing FROM galera_lease.controllers WHERE name = 'm1' AND "
+                          f"lease = '{held_lease.lease}'") == (("unclear",),)
 
 
 DRIFT = [  # a member's files, the leader's, what is said
@@ -385,12 +385,12 @@ DRIFT = [  # a member's files, the leader's, what is said
 ]
 
 
-def test_file_drift_describes_differences(held):
-    for mine, leaders, said in DRIFT:
-        with held.root.cursor() as cursor:
+def test_file_drift_describes_differences(held_lease):
+    for mine, leaders, expected in DRIFT:
+        with held_lease.root.cursor() as cursor:
             cursor.execute("SELECT galera_lease.file_drift(%s, %s)", (mine, leaders))
             found = cursor.fetchone()[0]
-        assert len(found) == said if isinstance(said, int) else found == said, (mine, leaders)
+        assert len(found) == expected if isinstance(expected, int) else found == expected, (mine, leaders)
 
 
 FORGED = 'new" level=error event=lost kernel="'
@@ -440,30 +440,30 @@ BODIES = ((
 ))
 
 
-def test_init_replaces_older_bodies_and_keeps_rows(held, lab):
+def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
     """A half-made or older schema: the version row is written last, so without it init goes through
     everything again."""
-    owned = answer(held.root, BODIES)
+    owned = execute(held_lease.root, BODIES)
     assert len(owned) > 15 and {row[2] for row in owned} == {"galera_lease_owner@localhost"}
-    answer(held.root, "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 'old'")
-    answer(held.root, "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 'old'")
-    answer(held.root, "DROP TRIGGER galera_lease.lease_moves_epoch")
-    answer(held.root, "DELETE FROM galera_lease.schema_version")
-    request = answer(held.root, f"CALL galera_lease.unhold('{held.lease}')")[0][0]
+    execute(held_lease.root, "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 'old'")
+    execute(held_lease.root, "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 'old'")
+    execute(held_lease.root, "DROP TRIGGER galera_lease.lease_moves_epoch")
+    execute(held_lease.root, "DELETE FROM galera_lease.schema_version")
+    request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
     for _ in range(2):
-        held.init()
-    assert sorted(answer(held.root, BODIES)) == sorted(owned)
-    assert answer(
-        held.root,
-        f"SELECT epoch, holder, ttl_ms FROM galera_lease.lease WHERE name = '{held.lease}'") == ((7, "m1",
+        held_lease.init()
+    assert sorted(execute(held_lease.root, BODIES)) == sorted(owned)
+    assert execute(
+        held_lease.root,
+        f"SELECT epoch, holder, ttl_ms FROM galera_lease.lease WHERE name = '{held_lease.lease}'") == ((7, "m1",
                                                                                                   6000),)
-    assert answer(held.root, f"SELECT COUNT(*) FROM galera_lease.request WHERE id = {request}") == ((1,),)
-    assert answer(held.root, "SELECT version FROM galera_lease.schema_version") == ((1,),)
-    answer(held.root, f"UPDATE galera_lease.lease SET epoch = 8, counter = 9 WHERE name = '{held.lease}'")
-    assert answer(held.root, f"SELECT epoch FROM galera_lease.epoch WHERE name = '{held.lease}'") == ((8,),)
+    assert execute(held_lease.root, f"SELECT COUNT(*) FROM galera_lease.request WHERE id = {request}") == ((1,),)
+    assert execute(held_lease.root, "SELECT version FROM galera_lease.schema_version") == ((1,),)
+    execute(held_lease.root, f"UPDATE galera_lease.lease SET epoch = 8, counter = 9 WHERE name = '{held_lease.lease}'")
+    assert execute(held_lease.root, f"SELECT epoch FROM galera_lease.epoch WHERE name = '{held_lease.lease}'") == ((8,),)
 
 
-def test_owner_account_cannot_log_in(held, lab):
+def test_owner_account_cannot_log_in(held_lease, lab):
     for password in ("", "invalid"):
         with pytest.raises(pymysql.MySQLError) as caught:
             pymysql.connect(unix_socket=str(lab.nodes[0].socket), user="galera_lease_owner",
@@ -487,8 +487,8 @@ def test_init_limits_account_hosts_to_endpoints(group, lab):
         return done.stdout, [row[0] for row in lab.nodes[0].query(hosts)]
     socket, tcp = f'"unix:{member.node.socket}"', f'"{member.node.address}:3306"'
     assert init(socket) == (f"lease {group.lease} is ready; account narrow@localhost\n", ["localhost"])
-    said, made = init(f"{socket}, {tcp}")
-    assert made == ["%"] and "--account-host restricts" in said
+    expected, made = init(f"{socket}, {tcp}")
+    assert made == ["%"] and "--account-host restricts" in expected
     assert init(f"{socket}, {tcp}", "--account-host", "10.77.%")[1] == ["10.77.%", "localhost"]
     assert init(tcp, "--account-host", "10.77.%")[1] == ["10.77.%"]
 
@@ -496,16 +496,16 @@ def test_init_limits_account_hosts_to_endpoints(group, lab):
 def test_init_leaves_foreign_account_unchanged(group, lab):
     member, root = group.add(1), lab.nodes[0].connect()
     member.write_config()
-    answer(root, "CREATE OR REPLACE USER other@localhost IDENTIFIED BY 'its own'")
-    answer(root, "CREATE DATABASE IF NOT EXISTS app")
+    execute(root, "CREATE OR REPLACE USER other@localhost IDENTIFIED BY 'its own'")
+    execute(root, "CREATE DATABASE IF NOT EXISTS app")
     text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
 
     def init(grant=None):
         if grant:
-            answer(root, grant)
-        before = answer(root, "SHOW CREATE USER other@localhost")
+            execute(root, grant)
+        before = execute(root, "SHOW CREATE USER other@localhost")
         done = member.cli("init", "--socket", str(member.node.socket))
-        return done, before == answer(root, "SHOW CREATE USER other@localhost")
+        return done, before == execute(root, "SHOW CREATE USER other@localhost")
 
     member.config.write_text(
         "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n")
@@ -514,12 +514,12 @@ def test_init_leaves_foreign_account_unchanged(group, lab):
     # made for us, by hand: with another password
     done, same = init("REVOKE SELECT ON app.* FROM other@localhost")
     assert done.returncode == 1 and same and "does not log in with" in done.stderr
-    answer(root, "ALTER USER other@localhost IDENTIFIED BY 'secret'")
+    execute(root, "ALTER USER other@localhost IDENTIFIED BY 'secret'")
     done, same = init()
     assert done.returncode == 0 and same, done.stderr
     done, same = init("GRANT SELECT ON app.* TO other@localhost")  # ours, with something more
     assert done.returncode == 0 and same
-    answer(root, "DROP USER other@localhost")
+    execute(root, "DROP USER other@localhost")
 
 
 def test_init_changes_password_only_on_request(group, lab):
@@ -531,7 +531,7 @@ def test_init_changes_password_only_on_request(group, lab):
         "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "shared";']) + "\n")
 
     def login():
-        return answer(
+        return execute(
             root,
             "SELECT JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv WHERE User = 'shared'")
 
@@ -539,7 +539,7 @@ def test_init_changes_password_only_on_request(group, lab):
         before = login()
         done = member.cli("init", "--socket", str(member.node.socket), *args)
         return done, before == login()
-    answer(root, "DROP USER IF EXISTS shared@localhost")
+    execute(root, "DROP USER IF EXISTS shared@localhost")
     done, _ = init()
     assert done.returncode == 0, done.stderr
     done, same = init()
@@ -557,20 +557,20 @@ def test_init_changes_password_only_on_request(group, lab):
         t for t in member.config.read_text().splitlines() if not t.startswith("password_file")) + "\n")
     done, same = init()
     assert done.returncode == 1 and same and "does not log in with unix_socket" in done.stderr, done.stderr
-    answer(root, "DROP USER shared@localhost")
+    execute(root, "DROP USER shared@localhost")
 
 
 def test_init_reaches_all_nodes_under_rsu(group, lab):
     member = group.add(1)
     member.write_config()
     root = lab.nodes[0].connect()
-    answer(root, "DROP DATABASE IF EXISTS galera_lease")
-    answer(root, "SET GLOBAL wsrep_OSU_method = 'RSU'")
+    execute(root, "DROP DATABASE IF EXISTS galera_lease")
+    execute(root, "SET GLOBAL wsrep_OSU_method = 'RSU'")
     try:
         group.init()
     finally:
-        answer(root, "SET GLOBAL wsrep_OSU_method = 'TOI'")
-    lab.wait_whole()
+        execute(root, "SET GLOBAL wsrep_OSU_method = 'TOI'")
+    lab.wait_complete()
     assert lab.nodes[1].causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name = %s",
                                group.lease) == ((1,),)
 
@@ -581,18 +581,18 @@ def test_second_administrator_needs_admin_option(group, lab):
     (group.dir / "dba").write_text("secret\n")
     (group.dir / "dba").chmod(0o600)
     root = lab.nodes[0].connect()
-    answer(root, "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'")
-    answer(root, "GRANT ALL ON *.* TO dba2@localhost WITH GRANT OPTION")
+    execute(root, "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'")
+    execute(root, "GRANT ALL ON *.* TO dba2@localhost WITH GRANT OPTION")
     arguments = ("init", "--socket", str(member.node.socket), "--user", "dba2", "--password-file",
                  str(group.dir / "dba"))
     done = member.cli(*arguments)
     assert done.returncode == 0, done.stderr  # nothing is left to give
-    answer(root, "SET DEFAULT ROLE NONE FOR sidecar@'%'")
-    answer(root, "REVOKE galera_lease_sidecar FROM sidecar@'%'")
+    execute(root, "SET DEFAULT ROLE NONE FOR sidecar@'%'")
+    execute(root, "REVOKE galera_lease_sidecar FROM sidecar@'%'")
     done = member.cli(*arguments)
     assert (done.returncode == 1
             and "GRANT galera_lease_sidecar TO 'dba2'@'HOST' WITH ADMIN OPTION" in done.stderr)
-    answer(root, "GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION")
+    execute(root, "GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION")
     done = member.cli(*arguments)
     assert done.returncode == 0, done.stderr
 
@@ -623,11 +623,11 @@ def test_man_page_examples_run(group, lab):
             "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
             "INSERT INTO app.job VALUES (7, 0)", "DROP USER IF EXISTS alice@'%', cmon@'%'",
             "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'"):
-        assert not isinstance(answer(root, sql), int), sql
+        assert not isinstance(execute(root, sql), int), sql
     request = 0
     for sql in examples():
-        got = answer(root, sql.replace("request_outcome(1)", f"request_outcome({request})"))
+        got = execute(root, sql.replace("request_outcome(1)", f"request_outcome({request})"))
         assert not isinstance(got, int), (sql, got)
         if sql.startswith("CALL galera_lease.switchover"):
             request = got[0][0]
-    assert request > 0 and answer(root, "SELECT v FROM app.job") == ((1,),)
+    assert request > 0 and execute(root, "SELECT v FROM app.job") == ((1,),)

@@ -6,10 +6,10 @@ import time
 import pymysql
 import pytest
 import write_stall
-from webhook_sink import FarEnd
-from lab import TUNED
+from webhook_sink import WebhookSink
+from lab import TUNED_TIMEOUTS
 from lease_row import alarms, is_marked, pulse, wait_marked, wait_renewals
-from observer import Observer, spans, stopped
+from observer import Observer, spans, wait_stopped
 from sidecars import Group, wait_for
 from test_reload import reload
 
@@ -21,7 +21,7 @@ def slow(test):
     return pytest.mark.deep(pytest.mark.full(test))
 
 
-def start(group, **options):
+def start_members(group, **options):
     """Starts three members, unless the test has added some. The first one leads."""
     first, *others = group.members or [group.add(index, **options) for index in (1, 2, 3)]
     group.init()
@@ -51,7 +51,7 @@ def assert_recovers(group):
 
 def assert_stops_in_a_stall(group):
     with write_stall.Ddl(group.lab, TTL + 2):
-        stopped(group, TTL)
+        wait_stopped(group, TTL)
     assert_recovers(group)
 
 
@@ -73,7 +73,7 @@ def test_controller_survives_short_stall(three, lab):
                    ("huge-transaction", 1), ("huge-transaction", 2)))])
 def test_controller_survives_long_stall(group, lab, kind, index):
     """The stall comes from the leader's node (1), or from a follower's."""
-    start(group)
+    start_members(group)
     wait_marked(group)
     with write_stall.KINDS[kind](lab, STALL_S, lab.nodes[index - 1]):
         pass
@@ -82,7 +82,7 @@ def test_controller_survives_long_stall(group, lab, kind, index):
 
 @slow
 def test_controller_survives_repeated_stalls(group, lab):
-    start(group)
+    start_members(group)
     wait_marked(group)
     for stall in [write_stall.Ddl(lab, seconds) for seconds in (TTL, 2, 3, TTL)]:
         stall.start().finish()
@@ -91,7 +91,7 @@ def test_controller_survives_repeated_stalls(group, lab):
 
 @slow
 def test_pulses_skip_node_that_left(group, lab):
-    start(group)
+    start_members(group)
     lab.nodes[2].stop()
     wait_renewals(group, 15)  # the leader takes a roster once a ttl
     with write_stall.Ddl(lab, STALL_S):
@@ -101,12 +101,12 @@ def test_pulses_skip_node_that_left(group, lab):
 
 @slow
 def test_health_failures_count_only_after_stall(group, lab, request):
-    server, answer = FarEnd(group.dir, lab.nodes[0]), group.dir / "health"
+    server, answer = WebhookSink(group.dir, lab.nodes[0]), group.dir / "health"
     request.addfinalizer(server.end)
     answer.write_text("200")
     group.add(1, health_url=server.url(f"/file{answer}"), health_timeout="300ms", check_interval="1500ms")
     group.add(2)
-    leader = start(group)
+    leader = start_members(group)
     wait_marked(group)
     wait_for("a good answer", lambda: leader.status()["health_url"]["state"] == "healthy", 10)
     with write_stall.Ddl(lab, STALL_S):
@@ -119,18 +119,18 @@ def test_health_failures_count_only_after_stall(group, lab, request):
 
 @slow
 def test_controller_stops_at_stall_timeout(group, lab):
-    start(group, stall_timeout="10s")
+    start_members(group, stall_timeout="10s")
     wait_marked(group)
     with write_stall.Ddl(lab, 10 + TTL + 2):
         time.sleep(8)
         assert group.observer.watched
-        stopped(group, 2 + TTL)
+        wait_stopped(group, 2 + TTL)
     assert_recovers(group)
 
 
 @slow
 def test_stall_timeout_zero_disables_pulses(group):
-    start(group, stall_timeout="0s")
+    start_members(group, stall_timeout="0s")
     at_rest = pulse(group)
     assert_stays_unmarked(group)
     assert_stops_in_a_stall(group)
@@ -140,7 +140,7 @@ def test_stall_timeout_zero_disables_pulses(group):
 
 @slow
 def test_stall_timeout_is_reloaded(group, lab):
-    leader = start(group)
+    leader = start_members(group)
     wait_marked(group)
     reload(leader, stall_timeout="0s")
     wait_for("an unmarked row", lambda: not is_marked(group), 5)
@@ -151,7 +151,7 @@ def test_stall_timeout_is_reloaded(group, lab):
         time.sleep(stall.left_s() - 1.75 * TTL)
         assert group.observer.watched
         reload(leader, stall_timeout="6s")
-        stopped(group, TTL)
+        wait_stopped(group, TTL)
     assert_recovers(group)
 
 
@@ -171,7 +171,7 @@ def no_free_connection(node):
 @slow
 def test_pulses_work_at_max_connections(group, lab):
     """Applications whose commits hang open more and more connections."""
-    start(group)
+    start_members(group)
     wait_marked(group)
     with contextlib.ExitStack() as stack, write_stall.Ddl(lab, STALL_S):
         for node in lab.nodes:
@@ -187,14 +187,14 @@ def second_group(group, lab):
     yield second
     second.end()
     second.observer.stop()
-    assert second.observer.judge() == []
+    assert second.observer.violations() == []
 
 
 @slow
 def test_pulses_do_not_delay_another_lease(group, second_group, lab):
     """Row locks stall only the first lease. The second one fails over meanwhile."""
-    start(group)
-    leader = start(second_group)
+    start_members(group)
+    leader = start_members(second_group)
     wait_marked(group)
     wait_marked(second_group)
     with write_stall.Ddl(lab, TTL + 2):
@@ -231,12 +231,12 @@ def running_on(node, *command):
 @slow
 def test_arbitrator_leaves_the_row_unmarked(group, lab):
     """No endpoint answers for garbd, so it could be a data node with a challenger."""
-    start(group)
+    start_members(group)
     wait_marked(group)
     node = lab.nodes[2]
     with running_on(node, "garbd", "--group", "lab", "--address", f"gcomm://{lab.nodes[0].address}:4567",
                     "--log", group.dir / "garbd.log", "--options",
-                    f"base_dir={group.dir};gmcast.listen_addr=tcp://{node.address}:4570;{TUNED}"):
+                    f"base_dir={group.dir};gmcast.listen_addr=tcp://{node.address}:4570;{TUNED_TIMEOUTS}"):
         wait_for("the arbitrator", lambda: node.cluster_size() == 4, 20)
         wait_for("an unmarked row", lambda: not is_marked(group), 2 * TTL)
         assert_stays_unmarked(group)
@@ -254,7 +254,7 @@ def test_proxy_leaves_the_row_unmarked(group, lab):
     group.add(1).endpoints = [f"unix:{first.socket}", "127.0.0.1:3307", "127.0.0.1:3308"]
     group.add(3)
     with running_on(first, "haproxy", "-db", "-f", config):
-        start(group)
+        start_members(group)
         assert_stays_unmarked(group)
         proxied = second.query("SELECT 1 FROM information_schema.processlist WHERE host LIKE %s",
                                (f"{first.address}:%",))

@@ -8,16 +8,16 @@ import pytest
 import write_stall
 from lab import NO_UUID, sh
 from lease_row import wait_marked, wait_renewals
-from observer import spans, stopped
+from observer import spans, wait_stopped
 from sidecars import wait_for
-from test_stall import TTL, assert_recovers, assert_undisturbed, start
+from test_stall import TTL, assert_recovers, assert_undisturbed, start_members
 
 pytestmark = pytest.mark.deep
 
 
 @pytest.fixture
 def leader(group):
-    member = start(group)
+    member = start_members(group)
     wait_marked(group)
     return member
 
@@ -50,7 +50,7 @@ def test_lease_fails_over_when_blocked_node_is_cut_off(group, leader):
     """The cut ends the stall for the others. They take over while the leader's node still says Primary."""
     with pulsing(group, write_stall.FlowControl, leader.node):
         leader.node.cut()
-        stopped(group, TTL)
+        wait_stopped(group, TTL)
         assert_recovers(group)
         assert group.leader() is not leader
 
@@ -61,7 +61,7 @@ def test_lease_fails_over_when_blocked_node_is_cut_off(group, leader):
 def test_controller_stops_when_host_is_cut_off(group, leader, lab, kind, index):
     with pulsing(group, write_stall.KINDS[kind]):
         lab.nodes[index - 1].cut()
-        stopped(group, TTL)
+        wait_stopped(group, TTL)
     assert_recovers(group)
 
 
@@ -79,7 +79,7 @@ def test_controller_stops_when_pulses_miss_a_node(group, leader, lab):
     """The view stays. The member on that node sees no pulse, and its claim waits for the stall's end."""
     with contextlib.ExitStack() as stack, pulsing(group):
         stack.enter_context(port_blocked(lab.nodes[1], 3306))
-        stopped(group, TTL)
+        wait_stopped(group, TTL)
     assert_recovers(group)
 
 
@@ -91,7 +91,7 @@ def test_controller_stops_when_sidecar_fails(group, leader, fault):
         if fault == "kill-and-restart":
             leader.process.wait()
             leader.start()
-        stopped(group, TTL)
+        wait_stopped(group, TTL)
     assert_recovers(group)
 
 
@@ -118,8 +118,8 @@ def test_controller_stops_when_node_restarts(group, leader, lab, index):
     with pulsing(group):
         node.kill()
         node.start()
-        stopped(group, TTL)
-    lab.wait_whole()
+        wait_stopped(group, TTL)
+    lab.wait_complete()
     assert_recovers(group)
 
 
@@ -131,7 +131,7 @@ def test_lease_recovers_when_node_joins(group, leader, lab):
     wait_renewals(group, 15)  # the leader takes a roster once a ttl
     with pulsing(group, write_stall.Apart, lab.nodes[1], more_s=3 * TTL):
         joiner.start()
-    lab.wait_whole()
+    lab.wait_complete()
     wait_renewals(group)
     wait_for("a controller", lambda: group.leader() and group.observer.watched, 3 * TTL)
 
@@ -141,7 +141,7 @@ def test_controller_stops_when_quorum_is_lost(group, leader, lab):
     with pulsing(group):
         for node in lab.nodes[1:]:
             node.cut()
-        stopped(group, TTL)
+        wait_stopped(group, TTL)
     time.sleep(TTL)
     assert len(spans(group)) == 1
     lab.repair()
@@ -155,7 +155,7 @@ def test_controller_stops_when_replication_is_cut(group, leader, lab):
         with pulsing(group) as stall:
             for node in lab.nodes:
                 stack.enter_context(port_blocked(node, 4567))
-            stopped(group, stall.left_s() + TTL)
+            wait_stopped(group, stall.left_s() + TTL)
         assert len(spans(group)) == 1
     lab.repair()
     assert_recovers(group)
@@ -167,14 +167,14 @@ def crash_all_nodes(group):
             node.signal(signal.SIGSTOP)
         for node in group.lab.nodes:
             node.kill()
-        stopped(group, TTL)
+        wait_stopped(group, TTL)
     assert all(NO_UUID in (node.dir / "data/grastate.dat").read_text() for node in group.lab.nodes)
 
 
 @pytest.mark.full
 def test_lease_recovers_when_crashed_cluster_keeps_uuid(group, leader, lab):
     crash_all_nodes(group)
-    lab.start_whole()
+    lab.start_cluster()
     lab.wait_trusted()
     assert_recovers(group)
 
@@ -186,7 +186,7 @@ def test_no_member_leads_on_cluster_without_uuid(group, leader, lab):
     crash_all_nodes(group)
     for node in lab.nodes:
         node.start(position=node.position()[1])
-    lab.wait_whole()
+    lab.wait_complete()
     try:
         wait_for("its reason", lambda: cause in leader.status()["why_not_leader"], 2 * TTL)
         checked = leader.cli("check", inside=True)

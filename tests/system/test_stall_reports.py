@@ -25,7 +25,7 @@ def start(group, local_only=False, ttl="6s"):
     group.wait_leader(20)
     for member in group.members[1:]:
         member.start()
-    wait_for("three heartbeats", lambda: signs(group.members[0]) == "lff", 10)
+    wait_for("three heartbeats", lambda: list_states(group.members[0]) == "lff", 10)
     return group.members
 
 
@@ -35,15 +35,15 @@ def run_json(member, verb):
     return done.returncode, json.loads(done.stdout)
 
 
-def signs(member):
+def list_states(member):
     return "".join(m["state"] for m in run_json(member, "list")[1]["members"])
 
 
 def get(member, path):
-    return webclient.ask(member.node, (member.node.address, HTTP_PORT), path)
+    return webclient.http_request(member.node, (member.node.address, HTTP_PORT), path)
 
 
-def standings(member):
+def view_states(member):
     return [row[0] for row in member.node.query(
         "SELECT standing FROM galera_lease.controllers WHERE lease = %s", (member.group.lease,))]
 
@@ -73,11 +73,11 @@ def test_donor_does_not_hide_leader(group, local_only):
             assert m2.cli("list").returncode in ((OK, UNKNOWN) if local_only else (OK,))
             assert json.loads(get(m2, "/status.json").body)["state"] in ("leads", "unknown")
             assert "nobody" not in get(m2, "/redirect").body
-            assert "not seen" not in standings(m2)
+            assert "not seen" not in view_states(m2)
             time.sleep(0.3)
         code, listed = run_json(m2, "list")
         if local_only:
-            assert (code, signs(m2), listed["write_stall"]["leader"]) == (UNKNOWN, "???", None)
+            assert (code, list_states(m2), listed["write_stall"]["leader"]) == (UNKNOWN, "???", None)
         else:
             assert listed["write_stall"] is None
             assert get(m2, "/redirect").status == 307
@@ -94,11 +94,11 @@ def test_heartbeats_avoid_donor(group):
     m3.terminate()
     m3.endpoints = [f"unix:{path}" for path in (m3.dir / "down.sock", m2.node.socket, m1.node.socket)]
     m3.start()  # as on a joiner: its own node is down, and the next one is the donor
-    wait_for("its return", lambda: signs(m1) == "lff", 20)
+    wait_for("its return", lambda: list_states(m1) == "lff", 20)
     with donor(m2.node):
         for _ in range(24):  # a member is silent after 9 s
             time.sleep(0.5)
-            assert signs(m1) == "lff"
+            assert list_states(m1) == "lff"
 
 
 @pytest.mark.deep
@@ -114,7 +114,7 @@ def test_stall_does_not_make_members_look_dead(group):
         assert "FAIL  stall: writes are stalled" in check(m2)
         done = m2.cli("list")
         assert done.returncode == UNKNOWN and "unknown whether m1 still leads" in done.stdout, done.stdout
-        assert standings(m2) == ["unclear"] * 3
+        assert view_states(m2) == ["unclear"] * 3
 
 
 def start_protected(group):
@@ -143,7 +143,7 @@ def test_every_report_names_leader_in_stall(group, kind):
             assert get(member, "/health").status == 200
             assert get(member, "/leader").status == (200 if member is m1 else 503)
             assert m1.node.address in get(member, "/redirect").headers["Location"]
-            assert standings(member) == ["leader", "unclear", "unclear"]
+            assert view_states(member) == ["leader", "unclear", "unclear"]
         time.sleep(max(0, stall.left_s() - 1))
         assert (m1.log_text()[logged[0]:], m2.log_text()[logged[1]:]) == ("", "")
     wait_for("the history", lambda: "stall-ended" in m2.cli("history").stdout, 15)

@@ -4,11 +4,11 @@ import signal
 
 import pytest
 import write_stall
-from webhook_sink import FarEnd
+from webhook_sink import WebhookSink
 from lease_row import wait_marked
 from observer import spans
 from sidecars import wait_for
-from test_stall import TTL, assert_undisturbed, start
+from test_stall import TTL, assert_undisturbed, start_members
 
 pytestmark = pytest.mark.deep
 BUDGET_S = 6
@@ -26,7 +26,7 @@ def migrating(group, lab):
     """Member m2. While its file `upgrade` exists, the promote hook migrates, and then the controller does.
     The health URL fails until both are done. The file `steps` records the progress."""
     write_stall.prepare(lab)
-    server, answer = FarEnd(group.dir, lab.nodes[1]), group.dir / "health"
+    server, answer = WebhookSink(group.dir, lab.nodes[1]), group.dir / "health"
     member = group.add(2, promote_budget=f"{BUDGET_S}s", start_timeout=f"{BUDGET_S}s", restarts=1,
                        health_url=server.url(f"/file{answer}"), health_timeout="300ms")
     member.upgrade, member.steps = member.dir / "upgrade", member.dir / "steps"
@@ -70,7 +70,7 @@ def test_migration_completes_at_first_start(group, migrating):
 def test_migration_completes_at_restart(group, migrating):
     group.add(1)
     group.add(3)
-    start(group)
+    start_members(group)
     wait_marked(group)
     wait_for("a good answer", lambda: migrating.status()["health_url"]["state"] == "healthy", 5)
     migrating.upgrade.touch()
@@ -93,7 +93,7 @@ def test_migration_completes_on_new_leader(group, migrating, cause):
     group.add(1)
     group.add(3, priority=0)
     group.members.sort(key=lambda member: member.name)
-    leader = start(group)
+    leader = start_members(group)
     wait_marked(group)
     HANDOVERS[cause](leader)
     assert_migrates(group, migrating, starts=2)

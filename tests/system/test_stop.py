@@ -3,31 +3,31 @@ import json
 import time
 
 import pytest
-from observer import stopped, watched
+from observer import wait_stopped, wait_watched
 from sidecars import wait_for
-from test_adoption import offer
-from test_releases import TTL_S, current, init, pair, release, released, start_follower, start_leader, verb
+from test_adoption import adoptable_controller
+from test_releases import TTL_S, current_tree, run_init, mixed_pair, release, released_tree, start_follower, start_leader, run_verb
 from test_sidecar import hook_script
 
 pytestmark = pytest.mark.deep
-__all__ = ["current", "offer", "pair", "release", "released"]
+__all__ = ["current_tree", "adoptable_controller", "mixed_pair", "release", "released_tree"]
 
-WHY = ("--reason", "vendor's upgrade")
+REASON_ARGS = ("--reason", "vendor's upgrade")
 
 
 def stop(member):
-    done = member.cli("stop", *WHY, timeout=90)
+    done = member.cli("stop", *REASON_ARGS, timeout=90)
     assert done.returncode == 0 and done.stdout.endswith("the controller is stopped\n"), done
     return done.stdout
 
 
 def call(group, procedure, *arguments):
     places = ", ".join(["%s"] * (1 + len(arguments)))
-    return group.lab.nodes[0].insist(f"CALL galera_lease.{procedure}({places})", (group.lease, *arguments))
+    return group.lab.nodes[0].query_retry(f"CALL galera_lease.{procedure}({places})", (group.lease, *arguments))
 
 
-def wait_barred(members, why):
-    wait_for(why, lambda: all(m.status().get("why_not_leader") == why for m in members), 15)
+def wait_barred(members, reason):
+    wait_for(reason, lambda: all(m.status().get("why_not_leader") == reason for m in members), 15)
 
 
 def assert_no_claims(group, seconds):
@@ -58,7 +58,7 @@ def test_controller_stays_stopped_until_start(group):
     assert listed.returncode == 3 and "Nobody leads" not in listed.stdout
     assert "by sidecar@localhost: vendor's upgrade\n      do: when the controller may" in listed.stdout
     shown = json.loads(second.cli("list", "--json").stdout)
-    assert shown["stopped"]["reason"] == WHY[1] and shown["stopped"]["confirmed"] and not shown["retired"]
+    assert shown["stopped"]["reason"] == REASON_ARGS[1] and shown["stopped"]["confirmed"] and not shown["retired"]
     wait_for("their rows", lambda: second.cli("list").stdout.count("The lease is stopped.") == 2, 10)
     assert "galera-lease start" in second.cli("status").stdout
     assert "WARN  members: the lease is stopped" in second.cli("check").stdout
@@ -67,7 +67,7 @@ def test_controller_stays_stopped_until_start(group):
     assert (started["changed"], started["done"], started["epoch"]) == (True, True, 2)
     assert started["leader"] == group.wait_leader(5).name
     assert second.cli("start").stdout.endswith(f"was not stopped\n{started['leader']} leads with epoch 2\n")
-    watched(group)
+    wait_watched(group)
 
 
 def test_restarted_sidecar_completes_stop(group):
@@ -89,10 +89,10 @@ def test_dead_holder_does_not_confirm_stop(group):
     start_leader(dead)
     start_follower(other)
     dead.kill()
-    done = other.cli("stop", *WHY)
+    done = other.cli("stop", *REASON_ARGS)
     assert done.returncode == 1 and "m1 holds the lease and is silent" in done.stderr
     assert "m1 has not confirmed the stop" in other.cli("list").stdout
-    stopped(group, 10)
+    wait_stopped(group, 10)
     assert_no_claims(group, 2)
     assert other.cli("release", "--i-stopped-it", "--reason", "as advised").returncode == 0
     stop(other)
@@ -111,15 +111,15 @@ def test_stop_survives_full_restart(three, lab):
     assert three.members[1].cli("start", timeout=60).returncode == 0
 
 
-def test_retired_lease_waits_for_last_member(group, offer):
+def test_retired_lease_waits_for_last_member(group, adoptable_controller):
     last, other = group.add(1), group.add(2)
     group.init()
     call(group, "retire", last.name)
-    controller = offer(last, observed=False)
+    controller = adoptable_controller(last, observed=False)
     wait_barred([other.start()], "The lease is retired.")
-    for words in (("list",), ("status",), ("check",)):
-        assert "run galera-lease enable on m1" in other.cli(*words).stdout
-    done = other.cli("stop", *WHY)
+    for args in (("list",), ("status",), ("check",)):
+        assert "run galera-lease enable on m1" in other.cli(*args).stdout
+    done = other.cli("stop", *REASON_ARGS)
     assert done.returncode == 1 and "may run on m1, outside the lease's control" in done.stderr
     done = other.cli("start")
     assert done.returncode == 3 and "run galera-lease enable on m1" in done.stderr
@@ -131,19 +131,19 @@ def test_retired_lease_waits_for_last_member(group, offer):
 
 
 @pytest.mark.full
-def test_released_sidecars_obey_stop(group, pair):
-    old, new = pair
-    init(old)
+def test_released_sidecars_obey_stop(group, mixed_pair):
+    old, new = mixed_pair
+    run_init(old)
     start_leader(old)
-    done = new.cli("stop", *WHY)
+    done = new.cli("stop", *REASON_ARGS)
     assert done.returncode == 1 and "run galera-lease init once" in done.stderr
-    init(new)
-    verb(old, "hold", "--for", "10m", "--reason", "disks")
-    assert "m1 runs an earlier version" in verb(new, "stop", *WHY)
+    run_init(new)
+    run_verb(old, "hold", "--for", "10m", "--reason", "disks")
+    assert "m1 runs an earlier version" in run_verb(new, "stop", *REASON_ARGS)
     assert not group.observer.watched and "reason=step-down" in old.log_text()
-    init(old)
+    run_init(old)
     wait_for("a rejected claim", lambda: "the lease is stopped" in old.log_text(), 20)
     time.sleep(1.5 * TTL_S)  # it gives up after a ttl, and begins again
     assert len(group.observer.spans()) == 1 and "ALARM" not in new.cli("list").stdout
-    assert verb(new, "start").endswith("m1 leads with epoch 2\n")
-    watched(group)
+    assert run_verb(new, "start").endswith("m1 leads with epoch 2\n")
+    wait_watched(group)

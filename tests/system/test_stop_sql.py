@@ -1,9 +1,9 @@
 """Which writes the database rejects while a lease is stopped or retired (R16), without sidecars."""
 import pytest
-from test_sql import SIGNAL, answer, complaint, held, login
+from test_sql import SIGNAL, execute, signal_text, held_lease, login
 
 pytestmark = pytest.mark.deep
-__all__ = ["held"]
+__all__ = ["held_lease"]
 
 WRITES = {
     "renew": "state = 'held'",
@@ -15,7 +15,7 @@ WRITES = {
 }
 
 
-class Lease:
+class SidecarView:
     """The lease as the sidecars' account sees it."""
 
     def __init__(self, group):
@@ -23,111 +23,111 @@ class Lease:
         self.db = login(group.lab.nodes[0], "sql_sidecar")
 
     def call(self, procedure, *arguments):
-        return answer(self.db, self.calling(procedure, *arguments))
+        return execute(self.db, self.call_sql(procedure, *arguments))
 
-    def calling(self, procedure, *arguments):
+    def call_sql(self, procedure, *arguments):
         return f"CALL galera_lease.{procedure}({', '.join(map(self.db.escape, (self.name, *arguments)))})"
 
     def write(self, kind):
-        got = answer(self.db, f"UPDATE galera_lease.lease SET counter = counter + 1, {WRITES[kind]} "
+        got = execute(self.db, f"UPDATE galera_lease.lease SET counter = counter + 1, {WRITES[kind]} "
                               f"WHERE name = '{self.name}'")
         assert got in ((), SIGNAL)
         return got == ()
 
-    def passing(self):
+    def accepted_writes(self):
         """The writes that the database would accept now."""
         passed = set()
         for kind in WRITES:
-            answer(self.db, "START TRANSACTION")
+            execute(self.db, "START TRANSACTION")
             if self.write(kind):
                 passed.add(kind)
-            answer(self.db, "ROLLBACK")
+            execute(self.db, "ROLLBACK")
         return passed
 
     def row(self, columns):
-        return answer(self.db, f"SELECT {columns} FROM galera_lease.lease WHERE name = '{self.name}'")[0]
+        return execute(self.db, f"SELECT {columns} FROM galera_lease.lease WHERE name = '{self.name}'")[0]
 
     def rows(self, columns, table):
         sql = f"SELECT {columns} FROM galera_lease.{table} WHERE lease = '{self.name}' ORDER BY id"
-        return list(answer(self.db, sql))
+        return list(execute(self.db, sql))
 
 
 @pytest.fixture
-def lease(held):
-    lease = Lease(held)
-    yield lease
-    lease.db.close()
+def sidecar(held_lease):
+    sidecar = SidecarView(held_lease)
+    yield sidecar
+    sidecar.db.close()
 
 
-def test_stopped_lease_rejects_claims(lease, held):
-    version = lease.row("epoch, counter, nonce")
-    assert lease.passing() == set(WRITES)
-    assert lease.call("stop", "vendor's upgrade") == ((1, "m1"),)
-    assert lease.call("stop", "again") == ((0, "m1"),)
-    assert lease.row("stopped_by, stop_reason") == ("sql_sidecar@localhost", "vendor's upgrade")
-    assert lease.row("epoch, counter, nonce") == version
-    assert lease.passing() == {"renew", "resume", "release"}
-    assert lease.call("retire", "m1") == ((0,),)
-    lease.call("release_stopped", 7, "its host is off")
-    held.init()
-    assert lease.row("state") == ("free",) and lease.passing() & {"resume", "claim m1", "claim m2"} == set()
-    assert lease.call("start") == ((1,),) and lease.call("start") == ((0,),)
-    assert lease.passing() == set(WRITES)
-    assert lease.rows("what, reason", "event") == [
+def test_stopped_lease_rejects_claims(sidecar, held_lease):
+    version = sidecar.row("epoch, counter, nonce")
+    assert sidecar.accepted_writes() == set(WRITES)
+    assert sidecar.call("stop", "vendor's upgrade") == ((1, "m1"),)
+    assert sidecar.call("stop", "again") == ((0, "m1"),)
+    assert sidecar.row("stopped_by, stop_reason") == ("sql_sidecar@localhost", "vendor's upgrade")
+    assert sidecar.row("epoch, counter, nonce") == version
+    assert sidecar.accepted_writes() == {"renew", "resume", "release"}
+    assert sidecar.call("retire", "m1") == ((0,),)
+    sidecar.call("release_stopped", 7, "its host is off")
+    held_lease.init()
+    assert sidecar.row("state") == ("free",) and sidecar.accepted_writes() & {"resume", "claim m1", "claim m2"} == set()
+    assert sidecar.call("start") == ((1,),) and sidecar.call("start") == ((0,),)
+    assert sidecar.accepted_writes() == set(WRITES)
+    assert sidecar.rows("what, reason", "event") == [
         ("lease_stopped", "sql_sidecar@localhost: vendor's upgrade"),
         ("lease_started", "sql_sidecar@localhost")]
 
 
-def test_renewal_of_stopped_lease_requests_step_down(lease):
-    asked = ("step_down", 7, "stop: upgrade")
-    lease.call("stop", "upgrade")
-    assert lease.write("renew") and lease.write("renew")
-    assert lease.rows("action, epoch, why", "request") == [asked]
-    answer(lease.db, "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'unknown: it ended' "
-                     f"WHERE lease = '{lease.name}'")
-    assert lease.write("renew")
-    assert lease.rows("action, epoch, why", "request") == [asked, asked]
-    lease.call("start")
-    assert lease.write("renew")
-    assert lease.rows("outcome", "request")[1:] == [("refused: the lease was started again",)]
+def test_renewal_of_stopped_lease_requests_step_down(sidecar):
+    expected = ("step_down", 7, "stop: upgrade")
+    sidecar.call("stop", "upgrade")
+    assert sidecar.write("renew") and sidecar.write("renew")
+    assert sidecar.rows("action, epoch, why", "request") == [expected]
+    execute(sidecar.db, "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'unknown: it ended' "
+                     f"WHERE lease = '{sidecar.name}'")
+    assert sidecar.write("renew")
+    assert sidecar.rows("action, epoch, why", "request") == [expected, expected]
+    sidecar.call("start")
+    assert sidecar.write("renew")
+    assert sidecar.rows("outcome", "request")[1:] == [("refused: the lease was started again",)]
 
 
-def test_only_retiring_member_revives_lease(lease, held):
-    version = lease.row("epoch, counter, nonce")
-    assert lease.call("revive", "m2") == () and lease.call("retire", "m2") == ((0,),)
-    assert lease.call("retire", "m1") == ((1,),) and lease.call("retire", "m1") == ((1,),)
-    assert lease.row("epoch, counter, nonce") == version
-    assert lease.passing() == {"renew", "resume", "release"}
-    assert lease.write("release") and lease.call("retire", "m2") == ((0,),)
-    assert "Run galera-lease enable on m1" in complaint(lease.db, lease.calling("revive", "m2"))
-    lease.call("stop", "upgrade")
-    lease.call("revive", "m1")
-    assert not lease.write("claim m1")
-    lease.call("start")
-    assert lease.call("retire", "m1") == ((1,),)
-    held.init()
-    assert not lease.write("claim m1")
-    lease.call("revive", "m1")
-    assert not lease.write("claim m2") and lease.write("claim m1")
-    assert lease.row("retired_at, retired_by, reviving") == (None, "", 0)
-    assert lease.rows("what, member", "event")[0] == ("retired", "m1")
+def test_only_retiring_member_revives_lease(sidecar, held_lease):
+    version = sidecar.row("epoch, counter, nonce")
+    assert sidecar.call("revive", "m2") == () and sidecar.call("retire", "m2") == ((0,),)
+    assert sidecar.call("retire", "m1") == ((1,),) and sidecar.call("retire", "m1") == ((1,),)
+    assert sidecar.row("epoch, counter, nonce") == version
+    assert sidecar.accepted_writes() == {"renew", "resume", "release"}
+    assert sidecar.write("release") and sidecar.call("retire", "m2") == ((0,),)
+    assert "Run galera-lease enable on m1" in signal_text(sidecar.db, sidecar.call_sql("revive", "m2"))
+    sidecar.call("stop", "upgrade")
+    sidecar.call("revive", "m1")
+    assert not sidecar.write("claim m1")
+    sidecar.call("start")
+    assert sidecar.call("retire", "m1") == ((1,),)
+    held_lease.init()
+    assert not sidecar.write("claim m1")
+    sidecar.call("revive", "m1")
+    assert not sidecar.write("claim m2") and sidecar.write("claim m1")
+    assert sidecar.row("retired_at, retired_by, reviving") == (None, "", 0)
+    assert sidecar.rows("what, member", "event")[0] == ("retired", "m1")
 
 
-def test_retirement_ends_without_claim(lease):
-    lease.call("retire", "m1")
-    lease.call("revive", "m1")
-    assert lease.row("reviving") == (1,)
-    assert lease.write("renew") and lease.passing() == set(WRITES)  # m1 has not stopped leading
-    assert lease.write("release") and lease.call("retire", "m2") == ((1,),)
-    lease.call("revive", None)
-    assert lease.passing() == set(WRITES)
+def test_retirement_ends_without_claim(sidecar):
+    sidecar.call("retire", "m1")
+    sidecar.call("revive", "m1")
+    assert sidecar.row("reviving") == (1,)
+    assert sidecar.write("renew") and sidecar.accepted_writes() == set(WRITES)  # m1 has not stopped leading
+    assert sidecar.write("release") and sidecar.call("retire", "m2") == ((1,),)
+    sidecar.call("revive", None)
+    assert sidecar.accepted_writes() == set(WRITES)
 
 
-def test_bad_arguments_change_nothing(lease):
-    for call, says in [(("stop", None), "why?"), (("stop", " "), "why?"), (("stop", "a\nb"), "one line"),
+def test_bad_arguments_change_nothing(sidecar):
+    for call, message in [(("stop", None), "why?"), (("stop", " "), "why?"), (("stop", "a\nb"), "one line"),
                        (("stop", "x" * 256), "at most 255"), (("retire", None), "name of a member"),
                        (("retire", "a b"), "name of a member"), (("revive", ""), "name of a member")]:
-        assert says in complaint(lease.db, lease.calling(*call))
+        assert message in signal_text(sidecar.db, sidecar.call_sql(*call))
     for name in ("NULL", "'nosuch'", "'ü'"):
-        assert "no such lease" in complaint(lease.db, f"CALL galera_lease.start({name})")
-    assert lease.passing() == set(WRITES) and lease.rows("what", "event") == []
+        assert "no such lease" in signal_text(sidecar.db, f"CALL galera_lease.start({name})")
+    assert sidecar.accepted_writes() == set(WRITES) and sidecar.rows("what", "event") == []

@@ -3,57 +3,57 @@ import time
 
 import pytest
 from sidecars import wait_for
-from test_eligibility import two
-from test_unstartable import by_command, published
+from test_eligibility import two_long_ttl
+from test_unstartable import use_controller_command, published_priority
 
-__all__ = ["two"]
+__all__ = ["two_long_ttl"]
 pytestmark = pytest.mark.deep
 
 
-def lead(member):
+def start_leader(member):
     member.start()
     wait_for("its leadership", lambda: "Acting as leader." in member.cli("list").stdout, 10)
     wait_for("the controller", member.starts, 5)
 
 
 @pytest.mark.parametrize("other", ["none", pytest.param("priority 0", marks=pytest.mark.full)])
-def test_step_down_without_successor_warns_and_restarts(two, other):
-    leader, standby = two.members
-    lead(leader)
+def test_step_down_without_successor_warns_and_restarts(two_long_ttl, other):
+    leader, standby = two_long_ttl.members
+    start_leader(leader)
     if other != "none":
         standby.options["priority"] = 0
         standby.start()
-        wait_for("its reason", lambda: "Its priority is 0" in published(standby)[1], 10)
+        wait_for("its reason", lambda: "Its priority is 0" in published_priority(standby)[1], 10)
         sql = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = 'm2' AND epoch_seen = 1"
-        wait_for("its epoch", lambda: leader.node.causal(sql, (two.lease,)), 10)
+        wait_for("its epoch", lambda: leader.node.causal(sql, (two_long_ttl.lease,)), 10)
     done = leader.cli("step-down")
     assert done.returncode == 0 and "m1 leads again with epoch 2" in done.stdout, done
     assert done.stderr.splitlines() == [
         "galera-lease: warning: no other member can lead now, so m1 restarts the controller",
         *["  m2: Its priority is 0: it never leads."] * (other != "none")]
-    wait_for("the next controller", lambda: len(two.observer.spans()) == 2, 5)
-    assert two.observer.longest_gap_s() < 4  # half a ttl is 10 s
+    wait_for("the next controller", lambda: len(two_long_ttl.observer.spans()) == 2, 5)
+    assert two_long_ttl.observer.longest_gap_s() < 4  # half a ttl is 10 s
 
 
 @pytest.mark.full
 def test_step_down_warns_if_controller_stays_stopped(group):
     member = group.add(1)
-    program = by_command(member)
+    program = use_controller_command(member)
     group.init()
-    lead(member)
+    start_leader(member)
     program.unlink()
-    wait_for("its priority 0", lambda: published(member)[0] == 0, 5)
+    wait_for("its priority 0", lambda: published_priority(member)[0] == 0, 5)
     done = member.cli("step-down", "--no-wait")
     assert done.returncode == 0 and "not even m1: the controller stays stopped" in done.stderr, done
 
 
 @pytest.mark.full
-def test_step_down_finds_new_standby(two):
-    leader, standby = two.members
+def test_step_down_finds_new_standby(two_long_ttl):
+    leader, standby = two_long_ttl.members
     leader.options["priority"] = 200
-    lead(leader)
+    start_leader(leader)
     standby.start()
-    wait_for("its heartbeat", lambda: published(standby)[0] > 0 and leader.node.causal("SELECT 1"), 10)
+    wait_for("its heartbeat", lambda: published_priority(standby)[0] > 0 and leader.node.causal("SELECT 1"), 10)
     done = leader.cli("step-down")
     assert "m2 leads now" in done.stdout and done.stderr == "", done
 
@@ -62,12 +62,12 @@ def test_immediate_switchover_back_succeeds(group):
     """The first leader has not read the row for over a ttl. It sees the second one at its next poll."""
     first, second = group.add(1, poll="600ms"), group.add(2)
     group.init()
-    lead(first)
+    start_leader(first)
     second.start()
     time.sleep(7)
     assert first.cli("switchover", "--to", "m2", "--no-wait").returncode == 0
-    said = set()
-    wait_for("the second leader", lambda: said.add(published(first)[1]) or second.role() == "leader", 10)
-    assert not any("database has not answered" in why for why in said), said
+    reasons = set()
+    wait_for("the second leader", lambda: reasons.add(published_priority(first)[1]) or second.role() == "leader", 10)
+    assert not any("database has not answered" in reason for reason in reasons), reasons
     done = first.cli("switchover", "--to", "m1")
     assert done.returncode == 0 and "m1 leads now" in done.stdout, done

@@ -8,18 +8,18 @@ from sidecars import BUILD, wait_for
 
 
 @pytest.fixture
-def certified(lab):
+def tls_lab(lab):
     """The lab; every node has a good certificate again afterwards, and speaks TLS."""
     yield lab
     for node in lab.nodes:
-        node.certify()
+        node.issue_certificate()
         if not node.query("SELECT @@have_ssl = 'YES'")[0][0]:
             node.stop()
             node.start()
             node.wait_synced()
 
 
-def follow_n2_then_n3(group, **options):
+def add_remote_member(group, **options):
     """One sidecar on the first host that knows only the two other hosts."""
     member = group.add(1, tls=True, tls_ca=str(group.lab.authority.certificate), **options)
     member.endpoints = [f"{n.address}:3306" for n in group.lab.nodes[1:]]
@@ -28,7 +28,7 @@ def follow_n2_then_n3(group, **options):
     return member
 
 
-def complaints(member, node):
+def endpoint_errors(member, node):
     """(error, text) of all lines about that endpoint."""
     return re.findall(rf'event=database [^\n]*endpoint={node.address}:3306 error=(\d+) text="([^"]*)"',
                       member.log_text())
@@ -38,14 +38,14 @@ def in_use(member):
     return [e["endpoint"] for e in member.status()["endpoints"] if e["in_use"]]
 
 
-def test_member_leads_with_valid_certificates(certified, group):
-    member = follow_n2_then_n3(group)
-    for node in certified.nodes[1:]:
+def test_member_leads_with_valid_certificates(tls_lab, group):
+    member = add_remote_member(group)
+    for node in tls_lab.nodes[1:]:
         node.query("SET GLOBAL require_secure_transport = ON")
     try:
         member.start()
         group.wait_leader(10)
-        assert in_use(member) == [f"{certified.nodes[1].address}:3306"]
+        assert in_use(member) == [f"{tls_lab.nodes[1].address}:3306"]
         assert "event=database" not in member.log_text()
         assert member.cli("status", inside=True).returncode == 0
         wait_for("the list", lambda: "Acting as leader." in member.cli("list", inside=True).stdout, 5)
@@ -58,74 +58,74 @@ def test_member_leads_with_valid_certificates(certified, group):
         # 10.11, and newer ones
         assert "Access denied" in refused.stderr or "insecure transport" in refused.stderr, refused.stderr
     finally:
-        for node in certified.nodes[1:]:
+        for node in tls_lab.nodes[1:]:
             node.query("SET GLOBAL require_secure_transport = OFF")
 
 
-def spoil_expired(group, node):
-    node.certify(days=-1)
+def use_expired_certificate(group, node):
+    node.issue_certificate(days=-1)
 
 
-def spoil_host(group, node):
-    node.certify(address="10.9.9.9")
+def use_wrong_host(group, node):
+    node.issue_certificate(address="10.9.9.9")
 
 
-def spoil_authority(group, node):
-    node.certify(authority=Authority(group.dir / "other", name="other"))
+def use_unknown_authority(group, node):
+    node.issue_certificate(authority=Authority(group.dir / "other", name="other"))
 
 
-def spoil_clear(group, node):
+def disable_tls(group, node):
     node.stop()
     node.start(tls=False)
     node.wait_synced()
 
 
-@pytest.mark.parametrize("spoil, words", [(spoil_expired, "expired"), (spoil_host, "host"),
-                                          (spoil_authority, "issuer"),
-                                          (spoil_clear, "the server does not support it")],
+@pytest.mark.parametrize("damage, expected", [(use_expired_certificate, "expired"), (use_wrong_host, "host"),
+                                          (use_unknown_authority, "issuer"),
+                                          (disable_tls, "the server does not support it")],
                          ids=["expired", "wrong_host", "unknown_authority", "without_tls"])
-def test_bad_tls_endpoint_is_skipped(certified, group, spoil, words):
-    bad, good = certified.nodes[1:]
-    member = follow_n2_then_n3(group)
+def test_bad_tls_endpoint_is_skipped(tls_lab, group, damage, expected):
+    bad, good = tls_lab.nodes[1:]
+    member = add_remote_member(group)
     member.environment = {"MARIADB_TLS_DISABLE_PEER_VERIFICATION": "1"}  # newer connectors would obey it
-    spoil(group, bad)
+    damage(group, bad)
     member.start()
     group.wait_leader(12)
     assert in_use(member) == [f"{good.address}:3306"]
-    said = complaints(member, bad)
-    assert said and all(words.lower() in text.lower() for _, text in said), said
+    errors = endpoint_errors(member, bad)
+    assert errors and all(expected.lower() in text.lower() for _, text in errors), errors
     # The verbs meet the same refusal, and go on the same way.
     wait_for("the list", lambda: member.cli("list", inside=True).returncode == 0, 5)
     member.endpoints = [f"{bad.address}:3306"]
     member.options.pop("controller_endpoint")
     member.write_config()
     alone = member.cli("list", "--timeout", "5s", inside=True)
-    assert alone.returncode != 0 and bad.address in alone.stderr and words.lower() in alone.stderr.lower(
+    assert alone.returncode != 0 and bad.address in alone.stderr and expected.lower() in alone.stderr.lower(
     ), alone.stderr
 
 
 @pytest.mark.deep
-def test_plain_text_fallback_is_refused(certified, group):
+def test_plain_text_fallback_is_refused(tls_lab, group):
     """The connector falls back to plain text despite its options. The cipher check is then the only
     protection."""
-    bad, good = certified.nodes[1:]
-    member = follow_n2_then_n3(group)
+    bad, good = tls_lab.nodes[1:]
+    member = add_remote_member(group)
     member.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libtls_fallback.so")}
-    spoil_clear(group, bad)
+    disable_tls(group, bad)
     member.start()
     group.wait_leader(12)
     assert in_use(member) == [f"{good.address}:3306"]
-    said = complaints(member, bad)
-    assert said and all("does not use TLS" in text for _, text in said), said
+    errors = endpoint_errors(member, bad)
+    assert errors and all("does not use TLS" in text for _, text in errors), errors
 
 
-def test_client_certificate_is_sent_when_required(certified, group):
-    node = certified.nodes[1]
+def test_client_certificate_is_sent_when_required(tls_lab, group):
+    node = tls_lab.nodes[1]
     cert, key = group.dir / "own.pem", group.dir / "own.key"
-    certified.authority.issue(cert, key, "sidecar")
+    tls_lab.authority.issue(cert, key, "sidecar")
     for file in cert, key:  # as Windows saves them
         file.write_bytes(file.read_text().replace("\n", "\r\n").encode("utf-8-sig"))
-    member = follow_n2_then_n3(group, tls_cert=str(cert), tls_key=str(key))
+    member = add_remote_member(group, tls_cert=str(cert), tls_key=str(key))
     node.query("ALTER USER sidecar@'%' REQUIRE X509")
     try:
         member.start()

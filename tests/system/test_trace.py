@@ -18,7 +18,7 @@ def replay(binary, *args):
     return done.returncode, done.stdout, done.stderr
 
 
-def aborted(group, leader):
+def assert_aborted(group, leader):
     """The leader aborted on an assertion. Its controller was fenced at once, and its trace is in run_dir,
     readable only by the owner."""
     assert leader.process.wait(15) == -signal.SIGABRT
@@ -43,7 +43,7 @@ def test_failed_assertion_fences_and_dumps_trace(group):
     group.wait_leader(10)
     wait_for("its ticks", lambda: group.observer.watched, 5)
     switch.touch()
-    dump = aborted(group, leader)
+    dump = assert_aborted(group, leader)
     code, out, err = replay(BINARY, dump)
     assert code == 0 and re.fullmatch(rf"{dump}: \d+ steps, \d segments?, 0 gaps: all as recorded\n",
                                       out), out + err
@@ -53,8 +53,8 @@ def test_failed_assertion_fences_and_dumps_trace(group):
     group.wait_leader(15)
     # The restarted sidecar appends to the same trace.
     leader.terminate()
-    said = json.loads(replay(BINARY, "--json", leader.trace)[1])
-    assert said["result"] == "as-recorded" and said["runs"] == 2 and said["runs_cut_short"] == 1, said
+    result = json.loads(replay(BINARY, "--json", leader.trace)[1])
+    assert result["result"] == "as-recorded" and result["runs"] == 2 and result["runs_cut_short"] == 1, result
 
 
 def test_loop_stall_is_measured(group):
@@ -89,7 +89,7 @@ def test_invariant_failure_can_be_replayed(group):
     leader.binary = tree / "build/sidecar/cli/galera-lease"
     group.init().start()
     wait_for("its ticks", lambda: group.observer.watched, 15)
-    dump = aborted(group, leader)
+    dump = assert_aborted(group, leader)
     last = dump.read_text().splitlines()[-2:]
     assert last[1].startswith("assert in_step file=invariant.c line=") and not last[0].startswith(" "), last
     # The faulty core reproduces the failure. The correct build reports that another core wrote the trace.

@@ -6,7 +6,7 @@ import time
 
 import pytest
 from sidecars import TICKER, wait_for
-from test_disk import fill, small_disk
+from test_disk import fill_disk, small_disk
 
 __all__ = ["small_disk"]
 pytestmark = pytest.mark.deep
@@ -15,7 +15,7 @@ CANNOT = "Its controller cannot start: "
 HELD = "Another member holds the lease."
 
 
-def published(member):
+def published_priority(member):
     sql = "SELECT priority, why_not FROM galera_lease.member WHERE lease = %s AND name = %s"
     return next(iter(member.node.causal(sql, (member.group.lease, member.name))), (0, ""))
 
@@ -24,7 +24,7 @@ def promotions(member):
     return member.log_text().count("to=promoting")
 
 
-def by_command(member):
+def use_controller_command(member):
     """Uses controller_command, with a program of its own. Returns that program."""
     program = pathlib.Path(shutil.copy(TICKER, member.dir))
     member.options["controller_command"] = f"{program} {member.ticks}"
@@ -42,33 +42,33 @@ def test_standby_without_disk_space_is_skipped(group, small_disk):
     group.wait_leader(10)
     for member in small_disk, other:
         member.start()
-        wait_for("a standby", lambda: published(member)[0] > 0, 10)
-    fill(small_disk.state)
-    why = f"{CANNOT}state_dir {small_disk.state} is full."
-    wait_for("its reason", lambda: published(small_disk) == (0, why), 5)
-    wait_for("the list", lambda: why in leader.cli("list").stdout, 5)
-    assert f"WARN  members m1: it is not elected. {why}" in leader.cli("check").stdout
+        wait_for("a standby", lambda: published_priority(member)[0] > 0, 10)
+    fill_disk(small_disk.state)
+    reason = f"{CANNOT}state_dir {small_disk.state} is full."
+    wait_for("its reason", lambda: published_priority(small_disk) == (0, reason), 5)
+    wait_for("the list", lambda: reason in leader.cli("list").stdout, 5)
+    assert f"WARN  members m1: it is not elected. {reason}" in leader.cli("check").stdout
     assert small_disk.status()["action"] == f"free some space in {small_disk.state}"
     assert leader.cli("step-down").returncode == 0
     assert group.wait_leader(10) is other and "to=acquiring" not in small_disk.log_text()
     (small_disk.state / "fill").unlink()
-    wait_for("its return", lambda: published(small_disk) == (200, HELD), 5)
+    wait_for("its return", lambda: published_priority(small_disk) == (200, HELD), 5)
     assert small_disk.log_text().count("event=startable ") == 2
 
 
 def test_missing_program_blocks_only_new_starts(group):
     member = group.add(1)
-    program = by_command(member)
+    program = use_controller_command(member)
     away = program.rename(program.with_name("away"))
     group.init().start()
-    why = f"{CANNOT}controller_command runs {program}, which is missing."
-    wait_for("its reason", lambda: published(member) == (0, why), 10)
+    reason = f"{CANNOT}controller_command runs {program}, which is missing."
+    wait_for("its reason", lambda: published_priority(member) == (0, reason), 10)
     assert "to=acquiring" not in member.log_text()
     away.rename(program)
     group.wait_leader(10)
     wait_for("the controller", group.observer.spans, 5)
     program.unlink()
-    wait_for("its priority 0", lambda: published(member)[0] == 0, 5)
+    wait_for("its priority 0", lambda: published_priority(member)[0] == 0, 5)
     time.sleep(2)  # four checks
     assert member.role() == "leader" and promotions(member) == 1 and "from=leader" not in member.log_text()
 
@@ -84,8 +84,8 @@ def test_command_starts_in_full_run_dir(group):
         leader.start()
         group.wait_leader(10)
         standby.start()
-        wait_for("a standby", lambda: published(standby)[0] > 0, 10)
-        fill(standby.run)
+        wait_for("a standby", lambda: published_priority(standby)[0] > 0, 10)
+        fill_disk(standby.run)
         time.sleep(1.5)  # three checks
         assert "m2 leads now" in leader.cli("step-down").stdout
         wait_for("its controller", standby.starts, 5)

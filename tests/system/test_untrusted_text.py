@@ -6,8 +6,8 @@ import unicodedata
 
 import pytest
 from sidecars import wait_for
-from test_event_scheduler import events, hook  # noqa: F401 (a fixture)
-from test_http import add, code, web
+from test_event_scheduler import event_schema, run_scheduler_hook  # noqa: F401 (a fixture)
+from test_http import add_http_member, status_code, fetch
 from test_sidecar import hook_script
 
 pytestmark = pytest.mark.deep
@@ -25,7 +25,7 @@ def assert_text(where, text):
     assert not wrong and "\nforged" not in text, f"{where}: {text!r}"
 
 
-def spoil(group, node):
+def insert_hostile_rows(group, node):
     """Fills each text column of another member's rows with characters that a cut would split."""
     lease = group.lease
     node.query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, http_port, "
@@ -47,16 +47,16 @@ def spoil(group, node):
 
 
 def test_every_output_escapes_database_text(group):
-    m = add(group, 1)
+    m = add_http_member(group, 1)
     m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/told\n')
     group.init().start()
-    wait_for("its yes", lambda: code(m, "/leader") == 200, 15)
+    wait_for("its yes", lambda: status_code(m, "/leader") == 200, 15)
     m.node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at) "
                  "VALUES (%s, 'step_down', 1, %s, %s, UTC_TIMESTAMP(3))", (group.lease, HOSTILE, HOSTILE))
     wait_for("the next start", lambda: len(m.starts()) == 2, 15)
-    spoil(group, m.node)
+    insert_hostile_rows(group, m.node)
     try:
-        wait_for("the crash loop", lambda: "forged" in web(m, "/metrics").body, 30)
+        wait_for("the crash loop", lambda: "forged" in fetch(m, "/metrics").body, 30)
         for verb in ("list", "status", "history", "check"):
             for flags in ([], ["--json"]):
                 done = m.cli(verb, *flags)
@@ -64,29 +64,29 @@ def test_every_output_escapes_database_text(group):
                 assert verb == "status" or "forged" in done.stdout
                 assert not flags or json.loads(done.stdout)
         for path in ("/status", "/status.json", "/metrics"):
-            assert_text(path, web(m, path).body)
-        shown = json.loads(web(m, "/status.json").body)
+            assert_text(path, fetch(m, path).body)
+        shown = json.loads(fetch(m, "/status.json").body)
         assert len(shown["alarms"]) == 5
         assert [e["page"] for e in shown["members"] if e["name"] == "m9"] == [""]
-        subprocess.run(["promtool", "check", "metrics"], input=web(m, "/metrics").body, text=True, check=True)
-        told = (m.dir / "told").read_bytes().decode()
-        assert_text("the notify hook", told)
-        assert "$(id)" in told
+        subprocess.run(["promtool", "check", "metrics"], input=fetch(m, "/metrics").body, text=True, check=True)
+        notified = (m.dir / "told").read_bytes().decode()
+        assert_text("the notify hook", notified)
+        assert "$(id)" in notified
         assert_text("the log", m.log.read_bytes().decode())
         assert "forged" not in re.sub(r'"(\\.|[^"\\])*"', "", m.log_text())  # it never leaves its quotes
     finally:
         m.node.query("DELETE FROM galera_lease.event WHERE lease = %s AND epoch = 99", (group.lease,))
 
 
-def test_event_name_cannot_inject_sql(events, tmp_path):  # noqa: F811
+def test_event_name_cannot_inject_sql(event_schema, tmp_path):  # noqa: F811
     """In GBK, the last byte of this name's first character in UTF-8 would swallow a backtick."""
-    first, second, _ = events.nodes
+    first, second, _ = event_schema.nodes
     name = "中` ENABLE; CREATE TABLE ev.injected (a INT); SELECT 1 `"
     with first.connect() as connection, connection.cursor() as cursor:
         cursor.execute("SET character_set_client = gbk")
         quoted = name.replace("`", "``")
         cursor.execute(f"CREATE EVENT ev.`{quoted}` ON SCHEDULE EVERY 1 DAY DO SELECT 1".encode("gbk"))
-    done = hook(second, "promote", tmp_path)
+    done = run_scheduler_hook(second, "promote", tmp_path)
     assert done.returncode == 0, done.stdout
     assert second.query("SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS "
                         "WHERE EVENT_SCHEMA = 'ev'") == ((name, "ENABLED", "gbk"),)

@@ -8,14 +8,14 @@ import time
 
 import pytest
 from sidecars import BINARY, wait_for
-from test_guard import SETUP, applier_held
+from test_guard import APP_SCHEMA, applier_held
 from test_sidecar import hook_script
 
 OK, FAILED, USAGE, NO_LEADER, UNREACHABLE, TIMEOUT = range(6)
 CHECK_FAIL = 2
 
 
-def verbs_of_the_program():
+def verbs_in_help():
     text = subprocess.run([BINARY, "--help"], stdout=subprocess.PIPE, text=True, check=True).stdout
     return {line[2:13].strip() for line in text.splitlines() if line.startswith("  ") and line[2] != " "}
 
@@ -42,22 +42,22 @@ VERBS = {
     "version": None,
 }
 OFFLINE = ("run", "replay", "version")  # need no database
-OF_SYSTEMD = {"enable", "disable"}  # see tests/fleet
+SYSTEMD_VERBS = {"enable", "disable"}  # see tests/fleet
 
 
 def test_every_verb_is_in_this_table():
-    assert verbs_of_the_program() == set(VERBS) | OF_SYSTEMD
+    assert verbs_in_help() == set(VERBS) | SYSTEMD_VERBS
 
 
-def call(member, verb, *more):
+def call(member, verb, *extra):
     """(exit code, answer as JSON or None, stderr, seconds)"""
-    begun = time.monotonic()
+    started = time.monotonic()
     if VERBS[verb] is None:
-        done = subprocess.run([BINARY, verb, "--json", *more], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+        done = subprocess.run([BINARY, verb, "--json", *extra], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                               text=True, timeout=60)
     else:
-        done = member.cli(verb, "--json", *VERBS[verb], *more, timeout=60)
-    took = time.monotonic() - begun
+        done = member.cli(verb, "--json", *VERBS[verb], *extra, timeout=60)
+    took = time.monotonic() - started
     assert "AddressSanitizer" not in done.stderr
     return done.returncode, json.loads(done.stdout) if done.stdout else None, done.stderr, took
 
@@ -69,41 +69,41 @@ def test_every_verb_answers_in_json(three):
     # the member row is written after the lease
     wait_for("the leader in the list", lambda: follower.cli("list").returncode == OK, 5)
     for verb in ("version", "run", "list", "status", "history"):
-        code, answer, said, _ = call(follower, verb)
-        assert code == OK and answer, (verb, code, said)
-    code, answer, said, _ = call(follower, "check")
+        code, answer, stderr, _ = call(follower, verb)
+        assert code == OK and answer, (verb, code, stderr)
+    code, answer, stderr, _ = call(follower, "check")
     assert (code, answer["exit"]) == (1, 1), answer  # the endpoints use no TLS
-    code, answer, said, _ = call(leader, "init", "--socket", str(leader.node.socket))
-    assert code == OK and answer["lease"] == three.lease, said
-    code, answer, said, _ = call(other, "hold")
+    code, answer, stderr, _ = call(leader, "init", "--socket", str(leader.node.socket))
+    assert code == OK and answer["lease"] == three.lease, stderr
+    code, answer, stderr, _ = call(other, "hold")
     assert code == OK and answer["done"] and answer["member"] == leader.name and answer["outcome"].startswith(
-        "done"), said
-    code, answer, said, _ = call(other, "unhold")
-    assert code == OK and answer["done"], said
-    code, answer, said, _ = call(other, "unhold")
+        "done"), stderr
+    code, answer, stderr, _ = call(other, "unhold")
+    assert code == OK and answer["done"], stderr
+    code, answer, stderr, _ = call(other, "unhold")
     assert code == FAILED and not answer["done"] and "there is no hold to end" in answer["outcome"]
-    code, answer, said, _ = call(other, "alarm ack")
+    code, answer, stderr, _ = call(other, "alarm ack")
     assert code == FAILED and not answer["done"] and "no open alarm" in answer["outcome"]
-    code, answer, said, _ = call(other, "release")
-    assert code == FAILED and answer is None and "use step-down" in said
-    code, answer, said, _ = call(other, "switchover", "--to", follower.name)
-    assert code == OK and answer["done"], said
+    code, answer, stderr, _ = call(other, "release")
+    assert code == FAILED and answer is None and "use step-down" in stderr
+    code, answer, stderr, _ = call(other, "switchover", "--to", follower.name)
+    assert code == OK and answer["done"], stderr
     wait_for("the member that was named", lambda: three.leader() is follower, 10)
-    code, answer, said, _ = call(leader, "step-down", "--no-wait")
-    assert code == OK and answer["request"] > 0 and answer["outcome"] is None, said
+    code, answer, stderr, _ = call(leader, "step-down", "--no-wait")
+    assert code == OK and answer["request"] > 0 and answer["outcome"] is None, stderr
     three.wait_leader(15, other_than=follower)
 
 
-def without_configuration():
+def database_verbs():
     return [v for v in VERBS if v not in OFFLINE]
 
 
-def expect_quick(member, verb, limit, code, text, *more):
-    got, answer, said, took = call(member, verb, *more)
+def assert_fails_quickly(member, verb, limit, code, text, *extra):
+    got, answer, stderr, took = call(member, verb, *extra)
     if verb == "check":
-        assert got == CHECK_FAIL and answer["result"] == "FAIL", (verb, got, said)
+        assert got == CHECK_FAIL and answer["result"] == "FAIL", (verb, got, stderr)
     else:
-        assert got == code and text in said, (verb, got, said)
+        assert got == code and text in stderr, (verb, got, stderr)
         assert answer is None, (verb, answer)
     assert took < limit, (verb, took)
 
@@ -117,11 +117,11 @@ def test_every_verb_fails_quickly_without_quorum(group):
         node.cut()
     try:
         wait_for("the loss of quorum", lambda: not any(n.synced() for n in group.lab.nodes), 30)
-        for verb in without_configuration():
-            more = ["--socket", str(member.node.socket)] if verb == "init" else []
-            expect_quick(member, verb, 5, UNREACHABLE,
+        for verb in database_verbs():
+            extra = ["--socket", str(member.node.socket)] if verb == "init" else []
+            assert_fails_quickly(member, verb, 5, UNREACHABLE,
                          "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "",
-                         *more)
+                         *extra)
     finally:
         for node in group.lab.nodes:
             node.heal()
@@ -131,8 +131,8 @@ def test_every_verb_fails_quickly_without_database(group):
     member = group.add(1)
     member.endpoints = [f"unix:{member.dir}/none", "127.0.0.1:1"]
     member.write_config()
-    for verb in without_configuration():
-        expect_quick(member, verb, 5, UNREACHABLE, "cannot reach the database")
+    for verb in database_verbs():
+        assert_fails_quickly(member, verb, 5, UNREACHABLE, "cannot reach the database")
 
 
 @pytest.mark.deep
@@ -145,8 +145,8 @@ def test_every_verb_times_out_on_silent_database(group):
     member.write_config()
     member.node.signal(signal.SIGSTOP)
     try:
-        for verb in without_configuration():
-            expect_quick(member, verb, 2.5 + 2, UNREACHABLE, "no answer in time", "--timeout", "2s")
+        for verb in database_verbs():
+            assert_fails_quickly(member, verb, 2.5 + 2, UNREACHABLE, "no answer in time", "--timeout", "2s")
     finally:
         member.node.signal(signal.SIGCONT)
 
@@ -157,16 +157,16 @@ def test_timeout_leaves_request_write_uncertain(three):
     member = next(m for m in three.members if m is not three.leader())
     with member.node.connect() as lock, lock.cursor() as cursor:
         cursor.execute("LOCK TABLES galera_lease.request WRITE")  # ends with the connection
-        asking = subprocess.Popen([BINARY, "step-down", "--config", member.config, "--timeout", "5s"],
+        client = subprocess.Popen([BINARY, "step-down", "--config", member.config, "--timeout", "5s"],
                                   stderr=subprocess.PIPE, text=True)
         wait_for(
             "its call", lambda: member.node.query(
                 "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for%' "
                 "AND info LIKE 'INSERT INTO galera_lease.request%'"), 3)
         member.node.signal(signal.SIGSTOP)
-        _, said = asking.communicate(timeout=10)
+        _, stderr = client.communicate(timeout=10)
         member.node.signal(signal.SIGCONT)
-    assert asking.returncode == TIMEOUT and "it is unknown whether the request was written" in said, said
+    assert client.returncode == TIMEOUT and "it is unknown whether the request was written" in stderr, stderr
 
 
 @pytest.mark.deep
@@ -184,17 +184,17 @@ def test_request_survives_death_of_its_node(group, endpoints):
     group.wait_leader(15)
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
-    asking = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "15s"],
+    client = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "15s"],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     wait_for(
         "its claim", lambda: leader.node.query(
             "SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease), 5)
     other.node.kill()
-    out, said = asking.communicate(timeout=20)
+    out, stderr = client.communicate(timeout=20)
     if endpoints == 2:
-        assert asking.returncode == OK and f"{leader.name}: done" in out, (out, said)
+        assert client.returncode == OK and f"{leader.name}: done" in out, (out, stderr)
     else:
-        assert asking.returncode == TIMEOUT and "the request is written and stays" in said, (out, said)
+        assert client.returncode == TIMEOUT and "the request is written and stays" in stderr, (out, stderr)
 
 
 def test_outcome_is_read_when_first_node_hangs(group, lab):
@@ -209,17 +209,17 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
     asked.write_config()
     leader.start()
     group.wait_leader(15)
-    asking = subprocess.Popen([BINARY, "step-down", "--config", asked.config, "--timeout", "20s"],
+    client = subprocess.Popen([BINARY, "step-down", "--config", asked.config, "--timeout", "20s"],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     wait_for(
         "its claim", lambda: leader.node.query(
             "SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease), 5)
     asked.node.signal(signal.SIGSTOP)
     try:
-        out, said = asking.communicate(timeout=30)
+        out, stderr = client.communicate(timeout=30)
     finally:
         asked.node.signal(signal.SIGCONT)
-    assert asking.returncode == OK and f"{leader.name}: done" in out, (out, said)
+    assert client.returncode == OK and f"{leader.name}: done" in out, (out, stderr)
 
 
 # ---- release asks a node that lags
@@ -233,29 +233,29 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
     other.endpoints = [f"unix:{other.node.socket}"]
     group.init()
     other.write_config()
-    for sql in SETUP.strip().splitlines():
+    for sql in APP_SCHEMA.strip().splitlines():
         lab.nodes[0].query(sql.replace("%", "%%"), ())
     leader.start()
     group.wait_leader(15)
-    other.node.provide("gcs.fc_limit=1000")  # else it would hold the leader up, too
+    other.node.set_provider("gcs.fc_limit=1000")  # else it would hold the leader up, too
     try:
         with applier_held(lab, 2):
             wait_for("its silence there", lambda: "Was leader" in other.cli("list", "--long").stdout, 15)
-            asking = subprocess.Popen([
+            client = subprocess.Popen([
                 BINARY, "release", "--i-stopped-it", "--reason", "it looks gone", "--config", other.config,
                 "--timeout", "20s" if catches_up else "3s"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                       text=True)
             if catches_up:
                 time.sleep(2.5)  # longer than the lease is watched
-                assert asking.poll() is None
+                assert client.poll() is None
             else:
-                asking.wait(10)
-        out, said = asking.communicate(timeout=20)
+                client.wait(10)
+        out, stderr = client.communicate(timeout=20)
     finally:
-        other.node.provide("gcs.fc_limit=16")
-    assert asking.returncode == FAILED, (out, said)
+        other.node.set_provider("gcs.fc_limit=16")
+    assert client.returncode == FAILED, (out, stderr)
     assert ("its sidecar is alive"
-            if catches_up else "it is unknown whether the leader is alive") in said, (out, said)
+            if catches_up else "it is unknown whether the leader is alive") in stderr, (out, stderr)
     assert other.node.causal("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s",
                              group.lease) == ((0,),)
     time.sleep(1)
@@ -264,7 +264,7 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
 
 # ---- why does it not lead?
 
-WHY = {
+NOT_LEADER_REASONS = {
     "follower": "Another member holds the lease.",
     "promoting": "Its promote hook is running.",
     "demoting": "It is stopping its controller.",
@@ -286,7 +286,7 @@ def test_status_gives_reason_for_not_leading(group):
     slow.touch()
 
     def asked(member, role):
-        code, answer, said, _ = call(member, "status")
+        code, answer, stderr, _ = call(member, "status")
         # Until the sidecar has written its status file, status asks the database, which may already know the
         # member.
         return answer if answer and answer.get("role") == role and answer["source"] == "sidecar" else None
@@ -300,22 +300,22 @@ def test_status_gives_reason_for_not_leading(group):
     assert asked(one, "leader")["why_not_leader"] == ""
     other = group.members[1].start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
-    wait_for("its sentence", lambda: asked(other, "follower")["why_not_leader"] == WHY["follower"], 5)
+    wait_for("its sentence", lambda: asked(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"], 5)
     line = re.search(r"^not leader: +(.+)$", other.cli("status").stdout, re.M)
-    assert line and line[1] == WHY["follower"]
+    assert line and line[1] == NOT_LEADER_REASONS["follower"]
     slow.touch()
     one.cli("step-down", "--no-wait")
-    assert wait_for("demoting", lambda: asked(one, "demoting"), 5)["why_not_leader"] == WHY["demoting"]
+    assert wait_for("demoting", lambda: asked(one, "demoting"), 5)["why_not_leader"] == NOT_LEADER_REASONS["demoting"]
     slow.unlink()
     # also where that took longer than the hook may: then the guardian stops it
     group.wait_leader(30, other_than=one)
     wait_for("its back-off", lambda: "backs off" in (asked(one, "follower") or {}).get("why_not_leader", "")
-             or (asked(one, "follower") or {}).get("why_not_leader") == WHY["follower"], 10)
+             or (asked(one, "follower") or {}).get("why_not_leader") == NOT_LEADER_REASONS["follower"], 10)
     # No sidecar here: the database knows.
     other.signal(signal.SIGKILL)
     other.process.wait()
-    code, answer, said, _ = call(other, "status")
-    assert code == NO_LEADER and answer["source"] == "database" and "no sidecar" in said
+    code, answer, stderr, _ = call(other, "status")
+    assert code == NO_LEADER and answer["source"] == "database" and "no sidecar" in stderr
 
 
 # ---- many that are gone
@@ -337,12 +337,12 @@ def test_old_member_rows_do_not_hide_live_members(group):
     other = next(m for m in group.members if m is not leader)
 
     def listed():
-        code, answer, said, _ = call(other, "list")
+        code, answer, stderr, _ = call(other, "list")
         return {m["name"]: m["state"] for m in answer["members"] if not m["name"].startswith("gone")}
 
     wait_for("both in the list", lambda: listed() == {leader.name: "l", other.name: "f"}, 10)
-    code, answer, said, _ = call(other, "switchover", "--to", other.name)
-    assert code == OK and answer["done"], said
+    code, answer, stderr, _ = call(other, "switchover", "--to", other.name)
+    assert code == OK and answer["done"], stderr
 
 
 # ---- list --watch

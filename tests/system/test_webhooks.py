@@ -9,22 +9,22 @@ import time
 
 import pytest
 from certificates import Authority
-from webhook_sink import FarEnd
+from webhook_sink import WebhookSink
 from sidecars import Raw, wait_for
 
 
 @pytest.fixture
-def far_ends():
-    made = []
-    yield made
-    for end in made:
-        end.end()
+def sinks():
+    started = []
+    yield started
+    for sink in started:
+        sink.end()
 
 
-def hook(url, **more):
+def hook(url, **extra):
     settings = " ".join(
         f"{k} = {json.dumps(v) if not isinstance(v, tuple) else '(' + ', '.join(map(json.dumps, v)) + ')'};"
-        for k, v in ({"url": url} | more).items())
+        for k, v in ({"url": url} | extra).items())
     return "{ " + settings + " }"
 
 
@@ -36,34 +36,34 @@ def counts(member, number):
     return next((r for r in member.status().get("receivers", []) if r["name"] == f"webhook{number}"), {})
 
 
-def bodies(end, path):
-    return [json.loads(r["body"]) for r in end.requests(path)]
+def bodies(sink, path):
+    return [json.loads(r["body"]) for r in sink.requests(path)]
 
 
-def test_notices_arrive_signed_and_in_order(group, far_ends):
+def test_notices_arrive_signed_and_in_order(group, sinks):
     """Notices arrive in order, complete and signed. Each receiver gets the events that it selected, including
     those of the shutdown."""
     m = group.add(1)
-    end = FarEnd(group.dir, m.node)
-    far_ends.append(end)
+    sink = WebhookSink(group.dir, m.node)
+    sinks.append(sink)
     secret = group.dir / "secret"
     secret.write_text("geheim and long\n")
     secret.chmod(0o600)
-    m.options["webhooks"] = webhooks(hook(end.url("/ok/all"), secret_file=str(secret)),
-                                     hook(end.url("/ok/alarms"), events=("alarm",)),
-                                     hook(end.url("/ok/named"), events=("acquired", "released")))
+    m.options["webhooks"] = webhooks(hook(sink.url("/ok/all"), secret_file=str(secret)),
+                                     hook(sink.url("/ok/alarms"), events=("alarm",)),
+                                     hook(sink.url("/ok/named"), events=("acquired", "released")))
     group.init().start()
     group.wait_leader(15)
-    wait_for("the news", lambda: any(b["role"] == "leader" for b in bodies(end, "/ok/all")), 5)
-    first = end.requests("/ok/all")[0]
+    wait_for("the news", lambda: any(b["role"] == "leader" for b in bodies(sink, "/ok/all")), 5)
+    first = sink.requests("/ok/all")[0]
     assert first["method"] == "POST" and first["headers"]["content-type"] == "application/json"
-    for request in end.requests("/ok/all"):
+    for request in sink.requests("/ok/all"):
         code = hmac.new(b"geheim and long", request["body"].encode(), hashlib.sha256).hexdigest()
         assert hmac.compare_digest(request["headers"]["x-galera-lease-signature"], f"sha256={code}")
-    heard = bodies(end, "/ok/all")
-    assert [b["number"] for b in heard] == list(range(1, len(heard) + 1))
-    assert [b["from"] for b in heard] == ["boot"] + [b["role"] for b in heard[:-1]]
-    leading = next(b for b in heard if b["role"] == "leader")
+    received = bodies(sink, "/ok/all")
+    assert [b["number"] for b in received] == list(range(1, len(received) + 1))
+    assert [b["from"] for b in received] == ["boot"] + [b["role"] for b in received[:-1]]
+    leading = next(b for b in received if b["role"] == "leader")
     now = time.time()
     at = time.mktime(time.strptime(leading.pop("at")[:19], "%Y-%m-%dT%H:%M:%S")) - time.timezone
     assert abs(now - at) < 60
@@ -71,24 +71,24 @@ def test_notices_arrive_signed_and_in_order(group, far_ends):
     assert leading == {
         "version": 1, "lease": group.lease, "member": "m1", "event": "role", "from": "promoting", "role":
         "leader", "reason": "free", "epoch": 1, "alarm": False}
-    wait_for("the named one", lambda: [b["event"] for b in bodies(end, "/ok/named")] == ["acquired"], 5)
+    wait_for("the named one", lambda: [b["event"] for b in bodies(sink, "/ok/named")] == ["acquired"], 5)
     # The secret may change while it runs; without a usable one nothing goes out unsigned.
     secret.write_text("another\n")
     assert m.terminate() == 0
-    last = end.requests("/ok/all")[-1]
+    last = sink.requests("/ok/all")[-1]
     assert json.loads(last["body"])["reason"] == "shutdown"
     code = hmac.new(b"another", last["body"].encode(), hashlib.sha256).hexdigest()
     assert last["headers"]["x-galera-lease-signature"] == f"sha256={code}"
-    assert [b["event"] for b in bodies(end, "/ok/named")] == ["acquired", "released"]
-    assert "x-galera-lease-signature" not in end.requests("/ok/named")[0]["headers"]
-    assert bodies(end, "/ok/alarms") == []
+    assert [b["event"] for b in bodies(sink, "/ok/named")] == ["acquired", "released"]
+    assert "x-galera-lease-signature" not in sink.requests("/ok/named")[0]["headers"]
+    assert bodies(sink, "/ok/alarms") == []
 
 
-def test_alarms_arrive(group, far_ends):
+def test_alarms_arrive(group, sinks):
     m, other = group.add(1), group.add(2)
-    end = FarEnd(group.dir, other.node)
-    far_ends.append(end)
-    other.options |= {"priority": 0, "webhooks": webhooks(hook(end.url("/ok"), events=("alarm",)))}
+    sink = WebhookSink(group.dir, other.node)
+    sinks.append(sink)
+    other.options |= {"priority": 0, "webhooks": webhooks(hook(sink.url("/ok"), events=("alarm",)))}
     group.init().start()
     assert group.wait_leader(15) is m
     # a booting member would stop the rogue silently
@@ -96,29 +96,29 @@ def test_alarms_arrive(group, far_ends):
     rogue = subprocess.Popen(["sleep", "60"], env=os.environ | {
         "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_NAME": group.lease, "GALERA_LEASE_MEMBER": other.name})
     wait_for(
-        "the alarm", lambda: [(b["event"], b["alarm"], b["number"]) for b in bodies(end, "/ok")] == [
+        "the alarm", lambda: [(b["event"], b["alarm"], b["number"]) for b in bodies(sink, "/ok")] == [
             ("rogue", True, 1)], 10)
     rogue.wait(10)
 
 
-def test_only_temporary_failures_are_retried(group, far_ends):
+def test_only_temporary_failures_are_retried(group, sinks):
     """Several receivers fail in different ways. Temporary failures are retried, permanent failures are not,
     and the lease is unaffected."""
     m = group.add(1)
     authority = Authority(group.dir / "ca")
-    stranger = Authority(group.dir / "stranger", "stranger")
+    other_ca = Authority(group.dir / "stranger", "stranger")
     pair = group.dir / "certificate", group.dir / "key"
     authority.issue(*pair, "receiver", address="127.0.0.1")
-    end, safe = FarEnd(group.dir, m.node), FarEnd(group.dir, m.node, *pair)
-    far_ends.extend((end, safe))
-    alone = {"events": ("acquired",)}  # one notice each
+    sink, tls_sink = WebhookSink(group.dir, m.node), WebhookSink(group.dir, m.node, *pair)
+    sinks.extend((sink, tls_sink))
+    one_event = {"events": ("acquired",)}  # one notice each
     m.options["webhooks"] = webhooks(
-        hook(end.url("/flaky/503/2"), **alone), hook(end.url("/flaky/429/1"), **alone),
-        hook(end.url("/status/410"), **alone), hook("http://127.0.0.1:1/", tries=2, **alone),
-        hook(end.url("/redirect"), **alone), hook(safe.url("/ok"), ca_file=str(authority.certificate),
-                                                  **alone),
-        hook(safe.url("/ok/stranger"), ca_file=str(stranger.certificate), tries=1, **alone),
-        hook(end.url("/hang"), timeout="60s"))
+        hook(sink.url("/flaky/503/2"), **one_event), hook(sink.url("/flaky/429/1"), **one_event),
+        hook(sink.url("/status/410"), **one_event), hook("http://127.0.0.1:1/", tries=2, **one_event),
+        hook(sink.url("/redirect"), **one_event), hook(tls_sink.url("/ok"), ca_file=str(authority.certificate),
+                                                  **one_event),
+        hook(tls_sink.url("/ok/stranger"), ca_file=str(other_ca.certificate), tries=1, **one_event),
+        hook(sink.url("/hang"), timeout="60s"))
     group.init().start()
     group.wait_leader(15)
     wait_for("all outcomes", lambda: all(counts(m, n).get("waiting") == 0 for n in range(1, 8)), 20)
@@ -126,16 +126,16 @@ def test_only_temporary_failures_are_retried(group, far_ends):
         n: (counts(m, n)["delivered"], counts(m, n)["failed"], counts(m, n)["retries"]) for n in range(1, 8)}
     assert outcome == {
         1: (1, 0, 2), 2: (1, 0, 1), 3: (0, 1, 0), 4: (0, 1, 1), 5: (0, 1, 0), 6: (1, 0, 0), 7: (0, 1, 0)}
-    assert len({r["body"] for r in end.requests("/flaky/503/2")}) == 1  # the same notice, each time
-    at = [r["at"] for r in end.requests("/flaky/503/2")]
+    assert len({r["body"] for r in sink.requests("/flaky/503/2")}) == 1  # the same notice, each time
+    at = [r["at"] for r in sink.requests("/flaky/503/2")]
     assert at[1] - at[0] > 0.9 and at[2] - at[1] > 1.9  # pauses that double
     assert counts(m, 3)["error"] == "it answered 410" and "redirects are not followed" in counts(m,
                                                                                                  5)["error"]
-    assert not end.requests("/ok")
-    assert "certificate" in counts(m, 7)["error"] and not safe.requests("/ok/stranger")
+    assert not sink.requests("/ok")
+    assert "certificate" in counts(m, 7)["error"] and not tls_sink.requests("/ok/stranger")
     stuck = counts(m, 8)
     assert stuck["delivered"] == 0 and stuck["waiting"] == stuck["put"] >= 3 and len(
-        end.requests("/hang")) == 1
+        sink.requests("/hang")) == 1
     assert group.leader() is m and m.status()["loop_stall_own_max_us"] < 300_000
     assert "webhook3:   0 delivered, 1 failed, 0 dropped, 0 waiting: it answered 410" in m.cli(
         "status").stdout

@@ -61,9 +61,9 @@ def _fetch():
     new = KERNEL.with_name(f"{KERNEL.name}.{os.getpid()}")
     shutil.rmtree(new, ignore_errors=True)
     new.mkdir(parents=True)
-    said = subprocess.run(["apt-cache", "depends", "linux-image-amd64"], check=True, capture_output=True,
+    output = subprocess.run(["apt-cache", "depends", "linux-image-amd64"], check=True, capture_output=True,
                           text=True).stdout
-    package = re.search(r"Depends: (linux-image-\S+)", said).group(1)
+    package = re.search(r"Depends: (linux-image-\S+)", output).group(1)
     subprocess.run(["apt-get", "download", "-q", package], check=True, cwd=new, capture_output=True)
     deb = next(new.glob("*.deb"))
     subprocess.run(["dpkg-deb", "-x", deb, new / "all"], check=True)
@@ -76,14 +76,14 @@ def _fetch():
 
 
 def libraries(program):
-    said = subprocess.run(["ldd", program], check=True, capture_output=True, text=True).stdout
-    return re.findall(r"(/\S+) \(0x", said)
+    output = subprocess.run(["ldd", program], check=True, capture_output=True, text=True).stdout
+    return re.findall(r"(/\S+) \(0x", output)
 
 
-def pack(folder):
+def pack_initrd(directory):
     """What is in @folder as the guest's root. Not compressed: the guest would need seconds to unpack it."""
-    names = subprocess.run(["find", ".", "-print0"], cwd=folder, check=True, capture_output=True).stdout
-    return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=folder, input=names,
+    names = subprocess.run(["find", ".", "-print0"], cwd=directory, check=True, capture_output=True).stdout
+    return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=directory, input=names,
                           check=True, capture_output=True).stdout
 
 
@@ -150,7 +150,7 @@ class Guest:
         self.console, self.events = "", {}
         self.write("/init", INIT.replace("MODULES", " ".join(modules)), 0o755)
         (self.dir / "wdat").write_bytes(wdat_table())
-        (self.dir / "initrd").write_bytes(pack(self.root))
+        (self.dir / "initrd").write_bytes(pack_initrd(self.root))
         for end in ("in", "out"):
             (self.dir / f"qmp.{end}").unlink(missing_ok=True)
             os.mkfifo(self.dir / f"qmp.{end}")
@@ -179,10 +179,10 @@ class Guest:
         os.write(os.open(self.dir / "qmp.in", os.O_RDWR), b'{"execute": "qmp_capabilities"}\n')
         with open(out, "rb") as lines:
             for line in lines:
-                said = json.loads(line)
-                if "event" in said:  # by QEMU's own time stamp: this thread may be late
-                    age = time.time() - said["timestamp"]["seconds"] - said["timestamp"]["microseconds"] / 1e6
-                    self.events.setdefault(said["event"], time.monotonic() - age)
+                output = json.loads(line)
+                if "event" in output:  # by QEMU's own time stamp: this thread may be late
+                    age = time.time() - output["timestamp"]["seconds"] - output["timestamp"]["microseconds"] / 1e6
+                    self.events.setdefault(output["event"], time.monotonic() - age)
 
     def type(self, command):
         self.process.stdin.write(command.encode() + b"\n")

@@ -29,15 +29,15 @@ class Member:
         guest.write(f"{self.dir}/conf", "\n".join([*lines, ""]))
 
     def start(self):
-        said = self.guest.run(f"/opt/galera-lease run --config {self.dir}/conf 2>>{self.dir}/log & echo $!")
-        self.pid = int(said.split()[-1])
+        output = self.guest.run(f"/opt/galera-lease run --config {self.dir}/conf 2>>{self.dir}/log & echo $!")
+        self.pid = int(output.split()[-1])
         return self
 
     def stop(self):
         self.guest.run(f"kill -TERM {self.pid}; wait {self.pid}", 30)
 
-    def cli(self, words):
-        return self.guest.run(f"/opt/galera-lease {words} --config {self.dir}/conf; code=$?", 30)
+    def cli(self, args):
+        return self.guest.run(f"/opt/galera-lease {args} --config {self.dir}/conf; code=$?", 30)
 
     def exit_code(self):
         """Of the last cli()."""
@@ -49,21 +49,21 @@ class Member:
     def status(self):
         """Empty until this very process has written one."""
         text = self.guest.run(f"cat {self.dir}/run/status.json 2>/dev/null")
-        said = json.loads(text[text.index("{"):text.rindex("}") + 1]) if "{" in text else {}
-        return said if said.get("pid") == self.pid else {}
+        output = json.loads(text[text.index("{"):text.rindex("}") + 1]) if "{" in text else {}
+        return output if output.get("pid") == self.pid else {}
 
-    def wait(self, what, condition):
-        def look():
+    def wait_status(self, what, condition):
+        def poll():
             time.sleep(0.2)  # the guest has one slow CPU
-            said = self.status()
-            return said and condition(said) and said
+            output = self.status()
+            return output and condition(output) and output
         try:
-            return wait_for(what, look, 30)
+            return wait_for(what, poll, 30)
         except TimeoutError as error:
             raise AssertionError(f"{error}\n{self.log()}") from None
 
-    def leads(self, armed=True):
-        return self.wait("a leader", lambda s: s["role"] == "leader" and not s["starting"]
+    def wait_leader(self, armed=True):
+        return self.wait_status("a leader", lambda s: s["role"] == "leader" and not s["starting"]
                          and s["watchdog"]["armed"] == armed)
 
     def signal_both(self, name):
@@ -75,9 +75,9 @@ class Member:
         url = f"http://127.0.0.1:{self.port}/metrics"
         return self.guest.run(f"wget -q -O - {url} | grep ^galera_lease_watchdog")
 
-    def assert_says(self, fault, advice=""):
+    def assert_reports(self, fault, advice=""):
         text = FAULTS[fault]
-        self.wait(fault, lambda s: text in s["watchdog"]["fault"] and not s["watchdog"]["armed"])
+        self.wait_status(fault, lambda s: text in s["watchdog"]["fault"] and not s["watchdog"]["armed"])
         assert text in self.guest.run(f"grep 'event=watchdog.*armed=' {self.dir}/log | tail -n 1")
         status, checked = self.cli("status"), " ".join(self.cli("check").split())
         assert any(line.startswith("watchdog:") and text in line for line in status.splitlines())

@@ -16,7 +16,7 @@ def refusal(member, group, fault: str) -> str:
     assert member.exit_code() == 2 and "does not lead. " in before, before
     advice = before.partition("does not lead. ")[2].splitlines()[0]
     assert advice in member.cli("check")
-    member.start().assert_says(fault, advice)
+    member.start().assert_reports(fault, advice)
     member.stop()
     assert row(group, "epoch") == 0
     return advice
@@ -29,7 +29,7 @@ def set_advised_times(member, advice: str) -> tuple[float, int]:
     member.guest.run(f"sed -i '/^ttl/d' {member.dir}/conf; "
                      f"echo '{found[0].replace(' and', ';')};' >>{member.dir}/conf")
     assert "watchdog" not in member.cli(CHECK_CONFIG) and member.exit_code() == 0
-    member.start().leads()
+    member.start().wait_leader()
     return int(found[1]) / 1000, int(found[2])
 
 
@@ -59,7 +59,7 @@ def test_advised_driver_gives_timely_reset(member, guest, group, driver, fault):
     assert found
     guest.end()
     guest.boot(driver, blacklist=[found[1]], load=[found[2]])
-    member.start().leads()
+    member.start().wait_leader()
     assert device(guest, "identity") == "Software Watchdog"
     guest.type(member.signal_both("KILL"))
     # QEMU takes softdog's reset for a reboot.

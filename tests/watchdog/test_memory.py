@@ -18,7 +18,7 @@ def test_only_fencing_processes_are_oom_protected(group, guest):
     with open(guest.root / "automatic/conf", "a") as config:
         config.writelines(f'{name} = "/opt/hook";\n' for name in HOOKS)
     guest.boot()
-    status = member.start().leads()
+    status = member.start().wait_leader()
 
     def scores(*pids):
         return guest.run(f"for p in {' '.join(map(str, pids))}; do cat /proc/$p/oom_score_adj; done").split()
@@ -28,8 +28,8 @@ def test_only_fencing_processes_are_oom_protected(group, guest):
     guest.run("echo f >/proc/sysrq-trigger; sleep 1")
     killed = guest.run("dmesg | grep 'Killed process'")
     assert "galera-lease-ht" in killed and f"process {member.pid} " not in killed
-    epoch = member.leads()["epoch"]
+    epoch = member.wait_leader()["epoch"]
     member.cli("step-down")
-    member.wait("the next start", lambda s: s["role"] == "leader" and s["epoch"] > epoch)
+    member.wait_status("the next start", lambda s: s["role"] == "leader" and s["epoch"] > epoch)
     guest.run(f"kill -KILL {member.pid}; until [ -s /data/score.fence ]; do sleep 0.2; done")
     assert [guest.run(f"sort -u /data/score.{name}") for name in HOOKS] == ["0", "0", "0", "-999"]

@@ -13,36 +13,36 @@ DRIVER = "/sys/bus/pci/drivers/i6300*"
 @pytest.mark.full
 def test_orderly_exit_never_resets(member, guest):
     guest.boot()
-    first = member.start().leads()
+    first = member.start().wait_leader()
 
     # A new guardian, a reload that cannot switch it off, and a hold that outlasts the ttl.
     guest.run(f"kill -9 {first['guardian_pid']}")
     guest.run(f"cp {member.dir}/conf /conf; sed -i '/^watchdog/d' {member.dir}/conf; kill -HUP {member.pid}")
-    member.wait(
+    member.wait_status(
         "the reload", lambda s: s["reload"] != first["reload"] and s["guardian_pid"] not in
         (0, first["guardian_pid"]))
     guest.run(f"cp /conf {member.dir}/conf")
     member.cli("hold --for 10m --reason test")
-    member.wait("a long time-out", lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S)
+    member.wait_status("a long time-out", lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S)
     guest.run(
         f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; ip route del "
         f"{guest.node.address}",
         30)
     member.cli("unhold")
-    member.wait("a short time-out", lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S)
-    assert member.leads()["epoch"] == first["epoch"] and device(guest) == "active"
+    member.wait_status("a short time-out", lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S)
+    assert member.wait_leader()["epoch"] == first["epoch"] and device(guest) == "active"
 
     # An upgrade: the files are replaced, then the service is restarted.
     guest.run("for f in /opt/galera-lease*; do cp $f /new; mv /new $f; done")
     member.stop()
     assert_disarmed(guest)
-    member.start().leads()
+    member.start().wait_leader()
 
     # The sidecar is killed: its guardian stops the controller, then the device.
     guest.run(f"kill -9 {member.pid}; wait")
     assert_disarmed(guest)
     assert guest.run("pidof ticker") == ""
-    member.start().leads()
+    member.start().wait_leader()
 
     # A reboot: every process gets SIGTERM at once.
     guest.run("kill -TERM -1; wait", 30)
@@ -56,7 +56,7 @@ def test_unkillable_controller_causes_reset(member, guest, group):
     """The controller hangs in a disk write, so even SIGKILL cannot end it. Then the database is lost."""
     guest.boot()
     guest.run("dd if=/dev/zero of=/disk bs=1M count=8; mke2fs -F /disk; mount -o loop /disk /data")
-    member.start().leads()
+    member.start().wait_leader()
     guest.run(f"fsfreeze --freeze /data; ip route add unreachable {guest.node.address}")
     assert_reset_before_the_deadline(guest, group)
 
@@ -71,49 +71,49 @@ def test_device_problems_are_reported_and_freeze_resets(member, guest, group):
     guest.boot()
 
     guest.run("rmmod i6300esb")
-    member.start().assert_says("missing")
+    member.start().assert_reports("missing")
     guest.run("insmod /modules/i6300esb.ko nowayout=1")
-    member.assert_says("nowayout")
+    member.assert_reports("nowayout")
     guest.run("rmmod i6300esb")
-    other.start().leads(armed=False)
-    other.assert_says("missing")
+    other.start().wait_leader(armed=False)
+    other.assert_reports("missing")
 
     # A device comes, and the other lease gets it first.
     guest.run(f"kill -STOP {member.status()['guardian_pid']}; insmod /modules/i6300esb.ko")
-    other.leads()
+    other.wait_leader()
     guest.run(f"kill -CONT {member.status()['guardian_pid']}")
-    member.assert_says("busy")
+    member.assert_reports("busy")
     assert row(group, "epoch") == 0 and guest.run("ls /data | cat") == "automatic"
     other.stop()
-    member.leads()
+    member.wait_leader()
     assert "fault" not in member.metrics()
 
     # The device disappears while the member leads.
     guest.run(f"cd {DRIVER}; echo 0000:* >unbind; cd /")
     gone = time.monotonic()
-    member.wait("a step-down", lambda s: s["role"] == "follower")
-    member.assert_says("missing")
+    member.wait_status("a step-down", lambda s: s["role"] == "follower")
+    member.assert_reports("missing")
     assert row(group, "state") == "free" and guest.run("pidof ticker") == ""
     time.sleep(max(0, gone + TTL_S - time.monotonic()))
     assert not guest.was_reset()
 
     # The device returns, and resets the guest.
     guest.run("rmmod i6300esb; insmod /modules/i6300esb.ko")
-    member.leads()
+    member.wait_leader()
     guest.type(member.signal_both("STOP"))
     assert_reset_before_the_deadline(guest, group)
 
 
 def test_host_resets_unless_orphan_confirms_stop(member, guest, group):
     guest.boot()
-    member.start().leads()
+    member.start().wait_leader()
     orphan = f"/opt/galera-lease-guardian --orphan {group.lease} {member.dir}/run {member.dir}/state"
     gone = "wait; while pidof galera-lease-guardian; do sleep 0.1; done"
 
     # Under systemd ExecStopPost kills the controller, and stops the device.
     guest.run(f"{member.signal_both('KILL')}; {gone}; {orphan}")
     assert device(guest) == "inactive" and guest.run("pidof ticker") == ""
-    member.start().leads()
+    member.start().wait_leader()
 
     # If it knows of no controller, it confirms nothing.
     guest.type(f"{member.signal_both('KILL')}; {gone}; mkdir /only; cp {member.dir}/run/watchdog /only; "
