@@ -7,16 +7,13 @@
 
 #include "db/cluster.h"
 
-#define ERROR_DENIED          1045
-#define ERROR_DENIED_NO_PLAIN 1698 /* of unix_socket authentication */
-
 static char password[ACCESS_PASSWORD_MAX + 1];
 
 static bool prompt_password(const struct blocking_error *e, const char *user)
 {
     struct termios shown, hidden;
 
-    if ((e->error != ERROR_DENIED && e->error != ERROR_DENIED_NO_PLAIN) ||
+    if ((e->error != ER_ACCESS_DENIED_ERROR && e->error != ER_ACCESS_DENIED_NO_PASSWORD_ERROR) ||
         tcgetattr(STDIN_FILENO, &shown) < 0)
         return false;
     hidden = shown;

@@ -6,9 +6,6 @@
 #include "cli/cli.h"
 #include "util/cleanup.h"
 
-#define ERROR_NO_RIGHT 1142 /* also for a missing view */
-#define ERROR_NO_TABLE 1146
-
 #define READ_DAMAGED                                                                                         \
     "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \
     "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
@@ -37,7 +34,8 @@ static int read_malformed(struct blocking *db, const char *lease, struct lease_r
     struct blocking_error error = {0};
     int r = read_damaged(db, lease, &t, &error);
 
-    if (error.error == ERROR_NO_RIGHT || error.error == ERROR_NO_TABLE) {
+    /* Access is also denied to a view that does not exist. */
+    if (error.error == ER_TABLEACCESS_DENIED_ERROR || error.error == ER_NO_SUCH_TABLE) {
         fprintf(stderr, "galera-lease: the lease row is malformed, and the schema is from an earlier version "
                         "that cannot repair it. No request was written\n"
                         "      do: galera-lease init, then repeat this\n");

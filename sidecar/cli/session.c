@@ -159,9 +159,9 @@ static const char *result_text(int result)
 static const char *schema_hint(const struct blocking_error *e)
 {
     switch (e->error) {
-    case 1049: /* no such database */
-    case 1142: /* no right to the table */
-    case 1146: /* no such table */
+    case ER_BAD_DB_ERROR:
+    case ER_TABLEACCESS_DENIED_ERROR:
+    case ER_NO_SUCH_TABLE:
         return "there is no schema galera_lease here (galera-lease init creates it), one of its tables is "
                "missing, or this account may not see it (check its default role): ";
     default: return "";
@@ -189,7 +189,7 @@ int session_failed(const char *what, int result, const struct blocking_error *e)
 /* Codes 2000 to 2999 come from the connector: no server answered. Other codes mean that a server answered. */
 int session_connect_failed(int result, const struct blocking_error *e)
 {
-    bool silent = e->error == 0 || (e->error >= 2000 && e->error < 3000);
+    bool silent = e->error == 0 || (e->error >= CR_MIN_ERROR && e->error <= CR_MAX_ERROR);
 
     return session_failed(silent ? "cannot reach the database" : "cannot use the database", result, e);
 }

@@ -19,7 +19,6 @@
 #define TRY_NS           (5 * LEASE_NS_PER_S)
 #define APPLIED_TRIES    25
 #define APPLIED_PAUSE_MS 200
-#define CONNECTOR_ERRORS 2000
 #define INIT_NS          (60 * LEASE_NS_PER_S)
 
 void setup_program(const char *command, char *buf, size_t size)
@@ -107,7 +106,7 @@ static int open_node(const struct blocking_config *k, struct blocking **ret, str
 
     for (unsigned tries = 0; (r = blocking_open(k, ret, error)) != BLOCKING_OK && tries < APPLIED_TRIES;
          tries++) {
-        if (error->error >= CONNECTOR_ERRORS) /* a connection error */
+        if (error->error >= CR_MIN_ERROR) /* a connection error */
             break;
         poll(NULL, 0, APPLIED_PAUSE_MS);
     }

@@ -5,12 +5,9 @@
 #include "cli/cli.h"
 #include "util/cleanup.h"
 
-#define ERROR_NO_PROCEDURE 1305
-#define ERROR_NO_EXECUTE   1370 /* also for a missing procedure, if the account lacks rights */
-
 static int refused(const struct cli_options *o, int r, const struct blocking_error *error)
 {
-    if (r == BLOCKING_FAILED && (error->error == ERROR_NO_PROCEDURE || error->error == ERROR_NO_EXECUTE)) {
+    if (r == BLOCKING_FAILED && answer_no_procedure(error->error)) {
         fprintf(stderr, "galera-lease forget: the schema in the database is from an earlier version, or this "
                         "account is not an operator: run galera-lease init once, then repeat this\n");
         return CLI_FAILED;

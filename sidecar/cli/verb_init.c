@@ -10,8 +10,6 @@
 #include "db/schema.h"
 #include "db/version.h"
 
-#define ERROR_WEAK_PASSWORD 1819 /* ER_NOT_VALID_PASSWORD */
-
 /* Picks the narrowest account host. Sockets need only localhost. For TCP, only the user knows the hosts. */
 static void account_hosts(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
 {
@@ -134,7 +132,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
     }
     fprintf(stderr, "galera-lease: init stopped at %s: %s%s\n", step, r < 0 ? strerror(-r) : error->text,
             "; the completed steps stay, and init may be repeated");
-    if (r == SCHEMA_FAILED && error->error == ERROR_WEAK_PASSWORD)
+    if (r == SCHEMA_FAILED && error->error == ER_NOT_VALID_PASSWORD)
         fprintf(stderr, "      do: %s\n", advice_for(error->error));
     return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }

@@ -16,7 +16,6 @@
 
 #define RELEASE_RENEWALS 2 /* missed renewals before the lease is taken from its holder */
 #define RELEASE_SLACK_NS (500 * LEASE_NS_PER_MS) /* time for the rest of a release */
-#define ERROR_SIGNAL     1644                    /* ER_SIGNAL_EXCEPTION */
 
 /* Heartbeats may fail while renewals work. So watch the lease: if it is renewed, its holder is alive. */
 static int watch_row(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
@@ -140,7 +139,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
     int code = session_failed("the request was refused", r, &error);
 
     /* The lease was released after our read: the procedure reports that it has no holder. */
-    return r == BLOCKING_FAILED && error.error == ERROR_SIGNAL && strstr(error.text, "nobody holds")
+    return r == BLOCKING_FAILED && error.error == ER_SIGNAL_EXCEPTION && strstr(error.text, "nobody holds")
                ? CLI_NO_LEADER
                : code;
 }

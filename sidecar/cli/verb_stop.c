@@ -15,9 +15,6 @@
 #define POLL_NS     (100 * LEASE_NS_PER_MS)
 #define READ_MAX_NS (10 * LEASE_NS_PER_S) /* then another node is asked */
 
-#define ERROR_NO_PROCEDURE 1305
-#define ERROR_NO_EXECUTE   1370 /* also for a missing procedure, if the account lacks rights */
-
 struct job {
     const char *verb;
     const struct cli_options *options;
@@ -36,7 +33,7 @@ static void job_deinit(struct job *job)
 
 static int report_refusal(const struct job *job, int r, const struct blocking_error *error)
 {
-    if (r == BLOCKING_FAILED && (error->error == ERROR_NO_PROCEDURE || error->error == ERROR_NO_EXECUTE)) {
+    if (r == BLOCKING_FAILED && answer_no_procedure(error->error)) {
         fprintf(stderr,
                 "galera-lease %s: nothing was changed. The schema is from an earlier version, or this "
                 "account is not an operator: run galera-lease init once, then repeat this\n",

@@ -77,7 +77,7 @@ void errors_on_timeout(struct node *n, const char *endpoint)
 {
     if (!endpoint)
         return;
-    n->errors.database_code = ERROR_NO_ANSWER;
+    n->errors.database_code = CR_SERVER_LOST;
     errors_set_last(n, "%s: no answer in time", endpoint);
     if (should_log(n))
         log_warning("database", "The endpoint is silent. Trying another one", NULL,

@@ -11,7 +11,7 @@
 
 bool stall_status_explains(unsigned error)
 {
-    return error == ERROR_NO_ANSWER || error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT;
+    return error == CR_SERVER_LOST || error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT;
 }
 
 /* A read may show a heartbeat long after it was written, and wall clocks may differ: take the older time. */

@@ -65,7 +65,8 @@ static bool read_lane(struct link *link, struct worker_result *result, struct la
         *result = query;
         return false;
     }
-    *ret = (struct lane){.occupied = query.error == 1213}; /* a conflict can hit any statement: ask again */
+    /* A conflict can hit any statement: repeat the query. */
+    *ret = (struct lane){.occupied = query.error == ER_LOCK_DEADLOCK};
     return true;
 }
 

@@ -3,127 +3,122 @@
 #include <stddef.h>
 #include <string.h>
 
-/*
- * This table lists only what is certain. "refused": the statement was not applied and never will be. Server
- * errors are below 2000 or from 3000. Connector errors start at 2000 (5000 for MariaDB's own).
- */
+enum {
+    REFUSED = 1 << 0,   /* a write was not applied and never will be */
+    USABLE = 1 << 1,    /* the connection may be used again */
+    PERMANENT = 1 << 2, /* see answer_permanent() */
+    FULL = 1 << 3,      /* see answer_full() */
+    LOGIN = 1 << 4,     /* see answer_login_refused() */
+
+    ROLLED_BACK = REFUSED | USABLE,
+    INVALID = REFUSED | USABLE | PERMANENT,
+    UNCERTAIN = 0,
+};
+
+/* This table lists only what is certain. Any other error is UNCERTAIN, such as a network error. */
 static const struct {
-    unsigned error;
-    bool refused; /* for a write */
-    bool closes;
-    bool permanent;
+    unsigned error, flags;
 } answers[] = {
     /* conflicts and limits: the statement was rolled back before its commit */
-    {1213, true, false}, /* deadlock, or lost certification */
-    {1205, true, false}, /* lock wait */
-    {1969, true, false}, /* max_statement_time, on the statement itself */
-    {1020, true, false}, /* record has changed since last read */
-    {1047, true, true},  /* not executed: no quorum, or the node is not prepared */
-    {1226, true, false}, /* an account limit, checked before the statement */
-    {ERROR_STALLED, true, false},
-    /* the statement never ran: privileges, names, syntax */
-    {1044, true, false, true},
-    {1045, true, true},
-    {1046, true, false, true},
-    {1049, true, false, true},
-    {1054, true, false, true},
-    {1064, true, false, true},
-    {1141, true, false, true}, /* SHOW GRANTS for an account that is not there */
-    {1142, true, false, true},
-    {1143, true, false, true},
-    {1146, true, false, true},
-    {1227, true, false, true},
-    {1267, true, false, true}, /* character sets that do not mix */
-    {1290, true, true},        /* read_only and the like */
-    {1356, true, false, true}, /* a view without its table */
-    {1370, true, false, true},
-    {1698, true, true},
-    {1792, true, true},        /* a session that is read-only */
-    {1820, true, true},        /* password expired */
-    {1836, true, true},        /* read only mode */
-    {4025, true, false, true}, /* CHECK constraint */
-    {1062, true, false, true},
-    {1264, true, false, true},
-    {1265, true, false, true},
-    {1406, true, false, true},
-    {1452, true, false, true},
-    {1644, true, false, true}, /* SIGNAL of a procedure or trigger */
+    {ER_LOCK_DEADLOCK, ROLLED_BACK}, /* also a lost certification */
+    {ER_LOCK_WAIT_TIMEOUT, ROLLED_BACK},
+    {ER_STATEMENT_TIMEOUT, ROLLED_BACK},
+    {ER_CHECKREAD, ROLLED_BACK},
+    {ER_USER_LIMIT_REACHED, ROLLED_BACK | FULL}, /* checked before the statement */
+    {WORKER_ERROR_STALLED, ROLLED_BACK},
+    /* the statement never ran, or broke a rule: privileges, names, syntax, constraints */
+    {ER_DBACCESS_DENIED_ERROR, INVALID},
+    {ER_NO_DB_ERROR, INVALID},
+    {ER_BAD_DB_ERROR, INVALID},
+    {ER_BAD_FIELD_ERROR, INVALID},
+    {ER_PARSE_ERROR, INVALID},
+    {ER_NONEXISTING_GRANT, INVALID},
+    {ER_TABLEACCESS_DENIED_ERROR, INVALID},
+    {ER_COLUMNACCESS_DENIED_ERROR, INVALID},
+    {ER_NO_SUCH_TABLE, INVALID},
+    {ER_SPECIFIC_ACCESS_DENIED_ERROR, INVALID},
+    {ER_CANT_AGGREGATE_2COLLATIONS, INVALID},
+    {ER_VIEW_INVALID, INVALID},
+    {ER_PROCACCESS_DENIED_ERROR, INVALID},
+    {ER_CONSTRAINT_FAILED, INVALID},
+    {ER_DUP_ENTRY, INVALID},
+    {ER_WARN_DATA_OUT_OF_RANGE, INVALID},
+    {WARN_DATA_TRUNCATED, INVALID},
+    {ER_DATA_TOO_LONG, INVALID},
+    {ER_NO_REFERENCED_ROW_2, INVALID},
+    {ER_SIGNAL_EXCEPTION, INVALID},
+    /* the node or the session takes no writes */
+    {ER_UNKNOWN_COM_ERROR, REFUSED},         /* no quorum, or the node is not prepared */
+    {ER_OPTION_PREVENTS_STATEMENT, REFUSED}, /* read_only and the like */
+    {ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION, REFUSED},
+    {ER_MUST_CHANGE_PASSWORD, REFUSED},
+    {ER_READ_ONLY_MODE, REFUSED},
+    /* the server does not let us in */
+    {ER_ACCESS_DENIED_ERROR, LOGIN | REFUSED},
+    {ER_ACCESS_DENIED_NO_PASSWORD_ERROR, LOGIN | REFUSED}, /* wrong OS user */
+    {ER_HOST_IS_BLOCKED, LOGIN},
+    {ER_HOST_NOT_PRIVILEGED, LOGIN},
+    {ER_PLUGIN_IS_NOT_LOADED, LOGIN},
+    {ER_MUST_CHANGE_PASSWORD_LOGIN, LOGIN},
+    {ER_SECURE_TRANSPORT_REQUIRED, LOGIN},
+    {ER_USER_IS_BLOCKED, LOGIN},
+    {ER_ACCOUNT_HAS_BEEN_LOCKED, LOGIN},
+    {ER_CON_COUNT_ERROR, FULL},
+    {ER_TOO_MANY_USER_CONNECTIONS, FULL},
     /* may be applied, now or seconds later: never mark these as refused */
-    {1180, false, true}, /* error during COMMIT: one of two such writes had committed (measured) */
-    {1317, false, true}, /* interrupted: KILL QUERY does not stop a waiting commit */
-    {1053, false, true}, /* shutdown in progress */
-    {1927, false, true}, /* connection was killed */
-    {1158, false, true},
-    {1159, false, true},
-    {1160, false, true},
-    {1161, false, true},
-    {2006, false, true},
-    {2013, false, true},
-    {2026, false, true},
-    {2027, false, true},
-    {2055, false, true},
+    {ER_ERROR_DURING_COMMIT, UNCERTAIN}, /* one of two such writes had committed (measured) */
+    {ER_QUERY_INTERRUPTED, UNCERTAIN},   /* KILL QUERY does not stop a waiting commit */
+    {ER_SERVER_SHUTDOWN, UNCERTAIN},
+    {ER_CONNECTION_KILLED, UNCERTAIN},
 };
+
+static bool has_flag(unsigned error, unsigned flag)
+{
+    for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
+        if (answers[i].error == error)
+            return answers[i].flags & flag;
+    return false;
+}
 
 enum lease_result answer_class(enum answer_stage stage, unsigned error)
 {
-    if (stage != ANSWER_STAGE_WRITE)
-        return LEASE_RESULT_REFUSED;
-    for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++)
-        if (answers[i].error == error)
-            return answers[i].refused ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
-    return LEASE_RESULT_UNKNOWN;
+    return stage != ANSWER_STAGE_WRITE || has_flag(error, REFUSED) ? LEASE_RESULT_REFUSED
+                                                                   : LEASE_RESULT_UNKNOWN;
 }
 
 bool answer_non_primary(unsigned error)
 {
-    return error == 1047;
+    return error == ER_UNKNOWN_COM_ERROR;
 }
 
 bool answer_permanent(unsigned error)
 {
-    for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++)
-        if (answers[i].error == error)
-            return answers[i].permanent;
-    return false;
+    return has_flag(error, PERMANENT);
 }
 
 bool answer_disconnected(unsigned error)
 {
-    return (error >= 2000 && error < 3000) || error >= 5000;
+    return (error >= CR_MIN_ERROR && error <= CR_MAX_ERROR) || error >= CER_MIN_ERROR;
 }
 
 bool answer_closes(unsigned error)
 {
-    for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++)
-        if (answers[i].error == error)
-            return answers[i].closes;
-    return error != 0;
+    return error != 0 && !has_flag(error, USABLE);
 }
 
 bool answer_barred(unsigned error, const char *text)
 {
     static const char begin[] = "galera_lease: the lease is "; /* as in sql/003_stop.sql */
 
-    return error == 1644 && strncmp(text, begin, strlen(begin)) == 0;
+    return error == ER_SIGNAL_EXCEPTION && strncmp(text, begin, strlen(begin)) == 0;
 }
 
 bool answer_full(unsigned error)
 {
-    return error == 1040 || error == 1203 || error == 1226;
+    return has_flag(error, FULL);
 }
 
 bool answer_login_refused(unsigned error)
 {
-    switch (error) {
-    case 1045: /* wrong password */
-    case 1129: /* the host is blocked */
-    case 1130: /* no account for this host */
-    case 1524: /* the account's plugin is not loaded */
-    case 1698: /* wrong OS user */
-    case 1862: /* expired password */
-    case 3159: /* TLS is required */
-    case 4150: /* max_password_errors */
-    case 4151: /* locked account */ return true;
-    default: return false;
-    }
+    return has_flag(error, LOGIN);
 }

@@ -2,17 +2,34 @@
 /*
  * Classifies the errors of the server and the connector for a lease statement (R3).
  *
- * The only dangerous mistake is to report REFUSED for a write that may still be applied. So an unlisted error
+ * The only dangerous error is to report REFUSED for a write that may still be applied. So an unlisted error
  * is UNKNOWN for a write. A failed read changed nothing and is always REFUSED. Pure. Thread: any.
  */
+#include <errmsg.h>
+#include <mysqld_error.h>
 #include <stdbool.h>
 
 #include "core/lease.h"
 
-#define ERROR_LOCK_WAIT 1205
-#define ERROR_NO_OWNER  1449 /* the definer account of the views and triggers is missing */
-#define ERROR_NO_ANSWER 2013
-#define ERROR_STALLED   65020 /* our own: see worker.h */
+#ifndef ER_SECURE_TRANSPORT_REQUIRED /* not in the headers of Debian 11 and 12 */
+#define ER_SECURE_TRANSPORT_REQUIRED 3159
+#endif
+
+/* The errors that a worker adds. Neither the server nor the connector uses these numbers. */
+enum {
+    WORKER_ERROR_SCHEMA = 65001,         /* the schema has an unknown version */
+    WORKER_ERROR_MALFORMED = 65002,      /* the answer has an unexpected format */
+    WORKER_ERROR_NOT_GALERA = 65003,     /* the server is not in a Galera cluster */
+    WORKER_ERROR_TLS = 65004,            /* the server does not use TLS, or a certificate was rejected */
+    WORKER_ERROR_PASSWORD = 65005,       /* the password file cannot be used */
+    WORKER_ERROR_PARTIAL_SCHEMA = 65006, /* the schema exists but has no version: it is incomplete */
+    WORKER_ERROR_NOT_REPLICATED = 65007, /* writes through this endpoint are not replicated (replication.h) */
+    WORKER_ERROR_ENGINE = 65008,         /* Galera does not replicate the engine of the lease table */
+    WORKER_ERROR_OTHER_CLUSTER = 65009,  /* the node is not in the cluster that init accepted (cluster.h) */
+    WORKER_ERROR_MYSQL = 65010,          /* the server is MySQL, or is derived from it */
+    WORKER_ERROR_CLEAR_TCP = 65011,      /* this Connector/C cannot protect the password on TCP without TLS */
+    WORKER_ERROR_STALLED = 65020,        /* not sent: an earlier statement still waits there (admission.h) */
+};
 
 enum answer_stage {
     ANSWER_STAGE_CONNECT, /* connecting and session set-up: the statement was never sent */
@@ -43,7 +60,7 @@ bool answer_non_primary(unsigned error);
  */
 bool answer_permanent(unsigned error);
 
-/* The error comes from the connector, not the server: the connection is lost. */
+/* The error comes from the connector or the worker, not from the server. */
 bool answer_disconnected(unsigned error);
 
 /* After this error the connection must not be used again. */
@@ -52,7 +69,13 @@ bool answer_closes(unsigned error);
 /* The statement names a column that the schema lacks, or that the account may not use. */
 static inline bool answer_no_column(unsigned error)
 {
-    return error == 1054 || error == 1143;
+    return error == ER_BAD_FIELD_ERROR || error == ER_COLUMNACCESS_DENIED_ERROR;
+}
+
+/* An account with few privileges is also denied a procedure that does not exist. */
+static inline bool answer_no_procedure(unsigned error)
+{
+    return error == ER_SP_DOES_NOT_EXIST || error == ER_PROCACCESS_DENIED_ERROR;
 }
 
 /* The trigger has rejected a claim, because the lease is stopped or retired (R16). */

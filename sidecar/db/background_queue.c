@@ -1,7 +1,6 @@
 #include "db/background_queue.h"
 
 #include <errno.h>
-#include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -190,7 +189,7 @@ static bool should_retry(struct background_queue_entry *entry, const struct work
         return true;
     if (result->answer != LEASE_RESULT_REFUSED || answer_permanent(result->error))
         return false;
-    if (result->error == WORKER_ERROR_STALLED || result->error == ERROR_LOCK_WAIT)
+    if (result->error == WORKER_ERROR_STALLED || result->error == ER_LOCK_WAIT_TIMEOUT)
         return true; /* a stall or a backup may last for hours */
     return answer_closes(result->error) || entry->tries++ < RETRIES_MAX;
 }
@@ -276,7 +275,7 @@ size_t background_queue_pending_count(const struct background_queue *background)
 void background_queue_tick(struct background_queue *background)
 {
     struct route_connection *own = &background->route->connections[CLIENT_BACKGROUND];
-    struct worker_result result = {.error = 2013};
+    struct worker_result result = {.error = CR_SERVER_LOST};
     uint64_t silent_ns = background->route->now_ns - own->since_ns;
 
     background->wait = background->low_priority_wait = false;

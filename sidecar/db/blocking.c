@@ -36,7 +36,8 @@ static void error_fill(struct blocking_error *error, const struct worker *worker
 
 bool blocking_conflict(const struct blocking_error *error)
 {
-    return error->error == 1213 || error->error == 1205 || error->error == 1020;
+    return error->error == ER_LOCK_DEADLOCK || error->error == ER_LOCK_WAIT_TIMEOUT ||
+           error->error == ER_CHECKREAD;
 }
 
 /* Runs one operation until @end_ns. After BLOCKING_TIMEOUT the worker is abandoned: it may be stuck. */
@@ -52,7 +53,7 @@ static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, 
     while (worker_take(db->worker, ret_result) == 0) {
         uint64_t now_ns = monotonic_ns();
         if (now_ns >= end_ns) {
-            struct worker_result late = {.error = 2013};
+            struct worker_result late = {.error = CR_SERVER_LOST};
             bool writes = kind == WORKER_WRITE || kind == WORKER_CALL;
             late.answer = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED;
             utf8_copy(late.text, sizeof(late.text), "no answer in time");
@@ -203,7 +204,7 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
 
     do /* an applier that needs a lock can abort any statement, even a read */
         r = query(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
-    while (r == BLOCKING_FAILED && ret_error->error == 1213);
+    while (r == BLOCKING_FAILED && ret_error->error == ER_LOCK_DEADLOCK);
     return r;
 }
 
@@ -299,7 +300,7 @@ int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
 
     do /* the procedures of an earlier schema give up at their first conflict */
         r = query(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
-    while (r == BLOCKING_FAILED && ret_error->error == 1213 && --tries > 0);
+    while (r == BLOCKING_FAILED && ret_error->error == ER_LOCK_DEADLOCK && --tries > 0);
     if (r != BLOCKING_OK)
         return r;
     return table_u64(table, 0, 0, ret_number) ? BLOCKING_OK : BLOCKING_MALFORMED;

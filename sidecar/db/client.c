@@ -146,7 +146,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     route_record_result(&client->route, endpoint, result);
     if (role == CLIENT_CONTROLLER)
         reach_on_result(&client->reach, result);
-    if (role == CLIENT_LEASE && result->connected) /* error 1213 on a ping is harmless */
+    if (role == CLIENT_LEASE && result->connected) /* a conflict on a ping is harmless */
         client->route.racing = false;
     if (ours && client->op.sent)
         client->outcome_unknown = result->answer == LEASE_RESULT_UNKNOWN;
@@ -187,7 +187,7 @@ static bool quiet(const struct client *client)
 
 static void op_failed(struct client *client)
 {
-    struct worker_result result = {.answer = LEASE_RESULT_REFUSED, .error = 2008};
+    struct worker_result result = {.answer = LEASE_RESULT_REFUSED, .error = CR_OUT_OF_MEMORY};
     size_t endpoint = client->route.connections[client->op.role].endpoint;
 
     snprintf(result.text, sizeof(result.text), "no database thread could be started");

@@ -1,6 +1,5 @@
 #include "db/facts.h"
 
-#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

@@ -14,8 +14,6 @@
 #include "util/compat.h"
 #include "util/utf8.h"
 
-#define ERROR_BAD_HANDSHAKE 1043
-
 #define PACKET_MAX (1024 * 1024UL)
 #define RESULT_MAX (512 * 1024UL) /* bytes of one result set */
 
@@ -86,12 +84,13 @@ static bool fail_mysql(struct link *link, struct worker_result *result, enum ans
 {
     unsigned error = mysql_errno(link->mysql);
 
-    if (error == 1045 && stage == ANSWER_STAGE_READ) { /* not a login error: we are logged in */
-        link_fail(result, stage, ERROR_NO_OWNER,
+    if (error == ER_ACCESS_DENIED_ERROR && stage == ANSWER_STAGE_READ) { /* we are logged in already */
+        link_fail(result, stage, ER_NO_SUCH_USER,
                   "the account galera_lease_owner@localhost is missing: the views run with its rights");
         return false;
     }
-    link_fail(result, stage, error ? error : 2013, error ? mysql_error(link->mysql) : "connection lost");
+    link_fail(result, stage, error ? error : CR_SERVER_LOST,
+              error ? mysql_error(link->mysql) : "connection lost");
     return false;
 }
 
@@ -312,8 +311,9 @@ static bool read_password(const struct link *link, char *password, struct worker
 }
 
 /*
- * A server refuses a host before TLS begins. Newer connectors then report error 2002, with the server's error
- * in its text. Anyone on the network could have sent that, so we accept only what a server says this early.
+ * A server refuses a host before TLS begins. Newer connectors then report CR_CONNECTION_ERROR, with the
+ * server's error in its text. Anyone on the network could have sent that, so we accept only what a server
+ * says this early.
  */
 static bool fail_before_tls(const char *message, struct worker_result *result)
 {
@@ -321,7 +321,7 @@ static bool fail_before_tls(const char *message, struct worker_result *result)
     char *text = NULL;
     long error = found ? strtol(found + strlen(words), &text, 10) : 0;
 
-    if (error != 1040 && error != 1129 && error != 1130)
+    if (error != ER_CON_COUNT_ERROR && error != ER_HOST_IS_BLOCKED && error != ER_HOST_NOT_PRIVILEGED)
         return false;
     link_fail(result, ANSWER_STAGE_CONNECT, (unsigned)error, text + strspn(text, " -"));
     return true;
@@ -393,8 +393,8 @@ static enum backoff_kind failure_kind(const struct link *link, unsigned error, u
     const struct worker_config *c = link->config;
     bool greeted = link->mysql->server_capabilities != 0;
     bool timed_out = took_ns >= c->connect_timeout_s * LEASE_NS_PER_S;
-    bool broken = error == ERROR_NO_ANSWER ? c->tls.ca[0] != '\0'
-                                           : answer_disconnected(error) || error == ERROR_BAD_HANDSHAKE;
+    bool broken = error == CR_SERVER_LOST ? c->tls.ca[0] != '\0'
+                                          : answer_disconnected(error) || error == ER_HANDSHAKE_ERROR;
 
     if (answer_login_refused(error) || error == WORKER_ERROR_TLS)
         return BACKOFF_LOGIN;
@@ -418,7 +418,7 @@ static bool log_in(struct link *link, const char *password, struct worker_result
         explain_mysql(link, result);
     backoff_end(link->config, now_ns, &attempt, failure_kind(link, result->error, now_ns - begun_ns), result);
     if (ok && !link_socket(link)) {
-        link_fail(result, ANSWER_STAGE_CONNECT, 2013, "cancelled");
+        link_fail(result, ANSWER_STAGE_CONNECT, CR_SERVER_LOST, "cancelled");
         return false;
     }
     return ok;
@@ -436,7 +436,7 @@ bool link_open(struct link *link, struct worker_result *result)
     link->mysql = mysql_init(NULL);
     if (!link->mysql) {
         explicit_bzero(password, sizeof(password));
-        link_fail(result, ANSWER_STAGE_CONNECT, 2008, "out of memory");
+        link_fail(result, ANSWER_STAGE_CONNECT, CR_OUT_OF_MEMORY, "out of memory");
         return false;
     }
     set_options(link);

@@ -1,16 +1,12 @@
 #include "db/mark.h"
 
-#include <errmsg.h>
-#include <mysqld_error.h>
-
-#include "db/worker.h"
+#include "db/answer.h"
 
 /* The errors that a stall causes. Waiting applications may use up all connections. */
 static bool busy(unsigned error)
 {
     return error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT || error == ER_LOCK_DEADLOCK ||
-           error == ER_CON_COUNT_ERROR || error == ER_TOO_MANY_USER_CONNECTIONS ||
-           error == ER_USER_LIMIT_REACHED || error == CR_SERVER_LOST;
+           error == CR_SERVER_LOST || answer_full(error);
 }
 
 void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)

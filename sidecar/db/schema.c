@@ -29,10 +29,10 @@ void schema_nap(void)
     nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
 }
 
-/* All statements of a plan may be repeated. 1062: another init has just made the same row. */
+/* All statements of a plan may be repeated. A duplicate: another init has just made the same row. */
 static bool repeatable(const struct blocking_error *error)
 {
-    return blocking_conflict(error) || error->error == ERROR_DUPLICATE;
+    return blocking_conflict(error) || error->error == ER_DUP_ENTRY;
 }
 
 int sink_statement(struct sink *sink, const char *step, const char *sql)

@@ -77,7 +77,7 @@ static int accept_cluster(struct sink *sink)
 
     /* An administrator who only manages accounts cannot create the table or row. They are optional. */
     return r == SCHEMA_FAILED && !accepted[0] &&
-                   (schema_denied(sink->error) || sink->error->error == ERROR_NO_TABLE)
+                   (schema_denied(sink->error) || sink->error->error == ER_NO_SUCH_TABLE)
                ? 0
                : r;
 }

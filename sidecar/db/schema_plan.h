@@ -8,18 +8,14 @@
 #define SCHEMA_STEP_SIZE 128
 #define SCHEMA_LOCK_LOST (SCHEMA_BAD_PLAN + 1) /* another init has taken the lock: look again */
 
-#define ERROR_NO_DATABASE 1049
-#define ERROR_DUPLICATE   1062
-#define ERROR_NO_TABLE    1146
-
 static inline bool schema_not_there(const struct blocking_error *error)
 {
-    return error->error == ERROR_NO_DATABASE || error->error == ERROR_NO_TABLE;
+    return error->error == ER_BAD_DB_ERROR || error->error == ER_NO_SUCH_TABLE;
 }
 
 static inline bool schema_denied(const struct blocking_error *error)
 {
-    return error->error == 1044 || error->error == 1142;
+    return error->error == ER_DBACCESS_DENIED_ERROR || error->error == ER_TABLEACCESS_DENIED_ERROR;
 }
 
 /* The target of a plan: a database or a file. Functions return 0, positive to stop, or -errno. */

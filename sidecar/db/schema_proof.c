@@ -3,7 +3,6 @@
  * replication each node has its own lock, and several inits could change the schema at once.
  * After: that guard() works. A server accepts a procedure that calls a function which it does not have.
  */
-#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -51,7 +50,7 @@ static int run_proof(struct sink *sink, struct table **ret_table)
             r = schema_file_each(SCHEMA_FILE_LOCK, make_table, sink);
             if (r != 0)
                 return r;
-        } else if (!blocking_conflict(sink->error) && sink->error->error != ERROR_DUPLICATE) {
+        } else if (!blocking_conflict(sink->error) && sink->error->error != ER_DUP_ENTRY) {
             return SCHEMA_FAILED;
         } else {
             schema_nap();

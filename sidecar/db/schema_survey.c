@@ -42,10 +42,6 @@
     "1 FROM mysql.tables_priv p WHERE p.User = 'galera_lease_owner' AND p.Host = 'localhost' AND p.Db = "    \
     "t.s AND p.Table_name = t.t AND FIND_IN_SET('Trigger', p.Table_priv)) LIMIT 1000"
 
-#define ERROR_NO_GRANT    1141 /* no such account */
-#define ERROR_NO_DATABASE 1049
-#define ERROR_NO_TABLE    1146
-
 static const char *const accounts[SCHEMA_ACCOUNTS] = {"galera_lease_owner@localhost", "galera_lease_reader",
                                                       "galera_lease_operator", "galera_lease_sidecar",
                                                       "galera_lease_controller"};
@@ -57,7 +53,7 @@ static int survey_grants(struct blocking *db, struct schema_survey *ret, struct 
     for (size_t i = 0; i < SCHEMA_ACCOUNTS; i++) {
         snprintf(sql, sizeof sql, "SHOW GRANTS FOR %s", accounts[i]);
         int r = blocking_query(db, false, sql, &ret->grants[i], error);
-        if (r != BLOCKING_OK && (r != BLOCKING_FAILED || error->error != ERROR_NO_GRANT))
+        if (r != BLOCKING_OK && (r != BLOCKING_FAILED || error->error != ER_NONEXISTING_GRANT))
             return r;
     }
     return BLOCKING_OK;
@@ -68,7 +64,7 @@ static int survey_unguarded(struct blocking *db, struct schema_survey *ret, stru
     _cleanup_(table_freep) struct table *writers = NULL;
     int r = blocking_query(db, false, WRITERS, &writers, error);
 
-    if (r == BLOCKING_FAILED && (error->error == ERROR_NO_TABLE || error->error == ERROR_NO_DATABASE))
+    if (r == BLOCKING_FAILED && (error->error == ER_NO_SUCH_TABLE || error->error == ER_BAD_DB_ERROR))
         return BLOCKING_OK;
     return r == BLOCKING_OK && writers->rows > 0
                ? blocking_query(db, false, UNGUARDED, &ret->unguarded, error)
@@ -85,7 +81,7 @@ int schema_survey(struct blocking *db, struct schema_survey *ret, struct blockin
     if (r == BLOCKING_OK)
         r = blocking_query(db, false, "SELECT object, revision, source, shown FROM galera_lease.schema_code",
                            &ret->code, error);
-    if (r == BLOCKING_FAILED && (error->error == ERROR_NO_TABLE || error->error == ERROR_NO_DATABASE))
+    if (r == BLOCKING_FAILED && (error->error == ER_NO_SUCH_TABLE || error->error == ER_BAD_DB_ERROR))
         r = BLOCKING_OK;
     if (r == BLOCKING_OK)
         r = survey_grants(db, ret, error);

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>

@@ -305,7 +305,7 @@ void worker_cancel(struct worker *worker)
 
 enum worker_scope worker_error_scope(unsigned error)
 {
-    if (error == 0 || error == 1213)
+    if (error == 0 || error == ER_LOCK_DEADLOCK)
         return WORKER_SCOPE_NONE;
     if (answer_permanent(error) || error == WORKER_ERROR_SCHEMA || error == WORKER_ERROR_PARTIAL_SCHEMA ||
         error == WORKER_ERROR_MALFORMED || error == WORKER_ERROR_ENGINE)

@@ -7,8 +7,8 @@
  * so no statement is sent twice. It reads no option file (a ~/.my.cnf must not redirect a lease). It never
  * sets CLIENT_FOUND_ROWS (a no-op UPDATE would report a row: measured). It sets wsrep_retry_autocommit to 0.
  *
- * Time: the owner's loop enforces all deadlines. worker_cancel() ends a blocked call at once (measured: 2013
- * or 2026). The connector's timeouts are only a fallback. Name resolution cannot be cancelled, so use
+ * Time: the owner's loop enforces all deadlines. worker_cancel() ends a blocked call at once (measured).
+ * The connector's timeouts are only a fallback. Name resolution cannot be cancelled, so use
  * worker_abandon(): the thread then frees everything when the call returns.
  *
  * Cancelling: link.c calls shutdown() on a close-on-exec duplicate of the socket. It makes the duplicate
@@ -35,31 +35,6 @@
 #define WORKER_CONDITION_MAX 256
 #define WORKER_TAG_SIZE      24
 #define WORKER_SCHEMA_NONE   0 /* the schema's version could not be read: no schema, or no right to see it */
-
-/* Our own error numbers, unused by the connector. This one: the schema has an unknown version. */
-#define WORKER_ERROR_SCHEMA 65001
-/* The answer has an unexpected format. */
-#define WORKER_ERROR_MALFORMED 65002
-/* The server is not in a Galera cluster. */
-#define WORKER_ERROR_NOT_GALERA 65003
-/* The server does not use TLS, or its certificate or ours was rejected. */
-#define WORKER_ERROR_TLS 65004
-/* The password file cannot be used. */
-#define WORKER_ERROR_PASSWORD 65005
-/* The schema exists but has no version: it is incomplete. */
-#define WORKER_ERROR_PARTIAL_SCHEMA 65006
-/* Writes through this endpoint are not replicated (replication.h). */
-#define WORKER_ERROR_NOT_REPLICATED 65007
-/* The lease table has an engine that Galera does not replicate. */
-#define WORKER_ERROR_ENGINE 65008
-/* The node is not in the cluster that init accepted (cluster.h). */
-#define WORKER_ERROR_OTHER_CLUSTER 65009
-/* The server is MySQL, or is derived from it. */
-#define WORKER_ERROR_MYSQL 65010
-/* This Connector/C cannot protect the password on TCP without TLS. */
-#define WORKER_ERROR_CLEAR_TCP 65011
-/* Not sent, because an earlier statement still waits on this node (admission.h). Temporary. */
-#define WORKER_ERROR_STALLED ERROR_STALLED
 
 struct worker_config {
     struct access_endpoint endpoint;
@@ -164,7 +139,7 @@ void worker_cancel(struct worker *worker);
 
 /* Is it the endpoint's fault, so that another one may do better? */
 enum worker_scope {
-    WORKER_SCOPE_NONE,     /* no error, or a lost conflict (1213) */
+    WORKER_SCOPE_NONE,     /* no error, or a lost conflict */
     WORKER_SCOPE_DATABASE, /* schema, rights, or the statement: the same everywhere, unless this endpoint
                               belongs to another database than the others */
     WORKER_SCOPE_ENDPOINT,

@@ -202,7 +202,7 @@ static bool refuses_writes(const struct doctor_node *n)
 
 static void check_refused(const struct doctor_node *n, bool any, struct findings *f)
 {
-    if (n->unusable_error == 2013)
+    if (n->unusable_error == CR_SERVER_LOST)
         findings_add(f, any ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
                      "SHOW PROCESSLIST on every node: DDL, flow control (wsrep_flow_control_paused) or a "
                      "full disk on one "

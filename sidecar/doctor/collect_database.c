@@ -11,8 +11,6 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-#define ERROR_NO_ANSWER 2013 /* the connector's code for a lost connection */
-
 static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 {
     const struct doctor_node *stale = NULL;
@@ -111,7 +109,7 @@ static void query_lease(struct blocking *db, const struct config *c, struct doct
         d->freshness = freshness_read(db, lease, &d->row, c->timing.ttl_ns / LEASE_NS_PER_MS);
         blocking_members(db, false, lease, &d->members, &d->member_count, &error);
     } else if (r != BLOCKING_OK) {
-        d->lease_error = error.error ? error.error : ERROR_NO_ANSWER;
+        d->lease_error = error.error ? error.error : CR_SERVER_LOST;
         snprintf(d->lease_error_text, sizeof d->lease_error_text, "%s",
                  error.error ? error.text : "no answer in time");
     }

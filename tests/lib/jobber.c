@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <mysql.h>
+#include <mysqld_error.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -24,9 +25,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define WRITERS        2
-#define TICK_NS        10000000
-#define ERROR_DEADLOCK 1213
+#define WRITERS 2
+#define TICK_NS 10000000
 
 struct job {
     const char *socket, *lease, *epoch;
@@ -128,7 +128,7 @@ static bool one_job(struct job *j)
     }
     unsigned error = mysql_errno(j->connection);
 
-    log_job(j, error == ERROR_DEADLOCK ? "refused" : "unknown", error);
+    log_job(j, error == ER_LOCK_DEADLOCK ? "refused" : "unknown", error);
     return false;
 }
 

@@ -40,8 +40,8 @@ static void test_a_stall_drops_no_entry(void **state)
 {
     (void)state;
     assert_true(survives_an_hour_of(WORKER_ERROR_STALLED));
-    assert_true(survives_an_hour_of(ERROR_LOCK_WAIT));
-    assert_false(survives_an_hour_of(1213));
+    assert_true(survives_an_hour_of(ER_LOCK_WAIT_TIMEOUT));
+    assert_false(survives_an_hour_of(ER_LOCK_DEADLOCK));
 }
 
 int main(void)

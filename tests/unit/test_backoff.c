@@ -68,7 +68,7 @@ static bool tries(const struct worker_config *config, unsigned error)
 {
     struct worker_result result = {0};
     struct backoff_attempt attempt;
-    enum backoff_kind kind = error == 2026 ? BACKOFF_HANDSHAKE : BACKOFF_NONE;
+    enum backoff_kind kind = error == CR_SSL_CONNECTION_ERROR ? BACKOFF_HANDSHAKE : BACKOFF_NONE;
 
     if (!backoff_begin(config, now_ns, &attempt, &result)) {
         assert_int_equal(result.answer, LEASE_RESULT_REFUSED);
@@ -76,7 +76,7 @@ static bool tries(const struct worker_config *config, unsigned error)
         return false;
     }
     result = (struct worker_result){.error = error, .text = "the cause"};
-    backoff_end(config, now_ns, &attempt, error == 1045 ? BACKOFF_LOGIN : kind, &result);
+    backoff_end(config, now_ns, &attempt, error == ER_ACCESS_DENIED_ERROR ? BACKOFF_LOGIN : kind, &result);
     return true;
 }
 
@@ -96,17 +96,17 @@ static unsigned tries_within(unsigned seconds, unsigned error)
 static void test_failed_handshakes_stay_below_the_server_limit(void **state)
 {
     (void)state;
-    assert_in_range(tries_within(24 * HOUR_S, 2026), 36, 37);
-    assert_int_equal(tries_within(3 * HOUR_S, 2026), 3);
+    assert_in_range(tries_within(24 * HOUR_S, CR_SSL_CONNECTION_ERROR), 36, 37);
+    assert_int_equal(tries_within(3 * HOUR_S, CR_SSL_CONNECTION_ERROR), 3);
 }
 
 static void test_lost_connection_allows_one_try(void **state)
 {
     (void)state;
-    tries_within(2 * HOUR_S, 2026);
+    tries_within(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
     backoff_connection_lost(&sidecar);
-    assert_true(tries(&sidecar, 2002)); /* the server is still down */
-    assert_int_equal(tries_within(600, 2026), 1);
+    assert_true(tries(&sidecar, CR_CONNECTION_ERROR)); /* the server is still down */
+    assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
 }
 
 static void test_interrupted_try_costs_no_whole_pause(void **state)
@@ -115,21 +115,21 @@ static void test_interrupted_try_costs_no_whole_pause(void **state)
     struct backoff_attempt attempt;
     (void)state;
 
-    tries_within(2 * HOUR_S, 2026);
+    tries_within(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
     backoff_retry_now(directory);
     assert_true(backoff_begin(&command, now_ns, &attempt, &result));
-    assert_int_equal(tries_within(20, 2026), 0);
-    assert_int_equal(tries_within(600, 2026), 1);
+    assert_int_equal(tries_within(20, CR_SSL_CONNECTION_ERROR), 0);
+    assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
 }
 
 static void test_refused_login_pauses_only_the_sidecar(void **state)
 {
     (void)state;
-    tries_within(60, 1045);
-    assert_int_equal(tries_within(48, 1045), 6 + 1);
-    assert_false(tries(&sidecar, 1045));
+    tries_within(60, ER_ACCESS_DENIED_ERROR);
+    assert_int_equal(tries_within(48, ER_ACCESS_DENIED_ERROR), 6 + 1);
+    assert_false(tries(&sidecar, ER_ACCESS_DENIED_ERROR));
     replace(sidecar.password_file);
-    assert_true(tries(&sidecar, 1045));
+    assert_true(tries(&sidecar, ER_ACCESS_DENIED_ERROR));
     assert_true(tries(&command, 0));
     assert_true(tries(&sidecar, 0));
 }
@@ -137,19 +137,19 @@ static void test_refused_login_pauses_only_the_sidecar(void **state)
 static void test_reload_or_new_file_allows_one_try(void **state)
 {
     (void)state;
-    tries_within(HOUR_S, 2026);
+    tries_within(HOUR_S, CR_SSL_CONNECTION_ERROR);
     backoff_retry_now(directory);
-    assert_int_equal(tries_within(600, 2026), 1);
+    assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
     replace(sidecar.tls.ca);
-    assert_int_equal(tries_within(600, 2026), 1);
+    assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
     now_ns = LEASE_NS_PER_S; /* a reboot */
     assert_true(tries(&sidecar, 0));
-    assert_int_equal(tries_within(3, 2026), 3);
+    assert_int_equal(tries_within(3, CR_SSL_CONNECTION_ERROR), 3);
 }
 
 static void test_concurrent_failures_count_once(void **state)
 {
-    struct worker_result result = {.error = 2026, .text = "the cause"};
+    struct worker_result result = {.error = CR_SSL_CONNECTION_ERROR, .text = "the cause"};
     struct backoff_attempt attempts[6];
     (void)state;
 
@@ -160,14 +160,14 @@ static void test_concurrent_failures_count_once(void **state)
     now_ns += 250 * LEASE_NS_PER_MS;
     assert_true(backoff_begin(&sidecar, now_ns, &attempts[0], &result));
     now_ns--;
-    assert_false(tries(&sidecar, 2026));
+    assert_false(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
 }
 
 static void test_stopped_server_causes_no_pause(void **state)
 {
     (void)state;
-    assert_true(tries(&sidecar, 2026));
-    assert_int_equal(tries_within(120, 2002), 120 + 2);
+    assert_true(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
+    assert_int_equal(tries_within(120, CR_CONNECTION_ERROR), 120 + 2);
     assert_true(tries(&sidecar, 0));
 }
 
@@ -177,16 +177,16 @@ static void test_damaged_or_linked_record_is_ignored(void **state)
     size_t length;
     (void)state;
 
-    assert_true(tries(&sidecar, 2026));
+    assert_true(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
     glob_t found = find("backoff.");
     const char *record = found.gl_pathv[0];
 
     replace(record);
-    assert_true(tries(&sidecar, 2026));
+    assert_true(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
     for (int hard = 0; hard < 2; hard++) {
         assert_int_equal(unlink(record), 0);
         assert_int_equal((hard ? link : symlink)(sidecar.password_file, record), 0);
-        assert_true(tries(&sidecar, 2026));
+        assert_true(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
         assert_int_equal(fsio_read(sidecar.password_file, text, sizeof text, &length), 0);
         assert_string_equal(text, "x");
     }

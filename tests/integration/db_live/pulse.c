@@ -95,13 +95,13 @@ static void test_survey_does_not_wait_for_a_lock(void **state)
     unsigned refusal = error.error;
 
     exec_expect(donor, "UNLOCK TABLES", 0);
-    assert_int_equal(refusal, 1205);
+    assert_int_equal(refusal, ER_LOCK_WAIT_TIMEOUT);
     assert_in_range(waited_ns, 0, 3 * LEASE_NS_PER_S);
 }
 
 static void test_claim_that_ignores_the_mark_is_refused(void **state)
 {
-    exec_expect(*state, SET_ROW("nonce = 'b'"), 4025);
+    exec_expect(*state, SET_ROW("nonce = 'b'"), ER_CONSTRAINT_FAILED);
     exec_expect(*state, SET_ROW("nonce = 'b', mark = NULL"), 0);
 }
 

@@ -181,7 +181,7 @@ static void refuse_init(void)
     exec_expect(root, "DROP VIEW galera_lease.alarms", 0);
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_NOT_REPLICATED);
     assert_non_null(strstr(error.text, "binlog_ignore_db or binlog_do_db"));
-    exec_expect(root, "SELECT 1 FROM galera_lease.alarms", 1146);
+    exec_expect(root, "SELECT 1 FROM galera_lease.alarms", ER_NO_SUCH_TABLE);
     assert_true(count("lease") == leases && count("schema_lock") == locks);
     plan.standalone = true; /* nobody else is there */
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_OK);

@@ -151,21 +151,21 @@ static void test_guard_refuses_an_old_epoch(void **state)
     (void)state;
 
     struct blocking *db = open_as("root", NULL, true, &error);
-    exec_expect(db, "CALL galera_lease.guard('cmon', 43)", 1644); /* outside a transaction */
+    exec_expect(db, "CALL galera_lease.guard('cmon', 43)", ER_SIGNAL_EXCEPTION); /* outside a transaction */
     exec_expect(db, "START TRANSACTION", 0);
     exec_expect(db, "CALL galera_lease.guard('cmon', 43)", 0);
     exec_expect(db, "COMMIT", 0);
     exec_expect(db, "START TRANSACTION", 0);
-    exec_expect(db, "CALL galera_lease.guard('cmon', 42)", 1452); /* an old epoch */
-    exec_expect(db, "CALL galera_lease.guard('cmon', NULL)", 1644);
+    exec_expect(db, "CALL galera_lease.guard('cmon', 42)", ER_NO_REFERENCED_ROW_2); /* an old epoch */
+    exec_expect(db, "CALL galera_lease.guard('cmon', NULL)", ER_SIGNAL_EXCEPTION);
     exec_expect(db, "SET foreign_key_checks = 0", 0);
-    exec_expect(db, "CALL galera_lease.guard('cmon', 42)", 1644);
+    exec_expect(db, "CALL galera_lease.guard('cmon', 42)", ER_SIGNAL_EXCEPTION);
     exec_expect(db, "ROLLBACK", 0);
     /* lowering the row by hand does not open an old epoch again */
     exec_expect(db, "SET foreign_key_checks = 1", 0);
     exec_expect(db, "UPDATE galera_lease.lease SET epoch = 41", 0);
     exec_expect(db, "START TRANSACTION", 0);
-    exec_expect(db, "CALL galera_lease.guard('cmon', 41)", 1452);
+    exec_expect(db, "CALL galera_lease.guard('cmon', 41)", ER_NO_REFERENCED_ROW_2);
     exec_expect(db, "ROLLBACK", 0);
     exec_expect(db, "UPDATE galera_lease.lease SET epoch = 43", 0);
     struct table *table = NULL;
@@ -193,7 +193,7 @@ static void test_refused_history_blocks_no_heartbeat(void **state)
     assert_int_equal(client_event(client, &event), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.kind == CLIENT_EVENT && answers.last.answer == LEASE_RESULT_REFUSED);
-    assert_int_equal(answers.last.error, 1146);
+    assert_int_equal(answers.last.error, ER_NO_SUCH_TABLE);
     exec_expect(db, "RENAME TABLE galera_lease.event_away TO galera_lease.event", 0);
 
     /* A lock is temporary: the event is retried, and the heartbeat does not wait for it. */

@@ -17,7 +17,7 @@ static void test_init_is_repeatable(void **state)
 
     /* before: an unknown schema is refused as such */
     assert_null(open_as("root", NULL, true, &error));
-    assert_int_equal(error.error, 1146);
+    assert_int_equal(error.error, ER_NO_SUCH_TABLE);
     for (int i = 0; i < 2; i++) { /* twice: the second changes nothing */
         struct blocking *db = open_as("root", NULL, false, &error);
         assert_non_null(db);
@@ -38,7 +38,7 @@ static void test_init_is_repeatable(void **state)
     assert_false(found);
     blocking_close(db);
     assert_null(open_as("sc", "wrong", true, &error));
-    assert_int_equal(error.error, 1045);
+    assert_int_equal(error.error, ER_ACCESS_DENIED_ERROR);
     assert_int_equal(error.answer, LEASE_RESULT_REFUSED);
 }
 
@@ -63,20 +63,21 @@ static void test_roles_have_no_extra_privileges(void **state)
     (void)state;
 
     struct blocking *db = open_as("sc", "it's\\secret", true, &error);
-    exec_expect(db, "UPDATE galera_lease.epoch SET epoch = 9", 1142);
-    exec_expect(db, "INSERT INTO galera_lease.epoch VALUES ('x', 1)", 1142);
-    exec_expect(db, "DELETE FROM galera_lease.epoch", 1142);
-    exec_expect(db, "DELETE FROM galera_lease.lease", 1142);
-    exec_expect(db, "INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)", 1142);
-    exec_expect(db, "UPDATE galera_lease.lease SET name = 'x'", 1143);
-    exec_expect(db, "DELETE FROM galera_lease.request", 1142);
-    exec_expect(db, "INSERT INTO galera_lease.guard VALUES ('1', 'cmon', 0)", 1142);
-    exec_expect(db, "CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", 1142);
+    exec_expect(db, "UPDATE galera_lease.epoch SET epoch = 9", ER_TABLEACCESS_DENIED_ERROR);
+    exec_expect(db, "INSERT INTO galera_lease.epoch VALUES ('x', 1)", ER_TABLEACCESS_DENIED_ERROR);
+    exec_expect(db, "DELETE FROM galera_lease.epoch", ER_TABLEACCESS_DENIED_ERROR);
+    exec_expect(db, "DELETE FROM galera_lease.lease", ER_TABLEACCESS_DENIED_ERROR);
+    exec_expect(db, "INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)",
+                ER_TABLEACCESS_DENIED_ERROR);
+    exec_expect(db, "UPDATE galera_lease.lease SET name = 'x'", ER_COLUMNACCESS_DENIED_ERROR);
+    exec_expect(db, "DELETE FROM galera_lease.request", ER_TABLEACCESS_DENIED_ERROR);
+    exec_expect(db, "INSERT INTO galera_lease.guard VALUES ('1', 'cmon', 0)", ER_TABLEACCESS_DENIED_ERROR);
+    exec_expect(db, "CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", ER_TABLEACCESS_DENIED_ERROR);
     blocking_close(db);
     db = open_as("rd", "r", true, &error);
     assert_non_null(db);
-    exec_expect(db, "CALL galera_lease.step_down('cmon', '')", 1370);
-    exec_expect(db, "UPDATE galera_lease.member SET heartbeat = 0", 1142);
+    exec_expect(db, "CALL galera_lease.step_down('cmon', '')", ER_PROCACCESS_DENIED_ERROR);
+    exec_expect(db, "UPDATE galera_lease.member SET heartbeat = 0", ER_TABLEACCESS_DENIED_ERROR);
     blocking_close(db);
 }
 
@@ -174,7 +175,7 @@ static void test_init_without_super_changes_nothing(void **state)
     assert_non_null(dba);
     assert_int_equal(schema_apply(dba, &plan, step, &error), SCHEMA_PRIVILEGES);
     assert_string_equal(step, "SUPER");
-    exec_expect(root, "SELECT 1 FROM galera_lease.alarms", 1146);
+    exec_expect(root, "SELECT 1 FROM galera_lease.alarms", ER_NO_SUCH_TABLE);
     exec_expect(root, "SET GLOBAL log_bin_trust_function_creators = 1", 0);
     assert_int_equal(schema_apply(dba, &plan, step, &error), SCHEMA_OK);
     exec_expect(root, "SET GLOBAL log_bin_trust_function_creators = 0", 0);

@@ -85,7 +85,7 @@ static void test_account_limit_is_reported_with_advice(void **state)
     struct client *client = client_open(&answers, 1);
     struct lease_row row = read_row(client, &answers);
 
-    for (uint64_t i = 0; i < 4 && answers.last.error != 1226; i++) {
+    for (uint64_t i = 0; i < 4 && answers.last.error != ER_USER_LIMIT_REACHED; i++) {
         struct lease_row held = wanted_row(&row.version, row.version.epoch + 1, (uint8_t)(10 + i));
 
         write_row(client, &answers, LEASE_WRITE_ACQUIRE, &row.version, &held);

@@ -168,7 +168,7 @@ FAULT(new_schema, facts.nodes[1].server.schema = SCHEMA_VERSION + 1)
 FAULT(myisam, strcpy(facts.database.tables[1].engine, "MyISAM"))
 FAULT(no_key, facts.database.tables[1].primary_key = false)
 FAULT(no_lease, facts.database.lease_found = false)
-FAULT(no_owner, facts.database.lease_found = false; facts.database.lease_error = 1449;
+FAULT(no_owner, facts.database.lease_found = false; facts.database.lease_error = ER_NO_SUCH_USER;
       strcpy(facts.database.lease_error_text, "The user specified as a definer does not exist"))
 FAULT(tables_silent, facts.database.tables_read = false; facts.database.table_count = 0)
 FAULT(nothing_accepted, facts.database.cluster_recorded = false)

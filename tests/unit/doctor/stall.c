@@ -28,7 +28,7 @@ static void test_stall_with_pulses_is_one_warning(void **state)
 {
     (void)state;
     stall(EVIDENCE_PULSE);
-    facts.nodes[0].unusable_error = 2013;
+    facts.nodes[0].unusable_error = CR_SERVER_LOST;
     strcpy(facts.host.unhealthy, "no answer");
     assert_int_equal(level_of("writes are stalled; node1 keeps leading"), FINDING_WARN);
     assert_int_equal(findings.counts[FINDING_WARN] + findings.counts[FINDING_FAIL], 1);
@@ -91,7 +91,7 @@ static void test_missing_protection_keeps_the_exit_code(void **state)
     strcpy(members[1].role, "ended");
     assert_unprotected("last heartbeat", "forget --member node2");
     facts.nodes[1].pulse_refused = true;
-    facts.nodes[1].pulse_error = 1142;
+    facts.nodes[1].pulse_error = ER_TABLEACCESS_DENIED_ERROR;
     assert_unprotected("refuses pulses", "galera-lease init");
     facts.database.freshness.evidence = EVIDENCE_RENEWAL;
     assert_unprotected("not ready to pulse", "leader's host");
