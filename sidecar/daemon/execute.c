@@ -16,7 +16,7 @@ static void answer_refused(struct node *n, uint32_t op, bool is_write)
         e.read.op = op;
         e.read.result = LEASE_RESULT_REFUSED;
     }
-    node_queue(n, &e);
+    event_queue_push(&n->events, &e);
 }
 
 static void save_record(struct node *n, const struct lease_command *c)
@@ -33,7 +33,7 @@ static void save_record(struct node *n, const struct lease_command *c)
     if (c->save.deadline_ns > n->clocks.fast_ns)
         r.remaining_ns = c->save.deadline_ns - n->clocks.fast_ns;
     if (saver_submit(n->saver, c->save.id, &r, c->save.durable) < 0 && c->save.durable)
-        node_queue(n, &e);
+        event_queue_push(&n->events, &e);
 }
 
 static void perform(struct node *n, const struct lease_command *c)

@@ -55,10 +55,16 @@ int guardian_init(struct node *n)
     return 0;
 }
 
+static void queue_event(struct node *n, enum lease_guardian_event kind, uint64_t epoch)
+{
+    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = kind, .epoch = epoch}};
+
+    event_queue_push(&n->events, &e);
+}
+
 static void on_guardian_end(void *userdata)
 {
     struct node *n = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_DOWN}};
 
     loop_unwatch(n->loop, n->guardian.process.pidfd);
     int status = guardian_process_reap(&n->guardian.process);
@@ -70,7 +76,7 @@ static void on_guardian_end(void *userdata)
                   "The guardian ended and is restarted. Until then only the sidecar can stop the controller. "
                   "If it dies repeatedly, the lease is released",
                   NULL, "lease=%s status=\"%s\"", n->config->name, strchr(n->errors.last, ':') + 2);
-    node_feed(n, &e);
+    queue_event(n, LEASE_GUARDIAN_DOWN, 0);
     if (clocks_boot_ns() - n->guardian.started_ns > GUARDIAN_RETRY_NS)
         guardian_start(n);
     else
@@ -80,7 +86,6 @@ static void on_guardian_end(void *userdata)
 void guardian_start(void *userdata)
 {
     struct node *n = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_UP}};
     int r = guardian_process_start(&n->guardian.process);
 
     n->guardian.started_ns = clocks_boot_ns();
@@ -98,7 +103,7 @@ void guardian_start(void *userdata)
         loop_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
         return;
     }
-    node_feed(n, &e);
+    queue_event(n, LEASE_GUARDIAN_UP, 0);
 }
 
 static void log_watchdog_state(struct node *n)
@@ -123,27 +128,27 @@ static void log_watchdog_state(struct node *n)
                  c->watchdog_device, guardian_watchdog_armed(n) ? "yes" : "no");
 }
 
-void guardian_on_report(void *userdata)
+bool guardian_read_report(struct node *n)
 {
-    struct node *n = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
-    uint64_t count, epoch;
+    uint64_t count;
 
     if (read(n->guardian.process.notify_fd, &count, sizeof count) < 0)
-        return;
+        return false;
     log_watchdog_state(n);
-    monitors_watchdog(n);
-    if (!page_fencing(n->guardian.page))
-        return;
-    if (!n->lease.guardian.fencing) {
-        e.guardian.kind = LEASE_GUARDIAN_FENCING;
-        node_feed(n, &e);
-    }
-    if (page_stopped(n->guardian.page, &epoch)) {
-        e.guardian.kind = LEASE_GUARDIAN_STOPPED;
-        e.guardian.epoch = epoch;
-        node_feed(n, &e);
-    }
+    return true;
+}
+
+void guardian_queue_fencing(struct node *n)
+{
+    queue_event(n, LEASE_GUARDIAN_FENCING, 0);
+}
+
+void guardian_queue_stopped(struct node *n)
+{
+    uint64_t epoch;
+
+    if (page_stopped(n->guardian.page, &epoch))
+        queue_event(n, LEASE_GUARDIAN_STOPPED, epoch);
 }
 
 /* Fitness counts in elections only. A leader that has lost a required watchdog steps down. */
@@ -157,7 +162,7 @@ static void leave_without_watchdog(struct node *n)
         return;
     log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,
                 "lease=%s device=%s", n->config->name, n->config->watchdog_device);
-    node_feed(n, &e);
+    event_queue_push(&n->events, &e);
 }
 
 /* For how many ticks (seconds) the guardian may show no progress. Includes a margin for a busy host. */
@@ -194,18 +199,11 @@ void guardian_tick(struct node *n)
 
 /* ---------------------------------------------------------------- the core's commands */
 
-static void queue_guardian_event(struct node *n, enum lease_guardian_event news)
-{
-    struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = news}};
-
-    node_queue(n, &e);
-}
-
 void guardian_arm(struct node *n, const struct lease_command *c)
 {
     n->guardian.deadline_ns = c->guard.deadline_ns;
     if (page_arm(n->guardian.page, c->guard.epoch, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
-        queue_guardian_event(n, LEASE_GUARDIAN_FENCING);
+        guardian_queue_fencing(n);
     guardian_process_wake(&n->guardian.process);
 }
 
@@ -215,7 +213,7 @@ void guardian_extend(struct node *n, const struct lease_command *c)
 
     n->guardian.deadline_ns = c->guard.deadline_ns;
     if (page_extend(n->guardian.page, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
-        queue_guardian_event(n, LEASE_GUARDIAN_FENCING);
+        guardian_queue_fencing(n);
     if (earlier)
         guardian_process_wake(&n->guardian.process); /* it sleeps until the old deadline */
 }
@@ -223,7 +221,7 @@ void guardian_extend(struct node *n, const struct lease_command *c)
 void guardian_disarm(struct node *n)
 {
     if (page_disarm(n->guardian.page) == PAGE_FENCING)
-        queue_guardian_event(n, LEASE_GUARDIAN_FENCING);
+        guardian_queue_fencing(n);
     guardian_process_wake(&n->guardian.process);
 }
 

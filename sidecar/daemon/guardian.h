@@ -25,9 +25,13 @@ void guardian_extend(struct node *node, const struct lease_command *command);
 void guardian_disarm(struct node *node);
 void guardian_fence(struct node *node, uint64_t epoch);
 
-/* Callbacks of the loop. A start that fails is retried. */
-void guardian_start(void *node);
-void guardian_on_report(void *node);
+void guardian_start(void *node); /* a start that fails is retried */
+
+/* Call when the guardian's descriptor is readable. False: there was no report. */
+bool guardian_read_report(struct node *node);
+void guardian_queue_fencing(struct node *node);
+void guardian_queue_stopped(struct node *node); /* only if the page says so */
+
 /*
  * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader
  * without its required watchdog steps down.

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controller/process.h"
 #include "daemon/node.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -66,7 +65,7 @@ static const char *path_of(const struct node *n, enum lease_hook hook)
 /* From now on a fence finds the processes of this promote, and no older processes. */
 static void prepare_promote(struct node *n)
 {
-    controller_forget(&n->controller);
+    controller_watch_reset(n);
     page_clear_promotes(n->guardian.page);
     crash_cleanup_mark_promote(n);
 }
@@ -117,15 +116,6 @@ static enum lease_hook_result result_of(enum hook_outcome outcome)
                                      : LEASE_HOOK_FAILED;
 }
 
-void hooks_note_exit(const struct node *n)
-{
-    char text[64];
-
-    if (n->lease.role == LEASE_LEADER && !page_fencing(n->guardian.page) &&
-        process_exit_text(n->config->run_dir, text, sizeof text))
-        controller_record_exit(n->config->run_dir, atomic_load(&n->guardian.page->epoch), text);
-}
-
 static void hook_ended(struct node *n, enum hook_outcome outcome)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = n->hooks.id}};
@@ -134,7 +124,7 @@ static void hook_ended(struct node *n, enum hook_outcome outcome)
     counters_hook_ended(&n->counters, counted_as(n->hooks.kind),
                         outcome != HOOK_OK && outcome != HOOK_STOPPED, clocks_boot_ns());
     if (n->hooks.kind == LEASE_HOOK_PROMOTE) {
-        controller_take(&n->controller, &n->hooks.run);
+        controller_watch_take(n, &n->hooks.run);
         crash_cleanup_unmark_promote(n);
     }
     if (n->hooks.kind == LEASE_HOOK_CHECK)
@@ -142,7 +132,7 @@ static void hook_ended(struct node *n, enum hook_outcome outcome)
     e.hook.result = result_of(outcome);
     hook_deinit(&n->hooks.run);
     n->hooks.id = 0;
-    node_feed(n, &e);
+    event_queue_push(&n->events, &e);
 }
 
 /*
@@ -156,7 +146,7 @@ static void kill_leftovers(void *userdata)
 
     if (!n->hooks.killing_leftovers)
         return;
-    struct controller_ref ref = controller_ref_of(&n->controller);
+    struct controller_ref ref = controller_watch_ref(n);
 
     n->hooks.killing_leftovers = !controller_confirm_stop(&ref);
     if (!n->hooks.killing_leftovers) {
@@ -179,7 +169,7 @@ static void on_hook_ready(void *userdata)
     if (outcome == HOOK_RUNNING) {
         watch_hook(n);
     } else if (outcome == HOOK_STOPPED) {
-        hooks_note_exit(n);
+        controller_watch_record_exit(n);
         n->hooks.killing_leftovers = true;
         kill_leftovers(n);
     } else {
@@ -252,7 +242,7 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
                   "lease=%s hook=%s path=%s launcher=%s error=%s", n->config->name, hook_kind_name(spec.kind),
                   spec.path, spec.launcher,
                   log_quote(start_error_text(&n->hooks.run, r, why), quoted, sizeof quoted));
-        node_feed(n, &e);
+        event_queue_push(&n->events, &e);
         return;
     }
     n->hooks.id = c->hook.id;
@@ -305,12 +295,12 @@ static void on_quick_check(void *userdata)
         return; /* too late: the check was cancelled */
     n->hooks.quick_check_running = false;
     n->hooks.id = 0;
-    if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_lives(&n->controller))) {
+    if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_watch_may_run(n))) {
         struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = result_of(outcome)}};
 
         counters_hook_ended(&n->counters, COUNTERS_CHECK, false, clocks_boot_ns());
         n->hooks.check_code = 0;
-        node_feed(n, &e);
+        event_queue_push(&n->events, &e);
         return;
     }
     clocks_sample(&n->clocks);

@@ -32,8 +32,5 @@ int hooks_init(struct node *node); /* 0 or -errno */
 void hooks_start(struct node *node, const struct lease_command *command);
 void hooks_kill(struct node *node, uint32_t id);
 
-/* The processes of the promote hook have ended. Records how, unless we stopped them. */
-void hooks_note_exit(const struct node *node);
-
 /* Follows the core when a write stall pauses the promote hook's budget (R15). */
 void hooks_after_step(struct node *n);

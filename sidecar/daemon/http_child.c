@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -22,6 +23,7 @@
 #include "util/compat.h"
 #include "util/fsio.h"
 #include "util/log.h"
+#include "util/parse.h"
 
 #define REPORTS_MAX  1000 /* in a tick; more than the socket collects while the loop hangs */
 #define OUTCOMES_MAX 4    /* in a tick */
@@ -60,7 +62,7 @@ static void on_outcome(struct node *n, int error)
     h->outcome = error;
     if (error == 0 && !h->serves) {
         h->serves = true;
-        members_send_heartbeat(n); /* it has the port */
+        n->heartbeat_due = true; /* it has the port */
     }
 }
 
@@ -317,4 +319,14 @@ void http_child_end(struct node *n)
     poll(&(struct pollfd){.fd = h->pidfd, .events = POLLIN}, 1, END_MS);
     waitpid(h->pid, NULL, WNOHANG);
     schedule_restart(n);
+}
+
+uint16_t http_child_port(const struct node *n)
+{
+    struct sockaddr_storage address;
+    socklen_t size;
+
+    if (!n->http_child.serves || parse_socket_address(n->config->http_listen, &address, &size) < 0)
+        return 0;
+    return ntohs(((struct sockaddr_in *)&address)->sin_port); /* in the same place for both families */
 }

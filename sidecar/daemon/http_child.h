@@ -33,3 +33,6 @@ struct http_child {
 void http_child_init(struct node *node); /* makes the board */
 void http_child_tick(struct node *node); /* once a second, after a view is posted */
 void http_child_end(struct node *node);
+
+/* For the member table; 0: none. */
+uint16_t http_child_port(const struct node *node);

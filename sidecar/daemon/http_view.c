@@ -94,18 +94,17 @@ void http_view_step(struct node *n)
     post(n);
 }
 
-void http_view_answer(struct node *n, const struct client_answer *a)
+bool http_view_answer(struct node *n, const struct client_answer *a)
 {
     bool heard = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH ||
                  a->answer == LEASE_RESULT_NO_ROW;
 
     if (!wanted(n) || !heard)
-        return;
+        return false;
     clocks_sample(&n->clocks);
     n->http_view.answered_fast_ns = n->clocks.fast_ns;
     /* A new leader shows up with its next heartbeat. Read now, so that clients need not wait for ours too. */
-    if (n->lease.role == LEASE_FOLLOWER && n->http_view.view.row_held && !n->http_view.view.holder_leads)
-        members_read(n);
+    return n->lease.role == LEASE_FOLLOWER && n->http_view.view.row_held && !n->http_view.view.holder_leads;
 }
 
 void http_view_status(struct node *n, const char *text)
@@ -189,14 +188,4 @@ void http_view_tick(struct node *n)
     clocks_sample(&n->clocks);
     http_view_step(n);
     http_child_tick(n);
-}
-
-uint16_t http_view_port(const struct node *n)
-{
-    struct sockaddr_storage address;
-    socklen_t size;
-
-    if (!n->http_child.serves || parse_socket_address(n->config->http_listen, &address, &size) < 0)
-        return 0;
-    return ntohs(((struct sockaddr_in *)&address)->sin_port); /* in the same place for both families */
 }

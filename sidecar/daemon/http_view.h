@@ -20,9 +20,6 @@ struct http_view {
 /* Without http_listen all of these do nothing. */
 void http_view_start(struct node *node);
 void http_view_step(struct node *node);
-void http_view_answer(struct node *node, const struct client_answer *answer); /* of a lease statement */
+bool http_view_answer(struct node *node, const struct client_answer *answer); /* of a lease statement */
 void http_view_status(struct node *node, const char *text);
 void http_view_tick(struct node *node); /* once a second */
-
-/* For the member table; 0: none. */
-uint16_t http_view_port(const struct node *node);

@@ -14,7 +14,7 @@ void members_send_heartbeat(struct node *n)
                                     .epoch_seen = n->lease.epoch_seen,
                                     .priority = lease_effective_priority(&n->lease),
                                     .port = (uint16_t)n->config->controller_port,
-                                    .http_port = http_view_port(n),
+                                    .http_port = http_child_port(n),
                                     .take_over = right == LEASE_HEARTBEAT_OVERWRITE && !ended,
                                     .ended = ended,
                                     .address = n->config->address,
@@ -25,6 +25,7 @@ void members_send_heartbeat(struct node *n)
                                     .digest = n->monitors.digest,
                                     .sidecar = build_version};
 
+    n->heartbeat_due = false;
     n->members.priority = beat.priority;
     if (n->client && right != LEASE_HEARTBEAT_WAIT)
         client_heartbeat(n->client, &beat);
@@ -41,33 +42,24 @@ void members_read(struct node *n)
                    n->members.read_causally || lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_WAIT);
 }
 
-void members_on_answer(struct node *n, const struct client_answer *a)
+bool members_on_answer(struct node *n, const struct client_answer *a)
 {
-    struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
-                            .members = {.list = a->members, .count = a->member_count}};
+    struct members *m = &n->members;
 
-    if (a->answer != LEASE_RESULT_OK)
-        return;
-    n->members.read_causally = a->foreign_incarnation;
+    m->read_causally = a->foreign_incarnation;
     if (a->foreign_incarnation && !a->causal) {
         members_read(n);
-        return;
+        return false;
     }
     if (a->duplicate_address)
-        snprintf(n->members.duplicate_address, sizeof n->members.duplicate_address, "%s",
-                 a->duplicate_address);
+        snprintf(m->duplicate_address, sizeof m->duplicate_address, "%s", a->duplicate_address);
     monitors_set_drift(n, a->drift);
-    enum lease_heartbeat_mode before = lease_heartbeat_mode(&n->lease);
-
-    node_feed(n, &e);
-    if (lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE && before != LEASE_HEARTBEAT_OVERWRITE)
-        members_send_heartbeat(n); /* so that the others see us at once */
-    requests_query_unfinished(n);
+    return true;
 }
 
 /* A switchover to a member with priority 0 is refused, so a change must not wait for the next heartbeat. */
 void members_after_step(struct node *n)
 {
     if (!n->lease.exited && lease_effective_priority(&n->lease) != n->members.priority)
-        members_send_heartbeat(n);
+        n->heartbeat_due = true;
 }

@@ -93,9 +93,9 @@ static void report_fitness(struct node *n)
     struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = is_fit(n)}};
 
     n->monitors.reported_fit = e.fitness.fit;
-    node_feed(n, &e);
-    members_send_heartbeat(n); /* fitness affects the ranking */
-    status_write(n);
+    event_queue_push(&n->events, &e);
+    n->heartbeat_due = true; /* fitness affects the ranking */
+    n->status_due = true;
 }
 
 void monitors_check_endpoint(struct node *n)
@@ -127,7 +127,7 @@ void monitors_check_endpoint(struct node *n)
     report_fitness(n);
 }
 
-void monitors_watchdog(struct node *n)
+void monitors_check_watchdog(struct node *n)
 {
     bool watchdog_missing = config_needs_watchdog(n->config) && guardian_watchdog_fault(n) != NULL;
 
@@ -317,9 +317,9 @@ static void on_health(void *userdata)
         log_warning("health", "The check of health_url failed", NULL,
                     "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", n->config->name,
                     n->config->member, result.tag, log_quote(result.text, quoted, sizeof quoted));
-    node_feed(n, &e);
+    event_queue_push(&n->events, &e);
     if (changed)
-        status_write(n);
+        n->status_due = true;
 }
 
 void monitors_after_step(struct node *n)
@@ -376,7 +376,7 @@ static void on_files(void *userdata)
     memcpy(m->digest, result.text, sizeof m->digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
              n->config->name, n->config->member, m->digest);
-    members_send_heartbeat(n); /* drift affects the ranking */
+    n->heartbeat_due = true; /* drift affects the ranking */
 }
 
 void monitors_set_drift(struct node *n, const char *drift)

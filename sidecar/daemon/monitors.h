@@ -58,7 +58,7 @@ void monitors_check_endpoint(struct node *node);
 void monitors_on_save_error(struct node *node);
 
 /* Call after the guardian has reported the state of the watchdog. */
-void monitors_watchdog(struct node *node);
+void monitors_check_watchdog(struct node *node);
 
 /* Why this member cannot be elected: one sentence. */
 void monitors_unfit_reason(const struct node *node, char *buf, size_t size);

@@ -8,7 +8,6 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "controller/process.h"
 #include "db/worker.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -18,13 +17,6 @@
 #define STOP_EXTRA_US UINT64_C(10000000) /* for bookkeeping, and a busy host */
 
 static void on_wake(void *userdata);
-
-void node_queue(struct node *n, const struct lease_event *event)
-{
-    if (n->queued == NODE_QUEUE) /* cannot happen: the core handles one statement at a time */
-        lease_assert_failed("n->queued < NODE_QUEUE", __FILE__, __LINE__); /* never drop an event */
-    n->queue[n->queued++] = *event;
-}
 
 /* R1, R7: subtracts the time since the state file was read. The process may have stalled for any time. */
 static void subtract_elapsed(const struct node *n, struct lease_saved_state *memory)
@@ -72,32 +64,42 @@ static void set_wake(struct node *n)
     loop_timer(n->loop, NODE_TIMER_WAKE, delay, on_wake, n);
 }
 
-void node_feed(struct node *n, struct lease_event *event)
+/* Steps the core until no event is left. Events after the core's exit are dropped. */
+static void run_steps(void *userdata)
 {
-    node_queue(n, event);
-    if (n->stepping || n->lease.exited)
-        return;
-    n->stepping = true;
-    while (n->queued > 0 && !n->lease.exited) {
-        struct lease_event next = n->queue[0];
+    struct node *n = userdata;
+    struct lease_event event;
 
-        memmove(n->queue, n->queue + 1, --n->queued * sizeof next);
-        step(n, &next);
+    while (event_queue_pop(&n->events, &event)) {
+        if (n->lease.exited)
+            continue;
+        step(n, &event);
+        if (n->events.count > 0 && !n->lease.exited)
+            continue;
+        hooks_after_step(n);
+        monitors_after_step(n);
+        members_after_step(n);
+        unit_watch_after_step(n);
+        stall_status_after_step(n);
+        set_wake(n);
     }
-    n->stepping = false;
-    hooks_after_step(n);
-    monitors_after_step(n);
-    members_after_step(n);
-    unit_watch_after_step(n);
-    stall_status_after_step(n);
-    set_wake(n);
+    if (n->heartbeat_due)
+        members_send_heartbeat(n);
+    if (n->status_due)
+        status_write(n);
+}
+
+static void feed(struct node *n, const struct lease_event *event)
+{
+    event_queue_push(&n->events, event);
+    run_steps(n);
 }
 
 static void on_wake(void *userdata)
 {
     struct lease_event e = {.type = LEASE_EVENT_TICK};
 
-    node_feed(userdata, &e);
+    feed(userdata, &e);
 }
 
 /* Asks systemd for more time: the controller's stop may take longer than the sidecar's unit allows. */
@@ -123,7 +125,7 @@ static void on_signal(void *userdata, int signal)
     if (!n->exiting)
         notify_stopping(n);
     n->exiting = true;
-    node_feed(n, &e);
+    feed(n, &e);
 }
 
 static void on_saved(void *userdata)
@@ -146,7 +148,7 @@ static void on_saved(void *userdata)
         }
         e.saved.id = id;
         e.saved.ok = error >= 0;
-        node_feed(n, &e);
+        feed(n, &e);
     }
 }
 
@@ -170,7 +172,7 @@ static void check_schema(struct node *n, const struct client_answer *a)
               "Install the galera-lease that made the schema, on every host",
               "lease=%s endpoint=%s what=\"%s\"", n->config->name, a->endpoint ? a->endpoint : "-",
               a->text ? a->text : "");
-    node_feed(n, &e);
+    feed(n, &e);
 }
 
 /* A probe's error says nothing about the lease connection. check explains why a node refuses. */
@@ -187,7 +189,24 @@ static void on_probe(struct node *n, const struct client_answer *a)
     if (a->error)
         log_debug("probe", "A node refuses pulses", NULL, "lease=%s endpoint=%s error=%u", n->config->name,
                   a->endpoint, a->error);
-    node_feed(n, &e);
+    feed(n, &e);
+}
+
+/* The member list is valid only during the client's callback, so the core steps here. */
+static void on_members(struct node *n, const struct client_answer *a)
+{
+    struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
+                            .members = {.list = a->members, .count = a->member_count}};
+    bool overwrote = lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE;
+
+    if (members_on_answer(n, a)) {
+        feed(n, &e);
+        if (!overwrote && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE)
+            members_send_heartbeat(n); /* so that the others see us at once */
+        requests_query_unfinished(n);
+    }
+    stall_status_on_members(n);
+    http_view_step(n);
 }
 
 static void on_answer(const struct client_answer *a, void *userdata)
@@ -199,8 +218,8 @@ static void on_answer(const struct client_answer *a, void *userdata)
         errors_on_answer(n, a);
         check_schema(n, a);
     }
-    if (a->kind == CLIENT_READ || a->kind == CLIENT_WRITE)
-        http_view_answer(n, a);
+    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && http_view_answer(n, a))
+        members_read(n);
     switch (a->kind) {
     case CLIENT_READ:
         e.type = LEASE_EVENT_READ;
@@ -210,7 +229,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
         e.read.instance = a->instance;
         e.read.instance_up_ns = a->instance_up_ns;
         e.read.row = a->row;
-        node_feed(n, &e);
+        feed(n, &e);
         break;
     case CLIENT_WRITE:
         e.type = LEASE_EVENT_WRITE;
@@ -218,11 +237,14 @@ static void on_answer(const struct client_answer *a, void *userdata)
         e.write.result = a->answer;
         e.write.denied = a->denied;
         counters_write_answered(&n->counters, a->answer, clocks_boot_ns());
-        node_feed(n, &e);
+        feed(n, &e);
         requests_on_renewal(n, a);
         break;
     case CLIENT_PROBE: on_probe(n, a); break;
-    case CLIENT_MEMBERS: members_on_answer(n, a); break;
+    case CLIENT_MEMBERS:
+        if (a->answer == LEASE_RESULT_OK)
+            on_members(n, a);
+        break;
     case CLIENT_HISTORY: break;
     case CLIENT_CRASH_LOOP: crashes_on_answer(n, a); break;
     case CLIENT_REQUESTS:
@@ -240,6 +262,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_HEARTBEAT:
     case CLIENT_ABANDON: break;
     }
+    run_steps(n); /* one dispatch may bring several answers */
     if (a->kind == CLIENT_MEMBERS || a->kind == CLIENT_HISTORY)
         dashboard_post_table(n, a);
     stall_status_on_answer(n, a);
@@ -306,15 +329,21 @@ static int start_client(struct node *n)
     return client_new(&k, on_answer, n, &n->client);
 }
 
-static void on_controller_ended(void *userdata)
+/* The step for a fence may begin a new generation of the page, so the stop is read only after that step. */
+static void on_guardian_report(void *userdata)
 {
     struct node *n = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_ENDED, .ended = {.left = controller_lives(&n->controller)}};
 
-    e.ended.dead = process_main_died(n->config->run_dir);
-    if (e.ended.dead || !e.ended.left)
-        hooks_note_exit(n);
-    node_feed(n, &e);
+    if (!guardian_read_report(n))
+        return;
+    monitors_check_watchdog(n);
+    run_steps(n);
+    if (!page_fencing(n->guardian.page))
+        return;
+    if (!n->lease.guardian.fencing)
+        guardian_queue_fencing(n);
+    run_steps(n);
+    guardian_queue_stopped(n);
 }
 
 int node_start(struct node *n, const struct lease_saved_state *memory)
@@ -335,18 +364,20 @@ int node_start(struct node *n, const struct lease_saved_state *memory)
     if (r >= 0)
         r = loop_watch(n->loop, client_fd(n->client), on_client, n);
     if (r >= 0)
-        r = loop_watch(n->loop, n->guardian.process.notify_fd, guardian_on_report, n);
+        r = loop_watch(n->loop, n->guardian.process.notify_fd, on_guardian_report, n);
     if (r < 0)
         return r;
-    controller_init(&n->controller, n->config->name, n->config->run_dir, n->cgroups.controller, n->loop,
-                    on_controller_ended, n);
+    loop_after_callback(n->loop, run_steps, n);
+    controller_watch_init(n);
     http_view_start(n);
     notifications_start(n);
     monitors_start(n);
     crash_cleanup_report_fence(n);
-    node_feed(n, &e);
+    feed(n, &e);
     guardian_start(n);
+    run_steps(n);
     on_heartbeat_timer(n);
     on_tick(n);
+    run_steps(n);
     return 0;
 }

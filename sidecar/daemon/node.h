@@ -1,18 +1,19 @@
 #pragma once
 /*
- * The node: everything a running sidecar owns, and the only caller of lease_step().
+ * The state of a running sidecar. node.c is the only caller of lease_step().
  *
- * Events from the loop go through node_feed(); it samples the clocks, steps the core, has execute.c perform
- * the commands, and sets the timer for the core's next wake. An event that a command produces at once is
- * queued, never stepped from within.
+ * Calls go one way: node.c calls the parts, and a part calls only parts below it. A part passes an event to
+ * the core through the event queue. After each callback of the loop, node.c steps the core for each queued
+ * event, has execute.c perform the commands, and sets the timer for the core's next wake-up.
  */
 #include "daemon/cgroups.h"
 #include "config/config.h"
-#include "daemon/controller.h"
+#include "daemon/controller_watch.h"
 #include "daemon/crash_cleanup.h"
 #include "daemon/crashes.h"
 #include "daemon/dashboard.h"
 #include "daemon/errors.h"
+#include "daemon/event_queue.h"
 #include "daemon/guardian.h"
 #include "daemon/history.h"
 #include "daemon/hooks.h"
@@ -37,8 +38,6 @@
 #include "util/clocks.h"
 #include "util/loop.h"
 
-#define NODE_QUEUE 32
-
 enum node_timer {
     NODE_TIMER_WAKE,
     NODE_TIMER_HEARTBEAT,
@@ -59,9 +58,9 @@ struct node {
     struct lease_nonce incarnation;
     struct machine_mark machine; /* of this host, for nonces */
 
-    struct lease_event queue[NODE_QUEUE];
-    unsigned queued;
-    bool stepping, exiting;
+    struct event_queue events;
+    bool heartbeat_due, status_due; /* any part may set these; they are acted on after the queued events */
+    bool exiting;
     bool schema_known;   /* a lease statement was answered, so this program knows the schema */
     bool schema_foreign; /* it does not know the schema, and ends */
 
@@ -74,7 +73,7 @@ struct node {
     struct reload *reload;
     struct guardian_link guardian;
     struct cgroups cgroups;
-    struct controller controller;
+    struct controller_watch controller;
     struct hooks hooks;
     struct unit_watch unit_watch;
     struct members members;
@@ -96,12 +95,6 @@ struct node {
 
 /* Connects the parts to the loop and sends the first event. Returns 0 or -errno. */
 int node_start(struct node *node, const struct lease_saved_state *memory);
-
-/* Queues @event, fills in its clocks and entropy, and steps until the queue is empty. */
-void node_feed(struct node *node, struct lease_event *event);
-
-/* Only queues @event. For use during a step. */
-void node_queue(struct node *node, const struct lease_event *event);
 
 /* Performs the commands of one step (execute.c). */
 void execute_commands(struct node *node, const struct lease_commands *commands);

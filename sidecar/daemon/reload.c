@@ -159,8 +159,8 @@ static void apply(struct reload *r)
                                          .stop_timeout_ns = c->stop_timeout_ns,
                                          .stall_timeout_ns = c->stall_timeout_ns}};
 
-    node_feed(n, &e);
-    members_send_heartbeat(n); /* for the ranking and the member list */
+    event_queue_push(&n->events, &e);
+    n->heartbeat_due = true; /* for the ranking and the member list */
 }
 
 static void log_errors(struct reload *r)
@@ -202,7 +202,7 @@ static void on_read(void *userdata)
         log_errors(r);
     else
         apply(r);
-    status_write(r->node);
+    r->node->status_due = true;
     if (r->pending)
         start_reading(r);
 }

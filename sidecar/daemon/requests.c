@@ -250,7 +250,7 @@ static void execute_request(struct node *n)
         memcpy(e.request.target, n->config->member, sizeof e.request.target);
     n->requests.state = REQUEST_EXECUTED;
     n->requests.executed_ns = clocks_boot_ns();
-    node_feed(n, &e);
+    event_queue_push(&n->events, &e);
 }
 
 void requests_on_claim(struct node *n, const struct client_answer *a)

@@ -39,10 +39,11 @@ void stall_status_on_answer(struct node *n, const struct client_answer *a)
         clocks_sample(&n->clocks);
         s->written_fast_ns = n->clocks.fast_ns;
     }
-    if (a->kind == CLIENT_MEMBERS && a->answer == LEASE_RESULT_OK) {
-        s->holder_beat_slow_ns = holder_beat_ns(n);
-        http_view_step(n);
-    }
+}
+
+void stall_status_on_members(struct node *n)
+{
+    n->stall_status.holder_beat_slow_ns = holder_beat_ns(n);
 }
 
 uint64_t stall_status_holder_seen_ns(const struct node *n)
@@ -117,7 +118,7 @@ void stall_status_after_step(struct node *n)
     }
     if (pulsing != s->pulsing && !l->exited) {
         s->pulsing = pulsing;
-        status_write(n);
+        n->status_due = true;
     }
 }
 

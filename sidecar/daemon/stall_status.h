@@ -19,6 +19,7 @@ struct stall_status {
 
 void stall_status_on_answer(struct node *node,
                             const struct client_answer *answer); /* after the core has it */
+void stall_status_on_members(struct node *node);
 void stall_status_after_step(struct node *node);
 
 struct freshness stall_status_freshness(const struct node *node);

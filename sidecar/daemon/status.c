@@ -208,6 +208,7 @@ void status_write(struct node *n)
     char why[ROWS_TEXT_MAX + 1];
     json_int_t left = l->deadline_ns > now ? (json_int_t)((l->deadline_ns - now) / LEASE_NS_PER_MS) : 0;
 
+    n->status_due = false;
     status_measure(n);
     notify_service_manager(n, status_why_not(n, why, sizeof why));
     json_t *status = json_pack(

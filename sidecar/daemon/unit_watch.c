@@ -67,7 +67,8 @@ static void on_message(void *userdata)
                     "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, w->epoch,
                     log_quote(m.text, quoted, sizeof quoted));
     w->logged = true;
-    node_feed(n, &(struct lease_event){.type = LEASE_EVENT_ENDED, .ended = {.left = m.dead, .dead = m.dead}});
+    event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_ENDED,
+                                                       .ended = {.left = m.dead, .dead = m.dead}});
 }
 
 static void stop(struct node *n)

@@ -34,6 +34,8 @@ struct loop {
     uint64_t stall_ns, stall_own_ns;
     int schedstat_fd; /* of the loop's thread; -1: this kernel has none */
     struct histogram lateness;
+    loop_fn after_fn;
+    void *after_userdata;
 };
 
 /* How long the loop's thread was ready to run and got no CPU, since it began. */
@@ -64,12 +66,19 @@ static void record_stall(struct loop *loop, uint64_t start, uint64_t starved)
         loop->stall_own_ns = own;
 }
 
+static void call_after(struct loop *loop)
+{
+    if (loop->after_fn)
+        loop->after_fn(loop->after_userdata);
+}
+
 static void timed_call(struct watch *w)
 {
     struct loop *loop = w->loop;
     uint64_t start = clocks_boot_ns(), starved = starved_ns(loop);
 
     w->fn(w->userdata);
+    call_after(loop);
     record_stall(loop, start, starved);
 }
 
@@ -121,6 +130,7 @@ static int on_signal(sd_event_source *s, const struct signalfd_siginfo *si, void
 
     (void)s;
     w->signal_fn(w->userdata, (int)si->ssi_signo);
+    call_after(w->loop);
     record_stall(w->loop, start, starved);
     return 0;
 }
@@ -159,6 +169,12 @@ struct loop *loop_free(struct loop *loop)
         close(loop->schedstat_fd);
     free(loop);
     return NULL;
+}
+
+void loop_after_callback(struct loop *loop, loop_fn fn, void *userdata)
+{
+    loop->after_fn = fn;
+    loop->after_userdata = userdata;
 }
 
 int loop_run(struct loop *loop)

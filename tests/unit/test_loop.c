@@ -159,6 +159,26 @@ static void test_signal(void **state)
     b.loop = loop_free(b.loop);
 }
 
+static void send_signal(void *userdata)
+{
+    (void)userdata;
+    kill(getpid(), SIGUSR1);
+}
+
+static void test_after_function_follows_timers_and_signals(void **state)
+{
+    struct box b = {0}, after = {0};
+
+    (void)state;
+    assert_int_equal(loop_new(&b.loop), 0);
+    loop_after_callback(b.loop, count, &after);
+    assert_int_equal(loop_signal(b.loop, SIGUSR1, on_signal, &b), 0);
+    assert_int_equal(loop_timer(b.loop, 0, 0, send_signal, NULL), 0);
+    assert_int_equal(loop_run(b.loop), 0);
+    assert_int_equal(after.count, 2);
+    b.loop = loop_free(b.loop);
+}
+
 static void busy(void *userdata)
 {
     uint64_t start = now_ns();
@@ -233,8 +253,12 @@ static void test_stall(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_timer),  cmocka_unit_test(test_timer_about), cmocka_unit_test(test_watch),
-        cmocka_unit_test(test_signal), cmocka_unit_test(test_stall),
+        cmocka_unit_test(test_timer),
+        cmocka_unit_test(test_timer_about),
+        cmocka_unit_test(test_watch),
+        cmocka_unit_test(test_signal),
+        cmocka_unit_test(test_after_function_follows_timers_and_signals),
+        cmocka_unit_test(test_stall),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,39 @@
+#pragma once
+/*
+ * Watches the process trees (proc/tree.h) that the last promote hook started. Notices their end at once, and
+ * logs their output.
+ *
+ * Thread: the loop's. No function blocks.
+ */
+#include "controller/controller.h"
+#include "hook/hook.h"
+
+struct node;
+
+struct watched_tree {
+    struct node *node;
+    struct child child; /* the standby; pidfd -1: none; pid 0: a child of the previous sidecar */
+    uint64_t standby;   /* pidref_from_pid() */
+    struct hook_output output;
+};
+
+struct controller_watch {
+    uint64_t minute_ns; /* output is counted from this time on */
+    int main_fd;        /* pidfd of the main process (controller/process.h); -1: none */
+    struct watched_tree trees[TREE_MAX];
+};
+
+/* Also takes over the processes that the previous sidecar left running. */
+void controller_watch_init(struct node *node);
+
+/* Call before a promote, when no process of the last promote is left. */
+void controller_watch_reset(struct node *node);
+
+/* After a promote: takes over the surviving processes from @run. */
+void controller_watch_take(struct node *node, struct hook_run *run);
+
+/* The processes of the promote hook have ended. Records how, unless we stopped them. */
+void controller_watch_record_exit(const struct node *node);
+
+struct controller_ref controller_watch_ref(const struct node *node); /* for the probe and the kill */
+bool controller_watch_may_run(const struct node *node);              /* may any process be left? */

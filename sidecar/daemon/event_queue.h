@@ -1,0 +1,21 @@
+#pragma once
+/*
+ * The events that wait for the core. The daemon's parts only push. node.c pops them and steps the core when
+ * the loop's current callback has returned. So a part never sees the core's state change during a call.
+ *
+ * Thread: the loop's.
+ */
+#include <stdbool.h>
+
+#include "core/lease.h"
+
+#define EVENT_QUEUE_MAX 32
+
+struct event_queue {
+    struct lease_event list[EVENT_QUEUE_MAX];
+    unsigned count;
+};
+
+/* The clocks and the entropy of @event are filled in later. */
+void event_queue_push(struct event_queue *queue, const struct lease_event *event);
+bool event_queue_pop(struct event_queue *queue, struct lease_event *ret); /* the oldest; false: none */
