@@ -376,14 +376,42 @@ struct lease_now lease_next_wakeup(const struct lease *lease);
 /* Is this change of role in the table of legal ones? */
 bool lease_edge_legal(enum lease_role from, enum lease_role to);
 
-/* Why this member is not the leader, in one sentence; "" for a leader. Never NULL. */
-#define LEASE_WHY_UNFIT   "It is not fit to lead."
-#define LEASE_WHY_HELD    "Another member holds the lease."
-#define LEASE_WHY_UNREAD  "It has not been able to read the lease from the database."
-#define LEASE_WHY_SILENT  "The database has not answered for longer than a ttl."
-#define LEASE_WHY_STOPPED "The lease is stopped."
-#define LEASE_WHY_RETIRED "The lease is retired."
-const char *lease_why_not(const struct lease *lease);
+/* Why this member is not the leader. names.c has the texts. */
+enum lease_status {
+    LEASE_STATUS_LEADER,
+    LEASE_STATUS_ADOPTING,
+    LEASE_STATUS_BOOTING,
+    LEASE_STATUS_ACQUIRING,
+    LEASE_STATUS_PROMOTING,
+    LEASE_STATUS_DEMOTING,
+    LEASE_STATUS_FENCED,
+    /* of a follower: the first that applies */
+    LEASE_STATUS_DUPLICATE,
+    LEASE_STATUS_SHUTTING_DOWN,
+    LEASE_STATUS_PRIORITY_ZERO,
+    LEASE_STATUS_DRIFTED,
+    LEASE_STATUS_NO_GUARDIAN,
+    LEASE_STATUS_NO_ROW,
+    LEASE_STATUS_UNREAD,
+    LEASE_STATUS_SILENT,
+    LEASE_STATUS_STOPPED,
+    LEASE_STATUS_RETIRED,
+    LEASE_STATUS_UNFIT,
+    LEASE_STATUS_NAME_UNKNOWN,
+    LEASE_STATUS_BACKOFF,
+    LEASE_STATUS_SUSPECT,
+    LEASE_STATUS_FREE,
+    LEASE_STATUS_NO_PULSE,
+    LEASE_STATUS_HELD,
+    LEASE_STATUSES
+};
+enum lease_status lease_status(const struct lease *lease);
+
+/* One sentence for operators; "" for a leader. */
+const char *lease_status_text(enum lease_status status);
+
+/* The member table stores only the text. Its readers, also in sql/, recognize a normal follower by it. */
+#define LEASE_HELD_TEXT "Another member holds the lease."
 
 /*
  * Is this member a follower that waits for a silent holder? If so, returns how long the row has been
@@ -439,11 +467,14 @@ uint64_t lease_adoption_watch_ns(const struct lease *lease);
 /* Why the adoption has failed, as a clause for operators; NULL: it has not. */
 const char *lease_adoption_refusal(const struct lease *lease);
 
+/* Each list is in the order of its enum, and ends with NULL. The functions give "?" for an invalid value. */
+extern const char *const lease_role_names[], *const lease_reason_names[], *const lease_note_names[];
+extern const char *const lease_write_names[], *const lease_result_names[];
 const char *lease_role_name(enum lease_role role);
 const char *lease_reason_name(enum lease_reason reason);
 const char *lease_note_name(enum lease_note note);
 const char *lease_write_name(enum lease_write kind);
-const char *lease_result_name(enum lease_result answer);
+const char *lease_result_name(enum lease_result result);
 
 /* Supplied by the program: an invariant of the core does not hold. Must not return. */
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line);

@@ -1,127 +1,98 @@
-#include "core/internal.h"
+/* The names and texts of the core's enums. Logs, the database and traces store them: do not change them. */
+#include "core/lease.h"
+
+#define NAME_OF(names, value) ((size_t)(value) < sizeof(names) / sizeof(names)[0] - 1 ? (names)[value] : "?")
+
+const char *const lease_role_names[LEASE_ROLES + 1] = {"boot",   "follower", "acquiring", "promoting",
+                                                       "leader", "demoting", "fenced"};
+
+const char *const lease_reason_names[LEASE_REASONS + 1] = {
+    "none",       "start",        "resume",         "free",       "expired",   "step-down",
+    "switchover", "shutdown",     "deadline",       "lost",       "twin",      "row-missing",
+    "regression", "higher-epoch", "promote-failed", "unverified", "unhealthy", "guardian",
+    "rogue",      "hold",         "double",         "adopt",
+};
+
+const char *const lease_note_names[LEASE_NOTE_LAST + 2] = {
+    [LEASE_NOTE_ROLE] = "role",
+    [LEASE_NOTE_ACQUIRED] = "acquired",
+    [LEASE_NOTE_RELEASED] = "released",
+    [LEASE_NOTE_LOST] = "lost",
+    [LEASE_NOTE_STOPPED] = "stopped",
+    [LEASE_NOTE_ROGUE] = "rogue",
+    [LEASE_NOTE_REGRESSION] = "regression",
+    [LEASE_NOTE_NO_ROW] = "no-row",
+    [LEASE_NOTE_UNSTOPPED] = "unstopped",
+    [LEASE_NOTE_HOLD] = "hold",
+    [LEASE_NOTE_UNHOLD] = "unhold",
+    [LEASE_NOTE_DUPLICATE] = "double",
+    [LEASE_NOTE_STARTING] = "starting",
+    [LEASE_NOTE_STARTED] = "started",
+    [LEASE_NOTE_START_TIMEOUT] = "start-timeout",
+    [LEASE_NOTE_NOT_ADOPTED] = "not-adopted",
+    [LEASE_NOTE_STALLED] = "stalled",
+    [LEASE_NOTE_STALL_ENDED] = "stall-ended",
+    [LEASE_NOTE_STALL_TIMEOUT] = "stall-timeout",
+};
+
+const char *const lease_write_names[] = {"acquire", "resume", "renew", "bump", "release", NULL};
+const char *const lease_result_names[] = {"row", "mismatch", "no-row", "refused", "unknown", NULL};
+
+static const char *const status_texts[LEASE_STATUSES + 1] = {
+    [LEASE_STATUS_LEADER] = "",
+    [LEASE_STATUS_ADOPTING] = "It waits to take the lease for its running controller.",
+    [LEASE_STATUS_BOOTING] = "It is making sure that its controller is stopped.",
+    [LEASE_STATUS_ACQUIRING] = "It is taking the lease.",
+    [LEASE_STATUS_PROMOTING] = "Its promote hook is running.",
+    [LEASE_STATUS_DEMOTING] = "It is stopping its controller.",
+    [LEASE_STATUS_FENCED] = "The guardian had to stop its controller; the lease must be seen gone first.",
+    [LEASE_STATUS_DUPLICATE] = "Another live sidecar bears this member's name.",
+    [LEASE_STATUS_SHUTTING_DOWN] = "It is shutting down.",
+    [LEASE_STATUS_PRIORITY_ZERO] = "Its priority is 0: it never leads.",
+    [LEASE_STATUS_DRIFTED] = "Its files are not known to match the leader's: it does not lead.",
+    [LEASE_STATUS_NO_GUARDIAN] = "Its guardian is not running.",
+    [LEASE_STATUS_NO_ROW] = "The lease row does not exist: run 'galera-lease init'.",
+    [LEASE_STATUS_UNREAD] = "It has not been able to read the lease from the database.",
+    [LEASE_STATUS_SILENT] = "The database has not answered for longer than a ttl.",
+    [LEASE_STATUS_STOPPED] = "The lease is stopped.",
+    [LEASE_STATUS_RETIRED] = "The lease is retired.",
+    [LEASE_STATUS_UNFIT] = "It is not fit to lead.",
+    [LEASE_STATUS_NAME_UNKNOWN] = "It is making sure that no other live sidecar bears its name.",
+    [LEASE_STATUS_BACKOFF] = "It backs off after a failed start or a step-down.",
+    [LEASE_STATUS_SUSPECT] = ("The lease is free, but commits may have been lost (a server has just started, "
+                              "or was without a quorum): it is watched for a whole ttl."),
+    [LEASE_STATUS_FREE] = "The lease is free and about to be taken.",
+    [LEASE_STATUS_NO_PULSE] =
+        "It cannot read the leader's pulse, so it cannot take over: run 'galera-lease init'.",
+    [LEASE_STATUS_HELD] = LEASE_HELD_TEXT,
+};
 
 const char *lease_role_name(enum lease_role role)
 {
-    static const char *const names[LEASE_ROLES] = {"boot",   "follower", "acquiring", "promoting",
-                                                   "leader", "demoting", "fenced"};
-
-    return (unsigned)role < LEASE_ROLES ? names[role] : "?";
+    return NAME_OF(lease_role_names, role);
 }
 
 const char *lease_reason_name(enum lease_reason reason)
 {
-    static const char *const names[LEASE_REASONS] = {
-        "none",       "start",        "resume",         "free",       "expired",   "step-down",
-        "switchover", "shutdown",     "deadline",       "lost",       "twin",      "row-missing",
-        "regression", "higher-epoch", "promote-failed", "unverified", "unhealthy", "guardian",
-        "rogue",      "hold",         "double",         "adopt",
-    };
-
-    return (unsigned)reason < LEASE_REASONS ? names[reason] : "?";
+    return NAME_OF(lease_reason_names, reason);
 }
 
 const char *lease_note_name(enum lease_note note)
 {
-    switch (note) {
-    case LEASE_NOTE_ROLE: return "role";
-    case LEASE_NOTE_ACQUIRED: return "acquired";
-    case LEASE_NOTE_RELEASED: return "released";
-    case LEASE_NOTE_LOST: return "lost";
-    case LEASE_NOTE_STOPPED: return "stopped";
-    case LEASE_NOTE_ROGUE: return "rogue";
-    case LEASE_NOTE_REGRESSION: return "regression";
-    case LEASE_NOTE_NO_ROW: return "no-row";
-    case LEASE_NOTE_UNSTOPPED: return "unstopped";
-    case LEASE_NOTE_HOLD: return "hold";
-    case LEASE_NOTE_UNHOLD: return "unhold";
-    case LEASE_NOTE_DUPLICATE: return "double";
-    case LEASE_NOTE_STARTING: return "starting";
-    case LEASE_NOTE_STARTED: return "started";
-    case LEASE_NOTE_START_TIMEOUT: return "start-timeout";
-    case LEASE_NOTE_NOT_ADOPTED: return "not-adopted";
-    case LEASE_NOTE_STALLED: return "stalled";
-    case LEASE_NOTE_STALL_ENDED: return "stall-ended";
-    case LEASE_NOTE_STALL_TIMEOUT: return "stall-timeout";
-    }
-    return "?";
+    return NAME_OF(lease_note_names, note);
 }
 
 const char *lease_write_name(enum lease_write kind)
 {
-    switch (kind) {
-    case LEASE_WRITE_ACQUIRE: return "acquire";
-    case LEASE_WRITE_RESUME: return "resume";
-    case LEASE_WRITE_RENEW: return "renew";
-    case LEASE_WRITE_BUMP: return "bump";
-    case LEASE_WRITE_RELEASE: return "release";
-    }
-    return "?";
+    return NAME_OF(lease_write_names, kind);
 }
 
-const char *lease_result_name(enum lease_result answer)
+const char *lease_result_name(enum lease_result result)
 {
-    switch (answer) {
-    case LEASE_RESULT_OK: return "row";
-    case LEASE_RESULT_MISMATCH: return "mismatch";
-    case LEASE_RESULT_NO_ROW: return "no-row";
-    case LEASE_RESULT_REFUSED: return "refused";
-    case LEASE_RESULT_UNKNOWN: return "unknown";
-    }
-    return "?";
+    return NAME_OF(lease_result_names, result);
 }
 
-/* A leader writes and does not read. If it has left no lease behind, its release was the last answer. */
-static uint64_t last_response_fast_ns(const struct lease *l)
+const char *lease_status_text(enum lease_status status)
 {
-    bool released = nonce_is_zero(&l->abandoned.nonce) && l->reason != LEASE_REASON_ROGUE;
-
-    return released ? max_u64(l->watch.read_fast_ns, l->role_since_fast_ns) : l->watch.read_fast_ns;
-}
-
-const char *lease_why_not(const struct lease *l)
-{
-    switch (l->role) {
-    case LEASE_LEADER: return "";
-    case LEASE_BOOT:
-        return l->adoption.until_fast_ns != 0 ? "It waits to take the lease for its running controller."
-                                              : "It is making sure that its controller is stopped.";
-    case LEASE_ACQUIRING: return "It is taking the lease.";
-    case LEASE_PROMOTING: return "Its promote hook is running.";
-    case LEASE_DEMOTING: return "It is stopping its controller.";
-    case LEASE_FENCED: return "The guardian had to stop its controller; the lease must be seen gone first.";
-    case LEASE_FOLLOWER:
-    case LEASE_ROLES: break;
-    }
-    if (l->name.state == LEASE_NAME_DUPLICATE)
-        return "Another live sidecar bears this member's name.";
-    if (l->shutting_down)
-        return "It is shutting down.";
-    if (l->config.priority == 0)
-        return "Its priority is 0: it never leads.";
-    if (l->election.drifted && l->config.require_match)
-        return "Its files are not known to match the leader's: it does not lead.";
-    if (!l->guardian.up)
-        return "Its guardian is not running.";
-    if (l->watch.row_missing)
-        return "The lease row does not exist: run 'galera-lease init'.";
-    if (!l->watch.row_known)
-        return LEASE_WHY_UNREAD;
-    if (sub_ns(l->now.fast_ns, last_response_fast_ns(l)) > l->config.timing.ttl_ns)
-        return LEASE_WHY_SILENT;
-    if (watch_barred(l))
-        return l->row.stopped ? LEASE_WHY_STOPPED : LEASE_WHY_RETIRED;
-    if (!l->election.fit)
-        return LEASE_WHY_UNFIT;
-    if (l->name.state == LEASE_NAME_UNKNOWN)
-        return "It is making sure that no other live sidecar bears its name.";
-    if (l->now.fast_ns < l->election.backoff_fast_ns)
-        return "It backs off after a failed start or a step-down.";
-    if (l->row.state == LEASE_ROW_FREE)
-        return l->watch.suspect
-                   ? "The lease is free, but commits may have been lost (a server has just started, or was "
-                     "without a quorum): it is watched for a whole ttl."
-                   : "The lease is free and about to be taken.";
-    if (l->row.marked && l->row.pulse == 0)
-        return "It cannot read the leader's pulse, so it cannot take over: run 'galera-lease init'.";
-    return LEASE_WHY_HELD;
+    return NAME_OF(status_texts, status);
 }

@@ -49,19 +49,19 @@ static bool holder_seen(const struct node *n)
  */
 const char *status_why_not(const struct node *n, char *buf, size_t size)
 {
-    const char *why = lease_why_not(&n->lease), *kept = n->client ? client_unusable_reason(n->client) : NULL;
+    enum lease_status status = lease_status(&n->lease);
+    const char *why = lease_status_text(status), *kept = n->client ? client_unusable_reason(n->client) : NULL;
     uint64_t stood_ns, left_ns;
 
-    if (kept && n->lease.role != LEASE_LEADER && strcmp(why, LEASE_WHY_HELD) != 0)
+    if (kept && n->lease.role != LEASE_LEADER && status != LEASE_STATUS_HELD)
         return kept;
 
-    if (strcmp(why, LEASE_WHY_HELD) == 0 && !holder_seen(n) &&
-        lease_waiting(&n->lease, &stood_ns, &left_ns)) {
+    if (status == LEASE_STATUS_HELD && !holder_seen(n) && lease_waiting(&n->lease, &stood_ns, &left_ns)) {
         snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(why) - 1, why,
                  (double)stood_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
         return buf;
     }
-    bool unread = strcmp(why, LEASE_WHY_UNREAD) == 0 || strcmp(why, LEASE_WHY_SILENT) == 0;
+    bool unread = status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT;
 
     if (unread && n->errors.last[0]) {
         snprintf(buf, size, "%.*s: %s", (int)strlen(why) - 1, why, n->errors.last);
@@ -79,7 +79,7 @@ const char *status_why_not(const struct node *n, char *buf, size_t size)
                  n->hooks.check_code);
         return buf;
     }
-    if (strcmp(why, LEASE_WHY_UNFIT) != 0)
+    if (status != LEASE_STATUS_UNFIT)
         return why;
     monitors_unfit_reason(n, buf, size);
     utf8_sanitise(buf);
@@ -101,23 +101,24 @@ static bool waits_long(const struct lease *l)
 /* The first thing to do about status_why_not(); "": nothing, or that text already has the advice. */
 static const char *suggested_action(const struct node *n, char *buf, size_t size)
 {
-    const char *advice = n->client ? client_advice(n->client) : NULL, *why = lease_why_not(&n->lease);
+    const char *advice = n->client ? client_advice(n->client) : NULL;
+    enum lease_status status = lease_status(&n->lease);
 
-    if (!advice && (strcmp(why, LEASE_WHY_UNREAD) == 0 || strcmp(why, LEASE_WHY_SILENT) == 0 ||
-                    (strcmp(why, LEASE_WHY_UNFIT) == 0 && n->client && client_unreachable_reason(n->client))))
+    if (!advice && (status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT ||
+                    (status == LEASE_STATUS_UNFIT && n->client && client_unreachable_reason(n->client))))
         advice = advice_for(n->errors.database_code);
 
     if (!advice && waits_long(&n->lease))
         return "wait; or " ADVICE_RELEASE;
-    if (n->lease.role == LEASE_LEADER || strcmp(why, LEASE_WHY_HELD) == 0)
+    if (n->lease.role == LEASE_LEADER || status == LEASE_STATUS_HELD)
         return "";
     if (advice)
         return advice;
-    if (strcmp(why, LEASE_WHY_UNFIT) == 0 && monitors_remedy(n))
+    if (status == LEASE_STATUS_UNFIT && monitors_remedy(n))
         return monitors_remedy(n);
-    if (strcmp(why, LEASE_WHY_STOPPED) == 0)
+    if (status == LEASE_STATUS_STOPPED)
         return BAR_START_ADVICE;
-    if (strcmp(why, LEASE_WHY_RETIRED) == 0)
+    if (status == LEASE_STATUS_RETIRED)
         return bar_retired_advice(&n->lease.row, buf, size);
     return check_hook_misbehaves(n)
                ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"

@@ -63,7 +63,7 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
     case 'f':
         /* The member list has its own wording for a normal follower. */
         snprintf(buf, size, "%s%s%s",
-                 strcmp(m->why_not, LEASE_WHY_HELD) == 0 ? "Accepting heartbeats." : m->why_not,
+                 strcmp(m->why_not, LEASE_HELD_TEXT) == 0 ? "Accepting heartbeats." : m->why_not,
                  m->drift[0] ? " " : "", m->drift);
         break;
     default:

@@ -6,10 +6,7 @@
 
 #define AT(member) offsetof(struct lease_command, member)
 
-static const char *const note_words[] = {
-    "role",          "acquired",    "released", "lost",        "stopped",       "rogue",    "regression",
-    "no-row",        "unstopped",   "hold",     "unhold",      "double",        "starting", "started",
-    "start-timeout", "not-adopted", "stalled",  "stall-ended", "stall-timeout", NULL};
+static const char *const hook_words[] = {"promote", "demote", "check", NULL};
 
 static const struct field none[] = {{NULL}};
 static const struct field read_fields[] = {{"op", FIELD_U32, AT(read.op)},
@@ -17,14 +14,14 @@ static const struct field read_fields[] = {{"op", FIELD_U32, AT(read.op)},
                                            {"controller_endpoint", FIELD_BOOL, AT(read.controller_endpoint)},
                                            {NULL}};
 static const struct field write_head[] = {
-    {"op", FIELD_U32, AT(write.op)}, {"kind", FIELD_ENUM, AT(write.kind), fields_write_words}, {NULL}};
+    {"op", FIELD_U32, AT(write.op)}, {"kind", FIELD_ENUM, AT(write.kind), lease_write_names}, {NULL}};
 static const struct field op[] = {{"op", FIELD_U32, AT(cancel.op)}, {NULL}};
 static const struct field hook[] = {{"id", FIELD_U32, AT(hook.id)},
-                                    {"hook", FIELD_ENUM, AT(hook.hook), fields_hook_words},
+                                    {"hook", FIELD_ENUM, AT(hook.hook), hook_words},
                                     {"budget", FIELD_NS, AT(hook.budget_ns)},
                                     {"epoch", FIELD_U64, AT(hook.epoch)},
                                     {"nonce", FIELD_NONCE, AT(hook.nonce)},
-                                    {"reason", FIELD_ENUM, AT(hook.reason), fields_reason_words},
+                                    {"reason", FIELD_ENUM, AT(hook.reason), lease_reason_names},
                                     {"previous", FIELD_NAME, AT(hook.previous)},
                                     {NULL}};
 static const struct field hook_kill[] = {{"id", FIELD_U32, AT(hook_kill.id)}, {NULL}};
@@ -40,10 +37,10 @@ static const struct field save[] = {{"id", FIELD_U32, AT(save.id)},
                                     {"epoch", FIELD_U64, AT(save.epoch)},
                                     {"deadline", FIELD_NS, AT(save.deadline_ns)},
                                     {NULL}};
-static const struct field note[] = {{"note", FIELD_ENUM, AT(note.note), note_words},
-                                    {"from", FIELD_ENUM, AT(note.from), fields_role_words},
-                                    {"role", FIELD_ENUM, AT(note.role), fields_role_words},
-                                    {"reason", FIELD_ENUM, AT(note.reason), fields_reason_words},
+static const struct field note[] = {{"note", FIELD_ENUM, AT(note.note), lease_note_names},
+                                    {"from", FIELD_ENUM, AT(note.from), lease_role_names},
+                                    {"role", FIELD_ENUM, AT(note.role), lease_role_names},
+                                    {"reason", FIELD_ENUM, AT(note.reason), lease_reason_names},
                                     {"epoch", FIELD_U64, AT(note.epoch)},
                                     {NULL}};
 static const struct field probe[] = {{"id", FIELD_U32, AT(probe.id)},

@@ -24,7 +24,7 @@ static const struct field start[] = {{"epoch_seen", FIELD_U64, EVENT(start.epoch
                                      {NULL}};
 #define ROW(member) EVENT(read.row.member)
 static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
-                                           {"answer", FIELD_ENUM, EVENT(read.result), fields_result_words},
+                                           {"answer", FIELD_ENUM, EVENT(read.result), lease_result_names},
                                            {"non_primary", FIELD_BOOL, EVENT(read.non_primary)},
                                            {"instance", FIELD_U64, EVENT(read.instance)},
                                            {"instance_up", FIELD_NS, EVENT(read.instance_up_ns)},
@@ -47,7 +47,7 @@ static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
                                            {"retired_by", FIELD_NAME, ROW(retired_by)},
                                            {NULL}};
 static const struct field write_fields[] = {{"op", FIELD_U32, EVENT(write.op)},
-                                            {"answer", FIELD_ENUM, EVENT(write.result), fields_result_words},
+                                            {"answer", FIELD_ENUM, EVENT(write.result), lease_result_names},
                                             {"denied", FIELD_BOOL, EVENT(write.denied)},
                                             {NULL}};
 static const struct field probe[] = {{"id", FIELD_U32, EVENT(probe.id)},
@@ -66,7 +66,7 @@ static const struct field saved[] = {
     {"id", FIELD_U32, EVENT(saved.id)}, {"ok", FIELD_BOOL, EVENT(saved.ok)}, {NULL}};
 static const struct field request[] = {{"kind", FIELD_ENUM, EVENT(request.kind), request_words},
                                        {"id", FIELD_U64, EVENT(request.id)},
-                                       {"reason", FIELD_ENUM, EVENT(request.reason), fields_reason_words},
+                                       {"reason", FIELD_ENUM, EVENT(request.reason), lease_reason_names},
                                        {"hold", FIELD_NS, EVENT(request.hold_ns)},
                                        {"target", FIELD_NAME, EVENT(request.target)},
                                        {NULL}};

@@ -311,18 +311,7 @@ int fields_parse(const char *begin, const char **text, const struct field *field
 
 /* ---------------------------------------------------------------- what events and commands share */
 
-/* In the order of the enums; test_trace compares them with the names that the core prints. */
-const char *const fields_result_words[] = {"row", "mismatch", "no-row", "refused", "unknown", NULL};
-const char *const fields_write_words[] = {"acquire", "resume", "renew", "bump", "release", NULL};
-const char *const fields_hook_words[] = {"promote", "demote", "check", NULL};
 const char *const fields_state_words[] = {"free", "held", "handover", NULL};
-const char *const fields_role_words[] = {"boot",   "follower", "acquiring", "promoting",
-                                         "leader", "demoting", "fenced",    NULL};
-const char *const fields_reason_words[] = {
-    "none",       "start",        "resume",         "free",       "expired",   "step-down",
-    "switchover", "shutdown",     "deadline",       "lost",       "twin",      "row-missing",
-    "regression", "higher-epoch", "promote-failed", "unverified", "unhealthy", "guardian",
-    "rogue",      "hold",         "double",         "adopt",      NULL};
 
 #define ROW(member)     offsetof(struct lease_row, member)
 #define VERSION(member) offsetof(struct lease_version, member)

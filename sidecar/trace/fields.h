@@ -44,7 +44,4 @@ size_t fields_word(const char **text, const char **ret_word);
 int fields_fail(const char *begin, const char *at, const char *what, struct trace_error *ret_error);
 
 extern const struct field fields_row[], fields_version[];
-extern const char *const fields_result_words[],
-    *const fields_write_words[], *const fields_hook_words[], *const fields_reason_words[],
-                                                                 *const fields_role_words[],
-                                                                     *const fields_state_words[];
+extern const char *const fields_state_words[];

@@ -347,7 +347,8 @@ static void step(struct world *w, struct lease_event *e)
     struct lease_now wake = lease_next_wakeup(&w->lease);
 
     FUZZ_MUST(wake.fast_ns > w->now.fast_ns && wake.slow_ns > w->now.slow_ns);
-    FUZZ_MUST(lease_rank(&w->lease) <= LEASE_MEMBERS_MAX && lease_why_not(&w->lease) != NULL);
+    FUZZ_MUST(lease_rank(&w->lease) <= LEASE_MEMBERS_MAX &&
+              lease_status_text(lease_status(&w->lease)) != NULL);
     FUZZ_MUST(lease_stall_ns(&w->lease) <= w->now.fast_ns);
     FUZZ_MUST(lease_stall_cover(&w->lease) != LEASE_COVER_READY || w->lease.holding);
     note_commands(w, &commands);

@@ -375,20 +375,23 @@ static void test_mistakes(void **state)
     assert_string_equal(error.what, "a write says \"then\" what it sets");
 }
 
-/* The words here are those that the core prints elsewhere. */
+static void assert_word_count(const char *const *words, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++)
+        assert_non_null(words[i]);
+    assert_null(words[count]);
+}
+
 static void test_words(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < LEASE_REASONS; i++)
-        assert_string_equal(fields_reason_words[i], lease_reason_name(i));
-    assert_null(fields_reason_words[LEASE_REASONS]);
-    for (unsigned i = 0; i < LEASE_ROLES; i++)
-        assert_string_equal(fields_role_words[i], lease_role_name(i));
-    assert_null(fields_role_words[LEASE_ROLES]);
-    for (unsigned i = 0; fields_result_words[i]; i++)
-        assert_string_equal(fields_result_words[i], lease_result_name(i));
-    for (unsigned i = 0; fields_write_words[i]; i++)
-        assert_string_equal(fields_write_words[i], lease_write_name(i));
+    assert_word_count(lease_reason_names, LEASE_REASONS);
+    assert_word_count(lease_role_names, LEASE_ROLES);
+    assert_word_count(lease_result_names, LEASE_RESULT_UNKNOWN + 1);
+    assert_word_count(lease_write_names, LEASE_WRITE_RELEASE + 1);
+    assert_word_count(lease_note_names, LEASE_NOTE_LAST + 1);
+    for (unsigned i = 0; i < LEASE_STATUSES; i++)
+        assert_non_null(lease_status_text(i));
     for (unsigned i = 0; i <= LEASE_NOTE_LAST; i++) {
         struct lease_command c = {.type = LEASE_COMMAND_NOTE, .note = {.note = i}};
         char expected[64];

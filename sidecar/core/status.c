@@ -1,0 +1,56 @@
+/* What the core tells about its state, for display. No decision depends on it. */
+#include "core/internal.h"
+
+/* A leader writes and does not read. If it has left no lease behind, its release was the last answer. */
+static uint64_t last_response_fast_ns(const struct lease *l)
+{
+    bool released = nonce_is_zero(&l->abandoned.nonce) && l->reason != LEASE_REASON_ROGUE;
+
+    return released ? max_u64(l->watch.read_fast_ns, l->role_since_fast_ns) : l->watch.read_fast_ns;
+}
+
+static enum lease_status follower_status(const struct lease *l)
+{
+    if (l->name.state == LEASE_NAME_DUPLICATE)
+        return LEASE_STATUS_DUPLICATE;
+    if (l->shutting_down)
+        return LEASE_STATUS_SHUTTING_DOWN;
+    if (l->config.priority == 0)
+        return LEASE_STATUS_PRIORITY_ZERO;
+    if (l->election.drifted && l->config.require_match)
+        return LEASE_STATUS_DRIFTED;
+    if (!l->guardian.up)
+        return LEASE_STATUS_NO_GUARDIAN;
+    if (l->watch.row_missing)
+        return LEASE_STATUS_NO_ROW;
+    if (!l->watch.row_known)
+        return LEASE_STATUS_UNREAD;
+    if (sub_ns(l->now.fast_ns, last_response_fast_ns(l)) > l->config.timing.ttl_ns)
+        return LEASE_STATUS_SILENT;
+    if (watch_barred(l))
+        return l->row.stopped ? LEASE_STATUS_STOPPED : LEASE_STATUS_RETIRED;
+    if (!l->election.fit)
+        return LEASE_STATUS_UNFIT;
+    if (l->name.state == LEASE_NAME_UNKNOWN)
+        return LEASE_STATUS_NAME_UNKNOWN;
+    if (l->now.fast_ns < l->election.backoff_fast_ns)
+        return LEASE_STATUS_BACKOFF;
+    if (l->row.state == LEASE_ROW_FREE)
+        return l->watch.suspect ? LEASE_STATUS_SUSPECT : LEASE_STATUS_FREE;
+    return l->row.marked && l->row.pulse == 0 ? LEASE_STATUS_NO_PULSE : LEASE_STATUS_HELD;
+}
+
+enum lease_status lease_status(const struct lease *l)
+{
+    switch (l->role) {
+    case LEASE_LEADER: return LEASE_STATUS_LEADER;
+    case LEASE_BOOT: return l->adoption.until_fast_ns != 0 ? LEASE_STATUS_ADOPTING : LEASE_STATUS_BOOTING;
+    case LEASE_ACQUIRING: return LEASE_STATUS_ACQUIRING;
+    case LEASE_PROMOTING: return LEASE_STATUS_PROMOTING;
+    case LEASE_DEMOTING: return LEASE_STATUS_DEMOTING;
+    case LEASE_FENCED: return LEASE_STATUS_FENCED;
+    case LEASE_FOLLOWER:
+    case LEASE_ROLES: break;
+    }
+    return follower_status(l);
+}
