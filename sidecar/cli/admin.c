@@ -1,5 +1,6 @@
 #include "cli/admin.h"
 
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 #include <termios.h>
@@ -44,23 +45,15 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
         snprintf(text, sizeof text, "unix:%s", o->socket);
     else
         snprintf(text, sizeof text, "%s", c->endpoints[0]);
-    if (access_endpoint_parse(text, &endpoint) != ACCESS_OK) {
-        fprintf(stderr, "galera-lease: --socket: \"%s\" %s\n", text, access_result_text(ACCESS_MALFORMED));
-        return CLI_USAGE;
-    }
-    if (o->password_file) {
-        int r = access_password_read(o->password_file, password);
+    if (access_endpoint_parse(text, &endpoint) != ACCESS_OK)
+        return output_fail(CLI_USAGE, "--socket: \"%s\" %s", text, access_result_text(ACCESS_MALFORMED));
+    int r = o->password_file ? access_password_read(o->password_file, password) : ACCESS_OK;
 
-        if (r != ACCESS_OK) {
-            fprintf(stderr, "galera-lease: --password-file: %s %s\n", o->password_file,
-                    access_result_text(r));
-            return CLI_USAGE;
-        }
-    }
+    if (r != ACCESS_OK)
+        return output_fail(CLI_USAGE, "--password-file: %s %s", o->password_file, access_result_text(r));
     config_tls(c, &tls);
     k.password = password[0] ? password : NULL;
-    int r = blocking_open(&k, ret, &error);
-
+    r = blocking_open(&k, ret, &error);
     if (r != BLOCKING_OK && !k.password && prompt_password(&error, k.user)) {
         k.password = password;
         r = blocking_open(&k, ret, &error);
@@ -70,19 +63,15 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
 
 int admin_refuse_cluster(const struct blocking *db, const char *accepted)
 {
-    if (cluster_lacks_uuid(blocking_facts(db))) {
-        fputs("galera-lease: " CLUSTER_LACKS_UUID_TEXT ". Nothing was changed\n"
-              "      do: " CLUSTER_LACKS_UUID_ADVICE "\n",
-              stderr);
-        return CLI_FAILED;
-    }
-    fprintf(
-        stderr,
-        "galera-lease: the leases in this database belong to cluster %s, but %s is in another one, %s. "
-        "Nothing was changed. If nodes of the other cluster still run, a second controller may run there\n"
+    if (cluster_lacks_uuid(blocking_facts(db)))
+        return output_fail(CLI_FAILED, CLUSTER_LACKS_UUID_TEXT ". Nothing was changed\n"
+                                                               "      do: " CLUSTER_LACKS_UUID_ADVICE);
+    return output_fail(
+        CLI_FAILED,
+        "the leases in this database belong to cluster %s, but %s is in another one, %s. Nothing was "
+        "changed. If nodes of the other cluster still run, a second controller may run there\n"
         "      do: if this node should be in that cluster, let it join again. If this cluster replaces that "
         "one (a restore, a new bootstrap), stop the old cluster's nodes, then repeat this with "
-        "--accept-cluster\n",
+        "--accept-cluster",
         accepted, blocking_endpoint(db), blocking_facts(db)->cluster);
-    return CLI_FAILED;
 }

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "cli/service.h"
-#include "doctor/status_file.h"
 #include "state/adoption.h"
 #include "state/state.h"
 #include "util/cleanup.h"
@@ -62,13 +61,10 @@ static void await_outcome(const struct config *c, const char *name)
     bool watch_printed = false;
 
     while (clocks_boot_ns() < until) {
-        long long age;
-        bool answers;
-
         poll(NULL, 0, POLL_MS);
-        json_auto_t *status = status_file_read(c, &age, &answers);
+        json_auto_t *status = service_status(c);
 
-        if (status && answers) {
+        if (status) {
             if (print_outcome(status, name))
                 return;
             watch_printed = watch_printed || print_watch(status);
@@ -93,21 +89,18 @@ int adopt_and_start(const struct config *c, const char *service, const char *con
         return start(service);
     int r = adoption_request(c->run_dir);
 
-    if (r < 0) {
-        fprintf(stderr,
-                "galera-lease: cannot write to %s: %s. The sidecar is not started, and %s runs without a "
-                "lease. Fix run_dir, then enable again\n",
-                c->run_dir, strerror(-r), controller_name);
-        return CLI_FAILED;
-    }
+    if (r < 0)
+        return output_fail(CLI_FAILED,
+                           "cannot write to %s: %s. The sidecar is not started, and %s runs without a lease. "
+                           "Fix run_dir, then enable again",
+                           c->run_dir, strerror(-r), controller_name);
     r = start(service);
     if (r == CLI_OK)
         await_outcome(c, controller_name);
     else
-        fprintf(stderr,
-                "galera-lease: the sidecar did not start, so %s is stopped or runs without a lease. "
-                "Enable this host again before any other: journalctl -u %s says what failed\n",
-                controller_name, service);
+        output_error("the sidecar did not start, so %s is stopped or runs without a lease. Enable this host "
+                     "again before any other: journalctl -u %s says what failed",
+                     controller_name, service);
     adoption_take(c->run_dir); /* withdraws a request that no sidecar took */
     return r;
 }

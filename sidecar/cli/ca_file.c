@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cli/exit_codes.h"
+#include "cli/output.h"
 #include "util/cleanup.h"
 
 #define HEADER     PLAN_FILE_HEADER "enable: the CA of the database servers.\n"
@@ -65,13 +65,10 @@ int ca_file_plan(struct plan *plan, const char *directory, const char *lease, co
     const char *reason;
     _cleanup_(freep) char *text = read_certificates(from, &reason);
 
-    if (!text) {
-        fprintf(stderr,
-                "galera-lease: the CA file %s cannot be used: %s. Name another with --tls-ca. Nothing was "
-                "changed\n",
-                from, reason);
-        return CLI_FAILED;
-    }
+    if (!text)
+        return output_fail(
+            CLI_FAILED, "the CA file %s cannot be used: %s. Name another with --tls-ca. Nothing was changed",
+            from, reason);
     snprintf(ret_path, CONFIG_PATH_MAX, "%sca.pem", directory);
     if (access(ret_path, F_OK) == 0 && !ca_file_same(from, ret_path))
         snprintf(ret_path, CONFIG_PATH_MAX, "%s%s-ca.pem", directory, lease);

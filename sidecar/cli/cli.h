@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "config/config.h"
-#include "cli/exit_codes.h"
+#include "cli/output.h"
 #include "db/blocking.h"
 
 #define CLI_CLOSING_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
@@ -92,6 +92,19 @@ int session_require_fresh(struct blocking *db, const struct config *config, cons
 /* The row of the lease; @causal as in blocking_query(). CLI_OK, or an exit code after a line on stderr
  * (CLI_NO_LEADER: there is no such lease). */
 int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret);
+
+/* session_open(), and then session_lease(). */
+int session_open_lease(const struct cli_options *options, const struct config *config, bool writes,
+                       bool causal, struct blocking **ret_db, struct lease_row *ret_row);
+
+/* These return CLI_OK, or an exit code after a line on stderr. @what begins that line. */
+int session_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
+                    size_t *ret_count);
+__attribute__((format(printf, 4, 5))) int session_query(struct blocking *db, const char *what,
+                                                        struct table **ret, const char *format, ...);
+
+/* Reads password_file into a static buffer. *@ret is NULL if there is no such option. */
+int session_password(const struct cli_options *options, const struct config *config, const char **ret);
 
 /* Prints the error of a blocking_*() call on stderr, and returns the exit code. */
 int session_failed(const char *what, int result, const struct blocking_error *error);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/output.h"
 #include "daemon/stall_status.h"
 #include "db/bar.h"
 #include "db/member_status.h"
@@ -15,23 +16,13 @@
 
 #define CELL_MAX (2 * ROWS_TEXT_MAX + 128)
 
-static struct member_context member_context_of(const struct listing *l)
-{
-    return (struct member_context){.row = l->row, .ttl_ms = l->ttl_ms, .freshness = l->freshness};
-}
-
-static bool holds(const struct listing *l, const struct rows_member *m)
-{
-    const struct member_context s = member_context_of(l);
-
-    return member_status_holds(&s, m);
-}
+/* The arguments of the functions that describe a member. */
+#define CONTEXT(l)                                                                                           \
+    (&(const struct member_context){.row = (l)->row, .ttl_ms = (l)->ttl_ms, .freshness = (l)->freshness})
 
 char listing_sign(const struct listing *l, const struct rows_member *m)
 {
-    const struct member_context s = member_context_of(l);
-
-    return member_status_sign(&s, m);
+    return member_status_sign(CONTEXT(l), m);
 }
 
 bool listing_has_leader(const struct listing *l)
@@ -50,7 +41,7 @@ static bool has_role(const struct rows_member *m, enum lease_role role)
 /* The row of a silent member may date from before that member led. */
 static bool holds_and_is_seen(const struct listing *l, const struct rows_member *m)
 {
-    return holds(l, m) && !rows_member_silent(m, l->ttl_ms, l->row);
+    return member_status_holds(CONTEXT(l), m) && !rows_member_silent(m, l->ttl_ms, l->row);
 }
 
 bool listing_is_stopping(const struct listing *l, const struct rows_member *m)
@@ -65,30 +56,12 @@ bool listing_is_active(const struct listing *l, const struct rows_member *m)
 
 uint64_t listing_epoch(const struct listing *l, const struct rows_member *m)
 {
-    const struct member_context s = member_context_of(l);
-
-    return member_status_epoch(&s, m);
+    return member_status_epoch(CONTEXT(l), m);
 }
 
 void listing_comment(const struct listing *l, const struct rows_member *m, char *buf, size_t size)
 {
-    const struct member_context s = member_context_of(l);
-
-    member_status_comment(&s, m, buf, size);
-}
-
-static bool starts(const struct listing *l, const struct rows_member *m)
-{
-    const struct member_context s = member_context_of(l);
-
-    return member_status_starting(&s, m);
-}
-
-static bool mark_blocks(const struct listing *l)
-{
-    const struct member_context s = member_context_of(l);
-
-    return member_status_mark_blocks(&s, l->members, l->count);
+    member_status_comment(CONTEXT(l), m, buf, size);
 }
 
 void listing_format_age(uint64_t ms, char *buf, size_t size)
@@ -139,7 +112,7 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
     snprintf(cell[EPOCH], CELL_MAX, "%" PRIu64, listing_epoch(l, m));
     listing_format_age(m->seen_ms, cell[SEEN], CELL_MAX);
     listing_comment(l, m, cell[COMMENT], CELL_MAX);
-    if (starts(l, m))
+    if (member_status_starting(CONTEXT(l), m))
         strcat(cell[COMMENT], " " ROWS_LEADER_STARTS);
     for (size_t i = 0; i < COLUMNS; i++)
         if ((long_list || i != SEEN) && scols_line_set_data(line, at++, cell[i]) < 0)
@@ -230,7 +203,7 @@ void listing_print_notices(const struct listing *l, FILE *f)
     }
     if (l->bar)
         print_bar(l, f);
-    if (mark_blocks(l))
+    if (member_status_mark_blocks(CONTEXT(l), l->members, l->count))
         fprintf(f, "FAIL  " MEMBER_STATUS_MARK_TEXT "\n      do: " MEMBER_STATUS_MARK_ADVICE "\n");
     if (l->obstacle)
         fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->obstacle);
@@ -325,28 +298,25 @@ int listing_print_json(const struct listing *l, FILE *f)
         char text[CELL_MAX], s[2] = {listing_sign(l, m)};
 
         listing_comment(l, m, text, sizeof text);
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b}",
-                                              "state", s, "name", m->member.name, "role", m->role, "version",
-                                              m->version, "address", m->address, "port", (int)m->port,
-                                              "epoch", (json_int_t)listing_epoch(l, m), "seen_ms",
-                                              (json_int_t)m->seen_ms, "priority", (int)m->member.priority,
-                                              "comment", text, "starting", starts(l, m)));
+        json_array_append_new(
+            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b}", "state", s, "name",
+                            m->member.name, "role", m->role, "version", m->version, "address", m->address,
+                            "port", (int)m->port, "epoch", (json_int_t)listing_epoch(l, m), "seen_ms",
+                            (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", text,
+                            "starting", member_status_starting(CONTEXT(l), m)));
     }
     /* Takes the lists over, also when it fails. */
-    json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",
-                             "lease", l->lease, "state", rows_state_name(l->row->state), "holder",
-                             l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
-                             (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
-                             "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS,
-                             "obstacle", l->obstacle, "why_not_leader", l->local_reason, "action",
-                             l->local_action, "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
-                             stall_status_json(&l->freshness, l->row), "blocked_by_mark", mark_blocks(l));
+    json_t *root =
+        json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}", "lease",
+                  l->lease, "state", rows_state_name(l->row->state), "holder",
+                  l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
+                  (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l), "alarms",
+                  alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS, "obstacle", l->obstacle,
+                  "why_not_leader", l->local_reason, "action", l->local_action, "crash_loop",
+                  crash_loop_json(&l->crash_loop), "write_stall", stall_status_json(&l->freshness, l->row),
+                  "blocked_by_mark", member_status_mark_blocks(CONTEXT(l), l->members, l->count));
 
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));
-    int r = root && json_dumpf(root, f, JSON_INDENT(2)) == 0 ? 0 : -EIO;
-
-    fprintf(f, "\n");
-    json_decref(root);
-    return r;
+    return output_json(f, root) == CLI_OK ? 0 : -EIO;
 }

@@ -54,14 +54,6 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
     return CLI_OK;
 }
 
-static int read_members(struct blocking *db, const struct config *c, struct rows_member **ret, size_t *count)
-{
-    struct blocking_error error = {0};
-    int r = blocking_members(db, true, c->name, ret, count, &error);
-
-    return r == BLOCKING_OK ? CLI_OK : session_failed("cannot read the members", r, &error);
-}
-
 static bool has_ended(const struct rows_member *m)
 {
     return strcmp(m->role, "ended") == 0;
@@ -87,7 +79,7 @@ int membership_read(struct blocking *db, const struct config *c, struct membersh
     int r = read_lease(db, c, ret);
 
     if (r == CLI_OK && ret->exists)
-        r = read_members(db, c, &members, &count);
+        r = session_members(db, true, c->name, &members, &count);
     for (size_t i = 0; r == CLI_OK && i < count; i++)
         if (has_own_name(c, &members[i]))
             ret->unelectable = members[i].member.priority == 0;
@@ -135,7 +127,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
     uint64_t until = clocks_boot_ns() + lease_timing_peer_timeout_ns(&c->timing);
     struct blocking_error error = {0};
 
-    if (read_members(db, c, &first.list, &first.count) != CLI_OK)
+    if (session_members(db, true, c->name, &first.list, &first.count) != CLI_OK)
         return LIVENESS_UNKNOWN;
     if (count_changed(c, filter, &first, silent) == 0)
         return LIVENESS_NONE;
@@ -146,7 +138,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
         last = clocks_boot_ns() >= until;
         blocking_set_timeout(db, o->timeout_ns);
         if (session_require_fresh(db, c, ALIVE_ANYWAY) != CLI_OK ||
-            read_members(db, c, &now.list, &now.count) != CLI_OK)
+            session_members(db, true, c->name, &now.list, &now.count) != CLI_OK)
             return LIVENESS_UNKNOWN;
         if (count_changed(c, filter, &now, &first) > 0)
             return LIVENESS_ALIVE;

@@ -1,34 +1,35 @@
 #include "cli/outcome.h"
 
-#include <jansson.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cli/successor.h"
 #include "util/clocks.h"
 
-#define POLL_NS      50000000
+#define POLL_MS      50
 #define HISTORY_NS   LEASE_NS_PER_S        /* the history may show a new leader this late */
 #define QUERY_SHARE  3                     /* one query gets a third of the time left */
 #define QUERY_MIN_NS LEASE_NS_PER_S        /* minimum for one query */
 #define QUERY_MAX_NS (10 * LEASE_NS_PER_S) /* maximum for one query */
+
+/* The request table has no code for success: the leader begins the outcome with this word. */
+static bool is_done(const char *outcome)
+{
+    return outcome && strncmp(outcome, "done", strlen("done")) == 0;
+}
 
 /* @outcome NULL: we did not wait for it. @successor NULL: no new leader is expected. */
 static int print_json(uint64_t request, const char *claimed_by, const char *outcome,
                       const struct blocking_successor *successor)
 {
     json_auto_t *j = json_pack("{s:I, s:s, s:s?, s:b}", "request", (json_int_t)request, "member", claimed_by,
-                               "outcome", outcome, "done", outcome && strncmp(outcome, "done", 4) == 0);
-    int r = j ? 0 : -1;
+                               "outcome", outcome, "done", is_done(outcome));
 
-    if (r == 0 && successor)
-        r = successor_add_json(successor, j);
-    if (r == 0)
-        r = json_dumpf(j, stdout, JSON_INDENT(2));
-    putchar('\n');
-    return r == 0 ? CLI_OK : CLI_FAILED;
+    if (j && successor && successor_add_json(successor, j) != 0)
+        return CLI_FAILED;
+    return output_json(stdout, json_incref(j));
 }
 
 int outcome_print_pending(const struct cli_options *o, uint64_t request)
@@ -107,11 +108,6 @@ static void progress_clear(struct progress *p)
     p->next_ns = 0;
 }
 
-static void pause_between_polls(void)
-{
-    nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
-}
-
 /* Waits until a member leads. false: the leader can no longer be read. */
 static bool await_successor(const struct outcome_wait *w, struct blocking_successor *ret)
 {
@@ -129,7 +125,7 @@ static bool await_successor(const struct outcome_wait *w, struct blocking_succes
             history_until = now + HISTORY_NS;
         if (now >= w->until_ns || (leads && (ret->in_history || now >= history_until)))
             return true;
-        pause_between_polls();
+        poll(NULL, 0, POLL_MS);
     }
 }
 
@@ -138,8 +134,8 @@ static void report_successor(const struct outcome_wait *w, const char *before, s
     const char *to = w->options->to;
 
     if (!await_successor(w, ret)) {
-        fprintf(stderr, "galera-lease: the old controller is stopped, but the new leader cannot be read: see "
-                        "galera-lease list\n");
+        output_error(
+            "the old controller is stopped, but the new leader cannot be read: see galera-lease list");
         return;
     }
     if (!ret->member[0]) {
@@ -151,13 +147,12 @@ static void report_successor(const struct outcome_wait *w, const char *before, s
     if (!w->options->json)
         successor_print(ret, before);
     if (to && strcmp(ret->member, to) != 0)
-        fprintf(stderr, "galera-lease: %s leads, not %s: galera-lease history shows what happened\n",
-                ret->member, to);
+        output_error("%s leads, not %s: galera-lease history shows what happened", ret->member, to);
 }
 
 static int report_outcome(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
 {
-    bool done = strncmp(outcome, "done", 4) == 0;
+    bool done = is_done(outcome);
     struct blocking_successor successor = {0};
     int r = CLI_OK;
 
@@ -183,12 +178,12 @@ int outcome_await(const struct outcome_wait *w)
 
         if (r == 0 && !outcome[0] && clocks_boot_ns() < w->until_ns) {
             progress_show(&progress, w, claimed_by);
-            pause_between_polls();
+            poll(NULL, 0, POLL_MS);
             continue;
         }
         progress_clear(&progress);
         if (r != 0) {
-            pause_between_polls();
+            poll(NULL, 0, POLL_MS);
             /* This node may not have applied the request yet. In that case, stay on it and retry. */
             if (r == BLOCKING_MALFORMED ? clocks_boot_ns() < w->until_ns : reconnect(w, error.endpoint))
                 continue;
@@ -199,8 +194,8 @@ int outcome_await(const struct outcome_wait *w)
         }
         if (outcome[0])
             return report_outcome(w, claimed_by, outcome);
-        fprintf(stderr, "galera-lease: %s within the time limit; the request stays\n",
-                claimed_by[0] ? "the leader has started but not finished" : "no leader took the request");
-        return CLI_TIMEOUT;
+        return output_fail(CLI_TIMEOUT, "%s within the time limit; the request stays",
+                           claimed_by[0] ? "the leader has started but not finished"
+                                         : "no leader took the request");
     }
 }

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "cli/exit_codes.h"
+#include "cli/output.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/wordlist.h"
@@ -17,10 +17,11 @@
 #define COMMAND_WORDS 128
 
 struct plan_step {
-    enum { STEP_CALL, STEP_COMMAND, STEP_WRITE, STEP_REMOVE } kind;
+    enum { STEP_CALL, STEP_CALL_WITH_PATH, STEP_COMMAND, STEP_WRITE, STEP_REMOVE } kind;
     char *line; /* NULL: the step is quiet */
     char *path, *text;
     plan_fn fn;
+    void (*path_fn)(const char *path);
     void *context;
 };
 
@@ -45,7 +46,7 @@ static void add_step(struct plan *plan, struct plan_step step, bool complete)
     struct plan_step *steps = complete ? reallocarray(plan->steps, plan->count + 1, sizeof step) : NULL;
 
     if (!steps) {
-        fputs("galera-lease: out of memory. Nothing was changed\n", stderr);
+        output_error("out of memory. Nothing was changed");
         step_free(&step);
         plan->refused = true;
         return;
@@ -82,6 +83,11 @@ void plan_call(struct plan *plan, plan_fn fn, void *context, const char *format,
 void plan_call_quietly(struct plan *plan, plan_fn fn, void *context)
 {
     add_step(plan, (struct plan_step){STEP_CALL, .fn = fn, .context = context}, true);
+}
+
+void plan_call_with_path(struct plan *plan, void (*fn)(const char *path), const char *path)
+{
+    add_step(plan, (struct plan_step){STEP_CALL_WITH_PATH, .path_fn = fn, .context = (void *)path}, true);
 }
 
 void plan_systemctl(struct plan *plan, const char *format, ...)
@@ -126,10 +132,9 @@ bool plan_write(struct plan *plan, const char *path, const char *text)
     if (has_text(path, text))
         return false;
     if (!is_absent(path) && !is_ours(path)) {
-        fprintf(stderr,
-                "galera-lease: %s exists, and galera-lease did not write it. Give it another name, then try "
-                "again. Nothing was changed\n",
-                path);
+        output_error("%s exists, and galera-lease did not write it. Give it another name, then try again. "
+                     "Nothing was changed",
+                     path);
         plan->refused = true;
         return false;
     }
@@ -171,7 +176,7 @@ int plan_write_now(const char *path, const char *text, unsigned mode)
     if (r == 0)
         r = fsio_replace(path, text, strlen(text), mode, true);
     if (r < 0)
-        fprintf(stderr, "galera-lease: %s cannot be written: %s\n", path, strerror(-r));
+        output_error("%s cannot be written: %s", path, strerror(-r));
     return r < 0 ? CLI_FAILED : CLI_OK;
 }
 
@@ -179,10 +184,8 @@ static int remove_now(const char *path)
 {
     char directory[PATH_MAX];
 
-    if (unlink(path) < 0 && errno != ENOENT) {
-        fprintf(stderr, "galera-lease: %s cannot be removed: %s\n", path, strerror(errno));
-        return CLI_FAILED;
-    }
+    if (unlink(path) < 0 && errno != ENOENT)
+        return output_fail(CLI_FAILED, "%s cannot be removed: %s", path, strerror(errno));
     (void)rmdir(directory_of(path, directory)); /* unless others' files are in it */
     return CLI_OK;
 }
@@ -201,17 +204,13 @@ int plan_command_now(const char *line)
             *next++ = word;
         error = posix_spawnp(&pid, words, NULL, NULL, argv, environ);
     }
-    if (error != 0) {
-        fprintf(stderr, "galera-lease: %s cannot be run: %s\n", line, strerror(error));
-        return CLI_FAILED;
-    }
+    if (error != 0)
+        return output_fail(CLI_FAILED, "%s cannot be run: %s", line, strerror(error));
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
         ;
     if (status == 0)
         return CLI_OK;
-    fprintf(stderr, "galera-lease: %s has failed. The earlier steps stay; a second run does the rest\n",
-            line);
-    return CLI_FAILED;
+    return output_fail(CLI_FAILED, "%s has failed. The earlier steps stay; a second run does the rest", line);
 }
 
 static int apply(const struct plan_step *step)
@@ -220,6 +219,7 @@ static int apply(const struct plan_step *step)
     case STEP_COMMAND: return plan_command_now(step->line);
     case STEP_WRITE: return plan_write_now(step->path, step->text, 0644);
     case STEP_REMOVE: return remove_now(step->path);
+    case STEP_CALL_WITH_PATH: step->path_fn(step->context); return CLI_OK;
     case STEP_CALL: break;
     }
     return step->fn(step->context);

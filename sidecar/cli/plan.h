@@ -27,6 +27,9 @@ __attribute__((format(printf, 4, 5))) void plan_call(struct plan *plan, plan_fn 
 /* A step that is not printed, and does not count as a change: a check, a wait, or a record in run_dir. */
 void plan_call_quietly(struct plan *plan, plan_fn fn, void *context);
 
+/* The same for a function that cannot fail. @path must outlive the plan. */
+void plan_call_with_path(struct plan *plan, void (*fn)(const char *path), const char *path);
+
 /* @format gives the arguments, with blanks between them. */
 __attribute__((format(printf, 2, 3))) void plan_systemctl(struct plan *plan, const char *format, ...);
 

@@ -1,5 +1,6 @@
 #include "cli/repair.h"
 
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -34,21 +35,17 @@ static int read_malformed(struct blocking *db, const char *lease, struct lease_r
     struct blocking_error error = {0};
     int r = read_damaged(db, lease, &t, &error);
 
-    /* Access is also denied to a view that does not exist. */
-    if (error.error == ER_TABLEACCESS_DENIED_ERROR || error.error == ER_NO_SUCH_TABLE) {
-        fprintf(stderr, "galera-lease: the lease row is malformed, and the schema is from an earlier version "
-                        "that cannot repair it. No request was written\n"
-                        "      do: galera-lease init, then repeat this\n");
-        return CLI_FAILED;
-    }
+    /* An account without privileges gets the first error for a missing view, too. */
+    if (error.error == ER_TABLEACCESS_DENIED_ERROR || error.error == ER_NO_SUCH_TABLE)
+        return output_fail(CLI_FAILED, "the lease row is malformed, and the schema is from an earlier "
+                                       "version that cannot repair it. No request was written\n"
+                                       "      do: galera-lease init, then repeat this");
     if (r != BLOCKING_OK)
         return session_failed("cannot read the lease", r, &error);
     *ret = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX};
-    if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter)) {
-        fprintf(stderr, "galera-lease: the lease row has changed just now. No request was written\n"
-                        "      do: galera-lease list shows whether a member leads again\n");
-        return CLI_FAILED;
-    }
+    if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter))
+        return output_fail(CLI_FAILED, "the lease row has changed just now. No request was written\n"
+                                       "      do: galera-lease list shows whether a member leads again");
     if (rows_name_ok(table_text(t, 0, 2)))
         strcpy(ret->holder, table_text(t, 0, 2));
     return CLI_OK;

@@ -25,6 +25,13 @@
 #define POLL_MS            100
 #define CGROUP_MAX         4096
 
+int service_require_root(const struct cli_options *o)
+{
+    if (geteuid() != 0 && !o->dry_run)
+        return output_fail(CLI_FAILED, "only root may do that; --dry-run says what would be done");
+    return CLI_OK;
+}
+
 int service_config(const struct cli_options *o, bool verify, struct config *ret)
 {
     char path[CONFIG_PATH_MAX];
@@ -33,17 +40,11 @@ int service_config(const struct cli_options *o, bool verify, struct config *ret)
     if (r != CLI_OK)
         return r;
     snprintf(path, sizeof path, SERVICE_CONFIG_DIR "%s.conf", ret->name);
-    if (strcmp(path, o->config_path) != 0) {
-        fprintf(stderr,
-                "galera-lease: the service of lease %s reads %s, not %s: move the configuration there\n",
-                ret->name, path, o->config_path);
-        return CLI_USAGE;
-    }
-    if (geteuid() != 0 && !o->dry_run) {
-        fprintf(stderr, "galera-lease: only root may do that; --dry-run says what would be done\n");
-        return CLI_FAILED;
-    }
-    return CLI_OK;
+    if (strcmp(path, o->config_path) != 0)
+        return output_fail(CLI_USAGE,
+                           "the service of lease %s reads %s, not %s: move the configuration there",
+                           ret->name, path, o->config_path);
+    return service_require_root(o);
 }
 
 struct service service_read(const struct config *c)
@@ -61,26 +62,42 @@ struct service service_read(const struct config *c)
     return s;
 }
 
+static json_t *read_status(const struct config *c, bool only_recent)
+{
+    long long age_s;
+    bool recent = false;
+    json_auto_t *status = status_file_read(c, &age_s, &recent);
+
+    return recent || !only_recent ? steal_ptr(status) : NULL;
+}
+
+json_t *service_status(const struct config *c)
+{
+    return read_status(c, true);
+}
+
+json_t *service_last_status(const struct config *c)
+{
+    return read_status(c, false);
+}
+
 /* It may run in a shell, or in a custom unit from before the package. */
 int service_refuse_other_sidecar(const struct config *c, const struct service *service)
 {
     char path[64], cgroup[CGROUP_MAX] = "";
-    long long age;
-    bool answers;
-    json_auto_t *status = status_file_read(c, &age, &answers);
+    json_auto_t *status = service_status(c);
     long long pid = json_integer_value(json_object_get(status, "pid"));
 
-    if (!status || !answers)
+    if (!status)
         return CLI_OK;
     snprintf(path, sizeof path, "/proc/%lld/cgroup", pid);
     if (fsio_read(path, cgroup, sizeof cgroup, NULL) < 0 || strstr(cgroup, service->name))
         return CLI_OK;
-    fprintf(stderr,
-            "galera-lease: the sidecar of this lease runs already, as process %lld, but not as %s. Nothing "
-            "was changed. Stop and disable what runs it (systemctl status %lld names its unit), then try "
-            "again\n",
-            pid, service->name, pid);
-    return CLI_FAILED;
+    return output_fail(
+        CLI_FAILED,
+        "the sidecar of this lease runs already, as process %lld, but not as %s. Nothing was changed. Stop "
+        "and disable what runs it (systemctl status %lld names its unit), then try again",
+        pid, service->name, pid);
 }
 
 /* Escapes @text for a Perl regular expression. */
@@ -140,7 +157,7 @@ static int link_template(void *context)
     if (r == 0 && symlink(GALERA_LEASE_UNITDIR TEMPLATE, LOCAL_UNITS TEMPLATE) < 0)
         r = -errno;
     if (r < 0)
-        fprintf(stderr, "galera-lease: " LOCAL_UNITS TEMPLATE " cannot be written: %s\n", strerror(-r));
+        output_error(LOCAL_UNITS TEMPLATE " cannot be written: %s", strerror(-r));
     return r == 0 ? CLI_OK : CLI_FAILED;
 }
 
@@ -154,8 +171,7 @@ static bool plan_link(struct plan *plan, const struct config *c, bool dry_run)
                   GALERA_LEASE_UNITDIR TEMPLATE);
         return true;
     }
-    fprintf(stderr, "galera-lease: %s is missing: install the package, or run ninja install\n",
-            GALERA_LEASE_UNITDIR TEMPLATE);
+    output_error("%s is missing: install the package, or run ninja install", GALERA_LEASE_UNITDIR TEMPLATE);
     plan->refused = plan->refused || !dry_run;
     return false;
 }
@@ -191,11 +207,9 @@ bool service_plan_remove_files(struct plan *plan, const struct config *c)
 
 const char *service_role(const struct config *c, char ret[ROWS_WORD_MAX + 1])
 {
-    long long age;
-    bool answers;
-    json_auto_t *status = status_file_read(c, &age, &answers);
+    json_auto_t *status = service_status(c);
 
-    snprintf(ret, ROWS_WORD_MAX + 1, "%s", status && answers ? status_file_text(status, "role") : "");
+    snprintf(ret, ROWS_WORD_MAX + 1, "%s", status_file_text(status, "role"));
     return ret;
 }
 
@@ -206,9 +220,7 @@ int service_await_start(const struct config *c)
     uint64_t name_until = boot_until + lease_timing_peer_timeout_ns(&c->timing);
 
     for (;; poll(NULL, 0, POLL_MS)) {
-        long long age;
-        bool answers;
-        json_auto_t *status = status_file_read(c, &age, &answers);
+        json_auto_t *status = service_last_status(c);
         bool booting = !status || strcmp(status_file_text(status, "role"), "boot") == 0;
         bool name_pending = json_is_false(json_object_get(status, "name_confirmed"));
 
@@ -220,9 +232,7 @@ int service_await_start(const struct config *c)
 
     if (s.running && service_role(c, role)[0])
         return CLI_OK;
-    fprintf(stderr,
-            "galera-lease: the sidecar %s, so this host does not compete for the lease: journalctl -u %s "
-            "says why\n",
-            s.running ? "does not get through its start" : "has exited", s.name);
-    return CLI_FAILED;
+    return output_fail(
+        CLI_FAILED, "the sidecar %s, so this host does not compete for the lease: journalctl -u %s says why",
+        s.running ? "does not get through its start" : "has exited", s.name);
 }

@@ -1,5 +1,7 @@
 #pragma once
 /* The sidecar's service, and the files that belong to it. */
+#include <jansson.h>
+
 #include "config/config.h"
 #include "cli/cli.h"
 #include "cli/plan.h"
@@ -11,6 +13,9 @@ struct service {
     bool enabled, running; /* running: also while it starts, stops or waits for its restart */
     bool need_daemon_reload;
 };
+
+/* CLI_OK for root and for a dry run, else CLI_FAILED after a line on stderr. */
+int service_require_root(const struct cli_options *options);
 
 /* Loads the configuration that the service reads. CLI_OK, or an exit code after a line on stderr. */
 int service_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
@@ -30,6 +35,10 @@ bool service_plan_remove_files(struct plan *plan, const struct config *config);
 
 /* Waits until the sidecar has checked its name and this host. CLI_FAILED: it has exited. */
 int service_await_start(const struct config *config);
+
+/* The status of the local sidecar, or NULL if none runs. The first one also requires that it is recent. */
+json_t *service_status(const struct config *config);
+json_t *service_last_status(const struct config *config);
 
 /* The role in the status of the local sidecar; "": none answers. */
 const char *service_role(const struct config *config, char ret[ROWS_WORD_MAX + 1]);

@@ -1,5 +1,9 @@
 /* Common setup and error messages for the verbs that use the database. */
+#include <errmsg.h>
+#include <errno.h>
 #include <glob.h>
+#include <mysqld_error.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -22,9 +26,8 @@ int session_load(const struct cli_options *o, bool verify_hooks, struct config *
                  struct config_errors *errors)
 {
     if (o->config_path[0] == '\0') {
-        fprintf(stderr, "galera-lease: which lease? give --config FILE or --lease NAME\n");
         errors->timing_invalid = true;
-        return CLI_USAGE;
+        return output_fail(CLI_USAGE, "which lease? give --config FILE or --lease NAME");
     }
     int r = config_load(o->config_path, verify_hooks ? hook_verify : NULL, ret, errors);
 
@@ -45,13 +48,24 @@ int session_config(const struct cli_options *o, bool verify_hooks, struct config
     return session_load(o, verify_hooks, ret, &errors);
 }
 
+int session_password(const struct cli_options *o, const struct config *c, const char **ret)
+{
+    static char password[ACCESS_PASSWORD_MAX + 1];
+    int r = c->password_file[0] ? access_password_read(c->password_file, password) : ACCESS_OK;
+
+    *ret = c->password_file[0] ? password : NULL;
+    if (r == ACCESS_OK)
+        return CLI_OK;
+    fprintf(stderr, "%s: password_file: %s %s\n", o->config_path, c->password_file, access_result_text(r));
+    return CLI_USAGE;
+}
+
 /* @only: the index of the one endpoint to try; NULL: all. */
 static int open_database(const struct cli_options *o, const struct config *c, bool writes, const size_t *only,
                          struct blocking **ret)
 {
     static struct access_endpoint endpoints[CONFIG_ENDPOINTS_MAX];
     static struct access_tls tls;
-    static char password[ACCESS_PASSWORD_MAX + 1];
     static struct blocking_error errors[CONFIG_ENDPOINTS_MAX];
     struct blocking_config k = {.endpoints = only ? &endpoints[*only] : endpoints,
                                 .endpoint_count = only ? 1 : c->endpoint_count,
@@ -74,16 +88,8 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
             return CLI_USAGE;
         }
     }
-    if (c->password_file[0]) {
-        int r = access_password_read(c->password_file, password);
-
-        if (r != ACCESS_OK) {
-            fprintf(stderr, "%s: password_file: %s %s\n", o->config_path, c->password_file,
-                    access_result_text(r));
-            return CLI_USAGE;
-        }
-        k.password = password;
-    }
+    if (session_password(o, c, &k.password) != CLI_OK)
+        return CLI_USAGE;
     k.local = access_first_socket(endpoints, c->endpoint_count);
     config_tls(c, &tls);
     int r = blocking_open(&k, ret, &error);
@@ -124,9 +130,8 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
 
     if (freshness.stale_ms == 0)
         return CLI_OK;
-    fprintf(stderr, "galera-lease: %s: %s. %s\n", blocking_endpoint(db),
-            freshness_describe(&freshness, &row, text, sizeof text), consequence);
-    return CLI_FAILED;
+    return output_fail(CLI_FAILED, "%s: %s. %s", blocking_endpoint(db),
+                       freshness_describe(&freshness, &row, text, sizeof text), consequence);
 }
 
 int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret)
@@ -139,12 +144,43 @@ int session_lease(struct blocking *db, bool causal, const char *lease, struct le
         return session_failed("cannot read the lease", r, &error);
     if (found)
         return CLI_OK;
-    fprintf(stderr,
-            "galera-lease: there is no lease %s in this database: run galera-lease init. If galera-lease "
-            "disable removed it, its controller still runs on the host where disable was run: start on that "
-            "host, or stop the controller first\n",
-            lease);
-    return CLI_NO_LEADER;
+    return output_fail(CLI_NO_LEADER,
+                       "there is no lease %s in this database: run galera-lease init. If galera-lease "
+                       "disable removed it, its controller still runs on the host where disable was run: "
+                       "start on that host, or stop the controller first",
+                       lease);
+}
+
+int session_open_lease(const struct cli_options *o, const struct config *c, bool writes, bool causal,
+                       struct blocking **ret_db, struct lease_row *ret_row)
+{
+    int r = session_open(o, c, writes, ret_db);
+
+    return r == CLI_OK ? session_lease(*ret_db, causal, c->name, ret_row) : r;
+}
+
+int session_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
+                    size_t *ret_count)
+{
+    struct blocking_error error = {0};
+    int r = blocking_members(db, causal, lease, ret, ret_count, &error);
+
+    return r == BLOCKING_OK ? CLI_OK : session_failed("cannot read the members", r, &error);
+}
+
+int session_query(struct blocking *db, const char *what, struct table **ret, const char *format, ...)
+{
+    struct blocking_error error = {0};
+    char sql[1024];
+    va_list arguments;
+
+    va_start(arguments, format);
+    bool fits = vsnprintf(sql, sizeof sql, format, arguments) < (int)sizeof sql;
+
+    va_end(arguments);
+    int r = fits ? blocking_query(db, false, sql, ret, &error) : -E2BIG;
+
+    return r == BLOCKING_OK ? CLI_OK : session_failed(what, r, &error);
 }
 
 static const char *result_text(int result)
@@ -170,13 +206,12 @@ static const char *schema_hint(const struct blocking_error *e)
 
 int session_failed(const char *what, int result, const struct blocking_error *e)
 {
-    if (result < 0) {
-        fprintf(stderr, "galera-lease: %s: %s\n", what, strerror(-result));
-        return CLI_FAILED;
-    }
-    fprintf(stderr, "galera-lease: %s: %s%s%s%s%s\n", what, e->endpoint, e->endpoint[0] ? ": " : "",
-            schema_hint(e), e->text[0] ? e->text : result_text(result),
-            e->non_primary ? " (this node has no quorum: nobody can lead until the quorum is back)" : "");
+    if (result < 0)
+        return output_fail(CLI_FAILED, "%s: %s", what, strerror(-result));
+    output_error("%s: %s%s%s%s%s", what, e->endpoint, e->endpoint[0] ? ": " : "", schema_hint(e),
+                 e->text[0] ? e->text : result_text(result),
+                 e->non_primary ? " (this node has no quorum: nobody can lead until the quorum is back)"
+                                : "");
     const char *advice = result == BLOCKING_UNREACHABLE ? advice_for_connect(e->error) : advice_for(e->error);
 
     if (advice)
@@ -186,7 +221,7 @@ int session_failed(const char *what, int result, const struct blocking_error *e)
     return result == BLOCKING_UNREACHABLE || e->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
-/* Codes 2000 to 2999 come from the connector: no server answered. Other codes mean that a server answered. */
+/* The connector's own codes mean that no server answered. */
 int session_connect_failed(int result, const struct blocking_error *e)
 {
     bool silent = e->error == 0 || (e->error >= CR_MIN_ERROR && e->error <= CR_MAX_ERROR);

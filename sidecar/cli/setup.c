@@ -1,6 +1,7 @@
 #include "cli/setup.h"
 
 #include <ctype.h>
+#include <errmsg.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -73,10 +74,8 @@ static int make_password(void *context)
     uint8_t bytes[16];
     char text[2 * sizeof bytes + 8] = "Gl-";
 
-    if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes) {
-        fprintf(stderr, "galera-lease: no random bytes for a password: %s\n", strerror(errno));
-        return CLI_FAILED;
-    }
+    if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
+        return output_fail(CLI_FAILED, "no random bytes for a password: %s", strerror(errno));
     format_hex(bytes, sizeof bytes, text + strlen(text));
     strcat(text, "\n");
     f->made_password = true;
@@ -88,7 +87,7 @@ static bool format_config(const struct setup *s, const char *path, char ret[TEXT
     bool fits = setup_text(s, ret, TEXT_MAX);
 
     if (!fits)
-        fprintf(stderr, "galera-lease: %s would be too long\n", path);
+        output_error("%s would be too long", path);
     return fits;
 }
 
@@ -153,10 +152,8 @@ static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const
         if (strncmp(s->endpoints[i], "unix:", 5) == 0 || is_usable_node(&config, s->endpoints[i], cluster))
             memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
     s->endpoint_count = count;
-    if (count == 0) {
-        fprintf(stderr, "galera-lease: no node of the cluster is left\n");
-        return CLI_UNREACHABLE;
-    }
+    if (count == 0)
+        return output_fail(CLI_UNREACHABLE, "no node of the cluster is left");
     if (count == 1 && strncmp(s->endpoints[0], "unix:", 5) == 0 && !o->tls_ca)
         s->tls_ca = NULL;
     return CLI_OK;
@@ -177,7 +174,7 @@ static int yield_to_other_host(const struct first_host *f)
     struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD);
 
     if (logins.other == 0)
-        return CLI_FAILED; /* init has said why */
+        return CLI_FAILED; /* init has printed the reason */
     if (f->made_password && logins.same == 0)
         unlink(SETUP_PASSWORD);
     return setup_refuse_second_host(f->db);
@@ -222,10 +219,8 @@ static int load_planned(const struct first_host *f, const char *text)
     _cleanup_(closep) int fd = memfd_create("configuration", MFD_CLOEXEC);
     char path[64];
 
-    if (fd < 0 || dprintf(fd, "%s", text) < 0) {
-        fprintf(stderr, "galera-lease: cannot check the configuration: %s\n", strerror(errno));
-        return CLI_FAILED;
-    }
+    if (fd < 0 || dprintf(fd, "%s", text) < 0)
+        return output_fail(CLI_FAILED, "cannot check the configuration: %s", strerror(errno));
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     int r = config_load(path, NULL, f->config, &errors);
 
@@ -242,11 +237,9 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
     struct setup *s = &f->setup;
     char ca[CONFIG_PATH_MAX] = "", text[TEXT_MAX];
 
-    if (!name_from_path(o, f->name, sizeof f->name)) {
-        fprintf(stderr, "galera-lease: \"%s\" is not a valid lease name: give one with --lease NAME\n",
-                f->name);
-        return CLI_USAGE;
-    }
+    if (!name_from_path(o, f->name, sizeof f->name))
+        return output_fail(CLI_USAGE, "\"%s\" is not a valid lease name: give one with --lease NAME",
+                           f->name);
     *s = (struct setup){.name = f->name,
                         .unit = o->units[0] ? units->names : NULL,
                         .excluded = o->excluded,

@@ -40,31 +40,23 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
         snprintf(buf, size, "unix:%s", sockets[i]);
         if (strncmp(sockets[i], "/tmp/", strlen("/tmp/")) != 0 || setup_trusts_socket(sockets[i]))
             return true;
-        fprintf(stderr,
-                "galera-lease: %s belongs neither to root nor to mysql, and any user can create it. If it is "
-                "your server's, add --socket %s\n",
-                sockets[i], sockets[i]);
+        output_error("%s belongs neither to root nor to mysql, and any user can create it. If it is your "
+                     "server's, add --socket %s",
+                     sockets[i], sockets[i]);
         return false;
     }
-    fprintf(
-        stderr,
-        "galera-lease: no MariaDB server runs on this host: start it, or name a node of the Galera cluster: "
-        "--endpoint HOST:3306 --tls-ca FILE\n");
+    output_error("no MariaDB server runs on this host: start it, or name a node of the Galera cluster: "
+                 "--endpoint HOST:3306 --tls-ca FILE");
     return false;
 }
 
 static int query_text(struct blocking *db, const char *sql, size_t column, char *buf, size_t size)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
-    int r = blocking_query(db, false, sql, &t, &error);
+    int r = session_query(db, "cannot query the database", &t, "%s", sql);
 
-    buf[0] = '\0';
-    if (r != BLOCKING_OK)
-        return session_failed("cannot query the database", r, &error);
-    if (t->rows > 0)
-        utf8_copy(buf, size, table_text(t, 0, column));
-    return CLI_OK;
+    utf8_copy(buf, size, r == CLI_OK ? table_text(t, 0, column) : "");
+    return r;
 }
 
 struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file)
@@ -111,14 +103,13 @@ int setup_refuse_second_host(struct blocking *db)
     query_text(
         db, "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1",
         0, address, sizeof address);
-    fprintf(stderr,
-            "galera-lease: another host of this cluster has been enabled, and has the sidecars' password. "
-            "Copy its configuration and enable this host with it:\n"
-            "  scp -rp %s:/etc/galera-lease /etc/\n"
-            "  galera-lease enable\n"
-            "If no host uses that password any more, add --change-password here\n",
-            setup_scp_host(address, host));
-    return CLI_FAILED;
+    return output_fail(CLI_FAILED,
+                       "another host of this cluster has been enabled, and has the sidecars' password. Copy "
+                       "its configuration and enable this host with it:\n"
+                       "  scp -rp %s:/etc/galera-lease /etc/\n"
+                       "  galera-lease enable\n"
+                       "If no host uses that password any more, add --change-password here",
+                       setup_scp_host(address, host));
 }
 
 /* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
@@ -198,20 +189,17 @@ static int find_nodes(const struct cli_options *o, struct blocking *db, struct s
         return r;
     if (!ca[0] && !o->no_tls)
         return CLI_OK;
-    if (o->no_tls && !blocking_facts(db)->plain_tcp) {
-        fputs("galera-lease: --no-tls needs Connector/C 3.3 or later: an older one would give the password "
-              "to a "
-              "fake server. Nothing was changed\n"
-              "      do: give the database servers certificates, or leave out --no-tls\n",
-              stderr);
-        return CLI_FAILED;
-    }
+    if (o->no_tls && !blocking_facts(db)->plain_tcp)
+        return output_fail(CLI_FAILED,
+                           "--no-tls needs Connector/C 3.3 or later: an older one would give the password to "
+                           "a fake server. Nothing was changed\n"
+                           "      do: give the database servers certificates, or leave out --no-tls");
     s->unencrypted = o->no_tls;
     for (char *rest = addresses, *one; (one = strsep(&rest, ", "));) {
         char *end = strrchr(one, ':');
 
-        if (end &&
-            strcmp(end, ":0") == 0) { /* wsrep_node_incoming_address is AUTO: it does not tell the port */
+        /* With wsrep_node_incoming_address = AUTO the port is unknown. */
+        if (end && strcmp(end, ":0") == 0) {
             snprintf(text, sizeof text, "%.*s:%s", (int)(end - one), one, port);
             one = text;
         }
@@ -258,14 +246,12 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
         return r;
     struct blocking *db = *ret_db;
 
-    if (!blocking_facts(db)->galera) {
-        fprintf(stderr,
-                "galera-lease: %s is not a member of a Galera cluster. Nothing was changed. The controller's "
-                "own database must be in the cluster: name one of its nodes with --endpoint HOST:3306 "
-                "--tls-ca FILE\n",
-                blocking_endpoint(db));
-        return CLI_FAILED;
-    }
+    if (!blocking_facts(db)->galera)
+        return output_fail(
+            CLI_FAILED,
+            "%s is not a member of a Galera cluster. Nothing was changed. The controller's own database must "
+            "be in the cluster: name one of its nodes with --endpoint HOST:3306 --tls-ca FILE",
+            blocking_endpoint(db));
     r = check_cluster(o, db);
     if (r == CLI_OK)
         r = check_first(o, db);

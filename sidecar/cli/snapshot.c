@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "doctor/status_file.h"
+#include "cli/service.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
@@ -41,12 +41,10 @@ static void try_endpoint(const struct cli_options *o, const struct config *c, si
 
 static bool leads_here(const struct config *c, const struct lease_row *row)
 {
-    long long age_s;
-    bool answers = false;
-    json_auto_t *status = status_file_read(c, &age_s, &answers);
+    char role[ROWS_WORD_MAX + 1];
 
-    return answers && strcmp(status_file_text(status, "role"), "leader") == 0 &&
-           row->state == LEASE_ROW_HELD && strcmp(row->holder, c->member) == 0;
+    return strcmp(service_role(c, role), "leader") == 0 && row->state == LEASE_ROW_HELD &&
+           strcmp(row->holder, c->member) == 0;
 }
 
 int snapshot_read(const struct cli_options *o, const struct config *c, struct snapshot *s)
@@ -54,10 +52,8 @@ int snapshot_read(const struct cli_options *o, const struct config *c, struct sn
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
     struct cli_options share = *o;
     struct blocking_error error = {0};
-    int r = session_open(o, c, false, &s->db);
+    int r = session_open_lease(o, c, false, false, &s->db, &s->row);
 
-    if (r == CLI_OK)
-        r = session_lease(s->db, false, c->name, &s->row);
     if (r != CLI_OK)
         return r;
     r = read_members(c, s, &error);

@@ -36,12 +36,11 @@ int stray_command_refuse(const char *command)
     for (const struct dirent *e; processes && (e = readdir(processes));) {
         if (!isdigit((unsigned char)e->d_name[0]) || !runs(e->d_name, program))
             continue;
-        fprintf(stderr,
-                "galera-lease: %s runs already, as process %s. If another host is enabled, two controllers "
-                "may run now. Stop it, and disable its automatic start: from now on only galera-lease starts "
-                "it. Then enable again\n",
-                program, e->d_name);
-        return CLI_FAILED;
+        return output_fail(
+            CLI_FAILED,
+            "%s runs already, as process %s. If another host is enabled, two controllers may run now. Stop "
+            "it, and disable its automatic start: from now on only galera-lease starts it. Then enable again",
+            program, e->d_name);
     }
     return CLI_OK;
 }

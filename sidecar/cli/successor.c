@@ -1,16 +1,16 @@
 #include "cli/successor.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "cli/listing.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
 #define TENTH_MS     100
-#define PAUSE_NS     (50 * LEASE_NS_PER_MS)
+#define POLL_MS      50
 #define HEARTBEAT_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
 
 void successor_print(const struct blocking_successor *s, const char *before)
@@ -40,7 +40,7 @@ int successor_add_json(const struct blocking_successor *s, json_t *object)
            json_object_set_new(object, "gap_ms", number(s->gap_known, s->gap_ms));
 }
 
-/* One line for each living member but @except. */
+/* One line for each live member but @except. */
 static void print_reasons(const struct listing *l, const char *except)
 {
     char comment[2 * ROWS_TEXT_MAX + 128];
@@ -94,7 +94,7 @@ void successor_check(struct blocking *db, const struct config *c, const struct l
     uint64_t until_ns = clocks_boot_ns() + (wait_ns < o->timeout_ns / 4 ? wait_ns : o->timeout_ns / 4);
     struct listing listing = {.lease = c->name, .row = row, .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS};
 
-    for (;; nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL)) {
+    for (;; poll(NULL, 0, POLL_MS)) {
         _cleanup_(freep) struct rows_member *members = NULL;
         struct blocking_error error = {0};
 
@@ -119,8 +119,8 @@ void successor_explain_none(struct blocking *db, const struct config *c)
     struct lease_row row;
     size_t count = 0;
 
-    fprintf(stderr, "galera-lease: the old controller is stopped, but nobody leads yet: galera-lease list "
-                    "will show the new leader\n");
+    output_error(
+        "the old controller is stopped, but nobody leads yet: galera-lease list will show the new leader");
     if (session_lease(db, false, c->name, &row) != CLI_OK ||
         blocking_members(db, false, c->name, &members, &count, &error) != 0)
         return;

@@ -1,5 +1,5 @@
 #pragma once
-/* What step-down and switchover say about the next leader: who leads now, or why nobody does. */
+/* What step-down and switchover report about the next leader: who leads now, or why nobody does. */
 #include <jansson.h>
 #include <stdbool.h>
 
@@ -18,5 +18,5 @@ void successor_print(const struct blocking_successor *successor, const char *bef
 /* Adds leader, epoch and gap_ms, null where they are not known. 0 or -1. */
 int successor_add_json(const struct blocking_successor *successor, json_t *object);
 
-/* On stderr, with a line for each living member. */
+/* On stderr, with a line for each live member. */
 void successor_explain_none(struct blocking *db, const struct config *config);

@@ -33,8 +33,8 @@ static int update_names(struct units *units, const struct manager *m, int r)
 {
     if (r == 0 && unit_set_names(&units->set, units->names))
         return CLI_OK;
-    fprintf(stderr, "galera-lease: cannot read the controller's units: %s. Nothing was changed\n",
-            r == 0 ? "their names are too long" : m->error);
+    output_error("cannot read the controller's units: %s. Nothing was changed",
+                 r == 0 ? "their names are too long" : m->error);
     return r == -EINVAL ? CLI_USAGE : CLI_FAILED;
 }
 
@@ -65,7 +65,7 @@ static void find_problems(struct shape *shape, const char *run_dir, struct shape
 static void warn(const struct shape_problems *problems)
 {
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++)
-        fprintf(stderr, "galera-lease: warning: %s %s.\n  To fix it: %s.\n", p->unit, p->reason, p->remedy);
+        output_error("warning: %s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
 }
 
 /* @override says how to accept the risk. */
@@ -76,7 +76,7 @@ static int refuse(const struct shape_problems *problems, bool accept_risk, const
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++) {
         if (p->acceptable && accept_risk)
             continue;
-        fprintf(stderr, "galera-lease: %s %s.\n  To fix it: %s.\n", p->unit, p->reason, p->remedy);
+        output_error("%s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
         refused = true;
         acceptable = acceptable && p->acceptable;
     }

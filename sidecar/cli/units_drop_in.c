@@ -1,9 +1,9 @@
 /* Plans the drop-ins. Only they keep a second controller from starting on this host. */
 #include <string.h>
 
+#include "cli/service.h"
 #include "cli/units.h"
 #include "controller/unit.h"
-#include "doctor/status_file.h"
 #include "state/state.h"
 #include "systemd/drop_in.h"
 #include "util/cleanup.h"
@@ -65,11 +65,9 @@ static int open_gate_for_adoption(void *context)
         r = fsio_mkdir_p(c->run_dir, 0755);
     if (r == 0)
         r = unit_gate_open(c->run_dir, 0);
-    if (r < 0) {
-        fprintf(stderr, "galera-lease: %s or %s cannot be written: %s\n", c->state_dir, c->run_dir,
-                strerror(-r));
-        return CLI_FAILED;
-    }
+    if (r < 0)
+        return output_fail(CLI_FAILED, "%s or %s cannot be written: %s", c->state_dir, c->run_dir,
+                           strerror(-r));
     UNIT_SET_FOREACH (u, &units->set)
         if (unit_info_active(u) && unit_set_role(&units->set, u) == UNIT_DAEMON)
             unit_gate_mark_started(c->run_dir, u->id);
@@ -86,10 +84,9 @@ static bool runs_without_gate(const struct units *units)
 
 static void refuse_other_lease(struct plan *plan, const char *unit, const char *path)
 {
-    fprintf(stderr,
-            "galera-lease: %s belongs to another lease, so another host may run %s. If none does, remove "
-            "that file, and enable again. Nothing was changed\n",
-            path, unit);
+    output_error("%s belongs to another lease, so another host may run %s. If none does, remove that file, "
+                 "and enable again. Nothing was changed",
+                 path, unit);
     plan->refused = true;
 }
 
@@ -124,10 +121,8 @@ static void report_former_members(const struct config *c, const struct unit_set 
     WORDLIST_FOREACH (name, names)
         if (!unit_set_find(set, name.word)) {
             drop_in_path(name.word, path);
-            fprintf(
-                stderr,
-                "galera-lease: warning: %s is not in controller_unit, so nothing stops it. Add it there, or "
-                "remove %s\n",
+            output_error(
+                "warning: %s is not in controller_unit, so nothing stops it. Add it there, or remove %s",
                 name.word, path);
         }
 }
@@ -148,19 +143,9 @@ static bool keeps_old_drop_in(const struct config *c, const struct units *units,
     return false;
 }
 
-static int resume_gate(void *context)
-{
-    const struct units *units = context;
-
-    unit_gate_resume(units->config->run_dir);
-    return CLI_OK;
-}
-
 void units_plan_gate(struct plan *plan, const struct config *c, struct units *units, bool reload)
 {
-    long long age;
-    bool answers;
-    json_auto_t *status = status_file_read(c, &age, &answers);
+    json_auto_t *status = service_last_status(c);
     const char *controlled = json_string_value(json_object_get(status, "units"));
     bool writes = !keeps_old_drop_in(c, units, status && !controlled);
 
@@ -172,7 +157,7 @@ void units_plan_gate(struct plan *plan, const struct config *c, struct units *un
     if (!writes)
         return;
     if (controlled)
-        plan_call_quietly(plan, resume_gate, units);
+        plan_call_with_path(plan, unit_gate_resume, c->run_dir);
     report_former_members(c, &units->set);
     if (status && (!controlled || strcmp(controlled, c->controller_unit) != 0))
         printf(
@@ -189,24 +174,9 @@ void units_list_own(const struct config *c, const struct units *units, char ret[
     drop_in_list(c->name, ret);
 }
 
-/* The first unit comes first: its block is the key of all. */
-bool units_plan_block(struct plan *plan, const struct config *c, const struct units *units)
-{
-    char names[UNIT_SET_NAMES_SIZE], path[PATH_MAX], text[DROP_IN_SIZE];
-    bool reload = false;
-
-    units_list_own(c, units, names);
-    drop_in_block_text(c->name, units_block_path(units, path), text);
-    WORDLIST_FOREACH (name, names) {
-        const struct unit_info *u = unit_set_find(&units->set, name.word);
-
-        drop_in_path(name.word, path);
-        reload = plan_write(plan, path, text) || (u && needs_reload(u, DROP_IN_NONE)) || reload;
-    }
-    return reload;
-}
-
-bool units_plan_remove_drop_ins(struct plan *plan, const struct config *c, const struct units *units)
+/* Writes @text to each drop-in of this lease; NULL removes them. */
+static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const struct units *units,
+                              const char *text)
 {
     char names[UNIT_SET_NAMES_SIZE], path[PATH_MAX];
     bool reload = false;
@@ -216,7 +186,23 @@ bool units_plan_remove_drop_ins(struct plan *plan, const struct config *c, const
         const struct unit_info *u = unit_set_find(&units->set, name.word);
 
         drop_in_path(name.word, path);
-        reload = plan_remove(plan, path) || (u && needs_reload(u, DROP_IN_NONE)) || reload;
+        bool changes = text ? plan_write(plan, path, text) : plan_remove(plan, path);
+
+        reload = reload || changes || (u && needs_reload(u, DROP_IN_NONE));
     }
     return reload;
+}
+
+/* The first unit comes first: its block is the key of all. */
+bool units_plan_block(struct plan *plan, const struct config *c, const struct units *units)
+{
+    char path[PATH_MAX], text[DROP_IN_SIZE];
+
+    drop_in_block_text(c->name, units_block_path(units, path), text);
+    return plan_own_drop_ins(plan, c, units, text);
+}
+
+bool units_plan_remove_drop_ins(struct plan *plan, const struct config *c, const struct units *units)
+{
+    return plan_own_drop_ins(plan, c, units, NULL);
 }

@@ -80,12 +80,8 @@ static int print_json(const char *lease, const struct findings *f, int code)
                                               finding_level_name(f->list[i].level), "topic", f->list[i].topic,
                                               "where", f->list[i].where, "text", f->list[i].text, "fix",
                                               f->list[i].fix));
-    json_auto_t *all = json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", result_name(code),
-                                 "exit", code, "summary", text, "findings", list);
-    int r = all ? json_dumpf(all, stdout, JSON_INDENT(2)) : -1;
-
-    printf("\n");
-    return r;
+    return output_json(stdout, json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result",
+                                         result_name(code), "exit", code, "summary", text, "findings", list));
 }
 
 static int print_result(const struct cli_options *o, const char *lease, const struct findings *f,
@@ -95,12 +91,12 @@ static int print_result(const struct cli_options *o, const char *lease, const st
 
     if (!o->json)
         print_text(lease, f, code);
-    else if (print_json(lease, f, code) < 0)
+    else if (print_json(lease, f, code) != CLI_OK)
         return CHECK_UNKNOWN;
     return code;
 }
 
-/* ---- what is looked at ---- */
+/* ---- checks ---- */
 
 /* Reports errors in the file itself. Any such error makes the whole configuration unusable. */
 static bool read_config(const struct cli_options *o, struct config *c, struct findings *f)
@@ -115,7 +111,7 @@ static bool read_config(const struct cli_options *o, struct config *c, struct fi
     return false;
 }
 
-/* The configurations of the hooks themselves: with a mistake in one, the controller does not start here. */
+/* The configurations of the hooks themselves: with an error in one, the controller does not start here. */
 static void check_hooks(const struct config *c, struct findings *f)
 {
     static const char unreadable[] = "Permission denied";
@@ -190,33 +186,28 @@ int verb_check(const struct cli_options *o)
     static struct config config;
     static struct findings f;
     static char password[ACCESS_PASSWORD_MAX + 1];
-    bool unreadable_password = false;
 
-    if (o->config_path[0] == '\0' || access(o->config_path, R_OK) < 0) {
-        fprintf(stderr, "galera-lease check: %s%s%s\n", o->config_path, o->config_path[0] ? ": " : "",
-                o->config_path[0] ? strerror(errno) : "which lease? give --config FILE or --lease NAME");
-        return CHECK_UNKNOWN;
-    }
+    if (o->config_path[0] == '\0' || access(o->config_path, R_OK) < 0)
+        return output_verb_fail(
+            CHECK_UNKNOWN, "check", "%s%s%s", o->config_path, o->config_path[0] ? ": " : "",
+            o->config_path[0] ? strerror(errno) : "which lease? give --config FILE or --lease NAME");
     if (!read_config(o, &config, &f))
         return print_result(o, config.name[0] ? config.name : o->config_path, &f, false);
-    if (config.password_file[0] && geteuid() != 0 && access(config.password_file, R_OK) < 0 &&
-        errno == EACCES) {
+    bool unreadable_password = config.password_file[0] && geteuid() != 0 &&
+                               access(config.password_file, R_OK) < 0 && errno == EACCES;
+
+    if (unreadable_password) {
         findings_add(&f, FINDING_SKIP, "config", config.password_file, NULL,
                      "this user may not read it: run check as the sidecar's user");
-        unreadable_password = true;
-    } else {
-        check_files(o, &config, &f);
+        return print_result(o, config.name, &f, true);
     }
-    if (!unreadable_password) {
-        /* An unusable password file was already reported. The servers' answers are useful even without it. */
-        if (config.password_file[0])
-            access_password_read(config.password_file, password);
-        collect_facts(o, &config, password, &facts);
-        explicit_bzero(password, sizeof password);
-        doctor_check_all(&facts, &f);
-    }
-    int code = print_result(o, config.name, &f, unreadable_password);
-
+    check_files(o, &config, &f);
+    /* An unusable password file was already reported. The servers' answers are useful even without it. */
+    if (config.password_file[0])
+        access_password_read(config.password_file, password);
+    collect_facts(o, &config, password, &facts);
+    explicit_bzero(password, sizeof password);
+    doctor_check_all(&facts, &f);
     doctor_facts_deinit(&facts);
-    return code;
+    return print_result(o, config.name, &f, false);
 }

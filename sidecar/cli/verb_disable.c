@@ -11,7 +11,6 @@
 #include "cli/units.h"
 #include "controller/unit.h"
 #include "db/schema.h"
-#include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/wordlist.h"
 
@@ -27,7 +26,7 @@ struct disable {
     enum departure departure;
     struct membership_snapshot silent;
     bool sidecar_detaches; /* it is new enough to leave the units alone */
-    bool unelectable;      /* the sidecar said so before its end */
+    bool unelectable;      /* the sidecar reported that before its end */
     bool retire_failed;
 };
 
@@ -35,9 +34,7 @@ static int read_host(struct disable *d)
 {
     const struct config *c = &d->config;
     char role[ROWS_WORD_MAX + 1];
-    long long age;
-    bool answers;
-    json_auto_t *status = status_file_read(c, &age, &answers);
+    json_auto_t *status = service_last_status(c);
 
     units_free(&d->units);
     int r = c->controller_unit[0] ? units_read(d->options, c->controller_unit, &d->units) : CLI_OK;
@@ -97,11 +94,10 @@ static int upgrade_schema(void *context)
         if (schema_apply(db, &plan, step, &error) == SCHEMA_OK)
             return CLI_OK;
     }
-    fprintf(stderr,
-            "galera-lease: this is the last member, but the schema is too old to retire the lease, and "
-            "cannot be upgraded%s%s. Give an administrator's --user and --password-file, or run galera-lease "
-            "init. Then disable again\n",
-            error.text[0] ? ": " : "", error.text);
+    output_error(
+        "this is the last member, but the schema is too old to retire the lease, and cannot be upgraded%s%s. "
+        "Give an administrator's --user and --password-file, or run galera-lease init. Then disable again",
+        error.text[0] ? ": " : "", error.text);
     return r == CLI_OK ? CLI_FAILED : r;
 }
 
@@ -112,9 +108,8 @@ static int retire(void *context)
     int r = membership_retire(d->options, &d->config, &retired);
 
     if (r != CLI_OK) {
-        fputs("galera-lease: the lease may be retired or not, and this host is as it was. Run disable again, "
-              "or enable to stay a member\n",
-              stderr);
+        output_error("the lease may be retired or not, and this host is as it was. Run disable again, or "
+                     "enable to stay a member");
         return r;
     }
     d->retire_failed = !retired;
@@ -127,24 +122,8 @@ static int detach(void *context)
     int r = unit_detach(d->config.run_dir);
 
     if (r < 0)
-        fprintf(stderr, "galera-lease: warning: %s cannot be written: %s. The controller is restarted\n",
-                d->config.run_dir, strerror(-r));
-    return CLI_OK;
-}
-
-static int attach(void *context)
-{
-    const struct disable *d = context;
-
-    unit_attach(d->config.run_dir);
-    return CLI_OK;
-}
-
-static int forget_units(void *context)
-{
-    const struct disable *d = context;
-
-    unit_remove_records(d->config.run_dir);
+        output_error("warning: %s cannot be written: %s. The controller is restarted", d->config.run_dir,
+                     strerror(-r));
     return CLI_OK;
 }
 
@@ -195,14 +174,14 @@ static void plan_last(struct plan *plan, struct disable *d)
     if (units_plan_remove_drop_ins(plan, &d->config, &d->units) || reload)
         plan_systemctl(plan, "daemon-reload");
     units_plan_start(plan, &d->units);
-    plan_call_quietly(plan, forget_units, d);
+    plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
 }
 
 static void plan_leave(struct plan *plan, struct disable *d)
 {
     bool blocks = d->departure != DEPARTURE_NONE;
 
-    plan_call_quietly(plan, attach, d);
+    plan_call_with_path(plan, unit_attach, d->config.run_dir);
     plan_sidecar_off(plan, d);
     if (blocks && d->facts.enabled)
         plan_call_quietly(plan, decide_again, d);
@@ -213,7 +192,7 @@ static void plan_leave(struct plan *plan, struct disable *d)
     if (!blocks)
         return;
     units_plan_stop(plan, &d->config, &d->units, d->facts.enabled);
-    plan_call_quietly(plan, forget_units, d);
+    plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
 }
 
 static const char *departure_text(enum departure departure)
@@ -254,7 +233,7 @@ static void print_result(const struct disable *d, bool changed)
                d->facts.has_units ? "" : ", and its controller is stopped here");
 }
 
-/* The administrator is needed only for an old schema. A mistake in these options is refused in any case. */
+/* The administrator is needed only for an old schema. An error in these options is refused in any case. */
 static int check_administrator(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -262,9 +241,7 @@ static int check_administrator(const struct cli_options *o, const struct config 
 
     if (r == CLI_OK || (r != CLI_USAGE && session_open(o, c, false, &db) != CLI_OK))
         return CLI_OK; /* without a database they cannot be checked */
-    fputs("galera-lease: nothing was changed. Correct --socket, --user and --password-file, or leave them "
-          "out\n",
-          stderr);
+    output_error("nothing was changed. Correct --socket, --user and --password-file, or leave them out");
     return r;
 }
 

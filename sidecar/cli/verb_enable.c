@@ -95,13 +95,12 @@ static int check_retirement(const struct enable *e)
 {
     if (!e->lease.retired || retired_here(e) || e->options.stopped_it)
         return CLI_OK;
-    fprintf(stderr,
-            "galera-lease: the lease %s is retired: its last member, %s, runs the controller without it. "
-            "Nothing was changed\n"
-            "      do: run galera-lease enable on that host first. If that host is gone, or you have stopped "
-            "and disabled the controller there, add --i-stopped-it here\n",
-            e->config.name, e->lease.retired_by);
-    return CLI_FAILED;
+    return output_fail(
+        CLI_FAILED,
+        "the lease %s is retired: its last member, %s, runs the controller without it. Nothing was changed\n"
+        "      do: run galera-lease enable on that host first. If that host is gone, or you have stopped and "
+        "disabled the controller there, add --i-stopped-it here",
+        e->config.name, e->lease.retired_by);
 }
 
 /* The sidecar would exit (R10), but only after it has stopped a controller that runs here. */
@@ -112,26 +111,21 @@ static int check_name(const struct enable *e, struct blocking *db)
     if (e->service.running || !e->lease.exists ||
         membership_watch_own_name(db, &e->options, c) != LIVENESS_ALIVE)
         return CLI_OK;
-    fprintf(stderr,
-            "galera-lease: a sidecar on another host has this member's name, %s. Nothing was changed\n"
-            "      do: set member to another name in %s\n",
-            c->member, c->file);
-    return CLI_DUPLICATE_NAME;
+    return output_fail(CLI_DUPLICATE_NAME,
+                       "a sidecar on another host has this member's name, %s. Nothing was changed\n"
+                       "      do: set member to another name in %s",
+                       c->member, c->file);
 }
 
-/* Without a lease that it can read, the sidecar would stop a running controller, and nobody would start it.
- */
+/* If the sidecar cannot read the lease, it stops a running controller, and no member starts it. */
 static int read_lease(struct enable *e, struct plan *plan)
 {
     _cleanup_(blocking_closep) struct blocking *own = NULL;
     struct lease_row row;
     int r = e->first ? CLI_OK : enable_options_plan_init(plan, &e->options, &e->config, &own);
 
-    if (r == CLI_OK && !e->first && !own) {
-        r = session_open(&e->options, &e->config, false, &own);
-        if (r == CLI_OK)
-            r = session_lease(own, true, e->config.name, &row);
-    }
+    if (r == CLI_OK && !e->first && !own)
+        r = session_open_lease(&e->options, &e->config, false, true, &own, &row);
     struct blocking *db = e->first ? e->first_host.db : own;
 
     if (r == CLI_OK)
@@ -147,17 +141,8 @@ static int require_lease(void *context)
     const struct enable *e = context;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct lease_row row;
-    int r = session_open(&e->options, &e->config, false, &db);
 
-    return r == CLI_OK ? session_lease(db, true, e->config.name, &row) : r;
-}
-
-static int attach(void *context)
-{
-    const struct enable *e = context;
-
-    unit_attach(e->config.run_dir);
-    return CLI_OK;
+    return session_open_lease(&e->options, &e->config, false, true, &db, &row);
 }
 
 static int adopt(void *context)
@@ -199,11 +184,9 @@ static int revive_when_controlled(void *context)
     for (; clocks_boot_ns() < until; poll(NULL, 0, POLL_MS))
         if (wordlist_has("follower promoting leader", service_role(c, role)))
             return revive_for_all(context);
-    fputs(
-        "galera-lease: the sidecar has neither taken over nor stopped the controller, so no other member may "
-        "lead yet. galera-lease status says why. Then enable again\n",
-        stderr);
-    return CLI_TIMEOUT;
+    return output_fail(CLI_TIMEOUT,
+                       "the sidecar has neither taken over nor stopped the controller, so no other member "
+                       "may lead yet. galera-lease status says why. Then enable again");
 }
 
 static void plan_files(struct plan *plan, struct enable *e)
@@ -230,7 +213,7 @@ static void plan_host(struct plan *plan, struct enable *e)
         plan_systemctl(plan, "stop %s", e->service.name);
         e->service.running = false;
     }
-    plan_call_quietly(plan, attach, e);
+    plan_call_with_path(plan, unit_attach, c->run_dir);
     plan_files(plan, e);
     bool adopts = !e->service.running && !e->lease.stopped && units_active(&e->units);
 
@@ -256,13 +239,12 @@ static void warn_before(const struct enable *e)
     if (e->service.running)
         return;
     if (e->lease.stopped)
-        fprintf(stderr, "galera-lease: warning: the lease %s is stopped, so %s %s until galera-lease start\n",
-                c->name, controller, units_active(&e->units) ? "is stopped here, too," : "does not run");
+        output_error("warning: the lease %s is stopped, so %s %s until galera-lease start", c->name,
+                     controller, units_active(&e->units) ? "is stopped here, too," : "does not run");
     else if (!e->lease.held && !e->lease.others && !units_active(&e->units) && c->priority > 0)
-        fprintf(stderr,
-                "galera-lease: warning: %s does not run here, and no other host is enabled. This host will "
-                "start it. If it runs on another host, two run until you enable that host, too\n",
-                controller);
+        output_error("warning: %s does not run here, and no other host is enabled. This host will start it. "
+                     "If it runs on another host, two run until you enable that host, too",
+                     controller);
 }
 
 /* @units: as they were before the plan. */
@@ -274,11 +256,10 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
     if (!units_active(units) || retired_here(e) || (e->config.name[0] && service_role(&e->config, role)[0]) ||
         units_read(&e->options, units->names, &now) != CLI_OK || !units_active(&now))
         return;
-    fprintf(stderr,
-            "galera-lease: WARNING: %s runs on this host, and the lease does not control it. If another host "
-            "is enabled, TWO CONTROLLERS MAY RUN NOW. Fix the above and enable again at once, or: systemctl "
-            "stop %s\n",
-            now.set.units[0].id, now.names);
+    output_error(
+        "WARNING: %s runs on this host, and the lease does not control it. If another host is enabled, TWO "
+        "CONTROLLERS MAY RUN NOW. Fix the above and enable again at once, or: systemctl stop %s",
+        now.set.units[0].id, now.names);
 }
 
 /* Prints what `check` would report about write stalls. */
@@ -347,10 +328,8 @@ int verb_enable(const struct cli_options *given)
 {
     static struct enable e;
 
-    if (geteuid() != 0 && !given->dry_run) {
-        fprintf(stderr, "galera-lease: only root may do that; --dry-run says what would be done\n");
+    if (service_require_root(given) != CLI_OK)
         return CLI_FAILED;
-    }
     e = (struct enable){.options = *given, .first_host = {.options = &e.options, .config = &e.config}};
     int r = choose_config(&e);
 

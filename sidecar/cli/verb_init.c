@@ -1,5 +1,5 @@
 /* init: prepares the database, once. Needs the right to create schemas and accounts. */
-#include <jansson.h>
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,6 +9,7 @@
 #include "db/cluster.h"
 #include "db/schema.h"
 #include "db/version.h"
+#include "util/cleanup.h"
 
 /* Picks the narrowest account host. Sockets need only localhost. For TCP, only the user knows the hosts. */
 static void account_hosts(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
@@ -35,28 +36,25 @@ static void report_repair(void *context, const char *what)
 
 static void print_warning(const char *text)
 {
-    fprintf(stderr, "galera-lease: warning: %s\n", text);
+    output_error("warning: %s", text);
 }
 
 static int print_result(const struct cli_options *o, const struct schema_plan *plan)
 {
     if (o->json) {
-        json_auto_t *j = json_pack("{s:s, s:s, s:[s], s:O}", "lease", plan->lease, "user", plan->sidecar.user,
-                                   "hosts", plan->sidecar.host, "schema", plan->context);
+        json_t *j = json_pack("{s:s, s:s, s:[s], s:O}", "lease", plan->lease, "user", plan->sidecar.user,
+                              "hosts", plan->sidecar.host, "schema", plan->context);
 
         if (plan->sidecar_local.user)
             json_array_append_new(json_object_get(j, "hosts"), json_string("localhost"));
-        int r = j ? json_dumpf(j, stdout, JSON_INDENT(2)) : -1;
-
-        putchar('\n');
-        return r;
+        return output_json(stdout, j);
     }
     printf("lease %s is ready; account %s@%s%s", plan->lease, plan->sidecar.user, plan->sidecar.host,
            plan->sidecar_local.user ? " and the same @localhost" : "");
     if (strcmp(plan->sidecar.host, "%") == 0)
         printf(" may log in from everywhere: --account-host restricts that");
     printf("\n");
-    return 0;
+    return CLI_OK;
 }
 
 /* A schema on a server outside the cluster would look fine but be useless. */
@@ -65,16 +63,14 @@ static int check_server(const struct config *c, struct blocking *db)
     const struct worker_facts *facts = blocking_facts(db);
     const char *wanted = VERSION_OLDEST;
 
-    if (!facts->galera && !c->standalone) {
-        fprintf(stderr,
-                "galera-lease: %s is not a member of a Galera cluster (or wsrep_on is off): nothing was "
-                "changed; a single server needs standalone = true\n",
-                blocking_endpoint(db));
-        return CLI_FAILED;
-    }
+    if (!facts->galera && !c->standalone)
+        return output_fail(CLI_FAILED,
+                           "%s is not a member of a Galera cluster (or wsrep_on is off): nothing was "
+                           "changed; a single server needs standalone = true",
+                           blocking_endpoint(db));
     if (version_check(facts->version, &wanted) != VERSION_OK)
-        fprintf(stderr, "galera-lease: warning: %s has version %s: a lease needs MariaDB %s or later\n",
-                blocking_endpoint(db), facts->version, wanted);
+        output_error("warning: %s has version %s: a lease needs MariaDB %s or later", blocking_endpoint(db),
+                     facts->version, wanted);
     return CLI_OK;
 }
 
@@ -83,55 +79,47 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
 {
     switch (r) {
     case SCHEMA_UNKNOWN:
-        fprintf(stderr, "galera-lease: the database has a schema of a newer version: nothing was changed\n");
-        return CLI_FAILED;
+        return output_fail(CLI_FAILED, "the database has a schema of a newer version: nothing was changed");
     case SCHEMA_FOREIGN:
-        fprintf(stderr,
-                "galera-lease: account %s already exists, with rights that are not the sidecar's: init would "
-                "change its password to the one in password_file. Nothing was changed; give the sidecar an "
-                "account of its own (user in the configuration)\n",
-                step);
-        return CLI_FAILED;
+        return output_fail(CLI_FAILED,
+                           "account %s already exists, with rights that are not the sidecar's: init would "
+                           "change its password to the one in password_file. Nothing was changed; give the "
+                           "sidecar an account of its own (user in the configuration)",
+                           step);
     case SCHEMA_LOGIN:
         if (o->units[0] || o->command) { /* enable prints the advice */
-            fprintf(stderr, "galera-lease: account %s has a password that differs from this host's\n", step);
-            return CLI_FAILED;
+            return output_fail(CLI_FAILED, "account %s has a password that differs from this host's", step);
         }
-        fprintf(stderr,
-                "galera-lease: account %s already exists, and does not log in with %s. Changing that would "
-                "lock out every sidecar that uses the account, including those of other leases. Nothing was "
-                "changed. Configure this lease like the others; or configure them all like this one and give "
-                "--change-password\n",
-                step, password ? "the password in password_file" : "unix_socket (there is no password_file)");
-        return CLI_FAILED;
+        return output_fail(
+            CLI_FAILED,
+            "account %s already exists, and does not log in with %s. Changing that would lock out every "
+            "sidecar that uses the account, including those of other leases. Nothing was changed. Configure "
+            "this lease like the others; or configure them all like this one and give --change-password",
+            step, password ? "the password in password_file" : "unix_socket (there is no password_file)");
     case SCHEMA_PRIVILEGES:
-        fprintf(stderr,
-                "galera-lease: parts of the schema are missing, and account %s may not create them: it lacks "
-                "%s. Nothing was changed; run init as an administrator (--user)%s\n",
-                o->user ? o->user : "root", step,
-                strstr(step, "SUPER") ? ". SUPER is not needed while the server has "
-                                        "log_bin_trust_function_creators = 1"
-                                      : "");
-        return CLI_FAILED;
+        return output_fail(CLI_FAILED,
+                           "parts of the schema are missing, and account %s may not create them: it lacks "
+                           "%s. Nothing was changed; run init as an administrator (--user)%s",
+                           o->user ? o->user : "root", step,
+                           strstr(step, "SUPER") ? ". SUPER is not needed while the server has "
+                                                   "log_bin_trust_function_creators = 1"
+                                                 : "");
     case SCHEMA_ROLES:
-        fprintf(stderr,
-                "galera-lease: nothing was changed: only the account that first ran init can grant its "
-                "roles, or allow you to. As that account, run\n"
-                "  GRANT %s TO '%s'@'HOST' WITH ADMIN OPTION\n",
-                step, o->user ? o->user : "root");
-        return CLI_FAILED;
+        return output_fail(CLI_FAILED,
+                           "nothing was changed: only the account that first ran init can grant its roles, "
+                           "or allow you to. As that account, run\n"
+                           "  GRANT %s TO '%s'@'HOST' WITH ADMIN OPTION",
+                           step, o->user ? o->user : "root");
     case SCHEMA_NOT_REPLICATED:
-        fprintf(stderr, "galera-lease: %s: %s. No lease and no account was changed\n", error->endpoint,
-                error->text);
-        return CLI_FAILED;
+        return output_fail(CLI_FAILED, "%s: %s. No lease and no account was changed", error->endpoint,
+                           error->text);
     case SCHEMA_BAD_PLAN:
-        fprintf(stderr, "galera-lease: lease name, user, host or password contains characters that are not "
-                        "allowed. init takes printable ASCII only: nothing was changed\n");
-        return CLI_USAGE;
+        return output_fail(CLI_USAGE, "lease name, user, host or password contains characters that are not "
+                                      "allowed. init takes printable ASCII only: nothing was changed");
     default: break;
     }
-    fprintf(stderr, "galera-lease: init stopped at %s: %s%s\n", step, r < 0 ? strerror(-r) : error->text,
-            "; the completed steps stay, and init may be repeated");
+    output_error("init stopped at %s: %s%s", step, r < 0 ? strerror(-r) : error->text,
+                 "; the completed steps stay, and init may be repeated");
     if (r == SCHEMA_FAILED && error->error == ER_NOT_VALID_PASSWORD)
         fprintf(stderr, "      do: %s\n", advice_for(error->error));
     return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
@@ -139,22 +127,21 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
 
 static int report_guard_failure(const struct blocking_error *error)
 {
-    fprintf(stderr,
-            "galera-lease: the schema is installed and members can lead, but galera_lease.guard() does not "
-            "work: %s. Do not rely on it or on protect_table\n"
-            "      do: run galera-lease check. If the schema is old, run init as an administrator\n",
-            error->text);
-    return CLI_FAILED;
+    return output_fail(CLI_FAILED,
+                       "the schema is installed and members can lead, but galera_lease.guard() does not "
+                       "work: %s. Do not rely on it or on protect_table\n"
+                       "      do: run galera-lease check. If the schema is old, run init as an administrator",
+                       error->text);
 }
 
 static int apply(const struct cli_options *o, struct schema_plan *plan, struct blocking *db)
 {
-    json_auto_t *mended = o->json ? json_array() : NULL;
+    json_auto_t *repairs = o->json ? json_array() : NULL;
     char before[WORKER_CLUSTER_SIZE], now[WORKER_CLUSTER_SIZE], step[128] = "";
     struct blocking_error error = {0};
 
     plan->on_change = report_repair;
-    plan->context = mended;
+    plan->context = repairs;
     plan->warn = print_warning;
     cluster_read_accepted(db, before);
     memcpy(now, blocking_facts(db)->cluster, sizeof now);
@@ -169,24 +156,20 @@ static int apply(const struct cli_options *o, struct schema_plan *plan, struct b
     if (r != SCHEMA_OK)
         return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, &error);
     if (before[0] && now[0] && strcmp(before, now) != 0)
-        fprintf(stderr,
-                "galera-lease: the leases belonged to cluster %s. This cluster, %s, is accepted now: members "
-                "lead through it\n",
-                before, now);
-    return print_result(o, plan) == 0 ? CLI_OK : CLI_FAILED;
+        output_error(
+            "the leases belonged to cluster %s. This cluster, %s, is accepted now: members lead through it",
+            before, now);
+    return print_result(o, plan);
 }
 
 int verb_init(const struct cli_options *o)
 {
     static struct config config;
-    static char password[ACCESS_PASSWORD_MAX + 1];
-    struct blocking *db = NULL;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct blocking_error error = {0};
 
-    if (o->json && o->print_sql) {
-        fprintf(stderr, "galera-lease init: --json or --print-sql: give one of them\n");
-        return CLI_USAGE;
-    }
+    if (o->json && o->print_sql)
+        return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
     int r = session_config(o, false, &config);
 
     if (r != CLI_OK)
@@ -198,20 +181,12 @@ int verb_init(const struct cli_options *o)
                                .accept_cluster = o->accept_cluster,
                                .standalone = config.standalone};
 
-    if (config.password_file[0]) {
-        r = access_password_read(config.password_file, password);
-        if (r != ACCESS_OK) {
-            fprintf(stderr, "%s: password_file: %s %s\n", o->config_path, config.password_file,
-                    access_result_text(r));
-            return CLI_USAGE;
-        }
-        plan.sidecar.password = password;
-    }
-    if (o->account_host && !plan.sidecar.password) {
-        fprintf(stderr, "galera-lease init: --account-host: there is no password_file: the account belongs "
-                        "to an OS user and works on unix sockets only\n");
+    if (session_password(o, &config, &plan.sidecar.password) != CLI_OK)
         return CLI_USAGE;
-    }
+    if (o->account_host && !plan.sidecar.password)
+        return output_verb_fail(CLI_USAGE, "init",
+                                "--account-host: there is no password_file: the account belongs to an OS "
+                                "user and works on unix sockets only");
     account_hosts(o, &config, &plan);
     if (o->print_sql) {
         r = schema_print(&plan, true, stdout);
@@ -219,11 +194,7 @@ int verb_init(const struct cli_options *o)
                       : report_failure(o, r, false, plan.sidecar.password != NULL, "printing", &error);
     }
     r = admin_open(o, &config, &db);
-    if (r != CLI_OK)
-        return r;
-    r = check_server(&config, db);
     if (r == CLI_OK)
-        r = apply(o, &plan, db);
-    blocking_close(db);
-    return r;
+        r = check_server(&config, db);
+    return r == CLI_OK ? apply(o, &plan, db) : r;
 }

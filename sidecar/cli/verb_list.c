@@ -1,65 +1,46 @@
 /* list: the members of the lease, from any host, from the database alone. */
+#include <poll.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/service.h"
 #include "cli/snapshot.h"
 #include "db/bar.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-/*
- * Reads the hold and the open alarms. Avoids the view of alarms: in an older schema it is slow with a long
- * history.
- */
-static int read_notices(struct blocking *db, const char *lease, struct table **ret_hold,
-                        struct table **ret_alarms)
+/* Avoids the view of alarms: in an older schema it is slow with a long history. */
+static int read_notices(const struct snapshot *s, const char *lease, struct table **ret_hold,
+                        struct table **ret_alarms, struct table **ret_bar)
 {
-    struct blocking_error error = {0};
-    char sql[512];
+    int r = session_query(s->db, "cannot read the hold", ret_hold,
+                          "SELECT hold_until, hold_reason FROM galera_lease.leader "
+                          "WHERE lease = '%s' AND hold_until IS NOT NULL",
+                          lease);
 
-    snprintf(sql, sizeof sql,
-             "SELECT hold_until, hold_reason FROM galera_lease.leader WHERE lease = '%s' AND hold_until IS "
-             "NOT NULL",
-             lease);
-    int r = blocking_query(db, false, sql, ret_hold, &error);
-
-    if (r != 0)
-        return session_failed("cannot read the hold", r, &error);
-    snprintf(
-        sql, sizeof sql,
-        "SELECT at, member, what, reason, epoch FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND "
-        "acked_at IS NULL ORDER BY at LIMIT %d",
-        lease, LISTING_ALARMS + 1);
-    r = blocking_query(db, false, sql, ret_alarms, &error);
-    return r != 0 ? session_failed("cannot read the alarms", r, &error) : CLI_OK;
-}
-
-static int read_bar(struct blocking *db, const char *lease, struct table **ret_bar)
-{
-    struct blocking_error error = {0};
-    char sql[256];
-
-    snprintf(
-        sql, sizeof sql,
-        "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.stops WHERE lease = '%s'",
-        lease);
-    int r = blocking_query(db, false, sql, ret_bar, &error);
-
-    return r != 0 ? session_failed("cannot read who stopped or retired the lease", r, &error) : CLI_OK;
+    if (r == CLI_OK)
+        r = session_query(s->db, "cannot read the alarms", ret_alarms,
+                          "SELECT at, member, what, reason, epoch FROM galera_lease.event "
+                          "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at LIMIT %d",
+                          lease, LISTING_ALARMS + 1);
+    if (r == CLI_OK && bar_is_set(&s->row))
+        r = session_query(s->db, "cannot read who stopped or retired the lease", ret_bar,
+                          "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.stops "
+                          "WHERE lease = '%s'",
+                          lease);
+    return r;
 }
 
 /* Reads the local status. This sidecar may be the only member, and unable to write to the database. */
 static void read_local_reason(const struct config *config, struct listing *listing)
 {
     static char reason[ROWS_TEXT_MAX + 1], action[2 * ROWS_TEXT_MAX];
-    long long age_s;
-    bool answers = false;
-    json_auto_t *status = status_file_read(config, &age_s, &answers);
+    json_auto_t *status = service_status(config);
 
-    if (!answers)
+    if (!status)
         return;
     utf8_copy(reason, sizeof reason, status_file_text(status, "why_not_leader"));
     utf8_copy(action, sizeof action, status_file_text(status, "action"));
@@ -77,9 +58,7 @@ static int print_list(const struct cli_options *o, const struct config *config)
     struct blocking *db = snapshot.db;
 
     if (r == CLI_OK)
-        r = read_notices(db, config->name, &hold, &alarms);
-    if (r == CLI_OK && bar_is_set(&snapshot.row))
-        r = read_bar(db, config->name, &bar);
+        r = read_notices(&snapshot, config->name, &hold, &alarms, &bar);
     if (r != CLI_OK)
         return r;
 
@@ -126,8 +105,6 @@ static void print_header(const struct config *config)
 static int watch(const struct cli_options *o, const struct config *config)
 {
     uint64_t interval_ns = o->interval_ns ? o->interval_ns : LEASE_NS_PER_S;
-    const struct timespec pause = {.tv_sec = (time_t)(interval_ns / LEASE_NS_PER_S),
-                                   .tv_nsec = (long)(interval_ns % LEASE_NS_PER_S)};
 
     for (;;) {
         if (!o->json)
@@ -137,7 +114,7 @@ static int watch(const struct cli_options *o, const struct config *config)
             putchar('\n');
         if (fflush(stdout) != 0)
             return CLI_FAILED;
-        nanosleep(&pause, NULL);
+        poll(NULL, 0, (int)(interval_ns / LEASE_NS_PER_MS));
     }
 }
 
@@ -145,10 +122,8 @@ int verb_list(const struct cli_options *o)
 {
     static struct config config;
 
-    if (o->interval_ns && !o->watch) {
-        fprintf(stderr, "galera-lease list: --interval is for --watch\n");
-        return CLI_USAGE;
-    }
+    if (o->interval_ns && !o->watch)
+        return output_verb_fail(CLI_USAGE, "list", "--interval is for --watch");
     int r = session_config(o, false, &config);
 
     if (r != CLI_OK)

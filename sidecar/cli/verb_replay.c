@@ -139,7 +139,7 @@ static enum outcome read_files(struct trace_reader *r, const char *path)
     return outcome == AS_RECORDED && r->replay.other_core == r->replay.segments ? OTHER_CORE : outcome;
 }
 
-/* ------------------------------------------------------------------ saying */
+/* ------------------------------------------------------------------ output */
 
 static const char *plural(uint64_t n)
 {
@@ -256,9 +256,7 @@ static void print_json(const struct trace_reader *r, enum outcome outcome)
         json_object_set_new(o, "line", json_integer((json_int_t)r->line));
         json_object_set_new(o, "what", json_string(r->error.what));
     }
-    json_dumpf(o, stdout, JSON_INDENT(2));
-    printf("\n");
-    json_decref(o);
+    output_json(stdout, o);
 }
 
 /* If the trace is damaged or differs, prints the part that was read. */
@@ -279,10 +277,8 @@ int verb_replay(const struct cli_options *o)
     static struct trace_reader trace_reader;
     int code = CLI_OK;
 
-    if (o->json && o->scenario) {
-        fprintf(stderr, "galera-lease replay: --scenario cannot be used with --json\n");
-        return CLI_USAGE;
-    }
+    if (o->json && o->scenario)
+        return output_verb_fail(CLI_USAGE, "replay", "--scenario cannot be used with --json");
     trace_reader.as_scenario = o->scenario;
     replay_init(&trace_reader.replay);
     enum outcome outcome = read_files(&trace_reader, o->file);

@@ -2,9 +2,10 @@
  * step-down, switchover, hold, unhold: a request in the database, from any host; the leader claims it, acts,
  * and writes the outcome. alarm ack and release are requests too, which the database itself acts on.
  */
+#include <mysqld_error.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "cli/cli.h"
 #include "cli/listing.h"
@@ -21,21 +22,17 @@
 static int watch_row(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
 {
     const struct lease_version seen = row->version;
-    uint64_t ns = RELEASE_RENEWALS * renew_ns;
 
-    nanosleep(
-        &(struct timespec){.tv_sec = (time_t)(ns / LEASE_NS_PER_S), .tv_nsec = (long)(ns % LEASE_NS_PER_S)},
-        NULL);
+    poll(NULL, 0, (int)((RELEASE_RENEWALS * renew_ns + LEASE_NS_PER_MS - 1) / LEASE_NS_PER_MS));
     int r = repair_read_lease(db, true, lease, row, NULL);
 
     if (r != CLI_OK || row->state == LEASE_ROW_FREE ||
         (row->version.epoch == seen.epoch && row->version.counter == seen.counter))
         return r;
-    fprintf(stderr,
-            "galera-lease: %s is not seen among the members, but renewed the lease just now: its sidecar is "
-            "alive. Use step-down, or stop it first\n",
-            row->holder);
-    return CLI_FAILED;
+    return output_fail(CLI_FAILED,
+                       "%s is not seen among the members, but renewed the lease just now: its sidecar is "
+                       "alive. Use step-down, or stop it first",
+                       row->holder);
 }
 
 /*
@@ -46,12 +43,11 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
                          const struct lease_timing *timing, bool malformed)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
-    struct blocking_error error = {0};
     size_t count = 0;
-    int r = blocking_members(db, true, request->lease, &members, &count, &error);
+    int r = session_members(db, true, request->lease, &members, &count);
 
-    if (r != 0)
-        return session_failed("cannot read the members", r, &error);
+    if (r != CLI_OK)
+        return r;
     const struct listing listing = {.lease = request->lease,
                                     .row = row,
                                     .ttl_ms = timing->ttl_ns / LEASE_NS_PER_MS,
@@ -62,13 +58,12 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
     request->epoch = row->version.epoch;
     for (size_t i = 0; i < count; i++) {
         stops = stops || listing_is_stopping(&listing, &members[i]);
-        if (listing_is_active(&listing, &members[i])) {
-            fprintf(stderr,
-                    "galera-lease: %s holds the lease and its sidecar is alive: %s, and the "
-                    "sidecar stops the controller itself\n",
-                    members[i].member.name, malformed ? "end that sidecar first" : "use step-down");
-            return CLI_FAILED;
-        }
+        if (listing_is_active(&listing, &members[i]))
+            return output_fail(CLI_FAILED,
+                               "%s holds the lease and its sidecar is alive: %s, and the sidecar stops the "
+                               "controller itself",
+                               members[i].member.name,
+                               malformed ? "end that sidecar first" : "use step-down");
     }
     /* A holder that cannot stop its controller keeps renewing. `release` exists for this case. */
     return stops || row->state == LEASE_ROW_FREE ? CLI_OK
@@ -87,9 +82,8 @@ static int read_lease(struct blocking *db, struct blocking_request_args *request
         r = check_release(db, request, row, timing, malformed);
     if (!release || (r != CLI_TIMEOUT && r != CLI_UNREACHABLE))
         return r;
-    fprintf(stderr,
-            "galera-lease: refused: this node did not catch up with the others in time, so it is unknown "
-            "whether the leader is alive. No request was written; try again through another endpoint\n");
+    output_error("refused: this node did not catch up with the others in time, so it is unknown whether the "
+                 "leader is alive. No request was written; try again through another endpoint");
     return r == CLI_TIMEOUT ? CLI_FAILED : r; /* not CLI_TIMEOUT: nothing can happen later */
 }
 
@@ -119,23 +113,19 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
     if (r != CLI_OK)
         return r;
     if (row.state == LEASE_ROW_FREE && request->action != ACTION_ACK &&
-        !(request->action == ACTION_RELEASE && repair_needed(db, request->lease))) {
-        fprintf(stderr, "galera-lease: nobody holds the lease %s: there is no leader to ask for \"%s\"\n",
-                request->lease, action_specs[request->action].verb);
-        return CLI_NO_LEADER;
-    }
+        !(request->action == ACTION_RELEASE && repair_needed(db, request->lease)))
+        return output_fail(CLI_NO_LEADER, "nobody holds the lease %s: there is no leader to ask for \"%s\"",
+                           request->lease, action_specs[request->action].verb);
     if (action_specs[request->action].hands_over)
         successor_check(db, config, &row, o);
     r = blocking_request(db, request, ret_request, &error);
     if (r == 0)
         return CLI_OK;
-    if (error.answer == LEASE_RESULT_UNKNOWN) {
-        fprintf(stderr,
-                "galera-lease: %s: %s: it is unknown whether the request was written: check galera-lease "
-                "history before you ask again\n",
-                error.endpoint, error.text);
-        return CLI_TIMEOUT;
-    }
+    if (error.answer == LEASE_RESULT_UNKNOWN)
+        return output_fail(CLI_TIMEOUT,
+                           "%s: %s: it is unknown whether the request was written: check galera-lease "
+                           "history before you ask again",
+                           error.endpoint, error.text);
     int code = session_failed("the request was refused", r, &error);
 
     /* The lease was released after our read: the procedure reports that it has no holder. */
@@ -151,11 +141,10 @@ static int check_release_timeout(const struct cli_options *o, const struct lease
 
     if (o->timeout_ns >= least_ns)
         return CLI_OK;
-    fprintf(stderr,
-            "galera-lease release: give --timeout %llums or more: the lease is watched for the time of %d "
-            "renewals first\n",
-            (unsigned long long)(least_ns / LEASE_NS_PER_MS), RELEASE_RENEWALS);
-    return CLI_USAGE;
+    return output_verb_fail(
+        CLI_USAGE, "release",
+        "give --timeout %llums or more: the lease is watched for the time of %d renewals first",
+        (unsigned long long)(least_ns / LEASE_NS_PER_MS), RELEASE_RENEWALS);
 }
 
 static int run_request(const struct cli_options *o, enum action action)
@@ -194,10 +183,9 @@ static int run_request(const struct cli_options *o, enum action action)
     return o->wait ? outcome_await(&wait) : outcome_print_pending(o, wait.request);
 }
 
-static int report_missing(const char *verb, const char *option, const char *why)
+static int report_missing(const char *verb, const char *option, const char *reason)
 {
-    fprintf(stderr, "galera-lease %s: give %s: %s\n", verb, option, why);
-    return CLI_USAGE;
+    return output_verb_fail(CLI_USAGE, verb, "give %s: %s", option, reason);
 }
 
 int verb_request(const struct cli_options *o)

@@ -34,19 +34,17 @@ static int print_errors_json(const char *path, const struct config *c, const str
         json_array_append_new(all_errors, json_string(errors->nonfatal[i]));
     for (size_t i = 0; i < errors->warning_count; i++)
         json_array_append_new(warnings, json_string(errors->warnings[i]));
-    json_auto_t *all =
-        json_pack("{s:s, s:o, s:o}", "file", path, "mistakes", all_errors, "warnings", warnings);
+    json_t *all = json_pack("{s:s, s:o, s:o}", "file", path, "mistakes", all_errors, "warnings", warnings);
 
     if (errors->count == 0)
         json_object_set_new(all, "silence_ms",
                             json_integer((json_int_t)(lease_timing_silent_ns(&c->timing) / LEASE_NS_PER_MS)));
-    int r = all ? json_dumpf(all, stdout, JSON_INDENT(2)) : -1;
-
-    putchar('\n');
-    return r < 0 ? CLI_FAILED : errors->count + errors->nonfatal_count == 0 ? CLI_OK : CLI_USAGE;
+    if (output_json(stdout, all) != CLI_OK)
+        return CLI_FAILED;
+    return errors->count + errors->nonfatal_count == 0 ? CLI_OK : CLI_USAGE;
 }
 
-/* What only this host can tell. */
+/* The checks that depend on this host. */
 static void check_host(const struct config *c, struct config_errors *errors)
 {
     size_t nonfatal = errors->nonfatal_count, warnings = errors->warning_count;
@@ -117,14 +115,10 @@ int verb_run(const struct cli_options *o)
 {
     static struct config config;
 
-    if (o->json && !o->print_config && !o->check_config) {
-        fprintf(stderr, "galera-lease run: --json is for --print-config and --check-config\n");
-        return CLI_USAGE;
-    }
-    if (o->print_config && o->check_config) {
-        fprintf(stderr, "galera-lease run: --check-config or --print-config: give one of them\n");
-        return CLI_USAGE;
-    }
+    if (o->json && !o->print_config && !o->check_config)
+        return output_verb_fail(CLI_USAGE, "run", "--json is for --print-config and --check-config");
+    if (o->print_config && o->check_config)
+        return output_verb_fail(CLI_USAGE, "run", "--check-config or --print-config: give one of them");
     if (o->print_config)
         return print_config(o);
     if (o->check_config)

@@ -1,9 +1,8 @@
 /* stop and start (R16): the database bars all claims, and these verbs wait for the effect. */
 #include <inttypes.h>
-#include <jansson.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
@@ -12,7 +11,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define POLL_NS     (100 * LEASE_NS_PER_MS)
+#define POLL_MS     100
 #define READ_MAX_NS (10 * LEASE_NS_PER_S) /* then another node is asked */
 
 struct job {
@@ -33,18 +32,14 @@ static void job_deinit(struct job *job)
 
 static int report_refusal(const struct job *job, int r, const struct blocking_error *error)
 {
-    if (r == BLOCKING_FAILED && answer_no_procedure(error->error)) {
-        fprintf(stderr,
-                "galera-lease %s: nothing was changed. The schema is from an earlier version, or this "
-                "account is not an operator: run galera-lease init once, then repeat this\n",
-                job->verb);
-        return CLI_FAILED;
-    }
-    if (error->answer == LEASE_RESULT_UNKNOWN) {
-        fprintf(stderr, "galera-lease %s: %s: %s: it is unknown whether that took effect: repeat it\n",
-                job->verb, error->endpoint, error->text);
-        return CLI_TIMEOUT;
-    }
+    if (r == BLOCKING_FAILED && answer_no_procedure(error->error))
+        return output_verb_fail(CLI_FAILED, job->verb,
+                                "nothing was changed. The schema is from an earlier version, or this account "
+                                "is not an operator: run galera-lease init once, then repeat this");
+    if (error->answer == LEASE_RESULT_UNKNOWN)
+        return output_verb_fail(CLI_TIMEOUT, job->verb,
+                                "%s: %s: it is unknown whether that took effect: repeat it", error->endpoint,
+                                error->text);
     return session_failed("nothing was changed", r, error);
 }
 
@@ -55,10 +50,8 @@ static int call_procedure(struct job *job, const char *reason)
     struct strbuf s;
     char sql[1024];
     uint64_t changed = 0;
-    int r = session_open(job->options, job->config, true, &job->seen.db);
+    int r = session_open_lease(job->options, job->config, true, false, &job->seen.db, &job->seen.row);
 
-    if (r == CLI_OK)
-        r = session_lease(job->seen.db, false, job->config->name, &job->seen.row);
     if (r != CLI_OK)
         return r;
     strbuf_init(&s, sql, sizeof sql);
@@ -105,9 +98,9 @@ static void read_state(struct job *job)
 /* False: the time is over. */
 static bool poll_state(struct job *job)
 {
-    if (clocks_boot_ns() + POLL_NS >= job->until_ns)
+    if (clocks_boot_ns() + POLL_MS * LEASE_NS_PER_MS >= job->until_ns)
         return false;
-    nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
+    poll(NULL, 0, POLL_MS);
     read_state(job);
     return true;
 }
@@ -123,24 +116,20 @@ static bool leads(const struct job *job)
 static int print_json(const struct job *job, bool done, int code)
 {
     const struct lease_row *row = &job->seen.row;
-    json_auto_t *j =
+    json_t *j =
         json_pack("{s:s, s:b, s:b, s:s?, s:s?, s:I, s:s?}", "lease", job->config->name, "changed",
                   job->changed, "done", done, "holder", row->state != LEASE_ROW_FREE ? row->holder : NULL,
                   "leader", leads(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
                   "retired_by", row->retired ? row->retired_by : NULL);
-    int r = j ? json_dumpf(j, stdout, JSON_INDENT(2)) : -1;
 
-    putchar('\n');
-    return r == 0 ? code : CLI_FAILED;
+    return output_json(stdout, j) == CLI_OK ? code : CLI_FAILED;
 }
 
 static int report_unreadable(const struct job *job)
 {
-    fprintf(stderr,
-            "galera-lease %s: the lease cannot be read now, so it is unknown whether the controller "
-            "runs. Repeat this, or run galera-lease check\n",
-            job->verb);
-    return CLI_UNREACHABLE;
+    return output_verb_fail(CLI_UNREACHABLE, job->verb,
+                            "the lease cannot be read now, so it is unknown whether the controller runs. "
+                            "Repeat this, or run galera-lease check");
 }
 
 /* ------------------------------------------------------------------ stop */
@@ -171,31 +160,25 @@ static int check_stopped(const struct job *job, bool holder_alive)
 
     if (!job->known)
         return report_unreadable(job);
-    if (!row->stopped) {
-        fprintf(stderr, "galera-lease stop: the lease was started again meanwhile, so the controller may "
-                        "run: galera-lease history shows who did that\n");
-        return CLI_FAILED;
-    }
-    if (row->retired) {
-        fprintf(stderr, "galera-lease stop: %s. Stop it there yourself\n",
-                bar_retired_text(row, text, sizeof text));
-        return CLI_FAILED;
-    }
+    if (!row->stopped)
+        return output_verb_fail(CLI_FAILED, "stop",
+                                "the lease was started again meanwhile, so the controller may run: "
+                                "galera-lease history shows who did that");
+    if (row->retired)
+        return output_verb_fail(CLI_FAILED, "stop", "%s. Stop it there yourself",
+                                bar_retired_text(row, text, sizeof text));
     if (row->state == LEASE_ROW_FREE)
         return CLI_OK;
-    if (holder_alive) {
-        fprintf(stderr,
-                "galera-lease stop: %s has not confirmed the stop within the time limit, so its controller "
-                "may still run. Repeat this to wait longer, or run galera-lease status there\n",
-                row->holder);
-        return CLI_TIMEOUT;
-    }
-    fprintf(stderr,
-            "galera-lease stop: %s holds the lease and is silent, so it cannot confirm that its controller "
-            "has stopped. Start its sidecar, and repeat this. Or make sure that the controller is stopped "
-            "there, and run galera-lease release --i-stopped-it --reason TEXT\n",
-            row->holder);
-    return CLI_FAILED;
+    if (holder_alive)
+        return output_verb_fail(CLI_TIMEOUT, "stop",
+                                "%s has not confirmed the stop within the time limit, so its controller may "
+                                "still run. Repeat this to wait longer, or run galera-lease status there",
+                                row->holder);
+    return output_verb_fail(CLI_FAILED, "stop",
+                            "%s holds the lease and is silent, so it cannot confirm that its controller has "
+                            "stopped. Start its sidecar, and repeat this. Or make sure that the controller "
+                            "is stopped there, and run galera-lease release --i-stopped-it --reason TEXT",
+                            row->holder);
 }
 
 /* They repeat their rejected claim, and that cuts off the check for a rogue controller (R13). */
@@ -219,11 +202,10 @@ int verb_stop(const struct cli_options *o)
     static struct config config;
     _cleanup_(job_deinit) struct job job = {.verb = "stop", .options = o, .config = &config};
 
-    if (!o->reason || !o->reason[0]) {
-        fprintf(stderr, "galera-lease stop: give --reason TEXT: the controller stops on all hosts, and "
-                        "galera-lease list shows why. To move it to another host, use step-down\n");
-        return CLI_USAGE;
-    }
+    if (!o->reason || !o->reason[0])
+        return output_verb_fail(CLI_USAGE, "stop",
+                                "give --reason TEXT: the controller stops on all hosts, and galera-lease "
+                                "list shows why. To move it to another host, use step-down");
     int r = session_config(o, false, &config);
 
     job.until_ns = clocks_boot_ns() + o->timeout_ns + (o->timeout_given ? 0 : config.stop_timeout_ns);
@@ -267,19 +249,16 @@ static int check_started(const struct job *job)
 
     if (!job->known)
         return report_unreadable(job);
-    if (listing.row->stopped) {
-        fprintf(stderr, "galera-lease start: the lease was stopped again meanwhile: galera-lease list shows "
-                        "who did that\n");
-        return CLI_FAILED;
-    }
+    if (listing.row->stopped)
+        return output_verb_fail(
+            CLI_FAILED, "start",
+            "the lease was stopped again meanwhile: galera-lease list shows who did that");
     if (leads(job))
         return CLI_OK;
-    if (listing.row->retired) {
-        fprintf(stderr, "galera-lease start: nobody leads, because %s\n      do: %s\n",
-                bar_retired_text(listing.row, text, sizeof text),
-                bar_retired_advice(listing.row, advice, sizeof advice));
-        return CLI_NO_LEADER;
-    }
+    if (listing.row->retired)
+        return output_verb_fail(CLI_NO_LEADER, "start", "nobody leads, because %s\n      do: %s",
+                                bar_retired_text(listing.row, text, sizeof text),
+                                bar_retired_advice(listing.row, advice, sizeof advice));
     fprintf(stderr, "galera-lease start: nobody leads yet: galera-lease list will show the new leader\n");
     for (size_t i = 0; i < listing.count; i++) {
         listing_comment(&listing, &listing.members[i], text, sizeof text);

@@ -157,9 +157,8 @@ static void print_verb_help(const struct cli_verb *v)
 
 static int refuse(const struct cli_verb *v, const char *before, const char *text, const char *after)
 {
-    fprintf(stderr, "galera-lease %s: %s\"%s\" %s; see galera-lease %s --help\n", v->name, before, text,
-            after, v->name);
-    return CLI_USAGE;
+    return output_verb_fail(CLI_USAGE, v->name, "%s\"%s\" %s; see galera-lease %s --help", before, text,
+                            after, v->name);
 }
 
 static int take_config(const struct cli_verb *v, struct cli_options *o, const char *format, const char *text)
@@ -387,12 +386,11 @@ static int refuse_verb(const char *word)
     const char *suggestion = suggest_verb(word);
 
     if (word[0] == '-')
-        fprintf(stderr, "galera-lease: the verb comes first, then \"%s\"; see galera-lease --help\n", word);
+        output_error("the verb comes first, then \"%s\"; see galera-lease --help", word);
     else if (suggestion)
-        fprintf(stderr, "galera-lease: \"%s\" is not a verb: do you mean %s? See galera-lease --help\n", word,
-                suggestion);
+        output_error("\"%s\" is not a verb: do you mean %s? See galera-lease --help", word, suggestion);
     else
-        fprintf(stderr, "galera-lease: \"%s\" is not a verb; see galera-lease --help\n", word);
+        output_error("\"%s\" is not a verb; see galera-lease --help", word);
     return CLI_USAGE;
 }
 
@@ -401,7 +399,7 @@ static int flush_output(int r)
 {
     if (fflush(stdout) == 0 && !ferror(stdout))
         return r;
-    fprintf(stderr, "galera-lease: the output cannot be written: %m\n");
+    output_error("the output cannot be written: %m");
     return r == CLI_OK ? CLI_FAILED : r;
 }
 
