@@ -1,134 +1,155 @@
 #include "cli/print_config.h"
 
-#include <inttypes.h>
 #include <jansson.h>
 #include <string.h>
 
+#include "cli/output.h"
 #include "config/options.h"
 #include "cli/times.h"
+#include "util/cleanup.h"
 #include "util/format.h"
 #include "util/wordlist.h"
 
-#define VALUE_MAX   ((sizeof(struct config_webhook) + 512) * 2 * CONFIG_WEBHOOKS_MAX)
 #define FORMULA_MAX 192
 #define COLUMN      52 /* where the origins begin */
 
-static const void *field(const void *c, const struct option_row *o)
+/* ---- values: both outputs take them as JSON ---- */
+
+static const void *field(const void *base, const struct option_row *o)
 {
-    return (const char *)c + o->offset;
+    return (const char *)base + o->offset;
 }
 
-static uint64_t number(const void *c, const struct option_row *o)
+static uint64_t number(const void *base, const struct option_row *o)
 {
-    uint64_t value;
-
-    memcpy(&value, field(c, o), sizeof value);
-    return value;
+    return *(const uint64_t *)field(base, o);
 }
 
-/* ---- as a configuration ---- */
-
-static void put_quoted(FILE *out, const char *text)
+static json_t *duration_json(uint64_t ns)
 {
-    putc('"', out);
-    for (; *text; text++) {
-        if (*text == '"' || *text == '\\')
-            putc('\\', out);
-        putc(*text, out);
-    }
-    putc('"', out);
+    char text[32];
+
+    format_duration(ns, text, sizeof text);
+    return json_string(text);
 }
 
-static void put_endpoints(FILE *out, const struct config *c)
+static json_t *texts_json(const char (*texts)[CONFIG_TEXT_MAX], size_t count)
 {
-    putc('(', out);
-    for (size_t i = 0; i < c->endpoint_count; i++) {
-        fputs(i > 0 ? ", " : "", out);
-        put_quoted(out, c->endpoints[i]);
-    }
-    putc(')', out);
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < count; i++)
+        json_array_append_new(list, json_string(texts[i]));
+    return list;
 }
 
-static void put_list(FILE *out, const struct config_list *list)
+/* One unit is a string, as in the configuration. */
+static json_t *units_json(const char *units)
 {
-    putc('(', out);
-    for (size_t i = 0; i < list->count; i++) {
-        fputs(i > 0 ? ", " : "", out);
-        put_quoted(out, list->text[i]);
-    }
-    putc(')', out);
+    if (wordlist_count(units) <= 1)
+        return json_string(units);
+    json_t *list = json_array();
+
+    WORDLIST_FOREACH (unit, units)
+        json_array_append_new(list, json_string(unit.word));
+    return list;
 }
 
 /* By name, in the order of the notes. */
-static void put_events(FILE *out, const struct config_events *e)
+static json_t *events_json(const struct config_events *e)
 {
-    const char *comma = "";
+    json_t *list = json_array();
 
-    putc('(', out);
     for (enum lease_note note = LEASE_NOTE_ROLE; note <= LEASE_NOTE_LAST; note++)
-        if (e->notes >> note & 1) {
-            fprintf(out, "%s\"%s\"", comma, lease_note_name(note));
-            comma = ", ";
-        }
-    fprintf(out, e->alarms ? "%s\"alarm\")" : ")", comma);
+        if (e->notes >> note & 1)
+            json_array_append_new(list, json_string(lease_note_name(note)));
+    if (e->alarms)
+        json_array_append_new(list, json_string("alarm"));
+    return list;
 }
 
-static void put_value(FILE *out, const void *c, const struct option_row *o)
+/* NOLINTBEGIN(misc-no-recursion): a webhook has no webhooks */
+static json_t *value_json(const void *base, const struct option_row *o);
+
+static json_t *webhooks_json(const struct config_webhooks *all)
 {
-    char text[CONFIG_UNITS_SIZE * 3];
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < all->count; i++) {
+        json_t *group = json_object();
+
+        for (size_t k = 0; k < option_webhook_row_count; k++)
+            json_object_set_new(group, option_webhook_rows[k].name,
+                                value_json(&all->list[i], &option_webhook_rows[k]));
+        json_array_append_new(list, group);
+    }
+    return list;
+}
+
+static json_t *value_json(const void *base, const struct option_row *o)
+{
+    const void *value = field(base, o);
 
     switch (o->type) {
     case OPTION_NAME:
     case OPTION_TEXT:
     case OPTION_URL:
-    case OPTION_PATH: put_quoted(out, field(c, o)); break;
-    case OPTION_DURATION:
-        format_duration(number(c, o), text, sizeof text);
-        put_quoted(out, text);
-        break;
-    case OPTION_SWITCH: fputs(*(const bool *)field(c, o) ? "true" : "false", out); break;
-    case OPTION_COUNT: fprintf(out, "%" PRIu64, number(c, o)); break;
-    case OPTION_UNITS: fputs(wordlist_quote(field(c, o), text, sizeof text), out); break;
-    case OPTION_ENDPOINTS: put_endpoints(out, c); break;
+    case OPTION_PATH: return json_string(value);
+    case OPTION_DURATION: return duration_json(number(base, o));
+    case OPTION_SWITCH: return json_boolean(*(const bool *)value);
+    case OPTION_COUNT: return json_integer((json_int_t)number(base, o));
+    case OPTION_UNITS: return units_json(value);
+    case OPTION_ENDPOINTS: return texts_json(value, ((const struct config *)base)->endpoint_count);
     case OPTION_PATHS:
-    case OPTION_PATTERNS: put_list(out, field(c, o)); break;
-    case OPTION_EVENTS: put_events(out, field(c, o)); break;
-    case OPTION_WEBHOOKS: break; /* never inside a group */
+    case OPTION_PATTERNS: {
+        const struct config_list *list = value;
+
+        return texts_json(list->text, list->count);
     }
+    case OPTION_EVENTS: return events_json(value);
+    case OPTION_WEBHOOKS: return webhooks_json(value);
+    }
+    return NULL;
 }
 
-static void put_webhooks(FILE *out, const struct config_webhooks *all)
+/* ---- as a configuration ---- */
+
+/* Returns the number of columns. All texts are printable ASCII, which libconfig quotes as JSON does. */
+static int put_value(FILE *out, json_t *value)
 {
-    putc('(', out);
-    for (size_t i = 0; i < all->count; i++) {
-        fputs(i > 0 ? ", { " : "{ ", out);
-        for (size_t k = 0; k < option_webhook_row_count; k++) {
-            fprintf(out, "%s = ", option_webhook_rows[k].name);
-            put_value(out, &all->list[i], &option_webhook_rows[k]);
-            fputs("; ", out);
+    int width = 0;
+
+    if (json_is_array(value)) {
+        width += fprintf(out, "(");
+        for (size_t i = 0; i < json_array_size(value); i++) {
+            width += fprintf(out, "%s", i > 0 ? ", " : "");
+            width += put_value(out, json_array_get(value, i));
         }
-        putc('}', out);
+        return width + fprintf(out, ")");
     }
-    putc(')', out);
+    if (json_is_object(value)) {
+        width += fprintf(out, "{ ");
+        for (void *at = json_object_iter(value); at; at = json_object_iter_next(value, at)) {
+            width += fprintf(out, "%s = ", json_object_iter_key(at));
+            width += put_value(out, json_object_iter_value(at));
+            width += fprintf(out, "; ");
+        }
+        return width + fprintf(out, "}");
+    }
+    _cleanup_(freep) char *text = json_dumps(value, JSON_ENCODE_ANY);
+
+    return fprintf(out, "%s", text ? text : "");
 }
+/* NOLINTEND(misc-no-recursion) */
 
 static void put_option(FILE *out, const struct config *c, size_t i)
 {
     const struct option_row *o = &option_rows[i];
     const struct config_origin *origin = &c->origins[i];
-    char line[VALUE_MAX] = "";
-    FILE *f = fmemopen(line, sizeof line, "w");
+    json_auto_t *value = value_json(c, o);
+    int width = fprintf(out, "%s%s = ", origin->line ? "" : "# ", o->name);
 
-    if (f) {
-        fprintf(f, "%s%s = ", origin->line ? "" : "# ", o->name);
-        if (o->type == OPTION_WEBHOOKS)
-            put_webhooks(f, field(c, o));
-        else
-            put_value(f, c, o);
-        putc(';', f);
-        fclose(f);
-    }
-    fprintf(out, "%-*s # ", COLUMN, line);
+    width += put_value(out, value);
+    fprintf(out, "%-*s # ", width < COLUMN ? COLUMN - width : 0, ";");
     if (origin->line)
         fprintf(out, "%s:%u\n", origin->file, origin->line);
     else
@@ -139,8 +160,7 @@ static void put_times(FILE *out, const struct lease_timing *t)
 {
     char with[FORMULA_MAX], value[32];
 
-    fprintf(out, "\n"
-                 "# Derived times:\n");
+    fprintf(out, "\n# Derived times:\n");
     for (size_t i = 0; i < times_row_count; i++) {
         const struct times_row *row = &times_rows[i];
 
@@ -155,8 +175,7 @@ static void put_rules(FILE *out, const struct lease_timing *t)
     bool sums = times_are_summable(t);
     char with[FORMULA_MAX];
 
-    fprintf(out, "\n"
-                 "# Rules for the times:\n");
+    fprintf(out, "\n# Rules for the times:\n");
     for (size_t i = 0; i < times_rule_count; i++) {
         const struct times_rule *rule = &times_rules[i];
         bool broken = lease_timing_violates(t, rule->problem);
@@ -182,106 +201,12 @@ int print_config_text(const struct config *c, bool valid, FILE *out)
 
 /* ---- for programs ---- */
 
-static json_t *json_duration(const char *key, uint64_t ns)
-{
-    char text[32];
-
-    format_duration(ns, text, sizeof text);
-    return json_pack("{s:s, s:I}", key, text, "ns", (json_int_t)ns);
-}
-
-static json_t *json_endpoints(const struct config *c)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < c->endpoint_count; i++)
-        json_array_append_new(list, json_string(c->endpoints[i]));
-    return list;
-}
-
-static json_t *json_list(const struct config_list *all)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < all->count; i++)
-        json_array_append_new(list, json_string(all->text[i]));
-    return list;
-}
-
-/* One unit is a string, as in the configuration. */
-static json_t *json_units(const char *units)
-{
-    if (wordlist_count(units) <= 1)
-        return json_string(units);
-    json_t *list = json_array();
-
-    WORDLIST_FOREACH (unit, units)
-        json_array_append_new(list, json_string(unit.word));
-    return list;
-}
-
-static json_t *json_events(const struct config_events *e)
-{
-    json_t *list = json_array();
-
-    for (enum lease_note note = LEASE_NOTE_ROLE; note <= LEASE_NOTE_LAST; note++)
-        if (e->notes >> note & 1)
-            json_array_append_new(list, json_string(lease_note_name(note)));
-    if (e->alarms)
-        json_array_append_new(list, json_string("alarm"));
-    return list;
-}
-
-static void set_value(json_t *j, const char *key, const void *c, const struct option_row *o)
-{
-    char text[32];
-    json_t *value = NULL;
-
-    switch (o->type) {
-    case OPTION_NAME:
-    case OPTION_TEXT:
-    case OPTION_URL:
-    case OPTION_PATH: value = json_string(field(c, o)); break;
-    case OPTION_DURATION:
-        format_duration(number(c, o), text, sizeof text);
-        value = json_string(text);
-        break;
-    case OPTION_SWITCH: value = json_boolean(*(const bool *)field(c, o)); break;
-    case OPTION_COUNT: value = json_integer((json_int_t)number(c, o)); break;
-    case OPTION_UNITS: value = json_units(field(c, o)); break;
-    case OPTION_ENDPOINTS: value = json_endpoints(c); break;
-    case OPTION_PATHS:
-    case OPTION_PATTERNS: value = json_list(field(c, o)); break;
-    case OPTION_EVENTS: value = json_events(field(c, o)); break;
-    case OPTION_WEBHOOKS: break; /* never inside a group */
-    }
-    json_object_set_new(j, key, value);
-}
-
-static json_t *json_webhooks(const struct config_webhooks *all)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < all->count; i++) {
-        json_t *group = json_object();
-
-        for (size_t k = 0; k < option_webhook_row_count; k++)
-            set_value(group, option_webhook_rows[k].name, &all->list[i], &option_webhook_rows[k]);
-        json_array_append_new(list, group);
-    }
-    return list;
-}
-
-static json_t *json_option(const struct config *c, size_t i)
+static json_t *option_json(const struct config *c, size_t i)
 {
     const struct option_row *o = &option_rows[i];
     const struct config_origin *origin = &c->origins[i];
-    json_t *j = json_pack("{s:s}", "name", o->name);
+    json_t *j = json_pack("{s:s, s:o}", "name", o->name, "value", value_json(c, o));
 
-    if (o->type == OPTION_WEBHOOKS)
-        json_object_set_new(j, "value", json_webhooks(field(c, o)));
-    else
-        set_value(j, "value", c, o);
     if (o->type == OPTION_DURATION)
         json_object_set_new(j, "ns", json_integer((json_int_t)number(c, o)));
     json_object_set_new(j, "default", json_boolean(origin->line == 0));
@@ -293,20 +218,17 @@ static json_t *json_option(const struct config *c, size_t i)
     return j;
 }
 
-static json_t *json_time(const struct lease_timing *t, const struct times_row *row)
+static json_t *time_json(const struct lease_timing *t, const struct times_row *row)
 {
-    json_t *j = json_duration("value", row->value_ns(t));
+    uint64_t ns = row->value_ns(t);
     char with[FORMULA_MAX];
 
     times_substitute(row->formula, t, with, sizeof with);
-    json_object_set_new(j, "name", json_string(row->name));
-    json_object_set_new(j, "formula", json_string(row->formula));
-    json_object_set_new(j, "with_values", json_string(with));
-    json_object_set_new(j, "means", json_string(row->means));
-    return j;
+    return json_pack("{s:o, s:I, s:s, s:s, s:s, s:s}", "value", duration_json(ns), "ns", (json_int_t)ns,
+                     "name", row->name, "formula", row->formula, "with_values", with, "means", row->means);
 }
 
-static json_t *json_rule(const struct lease_timing *t, const struct times_rule *rule)
+static json_t *rule_json(const struct lease_timing *t, const struct times_rule *rule)
 {
     bool broken = lease_timing_violates(t, rule->problem);
     char with[FORMULA_MAX];
@@ -322,16 +244,13 @@ int print_config_json(const struct config *c, bool valid, FILE *out)
     json_t *options = json_array(), *times = json_array(), *rules = json_array();
 
     for (size_t i = 0; valid && i < option_row_count; i++)
-        json_array_append_new(options, json_option(c, i));
+        json_array_append_new(options, option_json(c, i));
     for (size_t i = 0; times_are_summable(&c->timing) && i < times_row_count; i++)
-        json_array_append_new(times, json_time(&c->timing, &times_rows[i]));
+        json_array_append_new(times, time_json(&c->timing, &times_rows[i]));
     for (size_t i = 0; i < times_rule_count; i++)
-        json_array_append_new(rules, json_rule(&c->timing, &times_rules[i]));
-    json_auto_t *all = json_pack("{s:s, s:o, s:o, s:o}", "file", c->file, "options", options, "times", times,
-                                 "rules", rules);
+        json_array_append_new(rules, rule_json(&c->timing, &times_rules[i]));
+    json_t *all = json_pack("{s:s, s:o, s:o, s:o}", "file", c->file, "options", options, "times", times,
+                            "rules", rules);
 
-    if (!all || json_dumpf(all, out, JSON_INDENT(2)) < 0)
-        return -1;
-    putc('\n', out);
-    return ferror(out) ? -1 : 0;
+    return output_json(out, all) != CLI_OK || ferror(out) ? -1 : 0;
 }
