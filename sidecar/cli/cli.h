@@ -29,19 +29,6 @@ struct cli_options {
     enum action action; /* of the verb */
 };
 
-struct cli_verb {
-    const char *name;
-    const char *options; /* letters of the option table that it takes */
-    unsigned timeout_s;  /* unless --timeout says otherwise; 0: it has none */
-    int (*run)(const struct cli_options *options);
-    const char *help;
-    const char *argument; /* NULL: it takes none */
-    const char *exits;    /* its own exit codes; NULL: those of exit_codes.h */
-    int usage;            /* exit code for a wrong command line; 0: CLI_USAGE */
-    bool stops;           /* stops the controller: stop_timeout is added to timeout_s */
-    enum action action;   /* for verb_request() */
-};
-
 /* Finds the verb, reads its options and runs it. Returns the exit code of the process. */
 int cli_main(int argc, char *argv[]);
 
@@ -58,10 +45,6 @@ int verb_start(const struct cli_options *options);
 int verb_forget(const struct cli_options *options);
 int verb_history(const struct cli_options *options);
 int verb_replay(const struct cli_options *options);
-int verb_version(const struct cli_options *options);
-
-/* The legal changes of role, as Graphviz DOT. */
-int verb_dump_fsm(void);
 
 /* Without --config and --lease: uses the configuration in /etc/galera-lease, if there is exactly one. */
 void session_find_config(struct cli_options *options);

@@ -9,7 +9,6 @@
 #include "config/watchdog.h"
 #include "cli/sandbox.h"
 #include "db/worker.h"
-#include "util/build_version.h"
 
 /* Warns about settings that are allowed but risky. */
 static void warn_about_risks(const struct config *c)
@@ -128,13 +127,4 @@ int verb_run(const struct cli_options *o)
     if (r != CLI_OK)
         return r;
     exit_now(daemon_run(&config, o->trace));
-}
-
-int verb_version(const struct cli_options *o)
-{
-    if (o->json)
-        printf("{\"version\": \"%s\"}\n", build_version);
-    else
-        printf("galera-lease %s\n", build_version);
-    return CLI_OK;
 }

@@ -1,0 +1,253 @@
+#include "cli/arguments.h"
+
+#include <getopt.h>
+#include <stddef.h>
+#include <string.h>
+
+#include "cli/service.h"
+#include "systemd/unit_info.h"
+#include "util/parse.h"
+#include "util/wordlist.h"
+
+#define HOUR_NS      (3600 * LEASE_NS_PER_S)
+#define FIELD(field) offsetof(struct cli_options, field)
+
+struct time_range {
+    uint64_t min_ns, max_ns, step_ns;
+    const char *problem; /* for a time outside the range */
+};
+
+static const struct time_range timeout_range = {
+    LEASE_NS_PER_MS, HOUR_NS, 1, "is not a valid time: write a whole number and ms, s or m, up to an hour"};
+static const struct time_range interval_range = {
+    100 * LEASE_NS_PER_MS, HOUR_NS, 1,
+    "is not a valid time: write a whole number and ms, s or m, from 100ms to 1h"};
+static const struct time_range since_range = {
+    LEASE_NS_PER_S, 876000 * HOUR_NS /* 100 years */, 1,
+    "is not a valid time: write a whole number and s, m or h, up to 876000h"};
+static const struct time_range hold_range = {
+    LEASE_NS_PER_S, LEASE_HOLD_MAX_NS, LEASE_NS_PER_S,
+    "is not a valid time for a hold: write whole seconds, minutes or hours up to 24h"};
+
+enum store {
+    STORE_TRUE,
+    STORE_FALSE,
+    STORE_TEXT,
+    STORE_MEMBER,
+    STORE_REASON,
+    STORE_TIME,
+    STORE_UNIT,
+    STORE_CONFIG,
+    STORE_LEASE
+};
+
+/* In the order of the help. */
+static const struct flag {
+    enum cli_flag id;
+    const char *name, *argument;
+    enum store store;
+    size_t field; /* in struct cli_options */
+    const char *help;
+    const struct time_range *range; /* STORE_TIME */
+} flags[] = {
+    {FLAG_CONFIG, "config", "FILE", STORE_CONFIG, FIELD(config_path), "configuration of the lease"},
+    {FLAG_LEASE, "lease", "NAME", STORE_LEASE, FIELD(config_path),
+     "short for --config /etc/galera-lease/NAME.conf"},
+    {FLAG_TIMEOUT, "timeout", "TIME", STORE_TIME, FIELD(timeout_ns), "give up after this long, like 10s",
+     &timeout_range},
+    {FLAG_JSON, "json", NULL, STORE_TRUE, FIELD(json), "print JSON, for programs"},
+    {FLAG_SINCE, "since", "TIME", STORE_TIME, FIELD(since_ns), "how far back, like 12h (24h if not given)",
+     &since_range},
+    {FLAG_I_STOPPED_IT, "i-stopped-it", NULL, STORE_TRUE, FIELD(stopped_it),
+     "confirm that the old controller is stopped"},
+    {FLAG_TO, "to", "MEMBER", STORE_MEMBER, FIELD(to),
+     "the member that should lead; any other member if not given"},
+    {FLAG_MEMBER, "member", "NAME", STORE_MEMBER, FIELD(member),
+     "the member to remove; it must not be alive or hold the lease"},
+    {FLAG_FOR, "for", "TIME", STORE_TIME, FIELD(hold_ns), "how long, like 10m; at most 24h", &hold_range},
+    {FLAG_REASON, "reason", "TEXT", STORE_REASON, FIELD(reason), "why; kept in the history"},
+    {FLAG_SOCKET, "socket", "PATH", STORE_TEXT, FIELD(socket),
+     "unix socket of the database; else the first endpoint"},
+    {FLAG_USER, "user", "NAME", STORE_TEXT, FIELD(user),
+     "database account that may create schemas and accounts; root if not given"},
+    {FLAG_PASSWORD_FILE, "password-file", "FILE", STORE_TEXT, FIELD(password_file),
+     "its password; the file must be private (chmod 600)"},
+    {FLAG_ACCOUNT_HOST, "account-host", "HOST", STORE_TEXT, FIELD(account_host),
+     "hosts that the sidecars log in from over TCP, like 10.0.0.%; everywhere if not given"},
+    {FLAG_UNIT, "unit", "UNIT", STORE_UNIT, FIELD(units),
+     "the controller's systemd unit, on the first host; can be repeated"},
+    {FLAG_COMMAND, "command", "TEXT", STORE_TEXT, FIELD(command),
+     "or the command that runs it in the foreground"},
+    {FLAG_EXCLUDE_UNIT, "exclude-unit", "UNIT", STORE_UNIT, FIELD(excluded),
+     "a unit that is tied to the controller, but may run on every host"},
+    {FLAG_ACCEPT_RISK, "accept-risk", NULL, STORE_TRUE, FIELD(accept_risk),
+     "accept units whose stop cannot be proved: their work may run twice"},
+    {FLAG_ENDPOINT, "endpoint", "NODE", STORE_TEXT, FIELD(endpoint),
+     "a node of the cluster, like db1:3306, if this host has no database server"},
+    {FLAG_TLS_CA, "tls-ca", "FILE", STORE_TEXT, FIELD(tls_ca),
+     "CA certificates for the database servers; the server's own if not given"},
+    {FLAG_NO_TLS, "no-tls", NULL, STORE_TRUE, FIELD(no_tls),
+     "connect to the database servers of other hosts without encryption"},
+    {FLAG_CHANGE_PASSWORD, "change-password", NULL, STORE_TRUE, FIELD(change_password),
+     "set an existing account's password from password_file; copy that file to every host first"},
+    {FLAG_ACCEPT_CLUSTER, "accept-cluster", NULL, STORE_TRUE, FIELD(accept_cluster),
+     "this cluster replaces the one that the leases belong to; stop the old nodes first"},
+    {FLAG_LONG, "long", NULL, STORE_TRUE, FIELD(long_list), "with the time since each member was seen"},
+    {FLAG_WATCH, "watch", NULL, STORE_TRUE, FIELD(watch),
+     "repeat until Ctrl-C; --timeout applies to each refresh"},
+    {FLAG_INTERVAL, "interval", "TIME", STORE_TIME, FIELD(interval_ns),
+     "how often to refresh, 100ms to 1h (1s if not given)", &interval_range},
+    {FLAG_HOOKS, "hooks", NULL, STORE_TRUE, FIELD(hooks),
+     "run the check hook, too, and tell whether it agrees with this member's role"},
+    {FLAG_PRINT_SQL, "print-sql", NULL, STORE_TRUE, FIELD(print_sql),
+     "only print the SQL, for an administrator to run"},
+    {FLAG_CHECK_CONFIG, "check-config", NULL, STORE_TRUE, FIELD(check_config),
+     "only say what is wrong with configuration, hooks and password file"},
+    {FLAG_PRINT_CONFIG, "print-config", NULL, STORE_TRUE, FIELD(print_config),
+     "only print the effective configuration, and why its times are allowed or not"},
+    {FLAG_TRACE, "trace", "FILE", STORE_TEXT, FIELD(trace),
+     "record every decision in FILE and FILE.1, 32 MB at most, for replay"},
+    {FLAG_DRY_RUN, "dry-run", NULL, STORE_TRUE, FIELD(dry_run), "only say what would be done"},
+    {FLAG_SCENARIO, "scenario", NULL, STORE_TRUE, FIELD(scenario),
+     "print the last run in FILE as a scenario instead"},
+    {FLAG_WAIT, "wait", NULL, STORE_TRUE, FIELD(wait), "wait for the outcome (the default)"},
+    {FLAG_NO_WAIT, "no-wait", NULL, STORE_FALSE, FIELD(wait), "do not wait for the outcome"},
+};
+
+#define FLAG_COUNT (sizeof flags / sizeof flags[0])
+
+void arguments_print_help(const struct cli_verb *v)
+{
+    char left[64];
+
+    printf("usage: galera-lease %s OPTION...%s%s\n\n%s\n\n", v->name, v->argument ? " " : "",
+           v->argument ? v->argument : "", v->help);
+    for (const struct flag *f = flags; f < flags + FLAG_COUNT; f++) {
+        if (!(v->flags & f->id))
+            continue;
+        snprintf(left, sizeof left, "--%s %s", f->name, f->argument ? f->argument : "");
+        printf("  %-22s %s", left, f->help);
+        if (f->id == FLAG_TIMEOUT)
+            printf(" (%us if not given%s)", v->timeout_s, v->stops ? ", and stop_timeout" : "");
+        putchar('\n');
+    }
+}
+
+/* @f NULL: the message names no flag. */
+static int refuse(const struct cli_verb *v, const struct flag *f, const char *text, const char *problem)
+{
+    return output_verb_fail(CLI_USAGE, v->name, "%s%s%s\"%s\" %s; see galera-lease %s --help", f ? "--" : "",
+                            f ? f->name : "", f ? " " : "", text, problem, v->name);
+}
+
+static int store_config(const struct cli_verb *v, const char *format, const char *text,
+                        char path[CONFIG_PATH_MAX])
+{
+    if (path[0])
+        return refuse(v, NULL, text, "is a second configuration: give one --config or --lease");
+    if (text[0] == '\0' || snprintf(path, CONFIG_PATH_MAX, format, text) >= CONFIG_PATH_MAX)
+        return refuse(v, NULL, text, "is not a usable path");
+    return CLI_OK;
+}
+
+static int store_time(const struct cli_verb *v, const struct flag *f, const char *text, uint64_t *ret_ns)
+{
+    const struct time_range *range = f->range;
+    char spelling[64], problem[96];
+    int r = parse_duration_ns(text, ret_ns);
+
+    if (r < 0 && parse_duration_advice(text, spelling, sizeof spelling)) {
+        snprintf(problem, sizeof problem, "is not a valid time: write %s", spelling);
+        return refuse(v, f, text, problem);
+    }
+    if (r < 0 || *ret_ns < range->min_ns || *ret_ns > range->max_ns || *ret_ns % range->step_ns != 0)
+        return refuse(v, f, text, range->problem);
+    return CLI_OK;
+}
+
+static int store_unit(const struct cli_verb *v, const char *text, char list[CONFIG_UNITS_SIZE])
+{
+    char name[UNIT_NAME_SIZE];
+
+    if (!unit_name_complete(text, name))
+        return refuse(v, NULL, text, "is not a valid unit name");
+    if (wordlist_count(list) == CONFIG_UNITS_MAX || !wordlist_add(list, CONFIG_UNITS_SIZE, name))
+        return refuse(v, NULL, text, "is one unit too many");
+    return CLI_OK;
+}
+
+static int store(const struct cli_verb *v, const struct flag *f, const char *text, struct cli_options *o)
+{
+    void *field = (char *)o + f->field;
+
+    o->timeout_given = o->timeout_given || f->id == FLAG_TIMEOUT;
+    switch (f->store) {
+    case STORE_TRUE:
+    case STORE_FALSE: *(bool *)field = f->store == STORE_TRUE; return CLI_OK;
+    case STORE_TIME: return store_time(v, f, text, field);
+    case STORE_UNIT: return store_unit(v, text, field);
+    case STORE_CONFIG: return store_config(v, "%s", text, field);
+    case STORE_LEASE:
+        if (!parse_name_valid(text))
+            return refuse(v, f, text, "is not a valid lease name");
+        return store_config(v, SERVICE_CONFIG_DIR "%s.conf", text, field);
+    case STORE_MEMBER:
+        if (!parse_name_valid(text))
+            return refuse(v, f, text, "is not a valid member name");
+        break;
+    case STORE_REASON:
+        if (strlen(text) > ROWS_TEXT_MAX)
+            return refuse(v, f, text, "is longer than 255 bytes");
+        break;
+    case STORE_TEXT: break;
+    }
+    *(const char **)field = text;
+    return CLI_OK;
+}
+
+static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct cli_options *o)
+{
+    enum { FIRST_FLAG = 256 }; /* above the characters that getopt returns */
+    struct option known[FLAG_COUNT + 2] = {{"help", no_argument, NULL, 'h'}}, *next = known + 1;
+    char name[64], *verb = argv[0];
+    int r = CLI_OK;
+
+    for (size_t i = 0; i < FLAG_COUNT; i++)
+        if (v->flags & flags[i].id)
+            *next++ = (struct option){flags[i].name, flags[i].argument ? required_argument : no_argument,
+                                      NULL, FIRST_FLAG + (int)i};
+    snprintf(name, sizeof name, "galera-lease %s", verb);
+    /* cppcheck-suppress autoVariables ; it is set back before the return */
+    argv[0] = name; /* the name in getopt's messages */
+    optind = 0;
+    for (int found; r == CLI_OK && (found = getopt_long(argc, argv, "h", known, NULL)) != -1;)
+        if (found >= FIRST_FLAG)
+            r = store(v, &flags[found - FIRST_FLAG], optarg, o);
+        else
+            r = found == 'h' ? ARGUMENTS_HELP : CLI_USAGE; /* getopt has printed the error */
+    argv[0] = verb;
+    return r;
+}
+
+int arguments_parse(const struct cli_verb *v, int argc, char *argv[], struct cli_options *o)
+{
+    int r = parse_flags(v, argc, argv, o);
+
+    /* A member's name needs no --member before it. */
+    for (const struct flag *f = flags; r == CLI_OK && f < flags + FLAG_COUNT; f++)
+        if ((v->flags & f->id) == FLAG_MEMBER && !o->member && optind < argc)
+            r = store(v, f, argv[optind++], o);
+    if (r != CLI_OK)
+        return r;
+    if (v->argument && optind == argc)
+        return refuse(v, NULL, v->argument, "is missing");
+    if (v->argument)
+        o->file = argv[optind++];
+    if (optind == argc)
+        return CLI_OK;
+    bool may_be_lease = !o->config_path[0] && (v->flags & FLAG_LEASE) && parse_name_valid(argv[optind]);
+
+    return refuse(v, NULL, argv[optind],
+                  may_be_lease ? "is one argument too many: put the name of a lease after --lease"
+                               : "is one argument too many");
+}

@@ -1,0 +1,62 @@
+#pragma once
+/* Reads the arguments of a verb, and prints its help. One table describes all flags. */
+#include "cli/cli.h"
+
+enum cli_flag {
+    FLAG_CONFIG = 1ULL << 0,
+    FLAG_LEASE = 1ULL << 1,
+    FLAG_TIMEOUT = 1ULL << 2,
+    FLAG_JSON = 1ULL << 3,
+    FLAG_SINCE = 1ULL << 4,
+    FLAG_I_STOPPED_IT = 1ULL << 5,
+    FLAG_TO = 1ULL << 6,
+    FLAG_MEMBER = 1ULL << 7,
+    FLAG_FOR = 1ULL << 8,
+    FLAG_REASON = 1ULL << 9,
+    FLAG_SOCKET = 1ULL << 10,
+    FLAG_USER = 1ULL << 11,
+    FLAG_PASSWORD_FILE = 1ULL << 12,
+    FLAG_ACCOUNT_HOST = 1ULL << 13,
+    FLAG_UNIT = 1ULL << 14,
+    FLAG_COMMAND = 1ULL << 15,
+    FLAG_EXCLUDE_UNIT = 1ULL << 16,
+    FLAG_ACCEPT_RISK = 1ULL << 17,
+    FLAG_ENDPOINT = 1ULL << 18,
+    FLAG_TLS_CA = 1ULL << 19,
+    FLAG_NO_TLS = 1ULL << 20,
+    FLAG_CHANGE_PASSWORD = 1ULL << 21,
+    FLAG_ACCEPT_CLUSTER = 1ULL << 22,
+    FLAG_LONG = 1ULL << 23,
+    FLAG_WATCH = 1ULL << 24,
+    FLAG_INTERVAL = 1ULL << 25,
+    FLAG_HOOKS = 1ULL << 26,
+    FLAG_PRINT_SQL = 1ULL << 27,
+    FLAG_CHECK_CONFIG = 1ULL << 28,
+    FLAG_PRINT_CONFIG = 1ULL << 29,
+    FLAG_TRACE = 1ULL << 30,
+    FLAG_DRY_RUN = 1ULL << 31,
+    FLAG_SCENARIO = 1ULL << 32,
+    FLAG_WAIT = 1ULL << 33,
+    FLAG_NO_WAIT = 1ULL << 34,
+};
+
+struct cli_verb {
+    const char *name;
+    uint64_t flags;     /* enum cli_flag */
+    unsigned timeout_s; /* unless --timeout says otherwise; 0: it has none */
+    int (*run)(const struct cli_options *options);
+    const char *help;
+    const char *argument; /* NULL: it takes none */
+    const char *exits;    /* its own exit codes; NULL: those of exit_codes.h */
+    int usage;            /* exit code for a wrong command line; 0: CLI_USAGE */
+    bool stops;           /* stops the controller: stop_timeout is added to timeout_s */
+    enum action action;   /* for verb_request() */
+};
+
+#define ARGUMENTS_HELP (-1)
+
+/* @argv[0] is the verb. Returns CLI_OK, ARGUMENTS_HELP for --help, or CLI_USAGE after a line on stderr. */
+int arguments_parse(const struct cli_verb *verb, int argc, char *argv[], struct cli_options *options);
+
+/* The usage line and the flags. */
+void arguments_print_help(const struct cli_verb *verb);
