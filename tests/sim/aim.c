@@ -61,7 +61,7 @@ static bool rewind_for(struct world *w, const struct host *absent)
     for (unsigned i = 0; i < w->options.members; i++)
         if (w->hosts[i].sidecar.lease.holding && i != absent->index && random_chance(w, 80)) {
             set_links(w, i, false);
-            world_schedule(w, w->options.timing.ttl_ns, EV_UNDO, FAULT_CUT_OFF, i, 0, 0);
+            fault_undo_later(w, w->options.timing.ttl_ns, FAULT_CUT_OFF, i, 0);
         }
     set_links(w, absent->index, true);
     return true;
@@ -83,22 +83,22 @@ bool aim_isolate(struct world *w, struct host *h)
     simlog(w, "fault", "%s", host_name(h->index));
     set_links(w, h->index, false);
     if (h->controller.alive && random_chance(w, 50)) {
-        h->mode[2] = HOOKS_BROKEN;
+        h->hook_mode[LEASE_HOOK_CHECK] = HOOKS_BROKEN;
         h->controller.dead = true;
         sidecar_report_death(w, h);
     }
     h->fault_until[FAULT_ISOLATION] = w->now + 3 * w->options.timing.ttl_ns;
-    world_schedule(w, 0, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
+    fault_undo_later(w, 0, FAULT_ISOLATION, h->index, 0);
     return true;
 }
 
 void aim_end_isolation(struct world *w, struct host *h)
 {
     if (fault_active(w, h, FAULT_ISOLATION) && !rewind_for(w, h)) {
-        world_schedule(w, w->options.timing.ttl_ns / 20, EV_UNDO, FAULT_ISOLATION, h->index, 0, 0);
+        fault_undo_later(w, w->options.timing.ttl_ns / 20, FAULT_ISOLATION, h->index, 0);
         return;
     }
     h->fault_until[FAULT_ISOLATION] = 0;
     set_links(w, h->index, true);
-    world_schedule(w, random_below(w, w->options.timing.ttl_ns), EV_UNDO, FAULT_HOOKS, h->index, 0, 0);
+    fault_undo_later(w, random_below(w, w->options.timing.ttl_ns), FAULT_HOOKS, h->index, 0);
 }

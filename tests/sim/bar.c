@@ -8,7 +8,7 @@ static bool set_stopped(struct world *w, bool stopped)
     if (!database_head(w)->exists || row.stopped == stopped)
         return false;
     row.stopped = stopped;
-    simlog(w, "hand", "the lease is %s", stopped ? "stopped" : "started");
+    simlog(w, "admin", "the lease is %s", stopped ? "stopped" : "started");
     database_append(w, &row, true, false);
     return true;
 }
@@ -18,7 +18,7 @@ bool bar_begin(struct world *w)
     if (w->now < w->db.stall_until || !set_stopped(w, true))
         return false;
     request_schedule(w, FAULT_STEP_DOWN);
-    world_schedule(w, random_below(w, 3 * w->options.timing.ttl_ns), EV_UNDO, FAULT_BAR, 0, 0, 0);
+    fault_undo_later(w, random_below(w, 3 * w->options.timing.ttl_ns), FAULT_BAR, 0, 0);
     return true;
 }
 

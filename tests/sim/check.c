@@ -87,7 +87,7 @@ static bool answered_in_time(const struct lease *l, const struct lease_event *e)
     return e->now.fast_ns < l->op.sent_fast_ns + lease_timing_endpoint_limit_ns(&l->config.timing);
 }
 
-/* What this member has been told, and so must remember (R8). */
+/* Records the epochs that this member has seen and must remember (R8). */
 void check_event(struct world *w, struct host *h, const struct lease_event *e)
 {
     uint64_t *epoch_seen = &w->check->epoch_seen[h->index];
@@ -147,8 +147,7 @@ void check_write(struct world *w, struct host *h, const struct lease_command *c)
     const struct sim_controller *k = &h->controller;
 
     if (c->write.kind == LEASE_WRITE_ACQUIRE || c->write.kind == LEASE_WRITE_BUMP)
-        w->check->epoch_seen_at_claim[h->index] =
-            w->check->epoch_seen[h->index]; /* before it reads of its own */
+        w->check->epoch_seen_at_claim[h->index] = w->check->epoch_seen[h->index]; /* without its new epoch */
     if (c->write.kind != LEASE_WRITE_RELEASE)
         return;
     if ((k->alive && k->ours) || (h->promote.alive && h->promote.admitted))
@@ -174,8 +173,7 @@ static void check_promote(struct world *w, struct host *h, const struct lease_co
         check_fail(k, RULE_S5, (int)h->index,
                    "%s runs the promote hook for a controller that it was to adopt", host_name(h->index));
     for (unsigned i = 0; i < PROMOTED_MAX && i < k->promoted_count; i++)
-        if (k->promoted[i].epoch == c->hook.epoch &&
-            memcmp(&k->promoted[i].nonce, &c->hook.nonce, sizeof c->hook.nonce) == 0)
+        if (k->promoted[i].epoch == c->hook.epoch && nonces_equal(&k->promoted[i].nonce, &c->hook.nonce))
             check_fail(k, RULE_S5, (int)h->index, "%s runs the promote hook a second time for epoch %" PRIu64,
                        host_name(h->index), c->hook.epoch);
     k->promoted[k->promoted_count % PROMOTED_MAX].epoch = c->hook.epoch;
@@ -221,8 +219,7 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
     struct check *c = w->check;
 
     if (reason == LEASE_REASON_TWIN && !c->cloned)
-        check_fail(c, RULE_L2, (int)h->index, "%s takes a write of its own for a twin's",
-                   host_name(h->index));
+        check_fail(c, RULE_L2, (int)h->index, "%s mistakes its own write for a twin's", host_name(h->index));
     if (to == LEASE_LEADER && reason == LEASE_REASON_ADOPT) { /* its epoch must rise like that of a start */
         h->controller.epoch = h->sidecar.lease.own.epoch;
         check_start(w, h);
@@ -232,8 +229,8 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
     bool stops = from == LEASE_LEADER || (from == LEASE_PROMOTING && to != LEASE_LEADER);
 
     if (stops && w->options.profile && w->options.profile->stable_leader && !is_planned(reason))
-        check_fail(c, RULE_L2, (int)h->index, "%s stops leading (%s), and nothing that happened is a cause",
-                   host_name(h->index), lease_reason_name(reason));
+        check_fail(c, RULE_L2, (int)h->index, "%s stops leading (%s) without a cause", host_name(h->index),
+                   lease_reason_name(reason));
 }
 
 static bool has_leader(const struct world *w)
@@ -252,7 +249,6 @@ static bool has_leader(const struct world *w)
 void check_healed(struct world *w, uint64_t bound_ns)
 {
     w->check->healed_at = w->now;
-    w->check->bound_ns = bound_ns;
     if (has_leader(w))
         w->check->led_at = w->now;
     world_schedule(w, bound_ns, EV_END, 0, 0, 0, 0);
@@ -274,7 +270,7 @@ void check_liveness(struct world *w)
     struct check *c = w->check;
 
     if (c->led_at == 0 && !has_leader(w))
-        check_fail(c, RULE_L1, first_in_line(w), "all is healed since %.1f s, and nobody leads",
+        check_fail(c, RULE_L1, first_in_line(w), "no member leads %.1f s after healing",
                    (double)(w->now - c->healed_at) / 1e9);
     if (c->led_at != 0 && c->led_at - c->healed_at > stats.heal_ns_max)
         stats.heal_ns_max = c->led_at - c->healed_at;

@@ -7,7 +7,7 @@
  *   S3  no guarded write of an old epoch commits after a takeover
  *   S4  never released while the controller is not stopped
  *   S5  no hook twice for one start
- *   L1  after healing somebody leads in time
+ *   L1  after healing a member leads in time
  *   L2  no leader change without a cause; a twin is never seen where there is none
  *   L3  a leader that cannot write ends its pulses after stall_timeout, or at once if its writes are denied
  *   L4  a lost leader is replaced after one ttl
@@ -43,8 +43,7 @@ struct check {
     uint32_t fired; /* also those that are off */
 
     uint64_t highest_started;
-    uint64_t
-        epoch_seen[HOSTS_MAX]; /* the highest epoch that this host was ever told, as far as it remembers */
+    uint64_t epoch_seen[HOSTS_MAX];          /* the highest epoch that this host has seen and not lost */
     uint64_t epoch_seen_at_claim[HOSTS_MAX]; /* ... when it last chose an epoch */
     struct {
         uint64_t epoch;
@@ -53,8 +52,7 @@ struct check {
     unsigned promoted_count;
     bool cloned;          /* there has been a clone */
     uint64_t twins_until; /* two clones may act until then: they have not noticed each other yet */
-    uint64_t healed_at, bound_ns, led_at;
-    bool expected_change;             /* an operator or a fault may change the leader */
+    uint64_t healed_at, led_at;
     uint64_t pulses_until[HOSTS_MAX]; /* no round may extend its lease after this */
     uint64_t leader_lost_at;          /* 0: no failover is timed */
     uint64_t demoted_epoch[HOSTS_MAX];
@@ -85,7 +83,7 @@ void check_healed(struct world *w, uint64_t bound_ns);
 void check_liveness(struct world *w);
 void check_end_on_failure(struct world *w);
 
-/* Which host's core is stepping: for an assertion in it. */
+/* Names the host whose core runs next, for the report of a failed assertion. */
 void check_stepping(struct world *w, struct host *h);
 /* An assertion of that core ended the step (assert_trap.h). */
 void check_asserted(void);

@@ -1,6 +1,7 @@
-/* The clocks of a host, each wrong in its own way, and the kernel timers that count on BOOTTIME. */
+/* The drifting clocks of a host, and the kernel timers that count on BOOTTIME. */
 #include <sys/types.h>
 
+#include "profile.h"
 #include "world.h"
 
 static uint64_t scaled(uint64_t ns, int32_t ppm)
@@ -128,4 +129,22 @@ bool clock_timer_due(struct world *w, struct host *h, const struct event *e)
     }
     t->set = false;
     return true;
+}
+
+/* Draws new clock rates within the profile's bounds. */
+void clock_disturb(struct world *w, struct host *h)
+{
+    int64_t bound = w->options.drift_ppm, slew = w->options.slew_ppm;
+    int64_t raw = random_chance(w, 30) ? (random_chance(w, 50) ? bound : -bound)
+                                       : (int64_t)random_below(w, (uint64_t)(2 * bound + 1)) - bound;
+    int64_t more = (int64_t)random_below(w, (uint64_t)(2 * slew + 1)) - slew;
+
+    if (w->options.profile->edge) {
+        raw = random_chance(w, 50) ? bound : -bound;
+        more = random_chance(w, 50) ? slew : -slew;
+    }
+    clock_fold(h, w->now);
+    h->clock.raw_ppm = (int32_t)raw;
+    h->clock.mono_ppm = (int32_t)(raw + more);
+    clock_rearm_timers(w, h);
 }

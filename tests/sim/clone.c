@@ -28,7 +28,7 @@ static void copy_processes(struct world *w, const struct host *from, struct host
 
     to->sidecar = from->sidecar;
     to->sidecar.gen = sidecar + 1;
-    to->sidecar.stmt = -1; /* its connections do not come along */
+    to->sidecar.stmt = -1; /* connections are not cloned */
     memset(to->sidecar.connected, 0, sizeof to->sidecar.connected);
     to->guardian = from->guardian;
     to->guardian.gen = guardian + 1;
@@ -63,7 +63,7 @@ bool clone_host(struct world *w, struct host *from)
         to->timers[i].set = from->timers[i].set;
         to->timers[i].boot_ns = from->timers[i].boot_ns;
     }
-    clock_disturb(w, to); /* its oscillator is another one; its timers start */
+    clock_disturb(w, to); /* it has another oscillator; this also starts its timers */
     if (w->recording)
         scenario_export_clone(from->index, to->index);
     check_cloned(w, from, to);

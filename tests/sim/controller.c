@@ -22,20 +22,18 @@ void controller_start(struct world *w, struct host *h, uint64_t epoch, bool ours
     c->escaped = ours && w->options.escaped;
     c->record_removed = c->dead = c->adoptable = false;
     c->epoch = epoch;
-    c->start = ++w->next_id;
     c->healthy_at = w->now + (w->options.answer_ns ? random_below(w, w->options.answer_ns) : 0);
-    simlog(w, host_name(h->index), "the controller acts%s, epoch %" PRIu64,
-           ours ? "" : " (started by somebody else)", epoch);
+    simlog(w, host_name(h->index), "the controller acts%s, epoch %" PRIu64, ours ? "" : " (started by hand)",
+           epoch);
     if (!ours)
         return;
     stats.starts++;
-    w->starts++;
     check_start(w, h);
     world_schedule(w, random_below(w, w->options.timing.ttl_ns / 20), EV_CONTROLLER_WRITES, h->index, 0,
                    c->gen, 0);
 }
 
-/* It is told to stop, and acts until it has. */
+/* The controller keeps acting for @delay, and then exits. */
 void controller_stop(struct world *w, struct host *h, uint64_t delay)
 {
     struct sim_controller *c = &h->controller;

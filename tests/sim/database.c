@@ -1,9 +1,9 @@
 /*
- * A Galera cluster: write sets in one total order, nodes that apply them late, and who is Primary.
+ * A Galera cluster: write sets in one total order, nodes that apply them late, and the primary component.
  *
- * A node sees what it has applied. A change of members stops all commits until the survivors agree (6 s at
- * the defaults); those cut off believe in their old view for that long, then refuse everything. Views are
- * part of the total order, so a blocked node shows its old view, even after it has left.
+ * A node sees what it has applied. A membership change stops all commits until the remaining nodes agree (6 s
+ * by default). Nodes that are cut off keep their old view for that long, and then refuse everything. Views
+ * are part of the total order, so a blocked node shows its old view, even after it has left.
  */
 #include "world.h"
 
@@ -108,7 +108,7 @@ void database_append(struct world *w, const struct lease_row *row, bool exists, 
     const struct write_set before = *database_head(w);
     struct write_set *e = entry(db, ++db->head);
 
-    *e = (struct write_set){.at = w->now, .exists = exists, .row = *row, .takes = takes};
+    *e = (struct write_set){.at = w->now, .exists = exists, .row = *row};
     e->commit = db->head;
     e->cluster = before.cluster;
     /* The trigger on the lease row: the epoch table only rises. */
@@ -118,8 +118,7 @@ void database_append(struct world *w, const struct lease_row *row, bool exists, 
     e->moves_epoch = e->row.epoch_table != before.row.epoch_table;
     e->takeover = takes ? ++w->next_id : before.takeover;
     e->highest = e->row.epoch_table > before.highest ? e->row.epoch_table : before.highest;
-    if (takes)
-        stats.takeovers++;
+    stats.takeovers += takes;
     if (takes)
         enable_claim_committed(w, row);
 }
@@ -252,7 +251,7 @@ static void append_view(struct world *w, uint32_t members)
             db->nodes[i].restarted = false;
         }
     e.at = w->now;
-    e.moves_epoch = e.takes = false;
+    e.moves_epoch = false;
     e.cluster.id = all_restarted ? 1 : e.cluster.id + 1;
     e.cluster.size = (uint32_t)__builtin_popcount(members) + db->arbitrator;
     *entry(db, ++db->head) = e;
@@ -294,7 +293,7 @@ void database_on_view_applied(struct world *w, uint32_t view_gen)
         world_schedule(w, 100 * MS, EV_VIEW_APPLIED, 0, 0, view_gen, 0);
 }
 
-/* A component with more than half of the last primary one goes on; all others refuse. */
+/* A component with more than half of the last primary one stays primary; all others refuse statements. */
 void database_on_view(struct world *w, const struct event *e)
 {
     struct database *db = &w->db;
@@ -362,7 +361,7 @@ void database_node_up(struct world *w, unsigned node)
     database_members_changed(w, random_between(w, 100 * MS, 500 * MS));
 }
 
-/* init: a row that was deleted is made again; it keeps the epoch that the epoch table remembers. */
+/* As init does: recreates a deleted row with the epoch of the epoch table. */
 void database_recreate_row(struct world *w)
 {
     struct write_set now = *database_head(w);
@@ -375,6 +374,6 @@ void database_recreate_row(struct world *w)
         return;
     }
     row.version.epoch = now.row.epoch_table;
-    simlog(w, "hand", "the row is made again, epoch %" PRIu64, row.version.epoch);
+    simlog(w, "admin", "the row is recreated, epoch %" PRIu64, row.version.epoch);
     database_append(w, &row, true, false);
 }

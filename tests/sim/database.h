@@ -19,9 +19,9 @@ struct write_set {
     struct cluster_view cluster;
     struct lease_row row;
     bool exists;
-    bool moves_epoch, takes; /* a new epoch; a new nonce */
-    uint64_t takeover;       /* number of the last take when this was committed, of the surviving history */
-    uint64_t highest;        /* ... and the highest epoch */
+    bool moves_epoch;
+    uint64_t takeover; /* number of the last take when this was committed, of the surviving history */
+    uint64_t highest;  /* ... and the highest epoch */
 };
 
 struct member_version {
@@ -37,7 +37,7 @@ enum node_state { NODE_UP, NODE_DOWN, NODE_FROZEN };
 struct node {
     enum node_state state;
     bool member;       /* of the primary component */
-    bool primary;      /* as it says itself: a blocked node does not notice that it has left */
+    bool primary;      /* its own view: a blocked node does not notice that it has left */
     bool restarted;    /* since its last view */
     uint64_t received; /* the last entry that it got as a member */
     uint64_t joins_at; /* it waits for a donor that has applied this entry; 0: it does not */
@@ -53,7 +53,7 @@ struct node {
 
 struct statement {
     bool replicated; /* the session reports a new replicated write */
-    bool used, is_write, causal, executed, guarded, from_client;
+    bool used, is_write, causal, guarded, from_client;
     uint8_t host, node;
     uint32_t op, sidecar_gen, node_gen;
     uint64_t give_up_at; /* no retry after */
@@ -62,7 +62,7 @@ struct statement {
     struct lease_version expected;
     struct lease_row row; /* wanted, or read */
     uint64_t view;        /* what the node had applied when it executed this */
-    uint64_t epoch, start;
+    uint64_t epoch;
     enum lease_result answer;
     bool non_primary, denied;
     bool released; /* sent by a sidecar that knows no mark */

@@ -23,7 +23,7 @@ bool enable_prepare(struct world *w, const struct host *h)
         sidecar_feed(w, &w->hosts[i], &(struct lease_event){.type = LEASE_EVENT_STOP});
         uint64_t later = first ? 0 : random_below(w, random_chance(w, 20) ? 20 * MS : 2 * ttl);
 
-        world_schedule(w, delay + later, EV_UNDO, FAULT_ENABLE, i, 0, first);
+        fault_undo_later(w, delay + later, FAULT_ENABLE, i, first);
     }
     return true;
 }
@@ -52,7 +52,7 @@ void enable_claim_committed(struct world *w, const struct lease_row *row)
     for (unsigned i = 0; i < w->options.members; i++) {
         struct sim_controller *c = &w->hosts[i].controller;
 
-        if (!c->alive || !c->adoptable || memcmp(&c->claim, &row->version.nonce, sizeof c->claim) != 0)
+        if (!c->alive || !c->adoptable || !nonces_equal(&c->claim, &row->version.nonce))
             continue;
         simlog(w, host_name(i), "its running controller is under the lease now");
         c->ours = true;

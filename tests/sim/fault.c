@@ -15,7 +15,7 @@ static const char *const names[FAULTS] = {
     [FAULT_BOTH_PAUSE] = "sidecar and guardian paused",
     [FAULT_BOTH_RESTART] = "sidecar and guardian killed, back at once",
     [FAULT_BOTH_KILL] = "sidecar and guardian killed",
-    [FAULT_HOST_FREEZE] = "host frozen, clocks go on",
+    [FAULT_HOST_FREEZE] = "host frozen, clocks run",
     [FAULT_HOST_SUSPEND] = "host suspended",
     [FAULT_HOST_HYPERVISOR] = "guest stopped with its clocks",
     [FAULT_HOST_CRASH] = "host crashed",
@@ -27,7 +27,7 @@ static const char *const names[FAULTS] = {
     [FAULT_MAIN_DIES] = "main process died, children left",
     [FAULT_CONTROLLER_STUCK] = "controller can't be killed",
     [FAULT_SUPERVISORS_KILL] = "supervisors killed",
-    [FAULT_ROGUE] = "controller started by somebody else",
+    [FAULT_ROGUE] = "controller started by hand",
     [FAULT_CLOCK] = "clock rates changed",
     [FAULT_WALL_CLOCK] = "wall clock jumped",
     [FAULT_HOOKS] = "hooks slow, failing or hung",
@@ -39,26 +39,26 @@ static const char *const names[FAULTS] = {
     [FAULT_LATE_ANSWERS] = "answers late",
     [FAULT_REFUSALS] = "statements refused",
     [FAULT_NODE_KILL] = "node killed",
-    [FAULT_NODE_STOP] = "node stopped in order",
+    [FAULT_NODE_STOP] = "node shut down",
     [FAULT_NODE_FREEZE] = "node frozen",
     [FAULT_PARTITION] = "nodes partitioned",
     [FAULT_STALL] = "commits stalled",
     [FAULT_LAG] = "node applies late",
-    [FAULT_NO_REPLICATION] = "writes stay on their node",
+    [FAULT_NO_REPLICATION] = "writes not replicated",
     [FAULT_CLUSTER_CRASH] = "cluster crashed, commits lost",
     [FAULT_STALE_BOOTSTRAP] = "bootstrap from a stale node",
     [FAULT_REWIND] = "commits lost that a member missed",
     [FAULT_ISOLATION] = "cut off until a takeover is lost",
-    [FAULT_SILENT_LOSS] = "commits lost unseen",
+    [FAULT_SILENT_LOSS] = "commits lost silently",
     [FAULT_EDIT_TTL] = "ttl edited",
     [FAULT_EDIT_EPOCH] = "epoch lowered",
-    [FAULT_ROW_DELETED] = "row deleted and made again",
-    [FAULT_STEP_DOWN] = "step-down asked",
-    [FAULT_SWITCHOVER] = "switchover asked",
-    [FAULT_HOLD] = "hold asked",
-    [FAULT_UNHOLD] = "unhold asked",
+    [FAULT_ROW_DELETED] = "row deleted and recreated",
+    [FAULT_STEP_DOWN] = "step-down requested",
+    [FAULT_SWITCHOVER] = "switchover requested",
+    [FAULT_HOLD] = "hold requested",
+    [FAULT_UNHOLD] = "unhold requested",
     [FAULT_HOLD_RESET] = "leader reset during a hold",
-    [FAULT_SIGTERM] = "sidecar told to end",
+    [FAULT_SIGTERM] = "SIGTERM for the sidecar",
     [FAULT_ENABLE] = "enabled with a running controller",
     [FAULT_DDL] = "DDL blocks all nodes",
     [FAULT_FLOW_CONTROL] = "flow control",
@@ -83,9 +83,9 @@ const char *fault_name(enum fault fault)
     return names[fault];
 }
 
-static void undo_later(struct world *w, uint64_t delay, enum fault fault, unsigned host, uint64_t arg)
+void fault_undo_later(struct world *w, uint64_t delay, enum fault fault, unsigned target, uint64_t arg)
 {
-    world_schedule(w, delay, EV_UNDO, (unsigned)fault, host, 0, arg);
+    world_schedule(w, delay, EV_UNDO, (unsigned)fault, target, 0, arg);
 }
 
 static uint64_t draw_duration(struct world *w)
@@ -107,81 +107,7 @@ static bool both_running(const struct world *w, const struct host *h)
            h->guardian.paused_until <= w->now && h->frozen_until <= w->now;
 }
 
-/* ------------------------------------------------------------------ clocks */
-
-void clock_disturb(struct world *w, struct host *h)
-{
-    int64_t bound = w->options.drift_ppm, slew = w->options.slew_ppm;
-    int64_t raw = random_chance(w, 30) ? (random_chance(w, 50) ? bound : -bound)
-                                       : (int64_t)random_below(w, (uint64_t)(2 * bound + 1)) - bound;
-    int64_t more = (int64_t)random_below(w, (uint64_t)(2 * slew + 1)) - slew;
-
-    if (w->options.profile->edge) {
-        raw = random_chance(w, 50) ? bound : -bound;
-        more = random_chance(w, 50) ? slew : -slew;
-    }
-    clock_fold(h, w->now);
-    h->clock.raw_ppm = (int32_t)raw;
-    h->clock.mono_ppm = (int32_t)(raw + more);
-    clock_rearm_timers(w, h);
-}
-
 /* ------------------------------------------------------------------ hosts */
-
-void host_freeze(struct world *w, struct host *h, uint64_t duration_ns)
-{
-    h->frozen_until = w->now + duration_ns;
-    world_schedule(w, duration_ns, EV_THAW, h->index, 0, h->gen, 0);
-}
-
-void host_thaw(struct world *w, struct host *h)
-{
-    if (h->frozen_until > w->now)
-        return;
-    if (h->clock.asleep) {
-        clock_fold(h, w->now);
-        h->clock.asleep = h->clock.stopped = false;
-        clock_rearm_timers(w, h);
-    }
-    simlog(w, host_name(h->index), "the host goes on");
-    check_acting(w);
-}
-
-void host_crash(struct world *w, struct host *h, bool disk_lost)
-{
-    if (h->controller.alive)
-        controller_exit(w, h);
-    h->promote.alive = false;
-    h->promote.gen++;
-    h->sidecar.alive = false;
-    h->sidecar.gen++;
-    h->sidecar.stmt = -1;
-    h->guardian.alive = false;
-    h->guardian.gen++;
-    for (unsigned i = 0; i < SLOTS; i++)
-        h->hooks[i].active = false;
-    for (unsigned i = 0; i < TIMERS; i++)
-        h->timers[i].set = false;
-    atomic_store(&h->page.word, 0);
-    h->up = false;
-    h->watchdog = (struct sim_watchdog){.set = h->watchdog.set, .poll_gen = h->watchdog.poll_gen + 1};
-    h->gen++;
-    h->boot++;
-    h->frozen_until = 0;
-    memset(&h->run_incarnation, 0, sizeof h->run_incarnation);
-    if (random_chance(w, 50)) /* what was not fsynced may or may not have reached the disk */
-        h->cache = h->disk;
-    else
-        h->disk = h->cache;
-    if (disk_lost)
-        h->cache = h->disk = (struct state_file){0};
-    clock_fold(h, w->now);
-    h->clock.asleep = h->clock.stopped = false;
-    h->clock.mono_ns = h->clock.raw_ns = random_between(w, 5 * S, 20 * S);
-    h->clock.asleep_ns = 0;
-    world_schedule(w, random_between(w, 2 * S, 2 * w->options.timing.ttl_ns + 2 * S), EV_HOST_UP, h->index, 0,
-                   0, 0);
-}
 
 /* Crashes the host, and its database node if it has one. */
 static bool crash(struct world *w, struct host *h, bool disk_lost)
@@ -312,10 +238,10 @@ static bool inject_hook_fault(struct world *w, struct host *h)
 {
     uint64_t duration_ns = random_between(w, S, 4 * w->options.timing.ttl_ns);
 
-    for (unsigned i = 0; i < 3; i++)
+    for (unsigned i = 0; i < HOOK_KINDS; i++)
         if (random_chance(w, 60))
-            h->mode[i] = (enum hook_mode)random_between(w, HOOKS_SLOW, HOOKS_LIE);
-    undo_later(w, duration_ns, FAULT_HOOKS, h->index, 0);
+            h->hook_mode[i] = (enum hook_mode)random_between(w, HOOKS_SLOW, HOOKS_LIE);
+    fault_undo_later(w, duration_ns, FAULT_HOOKS, h->index, 0);
     return true;
 }
 
@@ -360,11 +286,11 @@ bool fault_inject(struct world *w, enum fault fault)
         controller_start(w, h, 0, false);
         return true;
     case FAULT_CLOCK: clock_disturb(w, h); return true;
-    case FAULT_WALL_CLOCK: return true; /* no decision reads it: nothing here does either */
+    case FAULT_WALL_CLOCK: return true; /* no decision reads the wall clock */
     case FAULT_HOOKS: return inject_hook_fault(w, h);
     case FAULT_CHECK_BROKEN:
-        h->mode[2] = HOOKS_BROKEN;
-        undo_later(w, 2 * draw_duration(w), FAULT_HOOKS, h->index, 0);
+        h->hook_mode[LEASE_HOOK_CHECK] = HOOKS_BROKEN;
+        fault_undo_later(w, 2 * draw_duration(w), FAULT_HOOKS, h->index, 0);
         return true;
     case FAULT_ISOLATION: return aim_isolate(w, h);
     case FAULT_REWIND: return aim_rewind(w);
@@ -387,7 +313,7 @@ void fault_undo(struct world *w, const struct event *e)
     if (w->healed)
         return;
     if (e->a == FAULT_HOOKS)
-        h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_OK;
+        host_repair_hooks(h);
     else if (e->a == FAULT_ISOLATION)
         aim_end_isolation(w, h);
     else if (e->a == FAULT_BAR)
@@ -417,7 +343,7 @@ void fault_inject_random(struct world *w, struct host *target)
         simlog(w, "fault", "%s", names[f]);
         w->target = target;
         if (!fault_inject(w, (enum fault)f)) {
-            simlog(w, "fault", "... could not be had");
+            simlog(w, "fault", "... not possible now");
             continue;
         }
         stats.faults[f]++;

@@ -1,12 +1,7 @@
-/* Faults of the database and its network, manual edits of the row, and operator requests. */
+/* Faults of the database and its network, and manual edits of the row. */
 #include "check.h"
 #include "profile.h"
 #include "world.h"
-
-static void undo_later(struct world *w, uint64_t delay, enum fault fault, unsigned what, uint64_t arg)
-{
-    world_schedule(w, delay, EV_UNDO, (unsigned)fault, what, 0, arg);
-}
 
 static uint64_t draw_duration(struct world *w)
 {
@@ -64,11 +59,11 @@ static bool partition(struct world *w)
     simlog(w, "db", pair ? "nodes %u and %u do not see each other" : "side %x is cut from the rest (%u)",
            pair ? x : side, y);
     database_members_changed(w, pair ? 4 * S : database_stall_ns(w));
-    undo_later(w, draw_duration(w) + S, FAULT_PARTITION, 0, 0);
+    fault_undo_later(w, draw_duration(w) + S, FAULT_PARTITION, 0, 0);
     return true;
 }
 
-/* All at once; what was not yet on the disks is gone. */
+/* All nodes crash at once, and lose the commits that were not yet on disk. */
 void fault_database_crash_cluster(struct world *w, uint64_t lost, bool stale)
 {
     struct database *db = &w->db;
@@ -85,7 +80,7 @@ void fault_database_crash_cluster(struct world *w, uint64_t lost, bool stale)
         if (db->nodes[i].state != NODE_DOWN)
             database_node_down(w, i, false);
     database_lose_commits(w, lost);
-    db->stall_until = w->now; /* no survivor waits for the dead */
+    db->stall_until = w->now; /* no node is left to wait for a view */
     db->paused_until = db->write_stall_until = 0;
     uint64_t back = random_between(w, S, 4 * S);
 
@@ -138,8 +133,8 @@ static void cut_off(struct world *w, unsigned host)
     if (with_node)
         database_members_changed(w, database_stall_ns(w));
     /* Time for a copy to settle its name, and to watch. */
-    undo_later(w, (w->options.profile->one_machine ? 5 : 1) * draw_duration(w), FAULT_CUT_OFF, host,
-               with_node);
+    fault_undo_later(w, (w->options.profile->one_machine ? 5 : 1) * draw_duration(w), FAULT_CUT_OFF, host,
+                     with_node);
 }
 
 static bool inject_network_fault(struct world *w, enum fault fault)
@@ -151,7 +146,7 @@ static bool inject_network_fault(struct world *w, enum fault fault)
 
         simlog(w, "fault", "%s and node %u, ways %u", host_name(host), node, way);
         cut(w, host, node, way & 1, way & 2, false);
-        undo_later(w, draw_duration(w), FAULT_LINK, host, node << 8 | way);
+        fault_undo_later(w, draw_duration(w), FAULT_LINK, host, node << 8 | way);
     } else if (fault == FAULT_CUT_OFF) {
         cut_off(w, host);
     } else if (fault == FAULT_LOST_ANSWERS) {
@@ -159,18 +154,18 @@ static bool inject_network_fault(struct world *w, enum fault fault)
             return false;
         simlog(w, "fault", "%s", host_name(host));
         w->drop_answers[host] = true;
-        undo_later(w, random_below(w, w->options.timing.ttl_ns), FAULT_LOST_ANSWERS, host, 0);
+        fault_undo_later(w, random_below(w, w->options.timing.ttl_ns), FAULT_LOST_ANSWERS, host, 0);
     } else if (fault == FAULT_LATE_ANSWERS) {
         simlog(w, "fault", "%s", host_name(host));
         w->delay_answers[host] = true;
-        undo_later(w, w->options.timing.ttl_ns, FAULT_LATE_ANSWERS, host, 0);
+        fault_undo_later(w, w->options.timing.ttl_ns, FAULT_LATE_ANSWERS, host, 0);
     } else {
         w->refuse_until = w->now + random_below(w, w->options.timing.ttl_ns / 2);
     }
     return true;
 }
 
-/* ------------------------------------------------------------------ hands on the row */
+/* ------------------------------------------------------------------ manual edits */
 
 static bool edit(struct world *w, enum fault fault)
 {
@@ -197,7 +192,7 @@ static bool edit(struct world *w, enum fault fault)
                        EV_RECREATE_ROW, 0, 0, 0, 0);
         return true;
     }
-    simlog(w, "hand", "ttl %u ms, epoch %" PRIu64, row.ttl_ms, row.version.epoch);
+    simlog(w, "admin", "ttl %u ms, epoch %" PRIu64, row.ttl_ms, row.version.epoch);
     database_append(w, &row, true, false);
     return true;
 }
@@ -222,12 +217,12 @@ bool fault_database_inject(struct world *w, enum fault fault)
             w->db.nodes[node].blocked_until = w->now + random_below(w, w->options.timing.ttl_ns);
         else
             w->db.nodes[node].lag_ns = random_below(w, w->options.timing.ttl_ns / 2);
-        undo_later(w, draw_duration(w), FAULT_LAG, node, 0);
+        fault_undo_later(w, draw_duration(w), FAULT_LAG, node, 0);
         return true;
     case FAULT_NO_REPLICATION:
         simlog(w, "db", "node %u", node);
         w->db.nodes[node].skips_replication = true;
-        undo_later(w, random_below(w, 5 * w->options.timing.ttl_ns), FAULT_NO_REPLICATION, node, 0);
+        fault_undo_later(w, random_below(w, 5 * w->options.timing.ttl_ns), FAULT_NO_REPLICATION, node, 0);
         return true;
     case FAULT_CLUSTER_CRASH:
     case FAULT_STALE_BOOTSTRAP:
@@ -262,54 +257,4 @@ void fault_database_undo(struct world *w, const struct event *e)
         break;
     default: break;
     }
-}
-
-/* ------------------------------------------------------------------ operators */
-
-bool request_schedule(struct world *w, enum fault fault)
-{
-    bool long_hold = w->options.profile->one_machine ||
-                     (w->options.profile->weight[FAULT_HOLD_RESET] > 0 && random_chance(w, 30));
-
-    world_schedule(w, random_below(w, w->options.timing.poll_ns), EV_REQUEST, (unsigned)fault,
-                   (unsigned)random_below(w, w->options.members), 8,
-                   random_below(w, (long_hold ? 20 : 3) * w->options.timing.ttl_ns));
-    return true;
-}
-
-/* The leader claims the request. Without a leader, the request is repeated a little later. */
-void request_deliver(struct world *w, const struct event *e)
-{
-    struct lease_event event = {.type = LEASE_EVENT_REQUEST};
-
-    if (w->healed || e->gen == 0)
-        return;
-    for (unsigned i = 0; i < w->options.members; i++) {
-        struct host *h = &w->hosts[i];
-        const struct node *n = &w->db.nodes[h->sidecar.heartbeat_endpoint];
-        bool hears =
-            w->to_node[i][h->sidecar.heartbeat_endpoint] && w->from_node[i][h->sidecar.heartbeat_endpoint];
-
-        if (!h->sidecar.alive || h->sidecar.lease.role != LEASE_LEADER || h->sidecar.lease.handover.active ||
-            sidecar_blocked_until(h, w->now) || !n->primary || n->state != NODE_UP || !hears ||
-            database_wait_ns(w, h->sidecar.heartbeat_endpoint) != 0)
-            continue;
-        event.request.id = ++w->request_id;
-        event.request.reason = LEASE_REASON_STEP_DOWN;
-        if (e->a == FAULT_SWITCHOVER) {
-            event.request.reason = LEASE_REASON_SWITCHOVER;
-            strcpy(event.request.target, host_name(e->b));
-        } else if (e->a == FAULT_HOLD) {
-            event.request.kind = LEASE_REQUEST_HOLD;
-            event.request.hold_ns = e->arg;
-        } else if (e->a == FAULT_UNHOLD) {
-            if (lease_hold_left_ns(&h->sidecar.lease) == 0)
-                return;
-            event.request.kind = LEASE_REQUEST_UNHOLD;
-        }
-        simlog(w, host_name(i), "hears a request: %s", fault_name((enum fault)e->a));
-        sidecar_feed(w, h, &event);
-        return;
-    }
-    world_schedule(w, S, EV_REQUEST, e->a, e->b, e->gen - 1, e->arg);
 }

@@ -75,8 +75,7 @@ static bool evict(struct world *w, struct host *h, unsigned node)
     if (random_chance(w, 30)) /* so that its row stays the current one */
         h->fault_until[FAULT_LEASE_HANGS] = w->now + duration_ns;
     database_members_changed(w, random_chance(w, 50) ? database_stall_ns(w) : 300 * MS);
-    world_schedule(w, duration_ns + random_below(w, 2 * w->options.timing.ttl_ns), EV_UNDO, FAULT_PARTITION,
-                   0, 0, 0);
+    fault_undo_later(w, duration_ns + random_below(w, 2 * w->options.timing.ttl_ns), FAULT_PARTITION, 0, 0);
     return true;
 }
 

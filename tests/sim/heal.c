@@ -45,7 +45,7 @@ static uint64_t shortest_backoff(const struct world *w)
             l->reason == LEASE_REASON_PROMOTE_FAILED)
             left = w->options.timing.ttl_ns
                    << (l->controller.promote_failures < 4 ? l->controller.promote_failures
-                                                          : 4); /* from its end on */
+                                                          : 4); /* counts from the end of the stop */
         if (left < least)
             least = left;
     }
@@ -80,12 +80,11 @@ static bool releases_after_reboot(const struct world *w)
     for (unsigned i = 0; i < w->options.members; i++) {
         const struct host *h = &w->hosts[i];
         const struct state_file *f = &h->cache;
-        bool knows = f->exists && f->boot != h->boot && f->machine == i &&
-                     memcmp(&f->nonce, nonce, sizeof *nonce) == 0;
+        bool knows = f->exists && f->boot != h->boot && f->machine == i && nonces_equal(&f->nonce, nonce);
 
         if (knows && (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h) &&
             database_head(w)->row.state != LEASE_ROW_FREE &&
-            (!h->sidecar.alive || memcmp(&h->sidecar.lease.abandoned.nonce, nonce, sizeof *nonce) == 0))
+            (!h->sidecar.alive || nonces_equal(&h->sidecar.lease.abandoned.nonce, nonce)))
             return true;
     }
     return false;
@@ -125,7 +124,7 @@ static uint64_t shortest_watch_ns(const struct world *w)
         const struct node *n = &w->db.nodes[i % w->db.count];
 
         if ((n->state != NODE_UP || n->instance != l->watch.instance) && l->watch.held_ttl_ns > left)
-            left = l->watch.held_ttl_ns; /* it is about to be started, or to be seen to have been */
+            left = l->watch.held_ttl_ns; /* the member will soon see a restart of its node */
         if (left < least)
             least = left;
     }
@@ -154,7 +153,7 @@ static void heal_hosts(struct world *w)
 
         h->disk_bad_until = 0;
         memset(h->fault_until, 0, sizeof h->fault_until);
-        h->mode[0] = h->mode[1] = h->mode[2] = HOOKS_OK;
+        host_repair_hooks(h);
         h->controller.unkillable = false;
         h->no_restart = false;
         w->drop_answers[i] = w->delay_answers[i] = false;
@@ -191,7 +190,7 @@ void heal_all(struct world *w)
     uint64_t watch = shortest_watch_ns(w);
 
     w->healed = true;
-    simlog(w, "fault", "all is healed");
+    simlog(w, "fault", "all faults are healed");
     memset(w->to_node, true, sizeof w->to_node);
     memset(w->from_node, true, sizeof w->from_node);
     memset(db->cut, 0, sizeof db->cut);
@@ -216,7 +215,7 @@ void heal_all(struct world *w)
     if (watch > more)
         more = watch;
     for (unsigned i = 0; i < w->options.members; i++)
-        if (hung_promote(&w->hosts[i])) { /* it may hang on for all its budget, then is stopped */
+        if (hung_promote(&w->hosts[i])) { /* it may hang for its whole budget */
             more += t->promote_budget_ns + lease_timing_demote_lead_ns(t);
             break;
         }
@@ -226,8 +225,8 @@ void heal_all(struct world *w)
             break;
         }
 
-    /* 2 ttl + promote, and: a lease that was lengthened runs out first; a member that failed to start backs
-     * off; both counted on clocks that are 1 % (and, slewed, 8 %) apart. */
+    /* The bound is 2 ttl and a promote, plus the rest of a longer lease and the backoff after a failed start.
+     * Another 10 % covers clock drift (1 %) and slew (8 %). */
     uint64_t bound = 2 * t->ttl_ns + t->promote_budget_ns + more + shortest_backoff(w);
 
     check_healed(w, bound + bound / 10);

@@ -1,7 +1,5 @@
-/* Bookkeeping as the sidecar does it: its own row of the member table, and the rows of all. */
+/* The member table: a sidecar writes its own row, and reads all rows. */
 #include "world.h"
-
-static const struct lease_nonce zero_nonce;
 
 void heartbeat_send(struct world *w, struct host *h)
 {
@@ -11,24 +9,25 @@ void heartbeat_send(struct world *w, struct host *h)
                    h->index, h->sidecar.heartbeat_endpoint, h->sidecar.gen, 0);
 }
 
-static void heartbeat(struct world *w, const struct host *h)
+static void write_member_row(struct world *w, const struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
     enum lease_heartbeat_mode right = lease_heartbeat_mode(l);
     struct member_version *m = w->db.members[h->name];
-    bool ours = m[0].exists && memcmp(&m[0].incarnation, &h->sidecar.incarnation, sizeof zero_nonce) == 0;
+    bool ours = m[0].exists && nonces_equal(&m[0].incarnation, &h->sidecar.incarnation);
 
     if (right == LEASE_HEARTBEAT_WAIT ||
         (m[0].exists && !ours && (right != LEASE_HEARTBEAT_OVERWRITE || l->exited)))
         return;
     memmove(&m[1], &m[0], (VERSIONS - 1) * sizeof *m);
-    m[0] = (struct member_version){.at = w->now,
-                                   .exists = true,
-                                   .reads_pulse = !h->sidecar.released,
-                                   .incarnation = l->exited ? zero_nonce : h->sidecar.incarnation,
-                                   .heartbeat = h->sidecar.heartbeat,
-                                   .epoch_seen = l->epoch_seen,
-                                   .priority = lease_effective_priority(l)};
+    m[0] =
+        (struct member_version){.at = w->now,
+                                .exists = true,
+                                .reads_pulse = !h->sidecar.released,
+                                .incarnation = l->exited ? (struct lease_nonce){{0}} : h->sidecar.incarnation,
+                                .heartbeat = h->sidecar.heartbeat,
+                                .epoch_seen = l->epoch_seen,
+                                .priority = lease_effective_priority(l)};
 }
 
 void heartbeat_on_arrival(struct world *w, const struct event *e)
@@ -48,7 +47,7 @@ void heartbeat_on_arrival(struct world *w, const struct event *e)
         world_schedule(w, w->db.stall_until - w->now + 1, EV_HEARTBEAT, e->a, e->b, e->gen, 0);
         return;
     }
-    heartbeat(w, h);
+    write_member_row(w, h);
     if (w->from_node[e->a][e->b] && h->sidecar.alive)
         world_schedule(w, w->options.network_ns, EV_HEARTBEAT_ANSWER, e->a, e->b, e->gen, 0);
 }

@@ -1,6 +1,6 @@
 /*
- * Hooks and their moods: slow, failing, hung, killed. The launcher asks the real page between fork and exec
- * of a promote hook.
+ * Hooks and their failure modes: slow, failing, hung, killed. The launcher asks the real page between fork
+ * and exec of a promote hook.
  */
 #include "profile.h"
 #include "world.h"
@@ -15,8 +15,8 @@ static uint64_t draw_duration(struct world *w)
 static enum hook_mode draw_mode(struct world *w, const struct host *h, int kind)
 {
     if (w->options.profile->edge && kind == LEASE_HOOK_DEMOTE && !w->healed)
-        return HOOKS_HANG; /* so that all is left to the fence */
-    enum hook_mode m = h->mode[kind == LEASE_HOOK_PROMOTE ? 0 : kind == LEASE_HOOK_DEMOTE ? 1 : 2];
+        return HOOKS_HANG; /* so that only the fence stops the controller */
+    enum hook_mode m = h->hook_mode[kind == HOOK_IS_FENCE ? LEASE_HOOK_CHECK : kind];
 
     if (m == HOOKS_BROKEN)
         return HOOKS_FAIL;
@@ -140,7 +140,7 @@ static void act_fence(struct world *w, struct host *h, unsigned slot, enum hook_
     uint64_t most = t->kill_budget_ns * 9 / 20; /* its share of K is a half */
     uint64_t took = m == HOOKS_OK ? random_below(w, 50 * MS) : random_below(w, most);
 
-    if (w->options.profile->edge) /* all of its share, but for its own start */
+    if (w->options.profile->edge) /* its whole share, less its start time */
         took = t->kill_budget_ns - t->check_budget_ns - 70 * MS;
 
     hook_kill_promote(w, h); /* also one that an earlier sidecar left: it is found by its marks */
@@ -155,7 +155,7 @@ static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook
 
     if (m == HOOKS_SLOW)
         took = random_below(w, 2 * w->options.timing.demote_budget_ns);
-    /* A hook that has more time than D waits for the controller to end by itself; else it kills in time. */
+    /* A hook that has more time than D waits for the controller to exit. Otherwise it kills in time. */
     if (h->hooks[slot].budget_ns > w->options.timing.demote_budget_ns && w->options.stop_ns != 0 &&
         !h->controller.escaped)
         took = random_below(w, w->options.stop_ns);
@@ -166,7 +166,7 @@ static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook
     /* A lying hook reports success without stopping anything. */
     if (m != HOOKS_HANG)
         report(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
-    else if (w->options.profile->edge) /* and its sidecar with it, until the lease is over */
+    else if (w->options.profile->edge) /* the sidecar hangs too, until the lease ends */
         h->sidecar.paused_until = w->now + lease_timing_demote_lead_ns(&w->options.timing);
 }
 
@@ -223,7 +223,7 @@ void hook_on_end(struct world *w, const struct event *e)
         return;
     }
     if (k->kind == LEASE_HOOK_CHECK && k->result == LEASE_HOOK_STOPPED && has_supervised_processes(h)) {
-        /* "Stopped" is what the hook and the supervisors both say. */
+        /* A stop counts only if the hook and the supervisors both report it. */
         controller_kill(w, h);
         if (e->b == SLOT_SIDECAR) {
             world_schedule(w, MS, EV_HOOK_END, e->a, e->b, k->gen, 0);

@@ -28,7 +28,7 @@ static bool verbose_log;
 static uint32_t disabled_rules;
 static uint64_t ttl_s; /* 0: each seed has its own */
 
-/* One world from beginning to end. */
+/* Runs one seed. */
 static void run_seed(uint64_t seed, const struct profile *profile, bool logging, struct check *ret_check)
 {
     struct options options;
@@ -61,7 +61,7 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
     stats = saved;
     printf("FAIL %s: %s\n  ", check_rule_name(found->rule), found->text);
     options_print(&options);
-    printf("  what happened last, in true time (s):\n");
+    printf("  the last events, in true time (s):\n");
     simlog_print(LOG_LINES);
     printf("  as a scenario of %s (its outcome: scenario --rewrite FILE):\n",
            host_name((unsigned)again.host));
@@ -121,7 +121,7 @@ static unsigned print_stats(double cpu)
            " refused-by-the-mark=%" PRIu64 "\n",
            stats.pulses, stats.stalls, stats.stalls_survived, stats.stall_timeouts, stats.marked_refusals);
     printf("controllers started=%" PRIu64 " takeovers=%" PRIu64 " guarded commits=%" PRIu64
-           " guarded refused=%" PRIu64 " longest until led after healing=%.1f s\n",
+           " guarded refused=%" PRIu64 " longest time to a leader after healing=%.1f s\n",
            stats.starts, stats.takeovers, stats.guarded, stats.refused_guarded,
            (double)stats.heal_ns_max / 1e9);
     printf("%" PRIu64 " seeds, %.0f simulated s, %" PRIu64 " events, %" PRIu64

@@ -7,11 +7,8 @@
 /* A separate random stream, so that a new option does not change the other random choices. */
 static uint64_t draw(uint64_t *state, uint64_t low, uint64_t high)
 {
-    uint64_t z = *state += UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t z = random_splitmix(state);
 
-    z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
-    z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
-    z ^= z >> 31;
     return high <= low ? low : low + z % (high - low + 1);
 }
 
@@ -51,7 +48,7 @@ static void choose_aim(uint64_t *r, struct options *o)
         o->priority[i] = 100; /* so that each leader has a successor */
 }
 
-/* Most worlds can lead through a stall (R15). The others have one or more obstacles. */
+/* In most runs the leader can pulse through a stall (R15). In the others, some option prevents that. */
 static void choose_stall_options(uint64_t *r, struct options *o)
 {
     const struct profile *p = o->profile;

@@ -43,7 +43,7 @@ const struct profile profiles[] = {
      .purpose = "R5, R6, R7, R9: sidecar, guardian, hooks and controllers die or hang",
      .weight = {PROCESS_FAULTS, [FAULT_CUT_OFF] = 2, [FAULT_LOST_ANSWERS] = 1, STALL_FAULTS}},
     {.name = "unknown",
-     .purpose = "R2, R3: outcomes that nobody knows, statements that land late",
+     .purpose = "R2, R3: unknown outcomes, statements that commit late",
      .weight = {[FAULT_LOST_ANSWERS] = 6,
                 [FAULT_LINK] = 5,
                 [FAULT_NODE_FREEZE] = 4,
@@ -70,7 +70,7 @@ const struct profile profiles[] = {
                 [FAULT_LAG] = 2,
                 [FAULT_HOOKS] = 2}},
     {.name = "edits",
-     .purpose = "R2, R4, R8: hands on the row",
+     .purpose = "R2, R4, R8: manual edits of the row",
      .weight = {[FAULT_EDIT_TTL] = 4,
                 [FAULT_EDIT_EPOCH] = 4,
                 [FAULT_ROW_DELETED] = 4,
@@ -87,7 +87,7 @@ const struct profile profiles[] = {
      .members_min = 5,
      .members_max = HOSTS_MAX},
     {.name = "fencing",
-     .purpose = "section 5: guarded work against takeovers under lag",
+     .purpose = "guard: guarded work against takeovers under lag",
      .weight = {[FAULT_LAG] = 8,
                 [FAULT_CUT_OFF] = 5,
                 [FAULT_STEP_DOWN] = 3,
@@ -110,7 +110,7 @@ const struct profile profiles[] = {
                 STALL_FAULTS,
                 [FAULT_SIDECAR_PAUSE] = 2}},
     {.name = "calm",
-     .purpose = "L2: one node at a time fails, stalls within bounds: nobody stops leading",
+     .purpose = "L2: one node at a time fails, stalls within bounds: the leader stays",
      .weight = {[FAULT_NODE_KILL] = 4,
                 [FAULT_NODE_STOP] = 3,
                 [FAULT_NODE_FREEZE] = 3,
@@ -127,7 +127,7 @@ const struct profile profiles[] = {
                 CLOCK_FAULTS},
      .members_min = 3},
     {.name = "stops",
-     .purpose = "R5, R6: planned stops that take long, while the database falls silent or the guardian dies",
+     .purpose = "R5, R6: planned stops that take long, while the database is silent or the guardian dies",
      .weight = {[FAULT_STEP_DOWN] = 8,
                 [FAULT_SWITCHOVER] = 8,
                 STALL_FAULTS,
@@ -161,7 +161,7 @@ const struct profile profiles[] = {
      .stable_leader = true,
      .can_pulse = true},
     {.name = "pulses",
-     .purpose = "R15: the leader lives on pulses, while links, sidecars and the row fail",
+     .purpose = "R15: the leader pulses, while links, sidecars and the row fail",
      .weight = {[FAULT_LEASE_HANGS] = 12,
                 [FAULT_DDL] = 2,
                 [FAULT_FLOW_CONTROL] = 2,
@@ -176,7 +176,7 @@ const struct profile profiles[] = {
      .members_min = 2,
      .aim_percent = 20},
     {.name = "rosters",
-     .purpose = "R15: the leader lives on pulses, while nodes lag, leave, join and restart",
+     .purpose = "R15: the leader pulses, while nodes lag, leave, join and restart",
      .weight = {[FAULT_LEASE_HANGS] = 14,
                 [FAULT_DDL] = 2,
                 [FAULT_EVICTION] = 6,
@@ -186,7 +186,7 @@ const struct profile profiles[] = {
                 [FAULT_LINK] = 2},
      .members_min = 3,
      .aim_percent = 20},
-    /* asked for by name */
+    /* only with --profile */
     {.name = "failover",
      .purpose = "L4: the leader's host is lost, at rest or while it pulses",
      .weight = {[FAULT_LEADER_LOST] = 6, [FAULT_FLOW_CONTROL] = 3, [FAULT_CLOCK] = 1},
@@ -250,7 +250,7 @@ const struct profile profiles[] = {
      .purpose = "R16: the lease is stopped and started, also during claims, restarts and adoptions",
      .weight = {PROCESS_FAULTS, NETWORK_FAULTS, NODE_FAULTS, LOSS_FAULTS, OPERATOR_FAULTS,
                 STALL_FAULTS, [FAULT_ENABLE] = 10, [FAULT_BAR] = 40}},
-    /* controls: what is not promised must be seen to break */
+    /* controls: outside the promised limits, a rule must break */
     {.name = "control-drift",
      .purpose = "clocks far beyond epsilon",
      .weight = {[FAULT_CLOCK] = 3, [FAULT_CUT_OFF] = 6, [FAULT_HOOKS] = 6, [FAULT_SIDECAR_PAUSE] = 4},
@@ -285,16 +285,14 @@ const struct profile profiles[] = {
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-one-machine",
-     .purpose =
-         "a copy of the leader's disk boots on what looks like the same machine, in a hold that its original "
-         "sits out",
+     .purpose = "during a hold, a copy of the leader's disk boots with the same machine identity",
      .weight = {[FAULT_DISK_COPY] = 6, [FAULT_HOLD] = 6, [FAULT_CUT_OFF] = 6},
      .not_promised = RULE(S1) | RULE(S2) | RULE(L1) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2,
      .one_machine = true},
     {.name = "control-secret-loss",
-     .purpose = "acknowledged commits are lost, and no server says that it was restarted",
+     .purpose = "acknowledged commits are lost, and no server reports a restart",
      .weight =
          {[FAULT_SILENT_LOSS] = 4, [FAULT_STEP_DOWN] = 6, [FAULT_CUT_OFF] = 3, [FAULT_SIDECAR_PAUSE] = 2},
      .not_promised = RULE(S1) | RULE(S2) | RULE(S5) | RULE(L1) | RULE(L5),
@@ -303,7 +301,7 @@ const struct profile profiles[] = {
 };
 const unsigned profile_count = sizeof profiles / sizeof profiles[0];
 const unsigned profile_random_count = 16;
-const unsigned profile_first_control = 24; /* the first of them */
+const unsigned profile_first_control = 24;
 
 const struct profile *profile_find(const char *name)
 {

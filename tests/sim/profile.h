@@ -4,10 +4,10 @@
 
 struct profile {
     const char *name;
-    const char *purpose; /* at what, in a few words */
+    const char *purpose; /* in a few words */
     uint8_t weight[FAULTS];
     uint32_t not_promised; /* rules that cannot hold here */
-    uint32_t must_break;   /* a control: these must be seen to break over its seeds */
+    uint32_t must_break;   /* for a control: these must break in some seed */
     bool stable_leader;    /* L2 is promised */
     uint32_t drift_ppm_low, drift_ppm_high;
     unsigned members_min, members_max;

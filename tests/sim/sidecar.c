@@ -1,8 +1,7 @@
 /*
  * The sidecar around the core: what node.c and execute.c do, with simulated processes, disk and database.
  *
- * Each command has the meaning it has in execute.c; what is produced at once is queued, never stepped from
- * within.
+ * Commands mean the same as in execute.c. An immediate result is queued, so steps never nest.
  */
 #include "world.h"
 
@@ -97,11 +96,11 @@ static void disarm(struct world *w, struct host *h, struct queue *q)
     guardian_wake(w, h);
 }
 
-static void ended(struct world *w, struct host *h)
+static void exit_sidecar(struct world *w, struct host *h)
 {
     struct sim_sidecar *s = &h->sidecar;
 
-    simlog(w, host_name(h->index), "the sidecar ends in order");
+    simlog(w, host_name(h->index), "the sidecar exits");
     heartbeat_send(w, h); /* the last heartbeat says that the sidecar has ended */
     s->alive = false;
     world_schedule(w, random_between(w, US, MS), EV_PARENT_DEAD, h->index, 0, h->guardian.gen, 0);
@@ -152,7 +151,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
         statement_send(w, h, c);
         break;
     case LEASE_COMMAND_PROBE: probe_send(w, h, c); break;
-    case LEASE_COMMAND_CANCEL: statement_cancel(w, h, c->cancel.op); break;
+    case LEASE_COMMAND_CANCEL: statement_cancel(w, h); break;
     case LEASE_COMMAND_HOOK:
         check_hook(w, h, c);
         hook_start(w, h, SLOT_SIDECAR, (int)c->hook.hook, c->hook.id, c->hook.epoch);
@@ -171,7 +170,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
     case LEASE_COMMAND_DISARM: disarm(w, h, q); break;
     case LEASE_COMMAND_SAVE: state_save(w, h, c); break;
     case LEASE_COMMAND_NOTE: on_note(w, h, c); break;
-    case LEASE_COMMAND_EXIT: ended(w, h); break;
+    case LEASE_COMMAND_EXIT: exit_sidecar(w, h); break;
     }
 }
 
@@ -233,7 +232,7 @@ void sidecar_feed(struct world *w, struct host *h, struct lease_event *first)
         set_wake(w, h);
 }
 
-/* ------------------------------------------------------------------ what the loop hears */
+/* ------------------------------------------------------------------ events */
 
 static void start_guardian(struct world *w, struct host *h)
 {
@@ -333,7 +332,7 @@ void sidecar_on_timer(struct world *w, struct host *h, enum timer timer)
     }
 }
 
-/* ------------------------------------------------------------------ birth and death */
+/* ------------------------------------------------------------------ start and kill */
 
 static void make_page(struct world *w, struct host *h)
 {
@@ -371,7 +370,7 @@ void sidecar_start(struct world *w, struct host *h)
     config.stall_timeout_ns = s->released ? 0 : o->stall_timeout_ns;
     s->gen++;
     s->clocks = (struct clocks){.fast_ns = S, .slow_ns = S};
-    clock_sample(h, w->now, &s->clocks); /* the first reading is where it counts from */
+    clock_sample(h, w->now, &s->clocks); /* the clocks count from the first sample */
     s->clocks.fast_ns = s->clocks.slow_ns = S;
     s->paused_until = 0;
     s->stmt = -1;
@@ -389,7 +388,7 @@ void sidecar_start(struct world *w, struct host *h)
     state_load(w, h, &e.start);
     e.start.incarnation = h->run_incarnation;
     h->run_incarnation = s->incarnation;
-    e.start.unfinished = h->promote.alive; /* run_dir says so */
+    e.start.unfinished = h->promote.alive; /* recorded in run_dir */
     e.start.adopt = h->adoption_requested;
     h->adoption_requested = false;
     simlog(w, host_name(h->index), "the sidecar starts%s, %s", s->released ? " (released)" : "",

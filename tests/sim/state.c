@@ -60,13 +60,6 @@ void state_on_saved(struct world *w, const struct event *e)
     sidecar_feed(w, h, &event);
 }
 
-static bool nonce_is_zero(const struct lease_nonce *nonce)
-{
-    static const struct lease_nonce zero_nonce;
-
-    return memcmp(nonce, &zero_nonce, sizeof zero_nonce) == 0;
-}
-
 void state_load(struct world *w, struct host *h, struct lease_saved_state *ret)
 {
     const struct state_file *f = &h->cache;
@@ -76,7 +69,7 @@ void state_load(struct world *w, struct host *h, struct lease_saved_state *ret)
     if (!f->exists)
         return;
     ret->epoch_seen = f->epoch_seen;
-    if (f->boot != h->boot) { /* only of this very host: a copy of the disk has its original's file */
+    if (f->boot != h->boot) { /* a copied disk has another machine's file */
         ret->rebooted = f->machine == h->sidecar.machine && !nonce_is_zero(&f->nonce);
         if (ret->rebooted)
             ret->nonce = f->nonce;

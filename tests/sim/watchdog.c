@@ -67,7 +67,7 @@ void watchdog_on_close(struct world *w, struct host *h)
     memset(&h->watchdog.clock, 0, sizeof h->watchdog.clock);
 }
 
-/* The next sidecar has made sure that nothing runs any more. */
+/* The next sidecar has confirmed the stop. */
 void watchdog_on_stop_confirmed(struct world *w, struct host *h)
 {
     h->watchdog.left_over = true;

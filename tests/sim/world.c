@@ -1,55 +1,9 @@
-/* Time, chance and the queue of events. Nothing here knows what a lease is. */
+/* Simulated time and the event queue. */
 #include "world.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "check.h"
-
-#define LINES 400
-
-static struct {
-    char text[LINES][220];
-    unsigned long count;
-} simlog_ring;
-
-/* ------------------------------------------------------------------ chance */
-
-static uint64_t splitmix(uint64_t *state)
-{
-    uint64_t z = *state += UINT64_C(0x9e3779b97f4a7c15);
-
-    z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
-    z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
-    return z ^ (z >> 31);
-}
-
-/* xoroshiro128+ */
-uint64_t random_u64(struct world *w)
-{
-    uint64_t a = w->random[0], b = w->random[1], result = a + b;
-
-    b ^= a;
-    w->random[0] = (a << 24 | a >> 40) ^ b ^ b << 16;
-    w->random[1] = b << 37 | b >> 27;
-    return result;
-}
-
-uint64_t random_below(struct world *w, uint64_t n)
-{
-    return n == 0 ? 0 : (uint64_t)(((unsigned __int128)random_u64(w) * n) >> 64);
-}
-
-uint64_t random_between(struct world *w, uint64_t low, uint64_t high)
-{
-    return high <= low ? low : low + random_below(w, high - low + 1);
-}
-
-bool random_chance(struct world *w, unsigned percent)
-{
-    return random_below(w, 100) < percent;
-}
 
 /* ------------------------------------------------------------------ the queue */
 
@@ -106,7 +60,7 @@ static struct event next_event(struct world *w)
     return top;
 }
 
-/* ------------------------------------------------------------------ who gets what */
+/* ------------------------------------------------------------------ dispatch */
 
 /* Returns when the target process can handle this event; 0 means at once. */
 static uint64_t blocked_until(const struct world *w, const struct event *e)
@@ -154,8 +108,7 @@ static uint64_t blocked_until(const struct world *w, const struct event *e)
     case EV_HEAL:
     case EV_RECREATE_ROW:
     case EV_TWINS:
-    case EV_END:
-    case EV_KINDS: break;
+    case EV_END: break;
     }
     return 0;
 }
@@ -164,7 +117,7 @@ static void dispatch_host(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
 
-    switch ((enum event_kind)e->kind) {
+    switch ((unsigned)e->kind) {
     case EV_TIMER:
         if (!clock_timer_due(w, h, e))
             break;
@@ -218,21 +171,7 @@ static void dispatch_host(struct world *w, const struct event *e)
             controller_exit(w, h);
         break;
     case EV_CONTROLLER_WRITES: controller_on_write(w, e); break;
-    case EV_STMT:
-    case EV_STMT_ORDER:
-    case EV_STMT_ANSWER:
-    case EV_VIEW:
-    case EV_VIEW_APPLIED:
-    case EV_NODE_UP:
-    case EV_NODE_THAW:
-    case EV_FAULT:
-    case EV_UNDO:
-    case EV_REQUEST:
-    case EV_HEAL:
-    case EV_RECREATE_ROW:
-    case EV_TWINS:
-    case EV_END:
-    case EV_KINDS: break;
+    default: check_sim_bug("an event has no handler");
     }
 }
 
@@ -284,7 +223,7 @@ void world_run(struct world *w)
     stats.simulated_ns += w->now;
 }
 
-/* ------------------------------------------------------------------ beginning and end */
+/* ------------------------------------------------------------------ setup */
 
 void world_init(struct world *w, const struct options *o, bool logging)
 {
@@ -293,11 +232,11 @@ void world_init(struct world *w, const struct options *o, bool logging)
     memset(w, 0, sizeof *w);
     w->options = *o;
     w->logging = logging;
-    w->random[0] = splitmix(&seed);
-    w->random[1] = splitmix(&seed);
+    w->random[0] = random_splitmix(&seed);
+    w->random[1] = random_splitmix(&seed);
     w->now = S; /* zero means "never" in many places */
     if (logging)
-        simlog_ring.count = 0;
+        simlog_reset();
     memset(w->to_node, true, sizeof w->to_node);
     memset(w->from_node, true, sizeof w->from_node);
     database_init(w);
@@ -307,7 +246,7 @@ void world_init(struct world *w, const struct options *o, bool logging)
         h->index = i;
         h->name = o->duplicate_name && i == o->members - 1 && i > 0 ? i - 1 : i;
         h->up = true;
-        h->boot = i << 24 | 1; /* as boot ids are: never the same on two hosts */
+        h->boot = i << 24 | 1; /* boot ids differ between hosts */
         h->clock = (struct host_clock){.since = w->now,
                                        .mono_ns = random_between(w, 10 * S, 1000000 * S),
                                        .raw_ns = random_between(w, 10 * S, 1000000 * S),
@@ -323,36 +262,4 @@ void world_deinit(struct world *w)
 {
     free(w->heap);
     w->heap = NULL;
-}
-
-/* ------------------------------------------------------------------ the story */
-
-const char *host_name(unsigned host)
-{
-    static const char *const names[HOSTS_MAX] = {"m1", "m2", "m3", "m4", "m5", "m6", "m7", "m8", "m9"};
-
-    return names[host];
-}
-
-void simlog_line(struct world *w, const char *source, const char *format, ...)
-{
-    char *line = simlog_ring.text[simlog_ring.count++ % LINES];
-    va_list ap;
-    int n = snprintf(line, sizeof simlog_ring.text[0], "%10.4f %-5s ", (double)w->now / 1e9, source);
-
-    va_start(ap, format);
-    vsnprintf(line + n, sizeof simlog_ring.text[0] - (size_t)n, format, ap);
-    va_end(ap);
-    if (w->verbose)
-        puts(line);
-}
-
-void simlog_print(unsigned last)
-{
-    unsigned long from = simlog_ring.count > last ? simlog_ring.count - last : 0;
-
-    if (simlog_ring.count - from > LINES)
-        from = simlog_ring.count - LINES;
-    for (unsigned long i = from; i < simlog_ring.count; i++)
-        printf("    %s\n", simlog_ring.text[i % LINES]);
 }

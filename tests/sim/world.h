@@ -1,10 +1,10 @@
 #pragma once
 /*
- * The simulated world: true time, a queue of events, random numbers, and everything that lives in it.
+ * The simulated world: true time, a queue of events, random numbers, hosts and the database.
  *
- * One seed decides everything: same program, same seed, same run. Time is true time in nanoseconds; no
- * simulated process sees it, each has only the clocks of its host (clock.c). Nothing here knows what is
- * right: the checkers (check.c) look at the world from outside.
+ * One seed decides everything: same program, same seed, same run. Time is true time in nanoseconds. A
+ * simulated process sees only the clocks of its host (clock.c). The checkers (check.c) observe the world
+ * from outside.
  */
 #include <inttypes.h>
 #include <stdbool.h>
@@ -27,19 +27,19 @@ enum event_kind {
     EV_TIMER,      /* host, timer */
     EV_SIDECAR_UP, /* host */
     EV_HOST_UP,
-    EV_WATCHDOG, /* host: its guardian looks after it */
+    EV_WATCHDOG, /* host: its guardian polls the page */
     EV_RESET,    /* host: by its watchdog */
     EV_THAW,     /* host: frozen or suspended until now */
     EV_PARENT_DEAD,
     EV_GUARDIAN,       /* host: woken */
-    EV_GUARDIAN_GONE,  /* host: its sidecar hears it */
+    EV_GUARDIAN_GONE,  /* host: its sidecar is notified */
     EV_GUARDIAN_EVENT, /* host: the guardian's eventfd */
     EV_SAVED,
-    EV_CONTROLLER_ENDED, /* host: its sidecar hears that a part of the controller has ended */
+    EV_CONTROLLER_ENDED, /* host: a part of the controller has ended */
     EV_HEALTH,           /* host: its health URL answers */
     EV_STMT,             /* statement: arrives at its node */
     EV_STMT_ORDER,       /* statement: its place in the total order */
-    EV_STMT_ANSWER,      /* statement: the client hears it */
+    EV_STMT_ANSWER,      /* statement: the client gets its answer */
     EV_PROBE,            /* host, endpoint, statement */
     EV_PROBE_ANSWER,
     EV_HEARTBEAT, /* host: heartbeat and members at the node */
@@ -47,7 +47,7 @@ enum event_kind {
     EV_HOOK_RUN, /* host, slot: the launcher has come to its last step */
     EV_HOOK_ACT,
     EV_HOOK_END,
-    EV_CONTROLLER_UP, /* host: what promote began is running */
+    EV_CONTROLLER_UP, /* host: the promote hook has started the controller */
     EV_CONTROLLER_DIES,
     EV_CONTROLLER_WRITES,
     EV_VIEW,         /* the cluster has agreed on its members */
@@ -58,10 +58,9 @@ enum event_kind {
     EV_UNDO,  /* a fault of some length is over */
     EV_REQUEST,
     EV_HEAL,
-    EV_RECREATE_ROW, /* the row has been put back */
+    EV_RECREATE_ROW, /* a deleted row is recreated */
     EV_TWINS,        /* two clones have had time to notice each other */
-    EV_END,
-    EV_KINDS
+    EV_END
 };
 
 struct event {
@@ -86,8 +85,8 @@ struct sim_timer {
 struct host_clock {
     uint64_t since, mono_ns, raw_ns, asleep_ns;
     int32_t mono_ppm, raw_ppm;
-    bool asleep;  /* suspended: only BOOTTIME goes on */
-    bool stopped; /* by a hypervisor: none goes on */
+    bool asleep;  /* suspended: only BOOTTIME advances */
+    bool stopped; /* by a hypervisor: no clock advances */
 };
 
 struct state_file {
@@ -111,6 +110,7 @@ struct sim_hook {
     uint64_t budget_ns; /* 0 for the guardian's hooks */
     enum lease_hook_result result;
 };
+#define HOOK_KINDS    (LEASE_HOOK_CHECK + 1)
 #define HOOK_IS_FENCE 100
 
 struct sim_sidecar {
@@ -128,7 +128,6 @@ struct sim_sidecar {
     uint64_t connected[NODES_MAX]; /* instance that the connection was made to; 0: none */
     uint64_t connected_age[NODES_MAX], connected_raw_ns[NODES_MAX]; /* the server's age then, and when */
     int stmt;                                                       /* of the statement under way; -1: none */
-    uint64_t stop_epoch;
 };
 
 enum guardian_phase { GUARDIAN_WATCH, GUARDIAN_FENCE, GUARDIAN_CHECK, GUARDIAN_RETRY };
@@ -140,7 +139,7 @@ struct sim_guardian {
     struct page_view view; /* as it was when the fence under way began */
     enum guardian_phase phase;
     uint64_t paused_until;
-    bool late; /* it was held up when its deadline came */
+    bool late; /* it was delayed when its fence was due */
 };
 
 struct sim_watchdog {
@@ -158,8 +157,8 @@ struct sim_controller {
     bool escaped;        /* it has left its session and cgroup: no hook finds it to stop it */
     bool record_removed; /* ... and a demote hook has removed the record that the check hook reads */
     uint32_t gen;
-    uint64_t epoch, start;
-    uint64_t healthy_at;      /* it acts at once, and answers well from then on */
+    uint64_t epoch;
+    uint64_t healthy_at;      /* it acts at once, and is healthy from this time */
     bool adoptable;           /* for adoption (enable.c) ... */
     struct lease_nonce claim; /* ... and the nonce that was sent for it */
 };
@@ -188,7 +187,7 @@ struct host {
     struct sim_watchdog watchdog;
     struct state_file cache, disk; /* as a process reads it; as a power cut leaves it */
     struct lease_nonce run_incarnation;
-    enum hook_mode mode[3];
+    enum hook_mode hook_mode[HOOK_KINDS]; /* the fence hook has the check's mode */
     uint64_t disk_bad_until;
     bool disk_fails;
     bool no_restart;
@@ -214,7 +213,7 @@ struct options {
     bool supervised; /* the controllers live below their supervisors; else in a unit of the service manager */
     bool escaped;    /* ... and have left their session and cgroup */
     bool own_nodes;  /* the first hosts run a database node each, which dies and is cut off with them */
-    bool duplicate_name; /* the last two members bear one name */
+    bool duplicate_name; /* the last two members have the same name */
     uint64_t stall_min_ns, stall_max_ns;
     uint64_t network_ns, hook_ns;
     uint64_t answer_ns, start_timeout_ns; /* a controller's longest time until healthy; the limit for that */
@@ -233,23 +232,23 @@ struct world {
     struct event *heap;
     size_t heap_count, heap_size;
     bool ended, healed, logging;
-    bool verbose; /* print every line as it happens */
-    bool recording;
+    bool verbose;   /* print each log line at once */
+    bool recording; /* for scenario_export */
     struct host hosts[HOSTS_MAX];
     struct database db;
-    bool to_node[HOSTS_MAX][NODES_MAX], from_node[HOSTS_MAX][NODES_MAX]; /* the link carries */
-    bool drop_answers[HOSTS_MAX];                                        /* its answers get lost */
-    bool delay_answers[HOSTS_MAX];                                       /* ... or are late */
+    bool to_node[HOSTS_MAX][NODES_MAX], from_node[HOSTS_MAX][NODES_MAX]; /* the link is up */
+    bool drop_answers[HOSTS_MAX];                                        /* per host */
+    bool delay_answers[HOSTS_MAX];
     uint64_t refuse_until;
     uint64_t recovered_at; /* from the last FAULT_LEADER_LOST */
-    uint64_t next_id, starts, request_id;
+    uint64_t next_id, request_id;
     unsigned faults_done;
-    struct host *target; /* of the fault that is being made; NULL: any */
+    struct host *target; /* of the fault that is being injected; NULL: any */
     struct check *check;
     struct lease_commands commands;
 };
 
-/* What a run adds up to, over all seeds. */
+/* Totals over all seeds. */
 struct stats {
     uint64_t seeds, simulated_ns, events, steps, starts, guarded, refused_guarded, takeovers, heal_ns_max;
     uint64_t faults[FAULTS];
@@ -264,24 +263,41 @@ static inline bool nonces_equal(const struct lease_nonce *a, const struct lease_
     return memcmp(a, b, sizeof *a) == 0;
 }
 
+static inline bool nonce_is_zero(const struct lease_nonce *nonce)
+{
+    return nonces_equal(nonce, &(struct lease_nonce){{0}});
+}
+
 /* world.c */
 void world_init(struct world *w, const struct options *o, bool logging);
 void world_deinit(struct world *w);
 void world_run(struct world *w);
 void world_schedule(struct world *w, uint64_t delay, enum event_kind kind, unsigned a, unsigned b,
                     uint32_t gen, uint64_t arg);
+
+/* random.c */
+uint64_t random_splitmix(uint64_t *state);
 uint64_t random_u64(struct world *w);
 uint64_t random_below(struct world *w, uint64_t n);
 uint64_t random_between(struct world *w, uint64_t low, uint64_t high);
 bool random_chance(struct world *w, unsigned percent);
-/* Active only while a failing seed is rerun, so the hot path formats nothing. */
+
+/* simlog.c. Logging is on only for --verbose and for the rerun of a failing seed, so other runs stay fast. */
 #define simlog(w, ...) ((w)->logging ? simlog_line((w), __VA_ARGS__) : (void)0)
 void simlog_line(struct world *w, const char *source, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+void simlog_reset(void);
 void simlog_print(unsigned last);
+
+/* host.c */
 const char *host_name(unsigned host);
+void host_crash(struct world *w, struct host *h, bool disk_lost);
+void host_freeze(struct world *w, struct host *h, uint64_t duration_ns);
+void host_thaw(struct world *w, struct host *h);
+void host_repair_hooks(struct host *h);
 
 /* clock.c */
+void clock_disturb(struct world *w, struct host *h);
 struct clocks_instant clock_read(const struct host *h, uint64_t now);
 void clock_fold(struct host *h, uint64_t now);
 void clock_sample(const struct host *h, uint64_t now, struct clocks *c);
@@ -308,7 +324,7 @@ void database_node_up(struct world *w, unsigned node);
 uint64_t database_stall_ns(struct world *w);
 void database_recreate_row(struct world *w);
 
-/* statement.c */
+/* statement.c, statement_node.c */
 uint64_t statement_hop_ns(struct world *w);
 uint64_t statement_delay_ns(struct world *w, const struct host *h);
 int statement_new(struct world *w);
@@ -318,7 +334,7 @@ void statement_send_guarded(struct world *w, struct host *h);
 void statement_on_arrival(struct world *w, unsigned id);
 void statement_on_order(struct world *w, unsigned id);
 void statement_on_answer(struct world *w, unsigned id);
-void statement_cancel(struct world *w, struct host *h, uint32_t op);
+void statement_cancel(struct world *w, struct host *h);
 
 /* probe.c */
 void probe_send(struct world *w, struct host *h, const struct lease_command *c);
@@ -384,21 +400,24 @@ void controller_kill(struct world *w, struct host *h);
 bool controller_acts(const struct host *h, uint64_t now);
 void controller_on_write(struct world *w, const struct event *e);
 
-/* fault.c, fault_database.c, heal.c */
+/* fault.c */
+const char *fault_name(enum fault fault);
 void fault_inject_random(struct world *w, struct host *target);
-void fault_database_crash_cluster(struct world *w, uint64_t lost, bool stale);
 bool fault_inject(struct world *w, enum fault fault);
+void fault_undo_later(struct world *w, uint64_t delay, enum fault fault, unsigned target, uint64_t arg);
 void fault_undo(struct world *w, const struct event *e);
+
+/* fault_database.c */
 bool fault_database_inject(struct world *w, enum fault fault);
 void fault_database_undo(struct world *w, const struct event *e);
-void host_crash(struct world *w, struct host *h, bool disk_lost);
-void host_freeze(struct world *w, struct host *h, uint64_t length);
-void host_thaw(struct world *w, struct host *h);
-void clock_disturb(struct world *w, struct host *h);
-void request_deliver(struct world *w, const struct event *e);
+void fault_database_crash_cluster(struct world *w, uint64_t lost, bool stale);
+
+/* request.c */
 bool request_schedule(struct world *w, enum fault fault);
+void request_deliver(struct world *w, const struct event *e);
+
+/* heal.c */
 void heal_all(struct world *w);
-const char *fault_name(enum fault fault);
 
 /* aim.c */
 void aim_at(struct world *w, const struct host *h, unsigned percent);

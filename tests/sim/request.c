@@ -1,0 +1,51 @@
+/* Operator requests: step-down, switchover, hold and unhold. */
+#include "profile.h"
+#include "world.h"
+
+bool request_schedule(struct world *w, enum fault fault)
+{
+    bool long_hold = w->options.profile->one_machine ||
+                     (w->options.profile->weight[FAULT_HOLD_RESET] > 0 && random_chance(w, 30));
+
+    world_schedule(w, random_below(w, w->options.timing.poll_ns), EV_REQUEST, (unsigned)fault,
+                   (unsigned)random_below(w, w->options.members), 8,
+                   random_below(w, (long_hold ? 20 : 3) * w->options.timing.ttl_ns));
+    return true;
+}
+
+/* The leader claims the request. Without a leader, the request is repeated a little later. */
+void request_deliver(struct world *w, const struct event *e)
+{
+    struct lease_event event = {.type = LEASE_EVENT_REQUEST};
+
+    if (w->healed || e->gen == 0)
+        return;
+    for (unsigned i = 0; i < w->options.members; i++) {
+        struct host *h = &w->hosts[i];
+        const struct node *n = &w->db.nodes[h->sidecar.heartbeat_endpoint];
+        bool connected =
+            w->to_node[i][h->sidecar.heartbeat_endpoint] && w->from_node[i][h->sidecar.heartbeat_endpoint];
+
+        if (!h->sidecar.alive || h->sidecar.lease.role != LEASE_LEADER || h->sidecar.lease.handover.active ||
+            sidecar_blocked_until(h, w->now) || !n->primary || n->state != NODE_UP || !connected ||
+            database_wait_ns(w, h->sidecar.heartbeat_endpoint) != 0)
+            continue;
+        event.request.id = ++w->request_id;
+        event.request.reason = LEASE_REASON_STEP_DOWN;
+        if (e->a == FAULT_SWITCHOVER) {
+            event.request.reason = LEASE_REASON_SWITCHOVER;
+            strcpy(event.request.target, host_name(e->b));
+        } else if (e->a == FAULT_HOLD) {
+            event.request.kind = LEASE_REQUEST_HOLD;
+            event.request.hold_ns = e->arg;
+        } else if (e->a == FAULT_UNHOLD) {
+            if (lease_hold_left_ns(&h->sidecar.lease) == 0)
+                return;
+            event.request.kind = LEASE_REQUEST_UNHOLD;
+        }
+        simlog(w, host_name(i), "gets a request: %s", fault_name((enum fault)e->a));
+        sidecar_feed(w, h, &event);
+        return;
+    }
+    world_schedule(w, S, EV_REQUEST, e->a, e->b, e->gen - 1, e->arg);
+}
