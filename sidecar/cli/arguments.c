@@ -6,6 +6,7 @@
 
 #include "cli/service.h"
 #include "systemd/unit_info.h"
+#include "util/macro.h"
 #include "util/parse.h"
 #include "util/wordlist.h"
 
@@ -114,7 +115,7 @@ static const struct flag {
     {FLAG_NO_WAIT, "no-wait", NULL, STORE_FALSE, FIELD(wait), "do not wait for the outcome"},
 };
 
-#define FLAG_COUNT (sizeof flags / sizeof flags[0])
+#define FLAG_COUNT (ARRAY_SIZE(flags))
 
 void arguments_print_help(const struct cli_verb *v)
 {

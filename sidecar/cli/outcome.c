@@ -7,6 +7,7 @@
 
 #include "cli/successor.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 #define POLL_MS      50
 #define HISTORY_NS   LEASE_NS_PER_S        /* the history may show a new leader this late */
@@ -17,7 +18,7 @@
 /* The request table has no code for success: the leader begins the outcome with this word. */
 static bool is_done(const char *outcome)
 {
-    return outcome && strncmp(outcome, "done", strlen("done")) == 0;
+    return outcome && starts_with(outcome, "done");
 }
 
 /* @outcome NULL: we did not wait for it. @successor NULL: no new leader is expected. */

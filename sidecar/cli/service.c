@@ -14,6 +14,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 #define NEEDRESTART        "/etc/needrestart"
@@ -138,7 +139,7 @@ static bool template_is_installed(const struct config *c)
                                               "/usr/lib/systemd/system", "/lib/systemd/system"};
     char template[PATH_MAX], instance[PATH_MAX];
 
-    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
         snprintf(template, sizeof template, "%s" TEMPLATE, directories[i]);
         snprintf(instance, sizeof instance, "%s/galera-lease@%s.service", directories[i], c->name);
         if (access(template, F_OK) == 0 || access(instance, F_OK) == 0)

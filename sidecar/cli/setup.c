@@ -14,6 +14,7 @@
 #include "cli/service.h"
 #include "util/cleanup.h"
 #include "util/format.h"
+#include "util/macro.h"
 #include "util/parse.h"
 
 #define TEXT_MAX         32768
@@ -226,7 +227,7 @@ static int load_planned(const struct first_host *f, const char *text)
 
     for (size_t i = 0; i < errors.count; i++)
         fprintf(stderr, "%s%s\n", f->options->config_path,
-                errors.list[i] + (strncmp(errors.list[i], path, strlen(path)) == 0 ? strlen(path) : 0));
+                errors.list[i] + (starts_with(errors.list[i], path) ? strlen(path) : 0));
     strcpy(f->config->file, f->options->config_path);
     return r == 0 ? CLI_OK : CLI_USAGE;
 }

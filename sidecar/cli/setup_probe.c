@@ -12,6 +12,7 @@
 #include "doctor/check.h"
 #include "util/address.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 #define TTL_MIN_S 4 /* s: what was measured on tuned clusters */
@@ -34,11 +35,11 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
         snprintf(buf, size, "%s%s", o->endpoint ? "" : "unix:", o->endpoint ? o->endpoint : o->socket);
         return true;
     }
-    for (size_t i = 0; i < sizeof sockets / sizeof sockets[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(sockets); i++) {
         if (access(sockets[i], F_OK) < 0)
             continue;
         snprintf(buf, size, "unix:%s", sockets[i]);
-        if (strncmp(sockets[i], "/tmp/", strlen("/tmp/")) != 0 || setup_trusts_socket(sockets[i]))
+        if (!starts_with(sockets[i], "/tmp/") || setup_trusts_socket(sockets[i]))
             return true;
         output_error("%s belongs neither to root nor to mysql, and any user can create it. If it is your "
                      "server's, add --socket %s",

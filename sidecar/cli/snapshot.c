@@ -6,12 +6,13 @@
 #include "cli/service.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 static uint64_t time_left_ns(uint64_t end_ns)
 {
     uint64_t now_ns = clocks_boot_ns();
 
-    return end_ns > now_ns ? end_ns - now_ns : 0;
+    return sub_u64(end_ns, now_ns);
 }
 
 /* The members come last: if a stall ends in between, they are newer than the freshness says, not older. */

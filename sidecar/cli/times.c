@@ -6,6 +6,8 @@
 #include "config/config.h"
 #include "config/options.h"
 #include "util/format.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
 
 #define ABSURD_NS   (LEASE_NS_PER_S * 3600 * 1000) /* sums of a few of these still fit */
 #define ELECTION_NS (300 * LEASE_NS_PER_MS)        /* the turns of two other members, plus a statement */
@@ -56,7 +58,7 @@ const struct times_row times_rows[] = {
     {"takeover", "watch + poll + 300ms", takeover,
      "the longest time from a dead leader's last renewal until the controller starts elsewhere"},
 };
-const size_t times_row_count = sizeof times_rows / sizeof times_rows[0];
+const size_t times_row_count = ARRAY_SIZE(times_rows);
 
 const struct times_rule times_rules[] = {
     {LEASE_TIMING_TTL_RANGE, "1s <= ttl <= 1h"},
@@ -67,7 +69,7 @@ const struct times_rule times_rules[] = {
     {LEASE_TIMING_MARGIN, "margin >= ttl/50"},
     {LEASE_TIMING_CHECK_BUDGET, "check_budget <= max(kill_budget, ttl/5)"},
 };
-const size_t times_rule_count = sizeof times_rules / sizeof times_rules[0];
+const size_t times_rule_count = ARRAY_SIZE(times_rules);
 
 static uint64_t timing_value(const struct lease_timing *t, const struct option_row *o)
 {
@@ -115,6 +117,6 @@ void times_substitute(const char *formula, const struct lease_timing *t, char *b
             format_duration(ns, value, sizeof value);
         else
             strcpy(value, length < sizeof value ? word : "?");
-        snprintf(buf + strlen(buf), size - strlen(buf), "%s", value);
+        strbuf_append(buf, size, "%s", value);
     }
 }

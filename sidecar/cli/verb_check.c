@@ -14,6 +14,7 @@
 #include "doctor/check.h"
 #include "doctor/collect.h"
 #include "hook/hook.h"
+#include "util/strbuf.h"
 
 static int exit_code(const struct findings *f, bool unreadable_password)
 {
@@ -46,8 +47,8 @@ static void format_summary(const struct findings *f, bool json, char *buf, size_
              f->counts[FINDING_WARN] + f->counts[FINDING_NOTICE], f->counts[FINDING_OK],
              json ? "well" : "passed", f->counts[FINDING_SKIP], json ? "not looked at" : "skipped");
     if (first)
-        snprintf(buf + strlen(buf), size - strlen(buf), ": %s%s%s: %s", first->topic,
-                 first->where[0] ? " " : "", first->where, first->text);
+        strbuf_append(buf, size, ": %s%s%s: %s", first->topic, first->where[0] ? " " : "", first->where,
+                      first->text);
 }
 
 static void print_text(const char *lease, const struct findings *f, int code)

@@ -15,6 +15,7 @@
 #include "doctor/collect.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 #define POLL_MS  100
@@ -60,7 +61,7 @@ static int choose_config(struct enable *e)
         snprintf(o->config_path, sizeof o->config_path, SERVICE_CONFIG_DIR "%s.conf", name);
     }
     e->first = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
-               strncmp(o->config_path, SERVICE_CONFIG_DIR, strlen(SERVICE_CONFIG_DIR)) == 0;
+               starts_with(o->config_path, SERVICE_CONFIG_DIR);
     if (e->first && o->units[0])
         r = units_choose(o, &e->chosen);
     return r == CLI_OK ? check_other_leases(o, &e->chosen) : r;

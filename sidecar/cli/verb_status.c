@@ -12,6 +12,7 @@
 #include "daemon/stall_status.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
+#include "util/strbuf.h"
 #include "util/utf8.h"
 
 #define STATUS_TEXT_MAX 1024
@@ -72,7 +73,7 @@ static void print_reload(const json_t *r)
         const char *name = json_string_value(json_array_get(waiting, i));
 
         if (name)
-            snprintf(names + strlen(names), sizeof names - strlen(names), "%s%s", i > 0 ? ", " : "", name);
+            strbuf_append(names, sizeof names, "%s%s", i > 0 ? ", " : "", name);
     }
     if (names[0])
         print_line("waits for:", "a restart, to change %s", names);

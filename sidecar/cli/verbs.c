@@ -5,6 +5,7 @@
 #include "cli/arguments.h"
 #include "core/lease.h"
 #include "util/build_version.h"
+#include "util/macro.h"
 
 #define CONFIG_FLAGS (FLAG_CONFIG | FLAG_LEASE)
 #define QUERY_FLAGS  (CONFIG_FLAGS | FLAG_TIMEOUT | FLAG_JSON)
@@ -84,7 +85,6 @@ static const struct {
                {"install", "init"},
                {"setup", "init"}};
 
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 #define WORD_MAX 24 /* a longer word is not a misspelt verb */
 
 static const char common_exits[] =
@@ -95,7 +95,7 @@ static const char common_exits[] =
 static void print_help(FILE *f)
 {
     fprintf(f, "usage: galera-lease VERB [--lease NAME | --config FILE] ...  (VERB --help: more)\n");
-    for (size_t i = 0; i < COUNT(verbs); i++)
+    for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
         fprintf(f, "  %-10s %s\n", verbs[i].name, verbs[i].help);
     fprintf(f, "%s", common_exits);
 }
@@ -127,7 +127,7 @@ static int dump_fsm(void)
 
 static const struct cli_verb *find_verb(const char *name)
 {
-    for (size_t i = 0; i < COUNT(verbs); i++)
+    for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
         if (strcmp(name, verbs[i].name) == 0)
             return &verbs[i];
     return NULL;
@@ -162,10 +162,10 @@ static const char *suggest_verb(const char *word)
     const char *found = NULL;
     size_t least = strlen(word) < 5 ? 2 : 3; /* the distance must be below this */
 
-    for (size_t i = 0; i < COUNT(aliases); i++)
+    for (size_t i = 0; i < ARRAY_SIZE(aliases); i++)
         if (strcmp(word, aliases[i].word) == 0)
             return aliases[i].verb;
-    for (size_t i = 0; i < COUNT(verbs) && strlen(word) >= 3 && strlen(word) <= WORD_MAX; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(verbs) && strlen(word) >= 3 && strlen(word) <= WORD_MAX; i++) {
         size_t edits =
             strncmp(word, verbs[i].name, strlen(word)) == 0 ? 0 : edit_distance(word, verbs[i].name);
 

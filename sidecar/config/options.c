@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "config/config.h"
+#include "util/macro.h"
 
 #define FIELD(field) offsetof(struct config, field), sizeof(((struct config *)0)->field)
 
@@ -135,9 +136,8 @@ const struct option_row option_rows[] = {
      "error, warning, info or debug"},
 };
 
-const size_t option_row_count = sizeof option_rows / sizeof option_rows[0];
-static_assert(sizeof option_rows / sizeof option_rows[0] <= CONFIG_OPTIONS_MAX,
-              "config.origins is too small");
+const size_t option_row_count = ARRAY_SIZE(option_rows);
+static_assert(ARRAY_SIZE(option_rows) <= CONFIG_OPTIONS_MAX, "config.origins is too small");
 
 const struct option_row *option_find(const char *name)
 {

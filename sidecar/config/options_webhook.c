@@ -1,6 +1,7 @@
 /* The options of one group in `webhooks`; offsets refer to struct config_webhook. */
 #include "config/config.h"
 #include "config/options.h"
+#include "util/macro.h"
 
 #define FIELD(field) offsetof(struct config_webhook, field), sizeof(((struct config_webhook *)0)->field)
 
@@ -17,4 +18,4 @@ const struct option_row option_webhook_rows[] = {
     {"tries", OPTION_COUNT, 0, FIELD(tries), "5", 1, 20,
      "delivery attempts for one notice, after pauses of 1s, 2s, 4s ... 1m"},
 };
-const size_t option_webhook_row_count = sizeof option_webhook_rows / sizeof option_webhook_rows[0];
+const size_t option_webhook_row_count = ARRAY_SIZE(option_webhook_rows);

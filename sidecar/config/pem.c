@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "util/compat.h"
+#include "util/macro.h"
 
 #define BOM      "\xef\xbb\xbf"
 #define BEGIN    "-----BEGIN "
@@ -93,9 +94,8 @@ static bool is_complete(BIO *file, long at)
 /* OpenSSL skips a byte-order mark only where it begins to read: at the top, and right behind a block. */
 static bool begins_block(const char *line, bool first)
 {
-    const char *begin = line + (first && strncmp(line, BOM, strlen(BOM)) == 0 ? strlen(BOM) : 0);
-    const char *end =
-        strncmp(begin, BEGIN, strlen(BEGIN)) == 0 ? strstr(begin + strlen(BEGIN), "-----") : NULL;
+    const char *begin = line + (first && starts_with(line, BOM) ? strlen(BOM) : 0);
+    const char *end = starts_with(begin, BEGIN) ? strstr(begin + strlen(BEGIN), "-----") : NULL;
 
     return end && end[strspn(end, "- \t\r\n")] == '\0';
 }
@@ -120,7 +120,7 @@ static const char *find_damage(BIO *file, unsigned *ret_line)
                           : NULL;
         if (problem)
             break;
-        first = strncmp(line, "-----END ", strlen("-----END ")) == 0;
+        first = starts_with(line, "-----END ");
         *ret_line += strchr(line, '\n') != NULL;
     }
     explicit_bzero(line, sizeof line);

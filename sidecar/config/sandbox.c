@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "controller/controller.h"
+#include "util/macro.h"
 
 const char *sandbox_custom_driver(const struct config *c)
 {
@@ -16,7 +17,7 @@ const char *sandbox_custom_driver(const struct config *c)
     if (c->controller_command[0])
         return "controller_command";
     snprintf(shipped, sizeof shipped, "%s/hooks/systemd", config_libexec_dir(c));
-    for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
         if (hooks[i][1][0] && strcmp(hooks[i][1], shipped) != 0 &&
             controller_driver_of(hooks[i][1], config_libexec_dir(c)) != CONTROLLER_DRIVER_UNIT)
             return hooks[i][0];
@@ -45,7 +46,7 @@ static bool is_in_system(const char *directory)
         *slash = '\0';
     }
     real[1 + strcspn(real + 1, "/")] = '\0';
-    for (size_t i = 0; i < sizeof tops / sizeof tops[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(tops); i++)
         if (strcmp(real, tops[i]) == 0)
             return true;
     return false;

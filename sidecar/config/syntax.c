@@ -9,6 +9,7 @@
 
 #include "config/reader.h"
 #include "config/tokens.h"
+#include "util/macro.h"
 
 #define DEPTH_MAX 32
 #define SHOWN_MAX 60 /* bytes shown of a word, which may be as long as the file */
@@ -91,8 +92,8 @@ static size_t wrong_quote_length(const char *text)
                                          "\x94",
                                          "\x84"};
 
-    for (size_t i = 0; i < sizeof quotes / sizeof quotes[0]; i++)
-        if (strncmp(text, quotes[i], strlen(quotes[i])) == 0)
+    for (size_t i = 0; i < ARRAY_SIZE(quotes); i++)
+        if (starts_with(text, quotes[i]))
             return strlen(quotes[i]);
     return 0;
 }

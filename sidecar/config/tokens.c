@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "util/macro.h"
+
 static const char signs[] = "=:,;()[]{}";
 
 /* The length in bytes of the space or line end at @text; 0: none. */
@@ -14,8 +16,8 @@ static size_t blank_length(const char *text)
 
     if (*text && strchr(" \t\n\r\f\v", *text))
         return 1;
-    for (size_t i = 0; *text & 0x80 && i < sizeof wide / sizeof wide[0]; i++)
-        if (strncmp(text, wide[i], strlen(wide[i])) == 0)
+    for (size_t i = 0; *text & 0x80 && i < ARRAY_SIZE(wide); i++)
+        if (starts_with(text, wide[i]))
             return strlen(wide[i]);
     return 0;
 }

@@ -11,6 +11,7 @@
 #include "hook/hook.h"
 #include "http/redirect.h"
 #include "util/format.h"
+#include "util/macro.h"
 #include "util/parse.h"
 
 /* Shows the calculation for times that were refused. */
@@ -212,7 +213,7 @@ static void set_shipped_hooks(struct config_reader *r, const config_t *file)
         config_lookup(file, "promote") || config_lookup(file, "demote") || config_lookup(file, "fence") ||
         config_lookup(file, "check"))
         return;
-    for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
         snprintf(hooks[i], CONFIG_PATH_MAX, "%s/hooks/%s", config_libexec_dir(c),
                  c->controller_unit[0] ? "systemd" : "process");
 }
@@ -286,7 +287,7 @@ static void check_dependencies(struct config_reader *r, const config_t *file)
                                            {"ignore_lines", "files"},
                                            {"require_match", "files"}};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++)
         if (config_lookup(file, names[i][0]) && !config_lookup(file, names[i][1]))
             config_error(r, config_lookup(file, names[i][0]), "%s: has no effect without %s", names[i][0],
                          names[i][1]);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "util/format.h"
+#include "util/macro.h"
 
 #define TTL_MAX_S 3600
 #define SILENT_NS (10 * LEASE_NS_PER_S) /* outlasts the loss of a node at default timeouts */
@@ -12,8 +13,7 @@ struct feed_lease config_watchdog_lease(const struct lease_timing *t)
 {
     uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
 
-    return (struct feed_lease){.margin_ns = t->margin_ns,
-                               .healthy_ns = valid_ns > t->renew_ns ? valid_ns - t->renew_ns : 0};
+    return (struct feed_lease){.margin_ns = t->margin_ns, .healthy_ns = sub_u64(valid_ns, t->renew_ns)};
 }
 
 /*

@@ -12,6 +12,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 
 static const char *variable(const char *name)
 {
@@ -39,8 +40,7 @@ struct command_start command_read_start(const char *run_dir)
     uint64_t ticks = 0;
 
     snprintf(path, sizeof path, "%s/" COMMAND_STARTED, run_dir);
-    if (fsio_read(path, text, sizeof text, NULL) < 0 || clocks_boot_id(boot) < 0 ||
-        strncmp(text, boot, strlen(boot)) != 0)
+    if (fsio_read(path, text, sizeof text, NULL) < 0 || clocks_boot_id(boot) < 0 || !starts_with(text, boot))
         return start;
     const char *rest = text + strlen(boot);
 

@@ -9,6 +9,7 @@
 #include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 static const char *const kind_names[] = {
     [RECORD_DAEMON] = "daemon", [RECORD_PASSIVE] = "passive", [RECORD_EXTERNAL] = "external"};
@@ -25,7 +26,7 @@ int record_open(const char *run_dir, const char *file, FILE **ret)
     int r = clocks_boot_id(boot);
 
     /* A power cut can leave an empty file. */
-    if (r == 0 && (!fgets(line, sizeof line, f) || strncmp(line, boot, strlen(boot)) != 0))
+    if (r == 0 && (!fgets(line, sizeof line, f) || !starts_with(line, boot)))
         r = ferror(f) ? -EIO : -ENOENT;
     if (r < 0) {
         fclose(f);
@@ -48,7 +49,7 @@ int record_next(FILE *record, struct record_entry *ret)
     if (ret->cgroup[0] != '/')
         ret->cgroup[0] = '\0';
     ret->main = pidref_make((pid_t)pid, start);
-    for (unsigned i = 0; i < sizeof kind_names / sizeof kind_names[0]; i++)
+    for (unsigned i = 0; i < ARRAY_SIZE(kind_names); i++)
         if (strcmp(kind, kind_names[i]) == 0) {
             ret->kind = (enum record_kind)i;
             return 1;

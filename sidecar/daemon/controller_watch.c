@@ -10,6 +10,7 @@
 #include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/log.h"
+#include "util/macro.h"
 
 #define MINUTE_NS    UINT64_C(60000000000)
 #define REAP_WAIT_NS (10 * LEASE_NS_PER_MS)
@@ -58,7 +59,7 @@ static void drop(struct watched_tree *t)
         waitpid(t->child.pid, NULL, WNOHANG);
     const int fds[] = {t->child.out_fd, t->child.pidfd, t->child.report_fd};
 
-    for (unsigned i = 0; i < sizeof fds / sizeof fds[0]; i++)
+    for (unsigned i = 0; i < ARRAY_SIZE(fds); i++)
         if (fds[i] >= 0)
             close(fds[i]);
     *t = (struct watched_tree){.node = n, .child = CHILD_NONE};

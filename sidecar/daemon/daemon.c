@@ -23,6 +23,7 @@
 #include "util/fsio.h"
 #include "util/journal.h"
 #include "util/log.h"
+#include "util/macro.h"
 #include "util/service.h"
 #include "http/client.h"
 
@@ -82,7 +83,7 @@ static bool find_helpers(struct node *n)
 
     snprintf(n->guardian_path, sizeof n->guardian_path, "%s/galera-lease-guardian", libexec);
     snprintf(n->launcher_path, sizeof n->launcher_path, "%s/galera-lease-launch", libexec);
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         if (access(paths[i], X_OK) == 0)
             continue;
         log_error("libexec", "The sidecar cannot start without this program",

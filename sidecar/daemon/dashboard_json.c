@@ -10,6 +10,7 @@
 #include "db/client.h"
 #include "db/member_status.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 #define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_EVENTS_MAX)
@@ -56,7 +57,7 @@ static json_t *age_json(const struct context *s, uint64_t then_fast_ns)
 
     if (then_fast_ns == 0)
         return json_null();
-    return json_integer((json_int_t)((now > then_fast_ns ? now - then_fast_ns : 0) / LEASE_NS_PER_S));
+    return json_integer((json_int_t)(sub_u64(now, then_fast_ns) / LEASE_NS_PER_S));
 }
 
 static json_t *read_age(const struct context *s, const struct dashboard_table *part)

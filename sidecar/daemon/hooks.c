@@ -6,6 +6,7 @@
 #include "daemon/node.h"
 #include "util/clocks.h"
 #include "util/log.h"
+#include "util/macro.h"
 
 #define HOOK_EVERY 12 /* checks of a follower: once a minute */
 
@@ -304,8 +305,7 @@ static void on_quick_check(void *userdata)
         return;
     }
     clocks_sample(&n->clocks);
-    c.hook.budget_ns =
-        n->hooks.until_fast_ns > n->clocks.fast_ns ? n->hooks.until_fast_ns - n->clocks.fast_ns : 0;
+    c.hook.budget_ns = sub_u64(n->hooks.until_fast_ns, n->clocks.fast_ns);
     run_hook_command(n, &c);
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "daemon/node.h"
+#include "util/macro.h"
 #include "util/parse.h"
 
 static bool wanted(const struct node *n)
@@ -29,7 +30,7 @@ static void fill_leadership(const struct node *n, struct view *v)
     v->role = l->role;
     v->leads = l->role == LEASE_LEADER && !l->handover.active && !l->guardian.fencing;
     v->deadline_fast_ns = l->deadline_ns;
-    v->lead_until_fast_ns = l->deadline_ns > lead_ns ? l->deadline_ns - lead_ns : 0;
+    v->lead_until_fast_ns = sub_u64(l->deadline_ns, lead_ns);
     v->hold_left_ns = lease_hold_left_ns(l);
     v->epoch = l->own.epoch != 0 ? l->own.epoch : l->epoch_seen;
     v->epoch_seen = l->epoch_seen;

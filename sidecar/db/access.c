@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "util/macro.h"
 #include "util/utf8.h"
 
 static bool host_ok(const char *host, size_t size, bool v6)
@@ -131,7 +132,7 @@ static bool in_quotes(const char *text, size_t length)
 {
     static const char *const pairs[][2] = {{"\"", "\""}, {"'", "'"}, {"“", "”"}, {"„", "“"}, {"‘", "’"}};
 
-    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
         size_t width = strlen(pairs[i][0]);
 
         if (length > 2 * width && strncmp(text, pairs[i][0], width) == 0 &&
@@ -173,7 +174,7 @@ static int read_password(int fd, char *buffer, char *ret_password, const char **
     buffer[size] = '\0';
     if (memchr(buffer, '\0', (size_t)size))
         return ACCESS_NO_TEXT;
-    char *text = buffer + (strncmp(buffer, MARK, strlen(MARK)) == 0 ? strlen(MARK) : 0);
+    char *text = buffer + (starts_with(buffer, MARK) ? strlen(MARK) : 0);
     size_t length = strcspn(text, "\n"), end = length;
     if (length > 0 && text[length - 1] == '\r')
         length--;

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "db/link.h"
 #include "util/cleanup.h"
@@ -97,7 +96,7 @@ bool admission_wait(struct link *link, bool writes, struct worker_result *result
                       "writes are stalled on this node: an earlier statement still waits for the cluster");
             break;
         }
-        nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
+        clocks_sleep(pause_ns);
         pause_ns = 2 * pause_ns < POLL_MAX_NS ? 2 * pause_ns : POLL_MAX_NS;
     }
     return false;

@@ -4,6 +4,7 @@
 
 #include "db/answer.h"
 #include "db/version.h"
+#include "util/macro.h"
 
 #define RUN_INIT "galera-lease init with this configuration: it recreates what is missing"
 #define RESTORE_GRANTS                                                                                       \
@@ -85,7 +86,7 @@ const char *advice_for(unsigned error)
 {
     if (error == WORKER_ERROR_STALLED)
         error = CR_SERVER_LOST;
-    for (size_t i = 0; i < sizeof advice / sizeof advice[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(advice); i++)
         if (advice[i].error == error)
             return advice[i].action;
     return NULL;

@@ -3,6 +3,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "util/macro.h"
+
 enum {
     REFUSED = 1 << 0,   /* a write was not applied and never will be */
     USABLE = 1 << 1,    /* the connection may be used again */
@@ -74,7 +76,7 @@ static const struct {
 
 static bool has_flag(unsigned error, unsigned flag)
 {
-    for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(answers); i++)
         if (answers[i].error == error)
             return answers[i].flags & flag;
     return false;
@@ -110,7 +112,7 @@ bool answer_barred(unsigned error, const char *text)
 {
     static const char begin[] = "galera_lease: the lease is "; /* as in sql/003_stop.sql */
 
-    return error == ER_SIGNAL_EXCEPTION && strncmp(text, begin, strlen(begin)) == 0;
+    return error == ER_SIGNAL_EXCEPTION && starts_with(text, begin);
 }
 
 bool answer_full(unsigned error)

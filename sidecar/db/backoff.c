@@ -12,6 +12,7 @@
 #include "db/link.h"
 #include "util/cleanup.h"
 #include "util/hash.h"
+#include "util/macro.h"
 
 #define PREFIX         "backoff."
 #define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS) /* a crash can break a handshake; a restart takes longer */
@@ -216,7 +217,7 @@ void backoff_retry_now(const char *run_dir)
     if (!dir)
         return;
     for (const struct dirent *entry = readdir(dir); entry; entry = readdir(dir))
-        if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0)
+        if (starts_with(entry->d_name, PREFIX))
             end_pauses(open_record(dirfd(dir), entry->d_name));
     closedir(dir);
 }

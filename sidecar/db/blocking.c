@@ -9,6 +9,7 @@
 
 #include "db/admission.h"
 #include "db/statement.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 #define CALL_TRIES 5
@@ -134,7 +135,7 @@ static int connect_first(struct blocking *db, const struct blocking_config *conf
         /* Share the time, so that a silent endpoint leaves some for the others and the spare. */
         size_t shares = config->endpoint_count - i + (spare ? 1 : 0);
         uint64_t now_ns = monotonic_ns();
-        uint64_t left_ns = db->end_ns > now_ns ? db->end_ns - now_ns : 0;
+        uint64_t left_ns = sub_u64(db->end_ns, now_ns);
         r = try_endpoint(db, config, i, now_ns + left_ns / shares, ret_error);
         if (r < 0 || (r == BLOCKING_OK && suitable(config, blocking_facts(db)))) {
             worker_abandon(spare);

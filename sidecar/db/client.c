@@ -12,6 +12,7 @@
 #include "db/client_internal.h"
 #include "db/route_stall.h"
 #include "db/statement.h"
+#include "util/clocks.h"
 
 /* ------------------------------------------------------------------ hedged reads */
 
@@ -22,8 +23,7 @@ static bool watching(const struct client *client)
 
 static void hedge_timer(struct client *client, uint64_t ns)
 {
-    struct itimerspec time = {
-        .it_value = {.tv_sec = (time_t)(ns / LEASE_NS_PER_S), .tv_nsec = (long)(ns % LEASE_NS_PER_S)}};
+    struct itimerspec time = {.it_value = clocks_timespec(ns)};
 
     timerfd_settime(client->hedge_fd, 0, &time, NULL);
 }

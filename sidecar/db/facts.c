@@ -10,6 +10,7 @@
 #include "db/schema.h"
 #include "db/version.h"
 #include "util/hash.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 /*
@@ -248,7 +249,7 @@ static bool stop_streaming(struct link *link, struct worker_result *result)
 
 static bool set_session(struct link *link, struct worker_result *result)
 {
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(settings); i++)
         if (!link_run(link, ANSWER_STAGE_CONNECT, settings[i], result, NULL)) {
             explain_foreign_server(link, result);
             return false;

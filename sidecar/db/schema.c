@@ -4,12 +4,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "schema_files.h"
 #include "db/schema_plan.h"
 #include "db/schema_survey.h"
 #include "db/statement.h"
+#include "util/clocks.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 #define CONFLICT_MAX 20 /* attempts of one statement */
@@ -17,7 +18,7 @@
 
 const char *schema_file(unsigned index, const char **ret_name)
 {
-    if (index >= sizeof(schema_files) / sizeof(schema_files[0]))
+    if (index >= ARRAY_SIZE(schema_files))
         return NULL;
     if (ret_name)
         *ret_name = schema_files[index].name;
@@ -26,7 +27,7 @@ const char *schema_file(unsigned index, const char **ret_name)
 
 void schema_nap(void)
 {
-    nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
+    clocks_sleep(POLL_NS);
 }
 
 /* All statements of a plan may be repeated. A duplicate: another init has just made the same row. */

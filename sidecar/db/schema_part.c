@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "util/format.h"
+#include "util/macro.h"
 
 #define SHA256_SIZE 32
 #define GRANT_MAX   4096 /* enough for the names of all privileges */
@@ -23,7 +24,7 @@ static bool name_code(const char *sql, struct schema_part *ret)
     const char *dot = strstr(sql, " galera_lease."); /* the dot excludes galera_lease_owner */
 
     ret->kind = SCHEMA_PART_CODE;
-    for (size_t i = 0; dot && i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; dot && i < ARRAY_SIZE(kinds); i++) {
         size_t length = strlen(kinds[i]);
 
         if ((size_t)(dot - sql) < length || strncmp(dot - length, kinds[i], length) != 0)
@@ -69,7 +70,7 @@ bool schema_part_read(const char *sql, struct schema_part *ret)
         name_grant(after(sql, "GRANT "), ret);
         return true;
     }
-    for (size_t i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(shapes); i++) {
         const char *rest = after(sql, shapes[i].start);
 
         if (!rest)

@@ -4,6 +4,7 @@
 #include "db/pulse.h"
 #include "db/schema_plan.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 
 /* The leader marks the row once it may insert. By then the other members must be able to read. */
 static const struct {
@@ -42,7 +43,7 @@ int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
 
     if (schema_pulse_ready(sink, plan))
         return 0;
-    for (size_t i = 0; r == 0 && i < sizeof steps / sizeof steps[0]; i++) {
+    for (size_t i = 0; r == 0 && i < ARRAY_SIZE(steps); i++) {
         snprintf(sql, sizeof sql, "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE ", ' %s')",
                  steps[i].before, plan->lease, steps[i].after);
         r = sink_statement(sink, "the pulse table", sql);

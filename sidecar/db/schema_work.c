@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "util/cleanup.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 /*
@@ -39,7 +40,7 @@ static void list_missing_privileges(const struct table *grants, const struct tab
     size_t used = 0;
 
     buf[0] = '\0';
-    for (size_t i = 0; i < sizeof rights / sizeof rights[0] && used < size; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(rights) && used < size; i++)
         if (rights[i].needed && !schema_grants_allow(rights[i].name, rights[i].schema, grants))
             used += (size_t)snprintf(buf + used, size - used, "%s%s%s", used > 0 ? ", " : "", rights[i].name,
                                      rights[i].schema && rights[i].schema != ours ? " ON mysql.*" : "");

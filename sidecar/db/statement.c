@@ -9,6 +9,7 @@
 #include "db/client.h"
 #include "db/pulse.h"
 #include "db/replication.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 void statement_quote(struct strbuf *statement, const char *text, size_t max)
@@ -281,14 +282,14 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
         size_t max;
     } texts[] = {{h->role, ROWS_WORD_MAX},    {h->why_not, ROWS_TEXT_MAX}, {h->address, ROWS_ADDRESS_MAX},
                  {h->version, ROWS_WORD_MAX}, {h->sidecar, ROWS_WORD_MAX}, {h->digest, ROWS_DIGEST_MAX}};
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         statement_quote(&s, texts[i].text, texts[i].max);
         strbuf_add(&s, ", ");
     }
     strbuf_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
     statement_nonce(&s, h->ended ? &zero_nonce : incarnation);
     strbuf_add(&s, ") ON DUPLICATE KEY UPDATE ");
-    for (size_t first = !h->reads_pulse, i = first; i < sizeof(columns) / sizeof(columns[0]); i++) {
+    for (size_t first = !h->reads_pulse, i = first; i < ARRAY_SIZE(columns); i++) {
         const char *c = columns[i];
         if (h->take_over) {
             strbuf_add(&s, "%s%s = VALUES(%s)", i > first ? ", " : "", c, c);

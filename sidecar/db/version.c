@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "util/macro.h"
+
 /*
  * The first release of each series with the fix for MDEV-35446: before it, an aborted commit could report
  * success. The series in between ended without that fix. All later series have it.
@@ -33,7 +35,7 @@ enum version_result version_check(const char *text, const char **ret_wanted)
         text += 6;
     if (!strcasestr(text, "mariadb") || !parse(text, &server))
         return VERSION_FOREIGN;
-    for (size_t i = 0; i < sizeof floors / sizeof floors[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(floors); i++) {
         if (!parse(floors[i], &floor) || floor.series < server.series)
             continue;
         if (floor.series == server.series && server.patch >= floor.patch)

@@ -6,6 +6,8 @@
 #include "db/advice.h"
 #include "db/schema.h"
 #include "doctor/check.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
 
 #define INIT "run galera-lease init with this configuration"
 
@@ -37,7 +39,7 @@ static size_t check_tables_exist(const struct doctor_database *d, struct finding
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL, "the query for the tables timed out");
         return 1;
     }
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         bool exists = false;
 
         for (size_t j = 0; j < d->table_count; j++)
@@ -274,7 +276,7 @@ static bool has_role(const struct doctor_database *d)
 static size_t check_missing_grants(const struct doctor_database *d, struct findings *f)
 {
     char missing[500] = "";
-    size_t count = 0, listed = sizeof needed / sizeof needed[0];
+    size_t count = 0, listed = ARRAY_SIZE(needed);
 
     for (size_t i = 0; i < listed + ACTION_COUNT; i++) {
         struct need need =
@@ -283,9 +285,9 @@ static size_t check_missing_grants(const struct doctor_database *d, struct findi
         if (is_granted(d, &need))
             continue;
         count++;
-        snprintf(missing + strlen(missing), sizeof missing - strlen(missing), "%s%s on %s%s%s%s",
-                 missing[0] ? ", " : "", need.right, need.object, need.column ? " (" : "",
-                 need.column ? need.column : "", need.column ? ")" : "");
+        strbuf_append(missing, sizeof missing, "%s%s on %s%s%s%s", missing[0] ? ", " : "", need.right,
+                      need.object, need.column ? " (" : "", need.column ? need.column : "",
+                      need.column ? ")" : "");
     }
     if (count > 0)
         findings_add(f, FINDING_FAIL, "rights", NULL,
@@ -335,7 +337,7 @@ static void check_limits(const struct doctor_database *d, struct findings *f)
                                          "MAX_CONNECTIONS_PER_HOUR "};
 
     for (size_t i = 0; i < d->grant_count; i++)
-        for (size_t l = 0; l < sizeof limits / sizeof limits[0]; l++) {
+        for (size_t l = 0; l < ARRAY_SIZE(limits); l++) {
             const char *at = strstr(d->grants[i], " ON *.* TO ") ? strstr(d->grants[i], limits[l]) : NULL;
 
             if (at)

@@ -6,6 +6,7 @@
 #include "db/bar.h"
 #include "db/member_status.h"
 #include "doctor/check.h"
+#include "util/macro.h"
 
 static char member_state(const struct doctor_facts *facts, const struct rows_member *m)
 {
@@ -55,7 +56,7 @@ static bool may_be_gone(const struct doctor_facts *facts, const struct rows_memb
 
 static bool cannot_start(const struct rows_member *m)
 {
-    return strncmp(m->why_not, ROWS_CANNOT_START, strlen(ROWS_CANNOT_START)) == 0;
+    return starts_with(m->why_not, ROWS_CANNOT_START);
 }
 
 static void check_member(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)

@@ -6,7 +6,9 @@
 
 #include "doctor/check.h"
 #include "doctor/provider.h"
+#include "util/macro.h"
 #include "util/parse.h"
+#include "util/strbuf.h"
 
 static const struct {
     const char *name, *wanted; /* a name with a dot is a provider option */
@@ -45,9 +47,9 @@ static void provider_fix(const struct doctor_node *n, const char *name, const ch
         snprintf(buf, size, "SET GLOBAL wsrep_provider_%s = %s", variable, value);
     else
         snprintf(buf, size, "SET GLOBAL wsrep_provider_options = '%s=%s'", name, value);
-    snprintf(buf + strlen(buf), size - strlen(buf),
-             " on every node, and %s=%s in wsrep_provider_options in the server's configuration", name,
-             value);
+    strbuf_append(buf, size,
+                  " on every node, and %s=%s in wsrep_provider_options in the server's configuration", name,
+                  value);
 }
 
 static void check_setting(const struct doctor_node *n, size_t i, struct findings *f)
@@ -89,7 +91,7 @@ void doctor_check_settings(const struct doctor_facts *facts, struct findings *f)
     for (size_t n = 0; n < facts->node_count; n++) {
         if (!facts->nodes[n].reached)
             continue;
-        for (size_t i = 0; facts->nodes[n].server.galera && i < sizeof settings / sizeof settings[0]; i++)
+        for (size_t i = 0; facts->nodes[n].server.galera && i < ARRAY_SIZE(settings); i++)
             check_setting(&facts->nodes[n], i, f);
         check_wait_timeout(facts, &facts->nodes[n], f);
         checked += facts->nodes[n].server.galera;

@@ -6,6 +6,8 @@
 #include "doctor/check.h"
 #include "doctor/provider.h"
 #include "util/format.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
 
 #define TOPIC          "times"
 #define TTL_MAX_S      3600
@@ -72,9 +74,9 @@ bool doctor_evs_needed(uint64_t silent_ns, char *buf, size_t size)
     if (suspect < SUSPECT_MIN_NS)
         return false;
     buf[0] = '\0';
-    for (size_t i = 0; i < sizeof ns / sizeof ns[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(ns); i++) {
         provider_format(ns[i], value, sizeof value);
-        snprintf(buf + strlen(buf), size - strlen(buf), "%s%s=%s", i > 0 ? ";" : "", names[i], value);
+        strbuf_append(buf, size, "%s%s=%s", i > 0 ? ";" : "", names[i], value);
     }
     return true;
 }
@@ -116,7 +118,7 @@ static void check_proportions(const struct doctor_node *n, const struct evs *e, 
     };
     char less[32], more[32];
 
-    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
         if (e->ns[rules[i].less] * rules[i].times <= e->ns[rules[i].more])
             continue;
         format_duration(e->ns[rules[i].less], less, sizeof less);
@@ -142,12 +144,13 @@ static void format_ttl_advice(const struct config *c, uint64_t stall_ns, uint64_
     else
         snprintf(buf, size, "shorten the budgets: no ttl is long enough for them");
     if (doctor_evs_needed(silent_ns, evs, sizeof evs))
-        snprintf(buf + strlen(buf), size - strlen(buf),
-                 "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
-                 "restart the nodes one by one (evs.inactive_check_period changes only when a node starts)",
-                 ttl, evs);
+        strbuf_append(
+            buf, size,
+            "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
+            "restart the nodes one by one (evs.inactive_check_period changes only when a node starts)",
+            ttl, evs);
     else
-        snprintf(buf + strlen(buf), size - strlen(buf), "; no evs.* times are safe for ttl %s", ttl);
+        strbuf_append(buf, size, "; no evs.* times are safe for ttl %s", ttl);
 }
 
 static void check_ttl_survives_stall(const struct config *c, const char *endpoint, const struct evs *e,
@@ -217,8 +220,7 @@ static void check_nodes_agree(const struct doctor_node *a, const struct evs *ea,
             continue;
         format_duration(ea->ns[i], one, sizeof one);
         format_duration(eb->ns[i], other, sizeof other);
-        snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s %s, there %s", text[0] ? "; " : "",
-                 keys[i], other, one);
+        strbuf_append(text, sizeof text, "%s%s %s, there %s", text[0] ? "; " : "", keys[i], other, one);
     }
     if (text[0])
         findings_add(

@@ -12,6 +12,7 @@
 #include "db/pulse.h"
 #include "doctor/collect.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/thread.h"
 #include "util/utf8.h"
 
@@ -251,9 +252,7 @@ static void probe_node(void *userdata)
         "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready')");
     query_values(db, n, "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'");
     query_provider_options(db, n);
-    nanosleep(&(struct timespec){.tv_sec = (time_t)(pause_ns / LEASE_NS_PER_S),
-                                 .tv_nsec = (long)(pause_ns % LEASE_NS_PER_S)},
-              NULL);
+    clocks_sleep(pause_ns);
     if (n->sample_count == 1)
         query_clock(db, n);
     struct doctor_view second = query_view(db);

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "util/clocks.h"
+#include "util/macro.h"
 
 #define VALUE_MAX 64
 
@@ -40,7 +41,7 @@ static int parse_boolean(const char *value)
 {
     static const char *const words[] = {"false", "true", "no", "yes", "off", "on", "0", "1"};
 
-    for (int i = 0; i < (int)(sizeof words / sizeof words[0]); i++)
+    for (int i = 0; i < (int)(ARRAY_SIZE(words)); i++)
         if (strcasecmp(value, words[i]) == 0)
             return i % 2;
     return -1;

@@ -1,5 +1,7 @@
 #include "guardian/feed.h"
 
+#include "util/macro.h"
+
 #define S_NS    UINT64_C(1000000000)
 #define POLL_NS UINT64_C(50000000)  /* a renewal may come at any time */
 #define LATE_NS UINT64_C(200000000) /* part of FEED_EARLY_NS: allowed delay of the last feeding */
@@ -11,15 +13,15 @@ static uint32_t clamp(uint64_t value, uint32_t min, uint32_t max)
 
 struct feed feed_plan(uint64_t left_ns, const struct feed_device *d)
 {
-    uint64_t left = left_ns > FEED_EARLY_NS ? left_ns - FEED_EARLY_NS : 0;
+    uint64_t left = sub_u64(left_ns, FEED_EARLY_NS);
     uint64_t second = S_NS * d->expiries;          /* how long a second of the time-out may last */
     uint64_t last = 2 * second * d->min_timeout_s; /* a kill after the last feeding starts the time again */
 
     if (left + LATE_NS < last)
         return (struct feed){.next_ns = POLL_NS};
     /* The time-out shrinks with the lease, and is the shortest one at the last feeding. */
-    uint32_t timeout_s = clamp(d->min_timeout_s + (left > last ? left - last : 0) / second, d->min_timeout_s,
-                               d->max_timeout_s);
+    uint32_t timeout_s =
+        clamp(d->min_timeout_s + sub_u64(left, last) / second, d->min_timeout_s, d->max_timeout_s);
     uint64_t until = timeout_s * second > last ? timeout_s * second : last;
     uint64_t next = left > until + POLL_NS ? left - until : POLL_NS;
 

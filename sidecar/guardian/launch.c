@@ -19,7 +19,6 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "controller/command.h"
@@ -29,6 +28,7 @@
 #include "proc/child.h"
 #include "proc/priority.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/compat.h"
 #include "util/parse.h"
 
@@ -108,7 +108,7 @@ static void await_watchdog(const struct page *page)
     while (!current && page_read(page, &clock).state == PAGE_STATE_ARMED) {
         state = page_watchdog(page, &current);
         if (!current)
-            nanosleep(&(struct timespec){.tv_nsec = 2000000}, NULL);
+            clocks_sleep(2000000);
     }
     if (!current || state == DEVICE_ARMED || page->config.watchdog == PAGE_WATCHDOG_AUTOMATIC)
         return; /* if the lease is ending, page_may_start() refuses */

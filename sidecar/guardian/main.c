@@ -37,6 +37,7 @@
 #include "util/fsio.h"
 #include "util/journal.h"
 #include "util/log.h"
+#include "util/macro.h"
 
 #define RETRY_NS    200000000
 #define STEP_MIN_NS UINT64_C(500000)
@@ -111,11 +112,6 @@ static bool confirm_stop(const struct guardian *g)
     return controller_kill_wait(&ref, 0) != CONTROLLER_RUNNING && controller_confirm_stop(&ref);
 }
 
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /*
  * Kills the controller first. The fence hook then undoes other things, such as an address or a systemd unit.
  * Then the check confirms the stop. The first attempt must end within K, because the deadline comes M later.
@@ -134,7 +130,7 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
 
     controller_kill_wait(&ref, c->kill_budget_ns / 4);
     if (first) {
-        uint64_t now = clocks_boot_ns(), left = end > now ? end - now : 0;
+        uint64_t now = clocks_boot_ns(), left = sub_u64(end, now);
 
         fence_ns = left - min_u64(check_ns, left / 2);
     }
@@ -142,7 +138,7 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     if (first) {
         uint64_t now = clocks_boot_ns();
 
-        check_ns = min_u64(check_ns, end > now ? end - now : 0);
+        check_ns = min_u64(check_ns, sub_u64(end, now));
     }
     enum hook_outcome checked = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
 
@@ -229,7 +225,7 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
                       c->lease, c->member, epoch, c->check_hook);
             return false;
         }
-        nanosleep(&(struct timespec){.tv_nsec = RETRY_NS}, NULL);
+        clocks_sleep(RETRY_NS);
     }
     log_info("stopped", "The controller has stopped", NULL, "lease=%s member=%s epoch=%llu", c->lease,
              c->member, epoch);
@@ -253,8 +249,7 @@ static void wait_for_event(struct guardian *g, uint64_t remaining_ns)
     uint64_t count;
 
     if (remaining_ns != UINT64_MAX)
-        at.it_value =
-            (struct timespec){.tv_sec = (time_t)(step / 1000000000u), .tv_nsec = (long)(step % 1000000000u)};
+        at.it_value = clocks_timespec(step);
     timerfd_settime(g->timer_fd, 0, &at, NULL);
     if (g->parent_dead)
         fds[1].fd = -1;

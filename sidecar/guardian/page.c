@@ -8,6 +8,7 @@
 
 #include "proc/pidref.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 
 #define MAGIC        UINT32_C(0x676c7036)
 #define ANCHOR_TRIES 8
@@ -217,7 +218,7 @@ struct page_view page_read(const struct page *page, struct page_clock *clock)
     if (clock->anchor_seq != 0 && deadline_ns > clock->clocks.fast_ns)
         view.left_ns = deadline_ns - clock->clocks.fast_ns;
     if (view.state == PAGE_STATE_ARMED)
-        view.remaining_ns = view.left_ns > lead ? view.left_ns - lead : 0;
+        view.remaining_ns = sub_u64(view.left_ns, lead);
     return view;
 }
 

@@ -12,6 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "util/macro.h"
+
 int guardian_process_init(struct guardian_process *k, const char *path, int page_fd, int lock_fd)
 {
     *k = (struct guardian_process){.path = path, .page_fd = page_fd, .lock_fd = lock_fd, .pidfd = -1};
@@ -25,7 +27,7 @@ void guardian_process_deinit(struct guardian_process *k)
 {
     int *fds[] = {&k->wake_fd, &k->notify_fd, &k->self_fd, &k->pidfd};
 
-    for (unsigned i = 0; i < sizeof fds / sizeof fds[0]; i++) {
+    for (unsigned i = 0; i < ARRAY_SIZE(fds); i++) {
         if (*fds[i] >= 0)
             close(*fds[i]);
         *fds[i] = -1;

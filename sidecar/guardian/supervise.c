@@ -22,6 +22,7 @@
 #include "proc/priority.h"
 #include "proc/tree.h"
 #include "util/compat.h"
+#include "util/macro.h"
 
 enum { OUT_FD = 1 };
 
@@ -191,7 +192,7 @@ static void wait_for_event(struct supervisor *s)
                            {.fd = waits ? -1 : s->hook_fd, .events = POLLIN},
                            {.fd = waits ? OUT_FD : -1, .events = POLLOUT}};
 
-    poll(fds, sizeof fds / sizeof fds[0], -1);
+    poll(fds, ARRAY_SIZE(fds), -1);
     if (fds[1].revents || fds[2].revents)
         kill_tree_and_exit(s);
 }

@@ -13,6 +13,7 @@
 
 #include "guardian/device.h"
 #include "guardian/feed.h"
+#include "util/clocks.h"
 #include "util/log.h"
 
 #define STACK_SIZE ((size_t)64 * 1024)   /* locked in memory */
@@ -118,7 +119,7 @@ static void stop(struct watchdog *w, const struct page_view *view)
 static void wait_for_event(struct watchdog *w, uint64_t ns)
 {
     struct pollfd fd = {.fd = w->wake_fd, .events = POLLIN};
-    struct timespec time = {.tv_sec = (time_t)(ns / 1000000000u), .tv_nsec = (long)(ns % 1000000000u)};
+    struct timespec time = clocks_timespec(ns);
     eventfd_t count;
 
     if (ppoll(&fd, 1, ns == UINT64_MAX ? NULL : &time, NULL) > 0 && eventfd_read(w->wake_fd, &count) < 0)

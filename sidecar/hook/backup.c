@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/macro.h"
+
 /* COPY is the word that file managers add. They put it before the extension (TYPE), such as ".sh". */
 #define COPY "(copy|copie|copia|c\xc3\xb3pia|c\xc3\xb2pia|kopie|kopia|kopi|kopio|kopya)"
 #define TYPE "(\\.[^. ]+)?"
@@ -40,7 +42,7 @@ static bool strip_suffix(char *name, const struct form *form)
         return false;
     if (regcomp(&compiled, form->pattern, REG_EXTENDED | REG_ICASE) != 0)
         return false; /* out of memory */
-    bool found = regexec(&compiled, name, sizeof at / sizeof at[0], at, 0) == 0;
+    bool found = regexec(&compiled, name, ARRAY_SIZE(at), at, 0) == 0;
 
     regfree(&compiled);
     if (!found)
@@ -59,7 +61,7 @@ bool backup_parse_name(const char *name, char *ret_original)
     size_t i = 0;
 
     strcpy(ret_original, name);
-    while (i < sizeof forms / sizeof forms[0]) {
+    while (i < ARRAY_SIZE(forms)) {
         bool found = strip_suffix(ret_original, &forms[i]);
 
         copy = copy || found;

@@ -4,6 +4,7 @@
 
 #include "hook/hook.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *spec,
                                   const struct hook_facts *facts, hook_line_fn line_fn, void *userdata)
@@ -16,9 +17,8 @@ enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *
         uint64_t now = clocks_boot_ns();
         struct pollfd fds[] = {{.fd = hook_end_fd(run), .events = POLLIN},
                                {.fd = run->child.out_fd, .events = POLLIN}};
-        uint64_t end = hook_deadline_ns(run), left = end > now ? end - now : 0;
-        struct timespec wait = {.tv_sec = (time_t)(left / 1000000000u),
-                                .tv_nsec = (long)(left % 1000000000u)};
+        uint64_t end = hook_deadline_ns(run), left = sub_u64(end, now);
+        struct timespec wait = clocks_timespec(left);
 
         ppoll(fds, 2, &wait, NULL);
         outcome = hook_dispatch(run);

@@ -7,6 +7,7 @@
 
 #include "util/executable.h"
 #include "util/format.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 #define BUDGET "GALERA_LEASE_BUDGET_MS"
@@ -70,7 +71,7 @@ void hook_environment_set_budget(struct hook_run *run, uint64_t budget_ns)
     char *text;
 
     for (unsigned i = 0; run->env[i]; i++) {
-        if (strncmp(run->env[i], BUDGET "=", strlen(BUDGET "=")) != 0)
+        if (!starts_with(run->env[i], BUDGET "="))
             continue;
         if (asprintf(&text, BUDGET "=%" PRIu64, budget_ns / 1000000) < 0)
             return; /* the old value is too large, but the part is still killed in time */

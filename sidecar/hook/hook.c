@@ -22,6 +22,7 @@
 #include "proc/reap.h"
 #include "proc/tree.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 #define HOOK_REAP_MS   100
 #define HOOK_STUCK_MAX 8 /* killed hooks that have not ended */
@@ -53,7 +54,7 @@ const char *hook_outcome_name(enum hook_outcome outcome)
 {
     static const char *const names[] = {"running", "ok", "stopped", "failed", "timed-out", "not-run"};
 
-    return (unsigned)outcome < sizeof names / sizeof names[0] ? names[outcome] : "?";
+    return (unsigned)outcome < ARRAY_SIZE(names) ? names[outcome] : "?";
 }
 
 static int by_name(const void *a, const void *b)
@@ -159,7 +160,7 @@ static int check_stuck_limit(struct hook_run *run)
 /* What is left of the budget, or this part's share of it. */
 static void begin_budget(struct hook_run *run)
 {
-    uint64_t now = clocks_boot_ns(), left = run->deadline_ns > now ? run->deadline_ns - now : 0;
+    uint64_t now = clocks_boot_ns(), left = sub_u64(run->deadline_ns, now);
 
     run->step_deadline_ns = run->deadline_ns;
     if (run->count == 1)
@@ -237,7 +238,7 @@ static void close_child(struct child *c)
 {
     const int fds[] = {c->out_fd, c->pidfd, c->report_fd};
 
-    for (unsigned i = 0; i < sizeof fds / sizeof fds[0]; i++)
+    for (unsigned i = 0; i < ARRAY_SIZE(fds); i++)
         if (fds[i] >= 0)
             close(fds[i]);
     *c = CHILD_NONE;

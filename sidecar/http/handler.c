@@ -7,10 +7,11 @@
 
 #include "dashboard_page.h"
 #include "http/metrics.h"
+#include "util/macro.h"
 
 static uint64_t since(uint64_t then_ns, uint64_t now_ns)
 {
-    return now_ns > then_ns ? now_ns - then_ns : 0;
+    return sub_u64(now_ns, then_ns);
 }
 
 bool view_is_leader(const struct view *v, const struct view_now *now)

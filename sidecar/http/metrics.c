@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "http/handler.h"
+#include "util/macro.h"
 
 #define PREFIX "galera_lease_"
 
@@ -99,11 +100,6 @@ static void histogram(struct metrics *m, const struct histogram *h, const char *
     strbuf_add(m->out, "%" PRIu64 "\n", count);
 }
 
-static uint64_t left(uint64_t until_ns, uint64_t now_ns)
-{
-    return until_ns > now_ns ? until_ns - now_ns : 0;
-}
-
 /* ---------------------------------------------------------------- the families */
 
 /* No sample without a health URL, or if this member does not lead: neither 0 nor 1 would be true. */
@@ -150,7 +146,7 @@ static void lease(struct metrics *m, const struct view *v, const struct view_now
     number(m, "regression", "gauge", v->regression, "Alarm: the epoch in the database went back.");
     number(m, "drifted", "gauge", v->drifted, "1: the controller's files differ from the leader's.");
     duration(m, "ttl_seconds", v->timing.ttl_ns, "How long one renewal lasts.");
-    duration(m, "remaining_seconds", left(v->deadline_fast_ns, fast),
+    duration(m, "remaining_seconds", sub_u64(v->deadline_fast_ns, fast),
              "Remaining time of the lease held here.");
     duration(m, "hold_remaining_seconds", v->hold_left_ns,
              "Remaining time of a hold that an operator asked for.");
@@ -198,7 +194,7 @@ static void alarms(struct metrics *m, const struct view *v)
                                             LEASE_NOTE_NO_ROW, LEASE_NOTE_DUPLICATE};
 
     family(m, "alarms_total", "counter", "Alarms that this member raised.");
-    for (size_t i = 0; i < sizeof those / sizeof those[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(those); i++)
         labelled(m, "alarm", lease_note_name(those[i]), v->counters.alarms[those[i]]);
 }
 
@@ -243,7 +239,7 @@ static void database(struct metrics *m, const struct view *v, const struct view_
     if (v->answered_fast_ns == 0)
         strbuf_add(m->out, "+Inf\n");
     else
-        seconds(m->out, left(now->clocks.fast_ns, v->answered_fast_ns));
+        seconds(m->out, sub_u64(now->clocks.fast_ns, v->answered_fast_ns));
     family(m, "endpoint_in_use", "gauge", "1: the lease goes through this endpoint.");
     for (size_t i = 0; i < v->endpoint_count; i++)
         labelled(m, "endpoint", v->endpoints[i].text, v->endpoints[i].in_use);

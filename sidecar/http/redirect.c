@@ -4,14 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "util/macro.h"
 #include "util/parse.h"
 
 static const char address_placeholder[] = "{address}", port_placeholder[] = "{port}";
-
-static int starts_with(const char *text, const char *with)
-{
-    return strncmp(text, with, strlen(with)) == 0;
-}
 
 int redirect_check(const char *url)
 {

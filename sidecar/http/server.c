@@ -195,7 +195,7 @@ static void accept_connections(struct http_server *s)
             accept4(s->config.listen_fd, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM))
-            nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL); /* avoid a busy loop */
+            clocks_sleep(10000000); /* avoid a busy loop */
         if (fd < 0)
             return;
         *slot = (struct slot){.fd = fd, .since_ns = clocks_boot_ns()};

@@ -6,6 +6,7 @@
 #include "hook/hook.h"
 #include "libexec/unit_hook.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 #include "util/parse.h"
 #include "util/wordlist.h"
 
@@ -65,7 +66,7 @@ int main(void)
     h.budget_ns = budget_ms * 1000000;
     if (unit_is_detached(h.run_dir))
         return run_detached(&h, unit_hook_variable("HOOK"));
-    for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
         if (strcmp(hooks[i].name, unit_hook_variable("HOOK")) == 0)
             return hooks[i].run(&h);
     printf("unknown hook %s\n", unit_hook_variable("HOOK"));

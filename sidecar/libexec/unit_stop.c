@@ -7,16 +7,12 @@
 #include "libexec/unit_hook.h"
 #include "proc/pidref.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 #define KILL_NS     UINT64_C(2000000000) /* the end of a long budget is for SIGKILL ... */
 #define TERM_NS     UINT64_C(5000000000) /* ... and the time before it for SIGTERM to unfinished jobs */
 #define POLL_MAX_MS 16
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* Calls @action, if given, at each poll. True: no process is left. */
 static bool await_empty(const struct unit_hook *h, uint64_t deadline_ns, void (*action)(const char *run_dir))

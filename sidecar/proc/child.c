@@ -13,6 +13,7 @@
 #include "proc/priority.h"
 #include "util/cleanup.h"
 #include "util/compat.h"
+#include "util/macro.h"
 
 /* Descriptor numbers in the child. */
 #define PAGE_FD   3
@@ -118,7 +119,7 @@ static pid_t start_launcher(const struct child_request *q, const struct pipes *e
                                       {"--seek-marked", q->scan_marked ? "yes" : NULL},
                                       {"--nice", raised && !q->urgent ? nice_text : NULL}};
 
-    for (unsigned i = 0; i < sizeof options / sizeof options[0]; i++)
+    for (unsigned i = 0; i < ARRAY_SIZE(options); i++)
         if (options[i][1]) {
             argv[n++] = (char *)options[i][0];
             argv[n++] = (char *)options[i][1];

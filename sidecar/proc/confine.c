@@ -15,6 +15,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "util/macro.h"
+
 #define NOBODY 65534
 
 #if defined(__x86_64__) && !defined(__ILP32__)
@@ -58,7 +60,7 @@ static bool install_filter(void)
         RETURN(SECCOMP_RET_ALLOW),
     };
     /* clang-format on */
-    const struct sock_fprog program = {.len = sizeof filter / sizeof filter[0], .filter = filter};
+    const struct sock_fprog program = {.len = ARRAY_SIZE(filter), .filter = filter};
 
     return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
 }

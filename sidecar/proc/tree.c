@@ -13,6 +13,7 @@
 #include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 
 #define RUNNING "running"
 #define STOPPED "stopped" /* same length as RUNNING: one write changes the record in place */
@@ -38,7 +39,7 @@ static enum tree_state read_record(const char *path, struct tree *ret)
         return TREE_NONE;
     const char *at = strchr(text, ' ');
 
-    if (!at || strncmp(at + 1, boot, strlen(boot)) != 0 ||
+    if (!at || !starts_with(at + 1, boot) ||
         sscanf(at + 1 + strlen(boot), " %u %" SCNu64 " %u %" SCNu64 "%n", &pids[0], &starts[0], &pids[1],
                &starts[1], &used) != 4)
         return TREE_NONE;

@@ -9,6 +9,7 @@
 #include "core/timing.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 #include "util/parse.h"
 
 #define REQUEST_FILE "adopt"
@@ -39,7 +40,7 @@ bool adoption_take(const char *run_dir)
 
     if (unlink(path) < 0 || r < 0) /* a request that stays would count again */
         return false;
-    if (clocks_boot_id(boot) < 0 || strncmp(text, boot, strlen(boot)) != 0)
+    if (clocks_boot_id(boot) < 0 || !starts_with(text, boot))
         return false;
     uint64_t now = clocks_boot_ns();
 

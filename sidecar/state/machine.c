@@ -8,6 +8,7 @@
 
 #include "util/fsio.h"
 #include "util/hash.h"
+#include "util/macro.h"
 
 #define TEXT_MAX   4200  /* a file of sysfs is never longer than a page */
 #define PERMANENT  "0\n" /* addr_assign_type: the card's own address */
@@ -34,7 +35,7 @@ static bool add_firmware(const char *sys, uint64_t *h)
 
     if (!read_sys(sys, "dmi/id", files[0], text, &length))
         return false;
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(files); i++)
         if (read_sys(sys, "dmi/id", files[i], text, &length))
             *h = hash_bytes(*h, text, length);
     return true;

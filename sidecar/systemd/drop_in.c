@@ -10,6 +10,7 @@
 #include "controller/unit.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 #define DIRECTORY    "/etc/systemd/system/"
@@ -92,9 +93,9 @@ enum drop_in_file drop_in_file(const char *unit, const char *lease)
 
     if (!read_drop_in(unit, text))
         return DROP_IN_FILE_NONE;
-    bool block = strncmp(text, BLOCK_HEADER, strlen(BLOCK_HEADER)) == 0;
+    bool block = starts_with(text, BLOCK_HEADER);
 
-    if (!block && strncmp(text, GATE_HEADER, strlen(GATE_HEADER)) != 0)
+    if (!block && !starts_with(text, GATE_HEADER))
         return DROP_IN_FILE_NONE;
     text[strcspn(text, "\n")] = '\0';
     snprintf(phrase, sizeof phrase, " the lease %s is held", lease);
@@ -148,7 +149,7 @@ static const char *overriding_setting(const char *path, bool daemon)
     while (f && fgets(line, sizeof line, f)) {
         int fields = sscanf(line, " %63[A-Za-z] = %15s", key, value);
 
-        if (fields == 1 && strncmp(key, "Condition", strlen("Condition")) == 0)
+        if (fields == 1 && starts_with(key, "Condition"))
             return "ConditionPathExists";
         if (fields == 1 && wordlist_has("LoadCredential LoadCredentialEncrypted", key))
             return "LoadCredential";

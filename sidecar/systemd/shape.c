@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "systemd/drop_in.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 #define DATABASES                                                                                            \
@@ -101,7 +102,7 @@ static void add_undecided(const struct member *m, char missing[UNIT_SET_NAMES_SI
     const char *const lists[] = {m->role == UNIT_SLICE ? "" : m->unit->required_by, m->unit->upholds,
                                  m->unit->on_success};
 
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
         WORDLIST_FOREACH (name, lists[i])
             if (unit_name_is(name.word, "service") && !unit_set_find(m->shape->set, name.word) &&
                 !unit_names_contain(m->shape->excluded, name.word))
@@ -117,7 +118,7 @@ static void check_relatives(const struct member *m)
     unit_set_missing(m->shape->set, u, m->shape->excluded, missing);
     if (!u->accept)
         add_undecided(m, missing);
-    for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
         WORDLIST_FOREACH (name, wanted[i]) {
             const struct unit_info *other = unit_set_find(m->shape->set, name.word);
 

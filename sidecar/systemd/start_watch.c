@@ -4,6 +4,7 @@
 
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 #define SECOND_NS       UINT64_C(1000000000)
 #define TIMEOUT_NS      (5 * SECOND_NS)
@@ -19,7 +20,7 @@ static uint64_t fingerprint_files(void)
     uint64_t sum = 0;
     struct stat st;
 
-    for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(dirs); i++)
         if (stat(dirs[i], &st) == 0)
             sum += (uint64_t)st.st_mtim.tv_sec * SECOND_NS + (uint64_t)st.st_mtim.tv_nsec;
     return sum;

@@ -8,6 +8,7 @@
 #include "systemd/drop_in.h"
 #include "util/cleanup.h"
 #include "util/executable.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 bool startable_unloaded(const struct unit_info *u, struct start_problem *ret)
@@ -106,7 +107,7 @@ const char *startable_program_error(const struct unit_info *u, const char **ret_
 {
     const char *const programs[] = {u->condition_program, u->pre_program, u->start_program};
 
-    for (size_t i = 0; !has_own_paths(u) && i < sizeof programs / sizeof programs[0]; i++) {
+    for (size_t i = 0; !has_own_paths(u) && i < ARRAY_SIZE(programs); i++) {
         const char *error = programs[i][0] && programs[i][0] != '-' ? executable_error(programs[i]) : NULL;
 
         *ret_program = programs[i];

@@ -7,10 +7,10 @@
 #include <systemd/sd-bus.h>
 
 #include "util/cleanup.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 #define FIELD(name) offsetof(struct unit_info, name)
-#define COUNT(a)    (sizeof(a) / sizeof((a)[0]))
 
 struct property {
     const char *name;
@@ -110,7 +110,7 @@ static void set_text(struct unit_info *u, const struct property *p, const char *
 void unit_info_init(struct unit_info *u, const char *id)
 {
     *u = (struct unit_info){0};
-    for (size_t i = 0; i < COUNT(texts); i++)
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
         set_text(u, &texts[i], "");
     u->id = u->names = id;
 }
@@ -217,12 +217,12 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
 
     if (r < 0)
         return r;
-    for (size_t i = 0; i < COUNT(texts); i++)
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
         if (strcmp(name, texts[i].name) == 0) {
             offsets[i] = ftell(out);
             return is_program(&texts[i]) ? first_program(m, out) : flatten(m, out, &number);
         }
-    for (size_t i = 0; i < COUNT(numbers); i++)
+    for (size_t i = 0; i < ARRAY_SIZE(numbers); i++)
         if (strcmp(name, numbers[i].name) == 0) {
             r = flatten(m, out, &number);
             memcpy((char *)u + numbers[i].field, &number, sizeof number);
@@ -233,7 +233,7 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
 
 static int read_properties(sd_bus_message *m, struct unit_info *u)
 {
-    long offsets[COUNT(texts)] = {0};
+    long offsets[ARRAY_SIZE(texts)] = {0};
     size_t size;
     FILE *out = open_memstream(&u->texts, &size);
 
@@ -249,7 +249,7 @@ static int read_properties(sd_bus_message *m, struct unit_info *u)
     }
     if (fclose(out) != 0)
         return -ENOMEM;
-    for (size_t i = 0; i < COUNT(texts); i++)
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
         set_text(u, &texts[i], u->texts + offsets[i]);
     u->mount_sandbox = u->mount_sandbox || u->root_image[0] || u->bind_paths[0] ||
                        u->bind_read_only_paths[0] || u->mount_images[0];

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 void unit_set_free(struct unit_set *set)
@@ -100,7 +101,7 @@ void unit_set_missing(const struct unit_set *set, const struct unit_info *u, con
     WORDLIST_FOREACH (name, u->accept ? "" : u->triggers)
         if (!unit_set_find(set, name.word))
             wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);
-    for (size_t i = 0; i < sizeof relatives / sizeof relatives[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(relatives); i++)
         WORDLIST_FOREACH (name, relatives[i])
             if (!unit_set_find(set, name.word) && !unit_names_contain(excluded, name.word))
                 wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "trace/fields.h"
+#include "util/macro.h"
 
 #define AT(member) offsetof(struct lease_command, member)
 
@@ -62,7 +63,7 @@ int trace_command_print(const struct lease_command *c, char *buf, size_t size)
     struct strbuf line;
 
     strbuf_init(&line, buf, size);
-    if ((unsigned)c->type >= sizeof formats / sizeof formats[0])
+    if ((unsigned)c->type >= ARRAY_SIZE(formats))
         return -EINVAL;
     strbuf_add(&line, "%s", formats[c->type].name);
     fields_print(&line, formats[c->type].fields, c);
@@ -100,7 +101,7 @@ int trace_command_parse(const char *line, struct lease_command *ret, struct trac
     size_t length = fields_word(&text, &word);
 
     memset(ret, 0, sizeof *ret);
-    for (unsigned i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+    for (unsigned i = 0; i < ARRAY_SIZE(formats); i++) {
         if (strlen(formats[i].name) != length || memcmp(formats[i].name, word, length) != 0)
             continue;
         ret->type = (enum lease_command_type)i;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "trace/fields.h"
+#include "util/macro.h"
 
 #define MS UINT64_C(1000000)
 
@@ -25,7 +26,7 @@ static void add_times(struct strbuf *line, const struct lease_timing *t)
         {"check_budget", t->check_budget_ns, defaults.check_budget_ns},
     };
 
-    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(times); i++)
         if (times[i].is != times[i].defaults)
             strbuf_add(line, " %s=%" PRIu64 "ms", times[i].name, times[i].is / MS);
 }

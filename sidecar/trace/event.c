@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "trace/fields.h"
+#include "util/macro.h"
 
 #define EVENT(member)  offsetof(struct lease_event, member)
 #define MEMBER(member) offsetof(struct lease_member, member)
@@ -117,7 +118,7 @@ int trace_event_print(const struct lease_event *e, char *buf, size_t size)
     struct strbuf line;
 
     strbuf_init(&line, buf, size);
-    if ((unsigned)e->type >= sizeof formats / sizeof formats[0])
+    if ((unsigned)e->type >= ARRAY_SIZE(formats))
         return -EINVAL;
     memcpy(head.entropy.bytes, e->entropy, sizeof head.entropy.bytes);
     strbuf_add(&line, "%s", formats[e->type].name);
@@ -198,7 +199,7 @@ int trace_event_parse(const char *line, struct trace_event *ret, struct trace_er
     struct head head = {0};
 
     memset(ret, 0, sizeof *ret);
-    for (unsigned i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+    for (unsigned i = 0; i < ARRAY_SIZE(formats); i++) {
         if (strlen(formats[i].name) != length || memcmp(formats[i].name, word, length) != 0)
             continue;
         ret->event.type = (enum lease_event_type)i;

@@ -5,6 +5,7 @@
 
 #include "trace/fields.h"
 #include "util/build_version.h"
+#include "util/macro.h"
 
 /* The same program version has the same layout. A state from another version is refused. */
 static void print_layout(struct strbuf *line)
@@ -87,11 +88,6 @@ int trace_state_parse(const char *line, struct lease *ret, struct trace_error *r
     return 0;
 }
 
-static uint64_t left(uint64_t deadline_ns, uint64_t now_ns)
-{
-    return deadline_ns > now_ns ? deadline_ns - now_ns : 0;
-}
-
 int trace_summary_print(const struct lease *l, char *buf, size_t size)
 {
     struct strbuf line;
@@ -102,7 +98,7 @@ int trace_summary_print(const struct lease *l, char *buf, size_t size)
         strbuf_add(&line, " epoch=%" PRIu64 " counter=%" PRIu64, l->own.epoch, l->own.counter);
     if (l->deadline_ns != 0) {
         strbuf_add(&line, " left=");
-        fields_print_ns(&line, left(l->deadline_ns, l->now.fast_ns));
+        fields_print_ns(&line, sub_u64(l->deadline_ns, l->now.fast_ns));
     }
     if (lease_hold_left_ns(l) != 0) {
         strbuf_add(&line, " hold=");

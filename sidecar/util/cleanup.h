@@ -12,10 +12,12 @@ static inline void freep(void *p)
     free(*(void **)p);
 }
 
+/* Also for direct calls: *@fd is -1 afterwards. */
 static inline void closep(int *fd)
 {
     if (*fd >= 0)
         close(*fd);
+    *fd = -1;
 }
 
 static inline void fclosep(FILE **f)

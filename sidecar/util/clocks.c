@@ -63,8 +63,8 @@ void clocks_init(struct clocks *c)
 
 void clocks_advance(struct clocks *c, uint64_t boot_ns, uint64_t raw_ns)
 {
-    uint64_t boot = boot_ns > c->boot_ns ? boot_ns - c->boot_ns : 0;
-    uint64_t raw = raw_ns > c->raw_ns ? raw_ns - c->raw_ns : 0;
+    uint64_t boot = sub_u64(boot_ns, c->boot_ns);
+    uint64_t raw = sub_u64(raw_ns, c->raw_ns);
 
     c->fast_ns += boot > raw ? boot : raw;
     c->slow_ns += boot > raw ? raw : boot;
@@ -95,10 +95,10 @@ void clocks_instant_now(struct clocks_instant *ret)
 
 uint64_t clocks_elapsed_fast_ns(const struct clocks_instant *from, const struct clocks_instant *to)
 {
-    uint64_t boot = to->boot_ns > from->boot_ns ? to->boot_ns - from->boot_ns : 0;
-    uint64_t raw = to->raw_ns > from->raw_ns ? to->raw_ns - from->raw_ns : 0;
-    uint64_t mono = to->mono_ns > from->mono_ns ? to->mono_ns - from->mono_ns : 0;
-    uint64_t asleep = boot > mono ? boot - mono : 0;
+    uint64_t boot = sub_u64(to->boot_ns, from->boot_ns);
+    uint64_t raw = sub_u64(to->raw_ns, from->raw_ns);
+    uint64_t mono = sub_u64(to->mono_ns, from->mono_ns);
+    uint64_t asleep = sub_u64(boot, mono);
 
     return (raw > mono ? raw : mono) + asleep;
 }
@@ -107,7 +107,7 @@ uint64_t clocks_left_ns(uint64_t left_ns, const struct clocks_instant *from, con
 {
     uint64_t elapsed = clocks_elapsed_fast_ns(from, to);
 
-    return left_ns > elapsed ? left_ns - elapsed : 0;
+    return sub_u64(left_ns, elapsed);
 }
 
 int clocks_boot_id(char ret_id[CLOCKS_BOOT_ID_SIZE])

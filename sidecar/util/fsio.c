@@ -2,13 +2,24 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "util/cleanup.h"
+
+const char *fsio_join(const char *dir, const char *name, char ret[PATH_MAX])
+{
+    snprintf(ret, PATH_MAX, "%s/%s", dir, name);
+    return ret;
+}
+
+bool fsio_exists(const char *path)
+{
+    return access(path, F_OK) == 0;
+}
 
 int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
 {
@@ -91,6 +102,18 @@ int fsio_replace(const char *path, const char *text, size_t length, unsigned mod
         return r;
     }
     return durable ? sync_parent(path) : 0;
+}
+
+int fsio_printf(const char *path, unsigned mode, const char *format, ...)
+{
+    char text[1024];
+    va_list args;
+
+    va_start(args, format);
+    int length = vsnprintf(text, sizeof text, format, args);
+
+    va_end(args);
+    return (size_t)length < sizeof text ? fsio_replace(path, text, (size_t)length, mode, false) : -EFBIG;
 }
 
 int fsio_overwrite(const char *path, const char *text, size_t length)

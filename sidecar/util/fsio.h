@@ -1,7 +1,16 @@
 #pragma once
 /* Small files: read whole and bounded, replaced atomically. 0 or negative errno. */
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+
+/* Writes "@dir/@name", and returns @ret. */
+const char *fsio_join(const char *dir, const char *name, char ret[PATH_MAX]);
+
+/* The same, in memory that lasts until the end of the enclosing block. */
+#define FSIO_PATH(dir, name) fsio_join(dir, name, (char[PATH_MAX]){""})
+
+bool fsio_exists(const char *path);
 
 /* Reads at most size-1 bytes and ends them with NUL; -EFBIG when the file holds more. */
 int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
@@ -11,6 +20,10 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
  * returns, so that after a power cut the old or the new content is there, never a mixture.
  */
 int fsio_replace(const char *path, const char *text, size_t length, unsigned mode, bool durable);
+
+/* Like fsio_replace() without a sync, for a formatted text of less than 1 KB. */
+__attribute__((format(printf, 3, 4))) int fsio_printf(const char *path, unsigned mode, const char *format,
+                                                      ...);
 
 /*
  * Overwrites a file of exactly @length bytes; any other size gives -EFBIG. Does not sync. Use it for less

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "util/cleanup.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 #define LINE_MAX_BYTES 2048
@@ -30,7 +31,7 @@ void log_set_level(enum log_level level)
 
 bool log_set_level_by_name(const char *name)
 {
-    for (unsigned i = 0; i < sizeof level_names / sizeof level_names[0]; i++)
+    for (unsigned i = 0; i < ARRAY_SIZE(level_names); i++)
         if (strcmp(name, level_names[i]) == 0) {
             threshold = (int)i;
             return true;

@@ -12,6 +12,7 @@
 
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 #define LOOP_WATCHES  64
 #define SLACK_DIVISOR 20
@@ -60,7 +61,7 @@ static void record_stall(struct loop *loop, uint64_t start, uint64_t starved)
     if (took <= loop->stall_own_ns)
         return; /* no new maximum is possible: save the cost of reading schedstat */
     uint64_t starved_for = starved_ns(loop) - starved;
-    uint64_t own = took > starved_for ? took - starved_for : 0;
+    uint64_t own = sub_u64(took, starved_for);
 
     if (own > loop->stall_own_ns)
         loop->stall_own_ns = own;
@@ -116,7 +117,7 @@ static int on_timer(sd_event_source *s, uint64_t usec, void *userdata)
     uint64_t now = clocks_boot_ns(), due = usec * 1000;
 
     (void)s;
-    histogram_add(&w->loop->lateness, now > due ? now - due : 0);
+    histogram_add(&w->loop->lateness, sub_u64(now, due));
     w->early_ns = 0;
     timed_call(w);
     fire_early_timers(w->loop);

@@ -22,11 +22,6 @@ static inline uint64_t sub_u64(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-static inline bool streq(const char *a, const char *b)
-{
-    return strcmp(a, b) == 0;
-}
-
 static inline bool starts_with(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0;

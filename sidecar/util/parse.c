@@ -7,6 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "util/macro.h"
+
 #define ASCII_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 static const struct {
@@ -39,7 +41,7 @@ int parse_u64(const char *text, uint64_t *ret)
     return parse_digits(text, strlen(text), ret);
 }
 
-#define UNITS (sizeof units / sizeof units[0])
+#define UNITS (ARRAY_SIZE(units))
 
 int parse_duration_ns(const char *text, uint64_t *ret_ns)
 {
@@ -83,7 +85,7 @@ const char *parse_duration_advice(const char *text, char *buf, size_t size)
     else
         return NULL;
     /* No advice if the spelling is already right: the value is just too large. */
-    return strlen(buf) == strlen(text) + 2 && strncmp(buf + 1, text, strlen(text)) == 0 ? NULL : buf;
+    return strlen(buf) == strlen(text) + 2 && starts_with(buf + 1, text) ? NULL : buf;
 }
 
 bool parse_name_valid(const char *text)

@@ -8,6 +8,7 @@
 #include <sys/un.h>
 
 #include "util/cleanup.h"
+#include "util/macro.h"
 
 /* Not sent yet. A newer status replaces an older one. */
 static char unsent[256], unsent_status[512];
@@ -41,7 +42,7 @@ void service_notify(const char *variables)
 {
     size_t used = strlen(unsent);
 
-    if (strncmp(variables, "STATUS=", strlen("STATUS=")) == 0)
+    if (starts_with(variables, "STATUS="))
         snprintf(unsent_status, sizeof unsent_status, "%s", variables);
     else
         snprintf(unsent + used, sizeof unsent - used, "%s%s", used > 0 ? "\n" : "", variables);
