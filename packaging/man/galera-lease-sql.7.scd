@@ -6,90 +6,96 @@ galera-lease-sql - the views, procedures and guard of galera-lease
 
 # DESCRIPTION
 
-Sidecars, operators and controllers share the schema *galera_lease* in the Galera cluster. *galera-lease init* creates it. *galera-lease
-init --print-sql* prints the SQL for an administrator to run. Everything here works on any node and with any client. Times are UTC and only for
-display: no decision depends on them.
+Sidecars, operators and controllers share the schema *galera_lease* in the Galera cluster. *galera-lease init*
+creates it. *galera-lease init --print-sql* prints the SQL for an administrator to run. Everything here works
+on any node and with any client. Times are UTC and only for display: no decision depends on them.
 
 # VIEWS
 
 *galera_lease.controllers*
-	One row for each member: lease, name, standing, version, address and port (of the controller), epoch, seen_s (seconds since
-	its last sign of life), priority, comment. Standing is *leader*, *follower*, *ended* (it said so), *not seen*, *unclear* (it says
-	that it leads, and the lease says otherwise; or writes do not arrive),
-	or what it is doing now, such as *promoting*.
+	One row for each member: lease, name, standing, version, address and port (of the controller), epoch,
+	seen_s (seconds since its last heartbeat), priority, comment. Standing is *leader*, *follower*,
+	*ended* (its sidecar has exited), *not seen*, *unclear* (it says that it leads, and the lease says
+	otherwise; or writes do not arrive), or what it is doing now, such as *promoting*.
 
 *galera_lease.leader*
-	One row for each lease: lease, leader (NULL: nobody), state, epoch, address, port, since, renewed_at, ttl_ms, hold_until,
-	hold_reason.
+	One row for each lease: lease, leader (NULL: none), state, epoch, address, port, since, renewed_at,
+	ttl_ms, hold_until, hold_reason.
 
 *galera_lease.stops*
-	One row for each lease that is stopped or retired: lease, leader (NULL once it has released the lease),
-	stopped_at, stopped_by, stop_reason, retired_at, retired_by.
+	One row for each lease that is stopped or retired: lease, leader (NULL once it has released the
+	lease), stopped_at, stopped_by, stop_reason, retired_at, retired_by.
 
 *galera_lease.write_stalls*
-	One row for each lease whose writes do not arrive on this node: lease, age_s, leader, comment. The leader
-	is NULL unless it pulses. Without pulses the view goes by one sample of the node's queues. So it may miss
-	a stall with many applier threads, or list a lease without sidecars on a busy node.
+	One row for each lease whose writes do not arrive on this node: lease, age_s, leader, comment. The
+	leader is NULL unless it pulses. Without pulses the view goes by one sample of the node's queues. So
+	it may miss a stall with many applier threads, or list a lease without sidecars on a busy node.
 
 *galera_lease.requests*
-	One row for each request: id, at, lease, action, target, hold_s, who, reason, standing (*open*, *claimed*, *done*, *refused*, *unknown*),
-	member (who acted), outcome, finished_at. *unknown* means that the sidecar began the request, but exited before it stored the outcome. Its next
-	start sets this value. Read the history before you repeat the request.
+	One row for each request: id, at, lease, action, target, hold_s, who, reason, standing (*open*,
+	*claimed*, *done*, *refused*, *unknown*), member (who acted), outcome, finished_at. *unknown* means
+	that the sidecar began the request, but exited before it stored the outcome. Its next start sets this
+	value. Read the history before you repeat the request.
 
 *galera_lease.history*
-	Events, requests and outcomes in time order: at, lease, epoch, member, what, reason, who, number (the order within one moment). Filter a long
-	history by _lease_ and _at_. Otherwise the server sorts all of it first.
+	Events, requests and outcomes in time order: at, lease, epoch, member, what, reason, who, number (the
+	order within one moment). Filter a long history by _lease_ and _at_. Otherwise the server sorts all of
+	it first.
 
 *galera_lease.alarms*
 	Alarms that are not yet acknowledged: at, lease, epoch, member, what, reason.
 
 *galera_lease.flaws*
-	Leases whose row was spoiled by a manual UPDATE: lease, epoch, flaws (the columns at fault).
+	Leases whose row was damaged by a manual UPDATE: lease, epoch, flaws (the columns at fault).
 	*release_stopped* repairs them. The database refuses two edits that no repair could undo: another
 	name, and a jump to an epoch above 2^61.
 
 ```
 SELECT name, standing, epoch, comment FROM galera_lease.controllers WHERE lease = 'cmon';
 SELECT leader, epoch, since FROM galera_lease.leader WHERE lease = 'cmon';
-SELECT at, member, what, reason, who FROM galera_lease.history WHERE lease = 'cmon' AND at > UTC_TIMESTAMP() - INTERVAL 1 DAY;
+SELECT at, what, reason, who FROM galera_lease.history WHERE lease = 'cmon' AND at > UTC_DATE();
 ```
 
-# ASKING
+# REQUESTS
 
-A procedure writes a request and returns its id. The leader claims the request, acts, and writes the outcome. The request names the calling
-account and its host, even if the privilege came from a role. If you call it in a transaction, the leader sees the request only after COMMIT.
+A procedure writes a request and returns its id. The leader claims the request, acts, and writes the outcome.
+The request names the calling account and its host, even if the privilege came from a role. If you call it in
+a transaction, the leader sees the request only after COMMIT.
 
 *switchover(*_lease_*,* _member_*,* _reason_*)*
-	The leader stops its controller and hands the lease to that member. Refused if the member was never seen, leads already, has ended, or
-	cannot lead now: its priority shows as 0. If the member has crashed, the leader refuses: the outcome says when the member was last seen,
-	and who could lead instead.
+	The leader stops its controller and hands the lease to that member. Refused if the member was never
+	seen, leads already, has ended, or cannot lead now: its priority shows as 0. If the member has
+	crashed, the leader refuses: the outcome says when the member was last seen, and who could lead
+	instead.
 
 *step_down(*_lease_*,* _reason_*)*
-	The leader stops its controller and releases the lease. Any other member may take it. Like a switchover, this also aborts a start: it kills a
-	running or hanging promote hook. If no other member can lead, the leader takes the lease again at once.
+	The leader stops its controller and releases the lease. Any other member may take it. Like a
+	switchover, this also aborts a start: it kills a running or hanging promote hook. If no other member
+	can lead, the leader takes the lease again at once.
 
 *hold(*_lease_*,* _seconds_*,* _reason_*)*
-	The leader lengthens its lease for maintenance: 1 to 86400 whole seconds, with a reason. While its promote hook runs this waits,
-	as does *unhold*.
+	The leader lengthens its lease for maintenance: 1 to 86400 whole seconds, with a reason. *hold* and
+	*unhold* wait while its promote hook runs.
 
 *unhold(*_lease_*)*
 	Ends a hold early.
 
 *alarm_ack(*_lease_*,* _reason_*)*
-	Acknowledges the open alarms of the lease. Works without any sidecar, and also while nobody leads. Acts at once; the outcome says
-	how many there were.
+	Acknowledges the open alarms of the lease. Works without any sidecar, and without a leader. Acts at
+	once; the outcome says how many there were.
 
 *release_stopped(*_lease_*,* _epoch_*,* _reason_*)*
-	For emergencies: _you_ declare that the controller of this epoch is stopped, and the lease is freed. If you are wrong, two controllers run.
-	Prefer *galera-lease release*, which checks for a live sidecar; this procedure does not. It acts at once, and only if the lease is held with
-	that epoch (see the view _leader_). With another epoch nothing changes, and the outcome says so.
-	A call for a free lease is an error, unless the view _flaws_ lists it. The procedure repairs those
-	flaws, too.
+	For emergencies: _you_ declare that the controller of this epoch is stopped, and the lease is freed.
+	If you are wrong, two controllers run. Prefer *galera-lease release*, which checks for a live sidecar;
+	this procedure does not. It acts at once, and only if the lease is held with that epoch (see the view
+	_leader_). With another epoch nothing changes, and the outcome says so. A call for a free lease is an
+	error, unless the view _flaws_ lists it. The procedure repairs those flaws, too.
 
 *forget_member(*_lease_*,* _member_*,* _reason_*)*
-	Removes a permanently retired member from the list. It acts at once, without a request to the leader. It watches the heartbeat for some seconds,
-	and refuses if the member is alive. It also refuses if the member holds the lease, or remembers a higher epoch than the lease has. The reason
-	may be empty, and has at most 200 characters. It refuses while writes are stalled.
+	Removes a permanently retired member from the list. It acts at once, without a request to the leader.
+	It watches the heartbeat for some seconds, and refuses if the member is alive. It also refuses if the
+	member holds the lease, or remembers a higher epoch than the lease has. The reason may be empty, and
+	has at most 200 characters. It refuses while writes are stalled.
 
 *request_outcome(*_id_*)*
 	The row of *requests* with that id, read after everything that was committed before on any node.
@@ -103,8 +109,8 @@ CALL galera_lease.alarm_ack('cmon', 'restored on purpose');
 CALL galera_lease.release_stopped('cmon', 42, 'its host is switched off');
 ```
 
-A wrong call fails with error 1644 (SQLSTATE 45000). The message begins with the procedure's name and says what to do. A reason is one line of at
-most 255 characters.
+A wrong call fails with error 1644 (SQLSTATE 45000). The message begins with the procedure's name and says
+what to do. A reason is one line of at most 255 characters.
 
 A procedure repeats a write that conflicts with a sidecar's. Inside your own transaction, or with autocommit
 off, it cannot. Rarely, the server also ends the whole call. Error 1213 then means that the transaction was
@@ -117,20 +123,20 @@ of earlier versions. The two states are independent. These procedures act at onc
 
 *stop(*_lease_*,* _reason_*)*
 	The controller stops, and stays stopped on all hosts. Each renewal of a stopped lease files a
-	*step_down*, unless one is open. Returns _changed_ and _leader_. The controller has stopped once the view
-	*leader* shows no leader, unless the lease is retired.
+	*step_down*, unless one is open. Returns _changed_ and _leader_. The controller has stopped once the
+	view *leader* shows no leader, unless the lease is retired.
 
 *start(*_lease_*)*
 	Ends a stop. Returns _changed_.
 
 *retire(*_lease_*,* _member_*)*
-	For *galera-lease disable*: the last member leaves, and its controller runs on without the lease. Returns
-	_retired_: 0 if the lease is stopped, or if another member holds it or has retired it.
+	For *galera-lease disable*: the last member leaves, and its controller runs on without the lease.
+	Returns _retired_: 0 if the lease is stopped, or if another member holds it or has retired it.
 
 *revive(*_lease_*,* _member_*)*
-	For *galera-lease enable*: the member that retired the lease may claim it again. Its next claim or renewal
-	ends the retirement. With NULL the retirement ends at once: make sure first that its controller is
-	stopped.
+	For *galera-lease enable*: the member that retired the lease may claim it again. Its next claim or
+	renewal ends the retirement. With NULL the retirement ends at once: make sure first that its
+	controller is stopped.
 
 ```
 CALL galera_lease.stop('cmon', 'upgrade to 2.4');
@@ -141,14 +147,15 @@ CALL galera_lease.start('cmon');
 # EVENTS AND ALARMS
 
 These names appear in the history column _what_, and as webhook events (*galera-lease.conf*(5)). Webhooks
-report *promoting*, *leading*, *demoting* and *fenced* as *role*. An event marked *ALARM* stays open until you acknowledge it with *galera-lease
-alarm ack* or *alarm_ack*. That changes nothing else. The view *history* puts "ALARM: " before an alarm, and "asked: " or "answered: " before a
-request.
+report *promoting*, *leading*, *demoting* and *fenced* as *role*. An event marked *ALARM* stays open until you
+acknowledge it with *galera-lease alarm ack* or *alarm_ack*. That changes nothing else. The view *history*
+puts "ALARM: " before an alarm, and "asked: " or "answered: " before a request.
 
 ## Events
 
 *acquired*
-	This member has won the lease, or (reason *resume*) goes on with its own; its controller is not started yet.
+	This member has won the lease, or (reason *resume*) continues its own. Its controller is not started
+	yet.
 
 *promoting*
 	Its promote hook starts the controller.
@@ -157,14 +164,15 @@ request.
 	Its controller runs.
 
 *starting*
-	The controller runs, but *check* or *health_url* does not report healthy yet. This may take *start_timeout* (*galera-lease.conf*(5)).
+	The controller runs, but *check* or *health_url* does not report healthy yet. This may take
+	*start_timeout* (*galera-lease.conf*(5)).
 
 *started*
 	Both now report healthy.
 
 *start-timeout*
-	The controller did not become healthy in time. It was stopped, and another member may lead. See that host's log for what the controller waited
-	for. If it only needs more time, raise *start_timeout*.
+	The controller did not become healthy in time. It was stopped, and another member may lead. See that
+	host's log for what the controller waited for. If it only needs more time, raise *start_timeout*.
 
 *not-adopted*
 	*enable* found the controller running, and the sidecar could not take it over. It is stopped, and the
@@ -174,13 +182,14 @@ request.
 	It stops its controller; the reason says why.
 
 *fenced*
-	The guardian stops the controller by force. See the reason and that host's log. The member becomes a follower again once the stop is confirmed
-	and the database shows that the lease is gone. If the sidecar was dead, its next start reports the event with the original time. The reason is
-	then *sidecar-died*, or another that the guardian's hooks get (*galera-lease.conf*(5)).
+	The guardian stops the controller by force. See the reason and that host's log. The member becomes a
+	follower again once the stop is confirmed and the database shows that the lease is gone. If the
+	sidecar was dead, its next start reports the event with the original time. The reason is then
+	*sidecar-died*, or another that the guardian's hooks get (*galera-lease.conf*(5)).
 
 *stalled*
-	Writes are stalled, and this member keeps leading; the reason says so. The log and webhooks get the event
-	at once, the history after the stall. If it was not planned, run SHOW PROCESSLIST on every node.
+	Writes are stalled, and this member keeps leading; the reason says so. The log and webhooks get the
+	event at once, the history after the stall. If it was not planned, run SHOW PROCESSLIST on every node.
 
 *stall-ended*
 	Writes commit again. The reason has the length of the stall.
@@ -190,47 +199,53 @@ request.
 
 *crashed*
 	The controller ended by itself or failed its checks (reason *unhealthy*), or did not start
-	(*promote-failed*). The exit status follows the reason if it is known. The event is written when the stop is
-	confirmed. Webhooks do not get it: they get *role* with the same reason.
+	(*promote-failed*). The exit status follows the reason if it is known. The event is written when the
+	stop is confirmed. Webhooks do not get it: they get *role* with the same reason.
 
 *stopped*
 	The check hook has confirmed that the controller is stopped. Also at each start of a sidecar.
 
 *unstopped*
-	The demote hook ended, but the check hook does not confirm the stop. The guardian fences until it does (_fence-unconfirmed_ in the log). The
-	member keeps the lease while the sidecar is alive and the database confirms renewals. Otherwise the lease expires, another member takes over,
-	and *two controllers run*. If this state lasts, stop the controller by hand at once, and fix the hooks.
+	The demote hook ended, but the check hook does not confirm the stop. The guardian fences until it does
+	(_fence-unconfirmed_ in the log). The member keeps the lease while the sidecar is alive and the
+	database confirms renewals. Otherwise the lease expires, another member takes over, and
+	*two controllers run*. If this state lasts, stop the controller by hand at once, and fix the hooks.
 
 *released*
-	The lease was given back; another member may take it at once.
+	The lease was released; another member may take it at once.
 
 *lost*
-	The lease is no longer this member's, and its controller is stopped by force. *ALARM* with the reasons twin and row-missing.
+	The lease is no longer this member's, and its controller is stopped by force. *ALARM* with the reasons
+	twin and row-missing.
 
 *hold*, *unhold*
-	The database has confirmed a longer lease (hold), or the lease has its configured length again (unhold).
+	The database has confirmed a longer lease (hold), or the lease has its configured length again
+	(unhold).
 
 *rogue*
-	*ALARM*: the controller ran on a member that does not lead, and was stopped. Find out who starts it: systemd at boot (see
-	_controller_unit_), a cron job, a person.
+	*ALARM*: the controller ran on a member that does not lead, and was stopped. Find out who starts it:
+	systemd at boot (see _controller_unit_), a cron job, a person.
 
 *regression*
-	*ALARM*: the epoch or the counter in the database went back, or a member remembers a higher epoch. Commits were lost in a crash, a restore, or a
-	bootstrap from a stale node. The lease continues above all remembered epochs. Check what the controller lost; see *MAINTENANCE*
-	in *galera-lease*(1).
+	*ALARM*: the epoch or the counter in the database went back, or a member remembers a higher epoch.
+	Commits were lost in a crash, a restore, or a bootstrap from a stale node. The lease continues above
+	all remembered epochs. Check what the controller lost; see *MAINTENANCE* in *galera-lease*(1).
 
 *no-row*
-	*ALARM*: the lease row does not exist, so there is no leader. Find out why. Then run *galera-lease init* to create it again.
+	*ALARM*: the lease row does not exist, so there is no leader. Find out why. Then run
+	*galera-lease init* to create it again.
 
 *double*
-	*ALARM*: another live sidecar has this member's name, often because a host was cloned. The newer sidecar exits with code 6. Give it its own
-	name (_member_). After its sidecar and guardian have exited, remove only the file _state_ from its _state_dir_.
+	*ALARM*: another live sidecar has this member's name, often because a host was cloned. The newer
+	sidecar exits with code 6. Give it its own name (_member_). After its sidecar and guardian have
+	exited, remove only the file _state_ from its _state_dir_.
 
 *forgotten*
 	This member was taken out of the list with *forget*. The reason says by whom, and why.
 
 *lease_stopped*, *lease_started*
-	An operator has called *stop* or *start*. The reason says who, and why. Webhooks do not get these events.
+	An operator has called *stop* or *start*. The reason says who, and why. Webhooks do not get these
+	events.
 
 *retired*, *revived*
 	This member has retired the lease, or may claim it again. Webhooks do not get these events.
@@ -247,16 +262,16 @@ request.
 	The sidecar started.
 
 *resume*
-	The sidecar came back while its own lease still lasted, and goes on with it.
+	The sidecar came back while its own lease still lasted, and continues it.
 
 *adopt*
 	The sidecar took the lease for a controller that already ran when its host was enabled.
 
 *free*
-	Nobody held the lease.
+	The lease had no holder.
 
 *expired*
-	The holder did not renew for a whole ttl: it, its host or its network is gone. Look at that host.
+	The holder did not renew for a whole ttl: it, its host or its network is gone. Check that host.
 
 *step-down*
 	An operator asked the leader to release the lease, or stopped the lease.
@@ -265,19 +280,20 @@ request.
 	An operator named another leader.
 
 *shutdown*
-	The sidecar was told to end.
+	The sidecar received a signal to exit.
 
 *deadline*
-	The lease could not be renewed in time: the database did not answer, had no quorum, or was slower than the ttl allows. See
-	*galera-lease check*.
+	The lease could not be renewed in time: the database did not answer, had no quorum, or was slower than
+	the ttl allows. See *galera-lease check*.
 
 *lost*
-	The row shows that the lease is free or has another holder. This is expected when a frozen or disconnected host returns. Otherwise, find out who
-	wrote the row.
+	The row shows that the lease is free or has another holder. This is expected when a frozen or
+	disconnected host returns. Otherwise, find out who wrote the row.
 
 *twin*
-	The row has this holder's nonce, but a counter that it never wrote. A second sidecar uses the same state, from a copied _state_dir_ or a cloned
-	guest. Stop one of them. After its guardian has exited, remove the file _state_ from its _state_dir_.
+	The row has this holder's nonce, but a counter that it never wrote. A second sidecar uses the same
+	state, from a copied _state_dir_ or a cloned guest. Stop one of them. After its guardian has exited,
+	remove the file _state_ from its _state_dir_.
 
 *row-missing*
 	The row of the lease is gone: dropped, or lost with the schema.
@@ -286,17 +302,20 @@ request.
 	The row went back: the database lost commits.
 
 *higher-epoch*
-	A member remembers an epoch above the leader's: commits were lost. The leader starts its controller anew, with an epoch above that.
+	A member remembers an epoch above the leader's: commits were lost. The leader restarts its controller,
+	with an epoch above that.
 
 *promote-failed*
-	The promote hook failed or ran out of *promote_budget*. Its output is in the log. The member backs off, longer each time.
+	The promote hook failed or ran out of *promote_budget*. Its output is in the log. The member backs
+	off, longer each time.
 
 *unverified*
-	The new epoch was not seen in time on the controller's own node (_controller_endpoint_): that node is down, or far behind.
+	The new epoch was not seen in time on the controller's own node (_controller_endpoint_): that node is
+	down, or far behind.
 
 *unhealthy*
-	The controller died, or *check* or *health_url* failed *check_failures* times in a row. On a member that does not lead: its check
-	hook cannot tell.
+	The controller died, or *check* or *health_url* failed *check_failures* times in a row. On a member
+	that does not lead: its check hook cannot tell.
 
 *guardian*
 	The guardian died repeatedly, or had to stop the controller. Read the log, and find out what kills it.
@@ -315,8 +334,8 @@ request.
 In a write stall the leader pulses instead of renewing. Do not change these by hand:
 
 *pulse\_*_MD5_
-	An empty table for each lease, named after the MD5 of the lease's name. Its AUTO_INCREMENT is the pulse,
-	and differs between nodes. *galera-lease init* creates it.
+	An empty table for each lease, named after the MD5 of the lease's name. Its AUTO_INCREMENT is the
+	pulse, and differs between nodes. *galera-lease init* creates it.
 
 *lease.mark*
 	Equal to the nonce while the holder may pulse, else NULL. A CHECK then refuses the claims of earlier
@@ -333,23 +352,22 @@ In a write stall the leader pulses instead of renewing. Do not change these by h
 [[ *Role*
 :- *May*
 |  galera_lease_reader
-:  look at everything but _epoch_ and _guard_; change nothing
+:  read leases, members, requests and the history; change nothing
 |  galera_lease_operator
-:  the same, and call the procedures above, except *retire* and *revive*
+:  also call the procedures above, except *retire* and *revive*
 |  galera_lease_sidecar
-:  the same, call those two, and write what a sidecar writes: columns of existing lease rows,
-   its member row, claims and outcomes, events
+:  also call those two; write existing lease rows, member rows, claims, outcomes and events; delete events
 |  galera_lease_controller
-:  call *guard*; look at nothing
+:  call *guard*, and nothing else
 
-No role has privileges on the tables _epoch_, _guard_ and _guard_receipt_, or may write to _writer_.
-Triggers and procedures access them
-as *galera_lease_owner@localhost*. That account is locked against logins.
+No role has privileges on the tables _epoch_, _guard_ and _guard_receipt_, or may write to _writer_. Triggers
+and procedures access them as *galera_lease_owner@localhost*. That account is locked against logins.
 
-By default, Galera also replicates the text of each statement, for readers of the binary log. That text would be more than half of what sidecars
-replicate, so they turn it off with the procedure *log_less*. The procedure needs BINLOG ADMIN, which *init* grants only to its owner. The lease
-also works without it, but three sidecars then replicate 5 kB/s instead of 2 kB/s. This happens if the administrator may not grant the privilege,
-and on an older schema until you run *init* again.
+By default, Galera also replicates the text of each statement, for readers of the binary log. That text would
+be more than half of what sidecars replicate, so they turn it off with the procedure *log_less*. The procedure
+needs BINLOG ADMIN, which *init* grants only to its owner. The lease also works without it, but three sidecars
+then replicate 5 kB/s instead of 2 kB/s. This happens if the administrator may not grant the privilege, and on
+an older schema until you run *init* again.
 
 ```
 CREATE USER alice@'%' IDENTIFIED BY 'correct horse';
@@ -362,11 +380,11 @@ SET DEFAULT ROLE galera_lease_controller FOR cmon@'%';
 
 A granted role that is not the default role has no effect until the account runs SET ROLE.
 
-The verb *init* creates the sidecars' account. It is @localhost if all endpoints are unix sockets. Otherwise it allows any host, unless you
-give *--account-host*. An account that an earlier run created for other hosts stays until you drop it.
-The server uses the most specific match. Only *init --change-password* changes the password, for all of
-these accounts. That also affects other leases that use the
-account. The roles belong to the administrator who first ran *init*. Another administrator needs this grant once:
+The verb *init* creates the sidecars' account. It is @localhost if all endpoints are unix sockets. Otherwise
+it allows any host, unless you give *--account-host*. An account that an earlier run created for other hosts
+stays until you drop it. The server uses the most specific match. Only *init --change-password* changes the
+password, for all of these accounts. That also affects other leases that use the account. The roles belong to
+the administrator who first ran *init*. Another administrator needs this grant once:
 
 ```
 GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION;
@@ -374,13 +392,13 @@ GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION;
 
 # THE GUARD
 
-A controller that was disconnected or frozen may still have writes in flight when another one leads. The guard keeps those writes out of the
-database.
+A controller that was disconnected or frozen may still have writes in flight when another one leads. The guard
+keeps those writes out of the database. docs/fencing.md explains how it works.
 
 *guard(*_lease_*,* _epoch_*)*
-	Inside a transaction: it may commit only while the lease has this epoch. The epoch is the one that the controller was started
-	with (GALERA_LEASE_EPOCH in the environment of the promote hook). *Never read the current epoch from the database*: a stale
-	controller would read the new one and be let through.
+	Inside a transaction: it may commit only while the lease has this epoch. The epoch is the one that the
+	controller was started with (GALERA_LEASE_EPOCH in the environment of the promote hook). *Never read
+	the current epoch from the database*: a stale controller would read the new one and be let through.
 
 ```
 START TRANSACTION;
@@ -389,57 +407,59 @@ UPDATE app.job SET v = v + 1 WHERE id = 7;
 COMMIT;
 ```
 
-How it works: the call inserts and deletes a row whose foreign key is the row of that epoch; Galera certifies the transaction against
-that row, and the takeover changes it. So a stale transaction fails even on a node that has not applied the takeover.
-
 [[ *Error*
 :- *Meaning*
 |  1452
 :  the epoch is over, or has not begun: stop working
 |  1213, at any statement or the COMMIT
-:  the epoch ended meanwhile, or an ordinary conflict: roll back, begin again; if the epoch is over, 1452 follows
+:  the epoch ended meanwhile, or an ordinary conflict: roll back, begin again; if the epoch is over, 1452
+   follows
 |  1644
-:  it would guard nothing: not in a transaction, foreign_key_checks=0, wsrep_on=0, wsrep_trx_fragment_size above 0, NULL, epoch 0
+:  it would guard nothing: not in a transaction, foreign_key_checks=0, wsrep_on=0, wsrep_trx_fragment_size
+   above 0, NULL, epoch 0
 |  1020
-:  a takeover was applied here after this transaction had begun; only with innodb_snapshot_isolation, the default of MariaDB 11.8. The
-   new epoch can get it, too: roll back, begin again; if the epoch is over, 1452 follows
+:  a takeover was applied here after this transaction had begun; only with innodb_snapshot_isolation, the
+   default of MariaDB 11.8. The new epoch can get it, too: roll back, begin again; if the epoch is over, 1452
+   follows
 |  2006, 2013
 :  the transaction idled for longer than five seconds
 
-After an error of *guard*, nothing of the transaction is committed: it is rolled back, and until the next COMMIT, ROLLBACK or START TRANSACTION all
-writes of this connection fail with 1792. So a program that ignores the error does no harm.
+After an error of *guard*, the transaction is rolled back. All writes of this connection then fail with 1792,
+until the next COMMIT, ROLLBACK or START TRANSACTION. So a program that ignores the error does no harm.
 
-*After an error of any other statement, begin again with START TRANSACTION and guard.* With 1213 the server has already rolled the transaction back, and the
-guard with it: if autocommit is on, each statement that follows commits by itself, unguarded. Where a trigger of your own calls *guard*, only the
-statement fails and the transaction stays open: then ROLLBACK.
+*After an error of any other statement, begin again with START TRANSACTION and guard.* With 1213 the server
+has already rolled the transaction back, and the guard with it. If autocommit is on, each later statement
+commits by itself, unguarded. If your own trigger calls *guard*, only the statement fails, and the transaction
+stays open: run ROLLBACK.
 
-The server aborts a guarded transaction after five idle seconds. The guard sets the session's idle_write_transaction_timeout for that, unless it
-is already 1 to 5. A takeover through the same node must wait while the transaction is open. A takeover through another node aborts it.
+The server aborts a guarded transaction after five idle seconds. The guard sets the session's
+idle_write_transaction_timeout for that, unless it is already 1 to 5. A takeover through the same node must
+wait while the transaction is open. A takeover through another node aborts it.
 
 # PROTECTED TABLES
 
-For a controller that cannot be changed. Triggers on its tables put the guard into every transaction that writes to them.
-On MariaDB 10.5 a procedure cannot create triggers, so *protect_table* refuses, and changes nothing.
+For a controller that cannot be changed. Triggers on its tables put the guard into every transaction that
+writes to them. On MariaDB 10.5 a procedure cannot create triggers, so *protect_table* refuses, and changes
+nothing.
 
-The trigger has to know the writer's epoch, and must not ask which epoch is current. It knows the writer by its account: *each host's controller
-logs in under a user name of its own*, and the table _writer_ says which account belongs to which member. When a member wins the
-lease, the takeover itself gives the new epoch to that member's accounts, in the same write set. The account of a stale leader keeps
-the epoch that is over, in every connection, also new ones.
+*Each host's controller must log in under its own user name.* The table _writer_ says which account belongs to
+which member, and has the epoch that this member won last.
 
 *allow_writer(*_user_*,* _lease_*,* _member_*)*
-	Assigns this account to this member's controller. Give the user name without the host. If the member leads now, the account gets the current
-	epoch at once.
+	Assigns this account to this member's controller. Give the user name without the host. If the member
+	leads now, the account gets the current epoch at once.
 
 *exempt_writer(*_user_*,* _lease_*)*
-	This account writes without a guard: for people, backups, other programs.
+	This account writes without a guard: for administrators, backups, other programs.
 
 *forget_writer(*_user_*,* _lease_*)*
 	This account may no longer write.
 
 *protect_table(*_schema_*,* _table_*,* _lease_*)*
-	Creates the three triggers. From then on, only registered accounts may write to the table. You can call it on a table in use, but it is DDL:
-	Galera aborts transactions that use the table. It runs with the caller's privileges. The caller must be allowed to create triggers with another
-	definer, and to grant TRIGGER on the table (for example SUPER and GRANT OPTION). You can repeat it.
+	Creates the three triggers. From then on, only registered accounts may write to the table. You can
+	call it on a table in use, but it is DDL: Galera aborts transactions that use the table. It runs with
+	the caller's privileges. The caller must be allowed to create triggers with another definer, and to
+	grant TRIGGER on the table (for example SUPER and GRANT OPTION). You can repeat it.
 
 *unprotect_table(*_schema_*,* _table_*)*
 	Removes them.
@@ -454,8 +474,8 @@ CALL galera_lease.protect_table('app', 'job', 'cmon');
 CALL galera_lease.unprotect_table('app', 'job');
 ```
 
-The errors are those of *guard*. Error 1644 also occurs if the account is not registered, its member has not led yet, or the connection wrote in
-an earlier epoch.
+The errors are those of *guard*. Error 1644 also occurs if the account is not registered, its member has not
+led yet, or the connection wrote in an earlier epoch.
 
 # LIMITS
 
@@ -463,25 +483,29 @@ The guard protects what is in the database, and nothing else: a stale controller
 
 An epoch ends when the next one begins, not when the lease is released or runs out.
 
-A transaction is guarded only if it calls *guard* or writes to a protected table. TRUNCATE, other DDL and a foreign key's CASCADE run no
-triggers. Do not allow controllers to DROP or ALTER protected tables.
+A transaction is guarded only if it calls *guard* or writes to a protected table. TRUNCATE, other DDL and a
+foreign key's CASCADE run no triggers. Do not allow controllers to DROP or ALTER protected tables.
 
-The guard cannot distinguish two hosts that share an account. Both get the epoch of the account's member. On one host, the old and the new
-controller share an account. There the stop is confirmed first, and a connection keeps the epoch of its first guarded write. One gap remains: a
-dead process may leave an unread statement on a connection that has never written. That statement can still commit. A proxy that pools server
-connections must reset them between clients. Otherwise a restarted controller gets error 1644 until they are closed.
+The guard cannot distinguish two hosts that share an account. Both get the epoch of the account's member. On
+one host, the old and the new controller share an account. There the stop is confirmed first, and a connection
+keeps the epoch of its first guarded write. One gap remains: a dead process may leave an unread statement on a
+connection that has never written. That statement can still commit. A proxy that pools server connections must
+reset them between clients. Otherwise a restarted controller gets error 1644 until they are closed.
 
-After RENAME TABLE, and after an online schema change that puts a new table in the place of the old one, call *protect_table* again: a renamed
-table refuses every write until then, and a new one is not protected at all. What is protected:
+After RENAME TABLE, and after an online schema change that puts a new table in the place of the old one, call
+*protect_table* again: a renamed table refuses every write until then, and a new one is not protected at all.
+What is protected:
 
 ```
 SELECT DISTINCT event_object_schema, event_object_table FROM information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%';
 ```
 
-A user who has the accounts' passwords, or may write to _writer_, can bypass the guard. It protects against late writes, not against attacks.
+A user who has the accounts' passwords, or may write to _writer_, can bypass the guard. It protects against
+late writes, not against attacks.
 
-slave_run_triggers_for_rbr must stay NO on every node: one with another value leaves the cluster at the first write to a protected
-table. *protect_table* looks at its own node only. Statement-based replication from elsewhere into a protected table is refused.
+slave_run_triggers_for_rbr must stay NO on every node: one with another value leaves the cluster at the first
+write to a protected table. *protect_table* checks only its own node. Statement-based replication from
+elsewhere into a protected table is refused.
 
 *guard* costs a transaction about 0.25 ms and 670 replicated bytes. A protected table guards each of the first
 32 rows of a statement, at 160 bytes a row. Later rows only read a receipt in _guard_receipt_, and replicate

@@ -10,43 +10,51 @@ galera-lease.conf - configuration of one galera-lease sidecar
 
 # DESCRIPTION
 
-Each host has one file for each lease. Its lines have the form *option = value;*. Strings and durations need quotes; numbers, true and false do
-not. A duration is a whole number with a unit (ms, s, m, h or d), or several of them: "1m30s". A list has parentheses around it and commas
-between its entries. Comments begin with # or //. *@include "FILE"*, alone on its line, reads another file. The path is relative to the including
+Each host has one file for each lease. Its lines have the form *option = value;*. Strings and durations need
+quotes; numbers, true and false do not. A duration is a whole number with a unit (ms, s, m, h or d), or
+several of them: "1m30s". A list has parentheses around it and commas between its entries. Comments begin
+with # or //. *@include "FILE"*, alone on its line, reads another file. The path is relative to the including
 file.
 
-An unknown option, a repeated option or an invalid value is an error. *galera-lease run --check-config* reports all errors with file and
-line. *galera-lease run --print-config* shows the effective value of every option.
+An unknown option, a repeated option or an invalid value is an error. *galera-lease run --check-config*
+reports all errors with file and line. *galera-lease run --print-config* shows the effective value of every
+option.
 
-This file, passwords, secrets, certificates and keys may have a byte-order mark and Windows line endings. UTF-16 is refused.
+This file, passwords, secrets, certificates and keys may have a byte-order mark and Windows line endings.
+UTF-16 is refused.
 
-Some values are used as written, but cause a warning: a space at either end, an IP address with a leading zero or fewer than four numbers, and a
-password in quotes or with an invisible character. *galera-lease check* also shows these warnings.
+Some values are used as written, but cause a warning: a space at either end, an IP address with a leading zero
+or fewer than four numbers, and a password in quotes or with an invisible character. *galera-lease check* also
+shows these warnings.
 
-A few errors do not prevent a sidecar from starting and leading: an unusable certificate or key, a backup file in a hook folder, and a missing
-comma in a list. The sidecar logs them, and \--check-config refuses them.
+A few errors do not prevent a sidecar from starting and leading: an unusable certificate or key, a backup file
+beside its original in a hook directory, and a missing comma in a list. The sidecar logs them, and
+\--check-config refuses them.
 
 # RELOADING
 
-On SIGHUP a sidecar reloads its file, even while it leads. The controller is not affected. If the file has any error, nothing changes. Otherwise
-the options marked *reload* below take effect at once. Other changes need a restart of the sidecar; the log and *galera-lease status* list them.
-The files named by *password_file* and the *tls_* options are read at each connect, without a reload.
+On SIGHUP a sidecar reloads its file, even while it leads. The controller is not affected. If the file has any
+error, nothing changes. Otherwise the options marked *reload* below take effect at once. Other changes need a
+restart of the sidecar; the log and *galera-lease status* list them. The files named by *password_file* and
+the *tls_* options are read at each connect, without a reload.
 
 # THE LEASE AND ITS MEMBER
 
 *name* (must be given)
-	The lease: one name for each controller service, the same on all its hosts. 1 to 63 letters, digits, dots, underscores or dashes.
+	The lease: one name for each controller service, the same on all its hosts. 1 to 63 letters, digits,
+	dots, underscores or dashes.
 
 *member* (default the host name)
-	This member's name. It must differ between hosts. If two sidecars have the same name, the newer one exits.
+	This member's name. It must differ between hosts. If two sidecars have the same name, the newer one
+	exits.
 
 *address* (default ""; reload)
-	The address of this host's controller, like "10.0.0.1"; shown in the list. A network, like "10.0.0.0/24", means this host's address in that
-	network. One file can then serve all hosts.
+	The address of this host's controller, like "10.0.0.1"; shown in the list. A network, like
+	"10.0.0.0/24", means this host's address in that network. One file can then serve all hosts.
 
 *priority* (default 100; reload)
-	Higher is preferred, up to 1000; 0 never leads. After a leader's failure a member with a lower priority
-	can win, because the members read the lease at different times.
+	Higher is preferred, up to 1000; 0 never leads. After a leader's failure a member with a lower
+	priority can win, because the members read the lease at different times.
 
 *controller_version* (default ""; reload)
 	The controller's version, shown in the list.
@@ -62,62 +70,82 @@ The files named by *password_file* and the *tls_* options are read at each conne
 	reports whether a unit would start at boot, or runs on a member that does not lead.
 
 *controller_exclude* (default ""; reload)
-	A unit, or a list of units, that may run on every host although it is tied to the controller: its target
-	wants it, or it has PartOf= or BindsTo=. *enable* and *check* demand that each such unit is listed here or
-	in *controller_unit*.
+	A unit, or a list of units, that may run on every host although it is tied to the controller: its
+	target wants it, or it has PartOf= or BindsTo=. *enable* and *check* demand that each such unit is
+	listed here or in *controller_unit*.
 
 *controller_accept_risk* (default false; reload)
-	true: *enable* accepts units whose stop it cannot prove, such as a container's client, and *check* only
-	warns. Their work may run on two hosts at once. Run *enable* after a change.
+	true: *enable* accepts units whose stop it cannot prove, such as a container's client, and *check*
+	only warns. Their work may run on two hosts at once. Run *enable* after a change.
 
 *controller_command* (default "")
-	For a controller that is not a unit: a command that runs it in the foreground, like "/usr/sbin/cmon --nodaemon". You then need no hooks: the
-	shipped _hooks/process_ serves as all four. The command runs as the sidecar's user, without the sidecar's environment. Use a wrapper to change
-	that:
-	"setpriv --reuid cmon --regid cmon --init-groups env HOME=/var/lib/cmon /usr/sbin/cmon --nodaemon".
+	For a controller that is not a unit: a command that runs it in the foreground, like
+	"/usr/sbin/cmon --nodaemon". You then need no hooks: the shipped _hooks/process_ serves as all four.
+	The command runs as the sidecar's user, without the sidecar's environment. Use a wrapper to change
+	that: "setpriv --reuid cmon --regid cmon --init-groups env HOME=/var/lib/cmon
+	/usr/sbin/cmon --nodaemon".
 
 # HTTP
 
-_/_ is the dashboard. It shows the leader, the members, recent events, holds and alarms. Every member serves it, and it refreshes itself. A
-member that cannot reach the database says so, and shows its last data with their age. The dashboard loads nothing from other sites.
+_/_ is the dashboard. It shows the leader, the members, recent events, holds and alarms. Every member serves
+it, and it refreshes itself. A member that cannot reach the database says so, and shows its last data with
+their age. The dashboard loads nothing from other sites.
 
-For programs, read only: _/leader_ (200 on the leader until its controller is to be stopped, else 503), _/follower_ (200 on a follower that is well),
-_/health_ (200, or 503 and why), _/status_ (JSON, as *galera-lease status --json*), _/status.json_ (what the page shows, see below), _/metrics_ (for Prometheus, see *METRICS*) and _/redirect_. Other
-methods than GET, HEAD and OPTIONS are refused.
+All routes are read-only. Methods other than GET, HEAD and OPTIONS are refused.
 
-The process _galera-lease-http_ answers the requests. It has no privileges and no database password. Under a
-root sidecar it runs as the user _galera-lease-http_ if that exists, else as _nobody_. It still can use a port
-below 1024, and a key that only root can read. The sidecar restarts it when it ends.
+[[ *Route*
+:[ *Answer*
+|  /leader
+:  200 on the leader until its controller is to be stopped, else 503
+|  /follower
+:  200 on a healthy follower
+|  /health
+:  200 while the sidecar is healthy, else 503 and the reason
+|  /status
+:  JSON, as *galera-lease status --json*
+|  /status.json
+:  the dashboard's data, see below
+|  /metrics
+:  for Prometheus, see *METRICS*
+|  /redirect
+:  sends a browser to the leader's user interface
+
+The unprivileged process _galera-lease-http_ answers the requests (docs/security.md). It can still use a port
+below 1024, and a key that only root can read.
 
 *http_listen* (default "")
-	A numeric address of this host and a port, like "127.0.0.1:8008" or "[::1]:8008". Use "0.0.0.0:8008" or "[::]:8008" for all addresses. Empty:
-	off. There is no authentication: every client can see who sent which request. If the port is not available, the sidecar retries every 5 s. The
-	lease is not affected.
+	A numeric address of this host and a port, like "127.0.0.1:8008" or "[::1]:8008". Use "0.0.0.0:8008"
+	or "[::]:8008" for all addresses. Empty: off. There is no authentication: every client can see who
+	sent which request. If the port is not available, the sidecar retries every 5 s. The lease is not
+	affected.
 
 *http_tls_cert* (default "")
-	A certificate with its intermediate certificates, as PEM. It turns on TLS for HTTP. The sidecar reloads the file when it changes.
+	A certificate with its intermediate certificates, as PEM. It turns on TLS for HTTP. The sidecar
+	reloads the file when it changes.
 
 *http_tls_key* (default "")
 	The key of that certificate.
 
 *http_redirect* (default "http://{address}:{port}/")
-	The target of _/redirect_, so that a bookmark may point to any host. {address} and {port} become the leader's *address* and *controller_port*.
-	Example for a user interface on another port: "https://{address}:9443/ui/". The answer is 503 if there is no leader, or the leader has
-	no *address*. It is also 503 if {port} is used and the leader has no *controller_port*.
+	The target of _/redirect_, so that a bookmark may point to any host. {address} and {port} become the
+	leader's *address* and *controller_port*. Example for a user interface on another port:
+	"https://{address}:9443/ui/". The answer is 503 if there is no leader, or the leader has no *address*.
+	It is also 503 if {port} is used and the leader has no *controller_port*.
 
-## What the page shows
+## The dashboard's data
 
-_/status.json_ has these fields. Strings contain user input: escape them before you show them. All times are UTC. The sidecar reads the
-history from the database only after a request for this route, and at most every 2 s.
-A request waits up to a second for that read, if the last one is older than 5 s.
+_/status.json_ has these fields. Strings contain user input: escape them before you show them. All times are
+UTC. The sidecar reads the history from the database only after a request for this route, and at most every
+2 s. A request waits up to a second for that read, if the last one is older than 5 s.
 
 [[ *Field*
 :[ *Meaning*
 |  *lease*, *member*, *version*, *now*
 :  the lease, the member that answers, its version of galera-lease, and its time
 |  *state*
-:  "leads": there is a leader. "starting", "stopping": the member that holds the lease starts or stops its controller. "silent": it does not renew the lease.
-   "nobody": the lease is free. "unknown": this member cannot tell
+:  "leads": there is a leader. "starting", "stopping": the member that holds the lease starts or stops its
+   controller. "silent": it does not renew the lease. "nobody": the lease is free. "unknown": this member
+   cannot tell
 |  *holder*, *epoch*, *since*
 :  who has the lease, with which epoch, and since when
 |  *redirect*
@@ -127,7 +155,7 @@ A request waits up to a second for that read, if the last one is older than 5 s.
 |  *database_heard_s*, *members_read_s*, *history_read_s*
 :  how many seconds ago the database answered about the lease, the members and the history; null: never
 |  *members*
-:  as *galera-lease list --json* has them; *page* is the address of the member's own page
+:  as *galera-lease list --json* has them; *page* is the address of the member's own dashboard
 |  *hold*
 :  null, or *until* when and the *reason*
 |  *stopped*, *retired_by*
@@ -143,8 +171,8 @@ A request waits up to a second for that read, if the last one is older than 5 s.
 
 # METRICS
 
-_/metrics_ exports these metrics. Each has the prefix *galera_lease_* and the label lease. Other labels are shown in braces. Names that end
-in \_total are counters.
+_/metrics_ exports these metrics. Each has the prefix *galera_lease_* and the label lease. Other labels are
+shown in braces. Names that end in \_total are counters.
 
 [[ *Metric*
 :[ *Meaning*
@@ -189,7 +217,8 @@ in \_total are counters.
 |  *hook_duration_seconds*
 :  {hook}, histogram: hooks that ended; fence: until the stop is confirmed
 |  *hook_failures_total*
-:  {hook}: promote, demote, check and precheck that failed, ran out of time or could not be run (a fence is repeated until the stop is confirmed: *fence-unconfirmed* in the log)
+:  {hook}: promote, demote, check and precheck that failed, ran out of time or could not be run (a fence is
+   repeated until the stop is confirmed: *fence-unconfirmed* in the log)
 |  *write_stall_seconds*
 :  for how long writes have been stalled, or this member's database node has been behind
 |  *write_stall_leader_info*
@@ -217,11 +246,13 @@ in \_total are counters.
 |  *guardian_fences_total*
 :  times that the guardian stopped the controller
 |  *clock_seconds*
-:  the clock on which leases are held; if it gains or loses 1 % against Prometheus' own, two controllers may run
+:  the clock on which leases are held; if it gains or loses 1 % against Prometheus' own, two controllers may
+   run
 |  *watchdog_armed*
 :  1: the kernel's watchdog runs: it resets this host if the controller cannot be stopped
 |  *watchdog_fault*
-:  1 while the configured watchdog cannot be used, by _fault_: missing, denied, busy, nowayout, no-magic-close, too-slow, undescribed, failed, run-dir, untried
+:  1 while the configured watchdog cannot be used, by _fault_: missing, denied, busy, nowayout,
+   no-magic-close, too-slow, undescribed, failed, run-dir, untried
 |  *loop_stall_max_seconds*
 :  the longest time that one callback blocked the event loop
 |  *loop_lateness_seconds*
@@ -253,75 +284,85 @@ in \_total are counters.
 
 ## Alerts
 
-_packaging/prometheus/galera-lease.rules.yml_ has alerts for Prometheus. They cover two leaders, no leader, a controller that cannot be stopped,
-lost commits, a fast or slow clock, and more. Each alert says what to do. The top of the file explains how to use it. The Debian package installs
-it in _/usr/share/doc/galera-lease/examples_.
+_packaging/prometheus/galera-lease.rules.yml_ has alerts for Prometheus. They cover two leaders, no leader, a
+controller that cannot be stopped, lost commits, a fast or slow clock, and more. Each alert says what to do.
+The top of the file explains how to use it. The Debian package installs it in
+_/usr/share/doc/galera-lease/examples_.
 
-Fencing after the sidecar has crashed is not counted. *GaleraLeaseMemberDown* reports the crash, and that host's log shows the fence.
+Fencing after the sidecar has crashed is not counted. *GaleraLeaseMemberDown* reports the crash, and that
+host's log shows the fence.
 
-The metric *regression* lasts only until the next start with an epoch above all remembered ones. Prometheus may miss it, so the rules
-use *alarms_total*. An alarm in the database stays open until you acknowledge it (*galera-lease alarm ack*). While one is open, *galera-lease
-check* exits with 1, and *galera-lease list* shows it. _events = ("alarm", "unstopped")_ sends alarms to a webhook.
+The metric *regression* lasts only until the next start with an epoch above all remembered ones. Prometheus
+may miss it, so the rules use *alarms_total*. An alarm in the database stays open until you acknowledge it
+(*galera-lease alarm ack*). While one is open, *galera-lease check* exits with 1, and *galera-lease list*
+shows it. _events = ("alarm", "unstopped")_ sends alarms to a webhook.
 
 # THE DATABASE
 
 *endpoints* (must be given)
-	1 to 16 Galera nodes in order of preference: "unix:/path", "host:port", "host" or "[v6-address]:port". Put the local socket first. A sidecar
-	keeps two connections to the first endpoint, and a spare connection to the second. It keeps one more to *controller_endpoint*, if that is not
-	the first. It sometimes needs another for a short time. If many members list the same node second, its max_connections must allow one spare for
-	each. It is better to give each host a different order.
+	1 to 16 Galera nodes in order of preference: "unix:/path", "host:port", "host" or "[v6-address]:port".
+	Put the local socket first. A sidecar keeps two connections to the first endpoint, and a spare
+	connection to the second. It keeps one more to *controller_endpoint*, if that is not the first. It
+	sometimes needs another for a short time. If many members list the same node second, its
+	max_connections must allow one spare for each. It is better to give each host a different order.
 
-	While writes are stalled, a member holds at most eight server threads on a node. That includes abandoned
-	commits, and one command at a time with this configuration. A statement that would add a waiting thread
-	is not sent (error 65020). The limit relies on SHOW PROCESSLIST, and is off if that lists over 1024
-	threads. So do not give the account the PROCESS privilege.
+	While writes are stalled, a member holds at most eight server threads on a node. That includes
+	abandoned commits, and one command at a time with this configuration. A statement that would add a
+	waiting thread is not sent (error 65020). The limit relies on SHOW PROCESSLIST, and is off if that
+	lists over 1024 threads. So do not give the account the PROCESS privilege.
 
-	A sidecar sets the character set, _sql_mode_, transaction mode and limits of its own sessions. These override the server, the account
-	and _init_connect_. *galera-lease check* reports what a session cannot change: hourly limits of the account (such
-	as _MAX_UPDATES_PER_HOUR_), _read_only_, _require_secure_transport_ with *tls* = false, and an expired password.
+	A sidecar sets the character set, _sql_mode_, transaction mode and limits of its own sessions. These
+	override the server, the account and _init_connect_. *galera-lease check* reports what a session
+	cannot change: hourly limits of the account (such as _MAX_UPDATES_PER_HOUR_), _read_only_,
+	_require_secure_transport_ with *tls* = false, and an expired password.
 
 *own_node_first* (default false)
-	true: one list serves all hosts. Each begins with its own node: by the socket, if this host has a database server, else by an endpoint with an address
-	of this host. The others follow in turn. A host without a server leaves out the socket.
+	true: one list serves all hosts. Each begins with its own node: by the socket, if this host has a
+	database server, else by an endpoint with an address of this host. The others follow in turn. A host
+	without a server leaves out the socket.
 
 *controller_endpoint* (default the first one)
-	The endpoint that the controller itself uses, written as in *endpoints*. A new epoch must be visible there before the controller starts. A
-	member that cannot read there could not start its controller. So it is not elected, even if it is the only one left. If this applies to all
-	members, there is no leader, and *galera-lease list* shows each member's reason. A leader keeps leading when this endpoint fails.
+	The endpoint that the controller itself uses, written as in *endpoints*. A new epoch must be visible
+	there before the controller starts. A member that cannot read there could not start its controller. So
+	it is not elected, even if it is the only one left. If this applies to all members, there is no
+	leader, and *galera-lease list* shows each member's reason. A leader keeps leading when this endpoint
+	fails.
 
 *standalone* (default false)
 	true: the one endpoint may be a server without Galera, to try things out. No quorum decides then.
 
 *user* (must be given)
-	Database account of the sidecar; *galera-lease init* makes it.
+	Database account of the sidecar; *galera-lease init* creates it.
 
 *password_file* (default "")
-	The file whose first line is the account's password. The password must be the same on every host; *galera-lease init* creates the account with
-	it. The file must belong to root or the running user. Group and others must have no access. A server with a password plugin may require
-	lowercase and uppercase letters, digits and other characters. The file is read at each connect, so the password may change. Empty: unix_socket
-	authentication, for the OS user of that name, on unix sockets only.
+	The file whose first line is the account's password. The password must be the same on every host;
+	*galera-lease init* creates the account with it. The file must belong to root or the running user.
+	Group and others must have no access. A server with a password plugin may require lowercase and
+	uppercase letters, digits and other characters. The file is read at each connect, so the password may
+	change. Empty: unix_socket authentication, for the OS user of that name, on unix sockets only.
 
 *tls* (default true)
-	false: connections to other hosts are not encrypted, so the traffic can be read and changed on the network. Unix sockets and loopback do not use
-	TLS in either case.
+	false: connections to other hosts are not encrypted, so the traffic can be read and changed on the
+	network. Unix sockets and loopback do not use TLS in either case.
 
-	A Connector/C before 3.3 would give the password to a fake server. With such a library, TCP endpoints are
-	refused unless *tls_ca* is set, and loopback uses TLS, too.
+	A Connector/C before 3.3 would give the password to a fake server. With such a library, TCP endpoints
+	are refused unless *tls_ca* is set, and loopback uses TLS, too.
 
 *tls_ca* (default "")
-	CA certificates for the database servers, as PEM. Required for endpoints on other hosts, unless *tls* is false. The server's certificate must be
-	issued for the host as it is written in *endpoints*.
+	CA certificates for the database servers, as PEM. Required for endpoints on other hosts, unless *tls*
+	is false. The server's certificate must be issued for the host as it is written in *endpoints*.
 
-	A server blocks all clients of a host after _max_connect_errors_ (100) failed handshakes in a row (error
-	1129). *mariadb-admin flush-hosts* on that server ends the block. To delay it, the pause after a failed
-	handshake doubles from 0.25 s to 1 h. Each lease then makes about 40 tries on the first day, and 24 a day
-	after that. After a refused login, the sidecar pauses for up to 8 s. A server that is down causes no pause.
+	A server blocks all clients of a host after _max_connect_errors_ (100) failed handshakes in a row
+	(error 1129). *mariadb-admin flush-hosts* on that server ends the block. To delay it, the pause after
+	a failed handshake doubles from 0.25 s to 1 h. Each lease then makes about 40 tries on the first day,
+	and 24 a day after that. After a refused login, the sidecar pauses for up to 8 s. A server that is
+	down causes no pause.
 
 	A reload tries again at once. So does a change of a TLS file or, for logins, of *password_file*, and
-	the loss of an open connection to that server.
-	Commands such as *check* share the pause after a handshake, and repeat the last error meanwhile. They
-	record their own failures only if they can write in *run_dir*. If monitoring runs as another user, give
-	its configuration an existing *run_dir* that this user owns.
+	the loss of an open connection to that server. Commands such as *check* share the pause after a
+	handshake, and repeat the last error meanwhile. They record their own failures only if they can write
+	in *run_dir*. If monitoring runs as another user, give its configuration an existing *run_dir* that
+	this user owns.
 
 *tls_cert* (default "")
 	This host's own certificate, for servers that ask for one.
@@ -335,16 +376,17 @@ check* exits with 1, and *galera-lease list* shows it. _events = ("alarm", "unst
 
 # TIMES
 
-Usually you set only *ttl*. All other times except *stop_timeout* are derived from it. Values that break a rule of the lease are refused, and the
-error shows the calculation. After a renewal, a leader relies on the lease for a little less than *ttl*. That includes the time to stop the
-controller:
+Usually you set only *ttl*. All other times except *stop_timeout* are derived from it. Values that break a
+rule of the lease are refused, and the error shows the calculation. After a renewal, a leader relies on the
+lease for a little less than *ttl*. That includes the time to stop the controller:
 
 ```
 |- renew -|--- silence ---|- demote_budget -|- kill_budget -|- margin -|
 ^ renewal                 ^ demote hook     ^ fence hook               ^ end
 ```
 
-During _silence_ the controller keeps running even if the database does not answer. The failure of a database node causes such a pause.
+During _silence_ the controller keeps running even if the database does not answer. The failure of a database
+node causes such a pause.
 
 [[ from *ttl*
 :- 4s
@@ -383,104 +425,123 @@ During _silence_ the controller keeps running even if the database does not answ
 :  2s
 :  2s
 
-Between two columns, the values are interpolated linearly. Below 4s and above 20s they are proportional to the ttl. *galera-lease
-run --print-config* shows the values and the calculation for your configuration.
+Between two columns, the values are interpolated linearly. Below 4s and above 20s they are proportional to the
+ttl. *galera-lease run --print-config* shows the values and the calculation for your configuration.
 
 *ttl* (default "20s")
-	How long one renewal lasts, 1s to 1h. When a Galera node dies, the others block commits for up to 6.5 s at Galera's default timeouts. *10s*
-	survives that. *4s* is enough with the tuned timeouts below. All members must use the same value. Change it on the followers first, one at a
-	time, and restart each sidecar. Change the leader last. Do this while no database node has to be started.
+	How long one renewal lasts, 1s to 1h. The sample configuration has 10s, and *galera-lease enable*
+	writes a value that fits the cluster. When a Galera node dies, the others block commits for up to
+	6.5 s at Galera's default timeouts. *10s* survives that. *4s* is enough with the tuned timeouts below.
+	All members must use the same value. Change it on the followers first, one at a time, and restart each
+	sidecar. Change the leader last. Do this while no database node has to be started.
 
 *renew* (default from ttl)
 	The leader renews this often.
 
 *demote_budget* (default from ttl)
-	Time for an urgent graceful stop, including the check that confirms it. A stop is urgent if the lease was not renewed, or the controller runs
-	where it should not. A failed controller gets 3 s while the database confirms the lease. A planned stop gets *stop_timeout*. Both get at least
-	this budget.
+	Time for an urgent graceful stop, including the check that confirms it. A stop is urgent if the lease
+	was not renewed, or the controller runs where it should not. A failed controller gets 3 s while the
+	database confirms the lease. A planned stop gets *stop_timeout*. Both get at least this budget.
 
 *kill_budget* (default from ttl)
-	Time for a forced stop, including the check that confirms it. The fence is repeated until the check confirms the stop. Each attempt gets more
-	time, up to four times this budget.
+	Time for a forced stop, including the check that confirms it. The fence is repeated until the check
+	confirms the stop. Each attempt gets more time, up to four times this budget.
 
 *margin* (default from ttl)
 	Safety margin for delays: at least ttl/50.
 
 *promote_budget* (default 3\*ttl, at least 60s)
-	Time for the promote hook. *start_timeout* covers the time that the controller needs after that hook has ended.
+	Time for the promote hook. *start_timeout* covers the time that the controller needs after that hook
+	has ended.
 
 *poll* (default from ttl)
-	Followers look at the lease this often.
+	Followers read the lease this often.
 
 *check_interval* (default from ttl)
-	The check and precheck hooks run this often. The check also runs at once when a controller process exits.
-	If *check* is _hooks/process_ or _hooks/systemd_ in *libexec_dir*, or a link to one, the sidecar answers
-	routine checks itself. It runs the hook at its start, at every 12th check of a follower, and if the result
-	is unexpected. So do not edit these files: edit a copy. A copy or your own hook runs every time.
+	The check and precheck hooks run this often. The check also runs at once when a controller process
+	exits. If *check* is _hooks/process_ or _hooks/systemd_ in *libexec_dir*, or a link to one, the
+	sidecar answers routine checks itself. It runs the hook at its start, at every 12th check of a
+	follower, and if the result is unexpected. So do not edit these files: edit a copy. A copy or your own
+	hook runs every time.
 
 *check_budget* (default from ttl)
 	Time for one check; at most *kill_budget* or ttl/5.
 
 *stop_timeout* (default "1m"; reload)
-	Time for the demote hook in a planned stop (a shutdown of the sidecar, *step-down*, *switchover*), 1s to 1h. The leader keeps renewing the
-	lease. So this time does not depend on *ttl*, and no other controller starts before this one has stopped. The hook is aborted if the database
-	stops answering, the guardian is gone, or a higher epoch appears. It then runs again with *demote_budget*. Set this above the vendor's stop
-	timeout: the shipped _hooks/process_ kills after 70 % of it, and _hooks/systemd_ in its last 2 s.
-	Your own unit for the sidecar needs a longer *TimeoutStopSec*,
-	or *Type=notify* (*galera-lease*(1), *UNDER SYSTEMD*).
+	Time for the demote hook in a planned stop (a shutdown of the sidecar, *step-down*, *switchover*), 1s
+	to 1h. The leader keeps renewing the lease. So this time does not depend on *ttl*, and no other
+	controller starts before this one has stopped. The hook is aborted if the database stops answering,
+	the guardian is gone, or a higher epoch appears. It then runs again with *demote_budget*. Set this
+	above the vendor's stop timeout: the shipped _hooks/process_ kills after 70 % of it, and
+	_hooks/systemd_ in its last 2 s. Your own unit for the sidecar needs a longer *TimeoutStopSec*, or
+	*Type=notify* (*galera-lease*(1), *UNDER SYSTEMD*).
 
-*galera-lease check* reads the timeouts of your cluster, and says which ttl they allow. With these on every node a ttl of 4s works
-(evs.inactive_check_period takes effect with the next start of a node):
+*galera-lease check* reads the timeouts of your cluster, and says which ttl they allow. With these on every
+node a ttl of 4s works (evs.inactive_check_period takes effect with the next start of a node):
 
 ```
 wsrep_provider_options = "evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S"
 ```
 
-A newly started sidecar may find a previously used lease free on a newly started node. It then watches the lease for a whole ttl before it takes
-it. This is not a failure: the node may have lost acknowledged commits.
+A newly started sidecar may find a previously used lease free on a newly started node. It then watches the
+lease for a whole ttl before it takes it. This is not a failure: the node may have lost acknowledged commits.
 
 # HOOKS
 
-A hook is an executable, or a folder of executables. The parts of a folder run in name order; demote and fence run in reverse order. Only root or
-the running user may have write access to the hook and its parent folders. Exit code 0 means success. The output goes to the log. A budget covers
-the whole folder. Each part of a fence or notify hook gets an equal share of the remaining time. So a part that hangs does not block the others.
+With *controller_unit* or *controller_command*, leave out *promote*, *demote*, *fence* and *check*: a shipped
+hook serves as all four. If you set one of them, you must set all four.
 
-*The controller is everything that the promote hook has started.* This includes processes in the background, in another session or cgroup, or of
-another user. Two small processes (_galera-lease-launch_) supervise it for as long as it runs. This has three consequences:
+A hook is an executable, or a directory of executables. The parts of a directory run in name order; demote and
+fence run in reverse order. Only root or the running user may have write access to the hook and its parent
+directories. Exit code 0 means success. The output goes to the log. A budget covers the whole directory. Each
+part of a fence or notify hook gets an equal share of the remaining time. So a part that hangs does not block
+the others.
 
-- A fence first sends SIGKILL to all these processes. The fence hook then stops the rest, such as an address or a systemd unit.
-- When the check hook says "stopped", the remaining processes are killed before the stop counts. So promote must not start anything that should
-  outlive the controller.
+*The controller is everything that the promote hook has started.* This includes processes in the background,
+in another session or cgroup, or of another user. Two small processes (_galera-lease-launch_) supervise it for
+as long as it runs. This has three consequences:
+
+- A fence first sends SIGKILL to all these processes. The fence hook then stops the rest, such as an address
+  or a systemd unit.
+- When the check hook says "stopped", the remaining processes are killed before the stop counts. So promote
+  must not start anything that should outlive the controller.
 - When a part of the controller exits, the check hook runs at once.
 
-Demote, fence and check hooks get CPU time before other processes (nice -10), so that a busy host does not delay a stop. The controller and
-whatever a hook starts keep the sidecar's original nice value. Nothing is changed if that value is not 0, or if the sidecar runs without root.
+Demote, fence and check hooks get CPU time before other processes (nice -10), so that a busy host does not
+delay a stop. The controller and whatever a hook starts keep the sidecar's original nice value. Nothing is
+changed if that value is not 0, or if the sidecar runs without root.
 
-The OOM killer takes the sidecar, the guardian, the supervisors and the fence hook last (_oom_score_adj_ -999).
-The controller and the other hooks get 0. If the sidecar starts with a third value, all of them keep that one.
+The OOM killer takes the sidecar, the guardian, the supervisors and the fence hook last
+(_oom_score_adj_ -999). The controller, the other hooks and the HTTP process get 0. If the sidecar starts with
+a third value, as from your own _OOMScoreAdjust=_, all of them keep that one.
 
-Processes that another daemon starts for the hook (systemd-run, at, Docker, a running tmux server) are not supervised. The fence hook must stop
-them. A sidecar without root cannot kill processes of other users. A daemon that waits until its parent is process 1 waits forever. As process 1
-of a container, the sidecar reaps only its own processes. Start the container with an init (_docker run \--init_).
+Processes that another daemon starts for the hook (systemd-run, at, Docker, a running tmux server) are not
+supervised. The fence hook must stop them. A sidecar without root cannot kill processes of other users. A
+daemon that waits until its parent is process 1 waits forever. As process 1 of a container, the sidecar reaps
+only its own processes. Start the container with an init (_docker run \--init_).
 
-A folder has at most 32 parts. Names that begin with a dot are skipped. Every other file must be executable. A file that is named like a
-backup (_10-hook~_, _10-hook.bak_, _10-hook.dpkg-old_, "10-hook (copy)") does not run, because it would be an extra hook. *run \--check-config*
-refuses it by name. If its original is missing, promote does not start: an editor may just have renamed the real hook.
+A directory has at most 32 parts. Names that begin with a dot are skipped. Every other file must be
+executable. A file that is named like a backup (_10-hook~_, _10-hook.bak_, _10-hook.dpkg-old_, "10-hook
+(copy)") does not run beside its original, because it would be an extra hook. *run \--check-config* refuses it
+by name. If its original is missing, an editor may just have renamed the real hook. The backup then runs in
+its place, except in promote: that hook fails.
 
-*run \--check-config* also runs every hook that contains the line "# galera-lease: check-config". It sets GALERA_LEASE_HOOK to check-config. The
-hook should then only validate its own configuration. If its exit code is not 0, its last line of output is the error message. The shipped hooks
-support this.
+*run \--check-config* also runs every hook that contains the line "# galera-lease: check-config". It sets
+GALERA_LEASE_HOOK to check-config. The hook should then only validate its own configuration. If its exit code
+is not 0, its last line of output is the error message. The shipped hooks support this.
 
-promote, check and precheck stop at the first part that fails. demote, fence and notify run all parts. A check means "stopped" only if every part
-exits with 3. If the parts disagree, the result is unhealthy.
+promote, check and precheck stop at the first part that fails. demote, fence and notify run all parts. A check
+means "stopped" only if every part exits with 3. If the parts disagree, the result is unhealthy.
 
-The shipped _hooks/process_ serves as all four hooks for any command. The command comes from *controller_command*, or from _process.conf_
-in *state_dir*. A wrapper script can name another file in GALERA_LEASE_PROCESS_CONF. The file sets COMMAND and optionally LOG, in shell syntax.
-Only promote reads it. If the file is invalid or COMMAND does not exist, nothing starts, and the log names the file, line and cause.
+The shipped hooks are in /usr/local/libexec/galera-lease/hooks. _hooks/process_ serves as all four hooks for
+any command. The command comes from *controller_command*, or from _process.conf_ in *state_dir*. A wrapper
+script can name another file in GALERA_LEASE_PROCESS_CONF. The file sets COMMAND and optionally LOG, in shell
+syntax. Only promote reads it. If the file is invalid or COMMAND does not exist, nothing starts, and the log
+names the file, line and cause.
 
-The command's output is appended to LOG. The default is _controller.log_ in *run_dir*, which grows in memory. If the command prints much,
-use /dev/null or a file that is rotated by copying and truncating. If the controller exits and no hook has stopped it, the sidecar logs the last
-line of that file.
+The command's output is appended to LOG. The default is _controller.log_ in *run_dir*, which grows in memory.
+If the command prints much, use /dev/null or a file that is rotated by copying and truncating. If the
+controller exits and no hook has stopped it, the sidecar logs the last line of that file.
 
 The first process of the command is its main process. If it is killed or exits with an error, the controller
 has died: the sidecar stops the remaining processes at once. Exit status 0 means that the command has
@@ -490,25 +551,29 @@ the controller runs until the last one ends. Prefer a command that stays in the 
 The hook calls the program _galera-lease-process_ in *libexec_dir*. If GALERA_LEASE_LIBEXECDIR does not lead
 to it, the hook searches above and beside its own file, then in the usual prefixes.
 
-The hook knows only what its own promote started. It does not see a controller that a unit, a cron job or a person started. Such a controller is
-neither stopped nor reported as *rogue*. If that can happen, write check, demote and fence hooks that find the program itself.
+The hook knows only what its own promote started. It does not see a controller that a unit, a cron job or a
+person started. Such a controller is neither stopped nor reported as *rogue*. If that can happen, write check,
+demote and fence hooks that find the program itself.
 
-*promote* (must be given)
-	Starts the controller. The processes that it leaves running are the controller. They are all killed if the hook fails or times out, or if the
-	sidecar exits before the hook does. After the hook has ended, the sidecar logs the controller's output as _controller-output_. It logs at
-	most 200 lines a minute, until it exits.
+*promote* (must be given without controller_unit or controller_command)
+	Starts the controller. The processes that it leaves running are the controller. They are all killed if
+	the hook fails or times out, or if the sidecar exits before the hook does. After the hook has ended,
+	the sidecar logs the controller's output as _controller-output_. It logs at most 200 lines a minute,
+	until it exits.
 
-*demote* (must be given)
+*demote* (must be given without controller_unit or controller_command)
 	Stops it gracefully. Also runs when the sidecar starts.
 
-*fence* (must be given)
+*fence* (must be given without controller_unit or controller_command)
 	Stops it by force. The guardian runs it, also when the sidecar is gone.
 
-*check* (must be given)
-	Reports the controller's real state by exit code. 0: it runs. 3: it is stopped and nothing is left. Any other code: it is unhealthy.
+*check* (must be given without controller_unit or controller_command)
+	Reports the controller's real state by exit code. 0: it runs. 3: it is stopped and nothing is left.
+	Any other code: it is unhealthy.
 
 *precheck* (default "")
-	Decides whether this host may lead. Exit code 0 means yes. Otherwise the first line of output gives the reason. A leader keeps leading.
+	Decides whether this host may lead. Exit code 0 means yes. Otherwise the first line of output gives
+	the reason. A leader keeps leading.
 
 *notify* (default "")
 	Is notified of role changes and alarms. Nothing waits for it.
@@ -517,8 +582,9 @@ neither stopped nor reported as *rogue*. If that can happen, write check, demote
 	Time for one notify hook, up to 1h.
 
 *health_url* (default "")
-	The leader polls this URL every *check_interval*. A status of 200 to 299 is healthy. Any other status, or no answer, is unhealthy. Results count
-	like checks, but separately. The sidecar follows no redirects, uses no proxies, and verifies TLS.
+	The leader polls this URL every *check_interval*. A status of 200 to 299 is healthy. Any other status,
+	or no answer, is unhealthy. Results count like checks, but separately. The sidecar follows no
+	redirects, uses no proxies, and verifies TLS.
 
 *health_text* (default "")
 	Text that the first 64 KB of the answer must contain.
@@ -530,37 +596,42 @@ neither stopped nor reported as *rogue*. If that can happen, write check, demote
 	CA certificates for *health_url*, as PEM. Empty: the system's CAs.
 
 *check_failures* (default 3; reload)
-	Unhealthy checks in a row, or answers of *health_url*, before the controller counts as failed, 1 to 100.
+	Unhealthy checks in a row, or answers of *health_url*, before the controller counts as failed, 1 to
+	100.
 
 *restarts* (default 3; reload)
-	Restarts in place before another host leads, 0 to 100. The first follows at once, the second after a second, each further one after five.
+	Restarts in place before another host leads, 0 to 100. The first follows at once, the second after a
+	second, each further one after five.
 
 *restart_window* (default "10m"; reload)
 	The count of restarts is reset after the controller has run this long, 1s to 168h.
 
-	Three crashes on any members, each within this time of the next, are a crash loop. *list*, *check* and the
-	metrics warn until this time has passed without a crash. After a failed start, the time is at least 18 ttl
-	plus *promote_budget*, because members back off.
+	Three crashes on any members, each within this time of the next, are a crash loop
+	(docs/monitoring.md).
 
 *stall_timeout* (default "1h"; reload)
-	How long the leader keeps leading while the cluster commits nothing, as in a schema change or under flow
-	control; at most 24h. After that the lease runs out. The leader must reach every node through
+	How long the leader keeps leading while the cluster commits nothing, as in a schema change or under
+	flow control; at most 24h. After that the lease runs out. The leader must reach every node through
 	*endpoints*. *galera-lease check* says whether it can.
 
-	During a stall, and up to one *ttl* after it, *promote_budget* and *start_timeout* pause, and unhealthy
-	results do not count. A unit's own TimeoutStartSec= does not pause.
+	During a stall, and up to one *ttl* after it, *promote_budget* and *start_timeout* pause, and
+	unhealthy results do not count. A unit's own TimeoutStartSec= does not pause.
 
 	0 turns this off. Set 0 on all hosts and reload before a downgrade.
 
 *start_timeout* (default "5m"; reload)
-	Time for a started controller to become healthy, 1s to 24h. It is healthy when *check* exits with 0 and *health_url*, if set, reports healthy.
-	Until then, unhealthy results do not count, and *galera-lease list*, _status_ and the history show _starting_. When the time runs out, the
-	controller is stopped and another host leads. It is not restarted in place, regardless of *restarts*. The sidecar does not wait for a controller
-	that has stopped (*check* exits with 3, or all its processes have exited). After a restart of the sidecar, unhealthy results count at once.
+	Time for a started controller to become healthy, 1s to 24h. It is healthy when *check* exits with 0
+	and *health_url*, if set, reports healthy. Until then, unhealthy results do not count, and
+	*galera-lease list*, _status_ and the history show _starting_. When the time runs out, the controller
+	is stopped and another host leads. It is not restarted in place, regardless of *restarts*. The sidecar
+	does not wait for a controller that has stopped (*check* exits with 3, or all its processes have
+	exited). After a restart of the sidecar, unhealthy results count at once.
 
-	If your controller starts in seconds, lower this value. Another host then takes over sooner after a failed start.
+	If your controller starts in seconds, lower this value. Another host then takes over sooner after a
+	failed start.
 
-Hooks and their controller do not inherit the sidecar's environment, not even HOME. They get PATH, LANG=C.UTF-8 and these variables:
+Hooks and their controller do not inherit the sidecar's environment, not even HOME. They get PATH,
+LANG=C.UTF-8 and these variables:
 
 [[ *Variable*
 :- *Meaning*
@@ -571,40 +642,45 @@ Hooks and their controller do not inherit the sidecar's environment, not even HO
 |  GALERA_LEASE_EPOCH, _NONCE
 :  the epoch of this start, for *guard* (*galera-lease-sql*(7)), and the holder's nonce
 |  GALERA_LEASE_ROLE, _REASON, _PREVIOUS
-:  the role, why, and who held the lease before
+:  the role, its reason, and the previous holder of the lease
 |  GALERA_LEASE_BUDGET_MS
-:  how long it may take; a part of a folder: what is left at its turn, or its share of that
+:  how long it may take; a part of a directory: what is left when it starts, or its share of that
 |  GALERA_LEASE_STATEDIR, _RUNDIR, _CGROUP
 :  *state_dir*, *run_dir*, and the cgroup that the controller lives in, if there is one
 |  GALERA_LEASE_LIBEXECDIR
 :  *libexec_dir*: the shipped hooks find their programs there
 |  GALERA_LEASE_MARKED
-:  check only, on a member that does not lead: the pids of all processes on this host that have GALERA_LEASE_CONTROLLER=1, this lease and this
-   member in their environment, with a blank between two. Empty: there is no such process. Not set: the sidecar has not searched, and the hook has to
+:  check only, on a member that does not lead: the pids of all processes on this host that have
+   GALERA_LEASE_CONTROLLER=1, this lease and this member in their environment, separated by spaces. Empty:
+   there is no such process. Not set: the sidecar has not searched, so the hook must
 |  GALERA_LEASE_UNIT, GALERA_LEASE_UNITS
-:  if *controller_unit* is given: its first unit, and all of them with blanks between
+:  if *controller_unit* is given: its first unit, and all of them, separated by spaces
 |  GALERA_LEASE_COMMAND
 :  promote only: *controller_command*, if it is given
 |  GALERA_LEASE_EVENT, _FROM, _ALARM
 :  notify only: "role" or the alarm, the role before, 1 for an alarm
 
-Roles are boot, follower, acquiring, promoting, leader, demoting and fenced. The reasons are those of *galera-lease-sql*(7); the guardian's fence and
-check get *ordered*, *deadline*, *sidecar-died* or *sigterm*, and a check that *galera-lease check --hooks* runs gets *doctor*.
+Roles are boot, follower, acquiring, promoting, leader, demoting and fenced. The reasons are those of
+*galera-lease-sql*(7); the guardian's fence and check get *ordered*, *deadline*, *sidecar-died* or *sigterm*,
+and a check that *galera-lease check --hooks* runs gets *doctor*.
 
 # FILES
 
 *files* (default ())
-	Controller files that should be the same on all hosts: at most 8 absolute paths, without ',' and ':'. A path may be a pattern (*glob*(7)) or a
-	folder. A folder means all its files except hidden ones. The limit is 1000 files of up to 1 MB each. The sidecar hashes them
-	every *check_interval*. It compares them with the leader's, or with the last leader's if there is none. A member whose files differ is marked
-	in *galera-lease list*, and ranks after the others. A missing file differs from an existing one.
+	Controller files that should be the same on all hosts: at most 8 absolute paths, without ',' and ':'.
+	A path may be a pattern (*glob*(7)) or a directory. A directory means all its files except hidden
+	ones. The limit is 1000 files of up to 1 MB each. The sidecar hashes them every *check_interval*. It
+	compares them with the leader's, or with the last leader's if there is none. A member whose files
+	differ is marked in *galera-lease list*, and ranks after the others. A missing file differs from an
+	existing one.
 
 *ignore_lines* (default ())
 	Lines that do not count: at most 16 extended regular expressions (*regex*(7)), like "^#".
 
 *require_match* (default false)
-	true: a member is not elected if its files differ or have not been compared yet. The last leader may be gone permanently while no member matches
-	it. Then there is no leader until the files match again, or you set this to false. A leader keeps leading.
+	true: a member is not elected if its files differ or have not been compared yet. The last leader may
+	be gone permanently while no member matches it. Then there is no leader until the files match again,
+	or you set this to false. A leader keeps leading.
 
 ```
 files = ("/etc/cmon.cnf", "/etc/cmon.d/*.cnf");
@@ -614,17 +690,21 @@ ignore_lines = ("^[[:space:]]*#", "^hostname=");
 # WEBHOOKS
 
 *webhooks* (default ())
-	HTTP endpoints that are notified of role changes and alarms: a list of at most 8 groups. Each receiver has its own queue of 32 notices. A full
-	queue drops the oldest. Nothing waits for a receiver. A group has these keys:
+	HTTP endpoints that are notified of role changes and alarms: a list of at most 8 groups. Each receiver
+	has its own queue of 32 notices. A full queue drops the oldest. Nothing waits for a receiver. A group
+	has these keys:
 
 [[ *Key*
 :- *Meaning*
 |  url
 :  where notices are posted to; http or https, with TLS verified. Proxies of the environment are not used
 |  secret_file
-:  the signing key, in a file as private as *password_file*; read at each delivery. Default: notices are not signed
+:  the signing key, in a file as private as *password_file*; read at each delivery. Default: notices are not
+   signed
 |  events
-:  ("role", "alarm") if not given; or by name: acquired, released, lost, stopped, unstopped, hold, unhold, rogue, regression, no-row, double, starting, started, start-timeout, not-adopted
+:  ("role", "alarm") if not given. Single events: acquired, released, lost, stopped, unstopped, hold, unhold,
+   rogue, regression, no-row, double, starting, started, start-timeout, not-adopted, stalled, stall-ended,
+   stall-timeout
 |  ca_file
 :  the only CA certificates to trust, as PEM. Default: the system's CAs
 |  timeout
@@ -633,54 +713,61 @@ ignore_lines = ("^[[:space:]]*#", "^hostname=");
 :  delivery attempts for one notice, 1 to 20; 5 if not given
 
 ```
-webhooks = ( { url = "https://alerts.example.net/cmon"; secret_file = "/etc/galera-lease/secret"; events = ("role", "alarm"); } );
+webhooks = ( { url = "https://alerts.example.net/cmon"; secret_file = "/etc/galera-lease/secret";
+               events = ("role", "alarm"); } );
 ```
 
-A notice is a POST of a JSON object: _version_ (1), _lease_, _member_, _event_ ("role" or another event), _from_
-and _role_, _reason_, _epoch_, _alarm_ (true: it needs an operator's attention), _number_ and _at_ (UTC). _number_ counts this webhook's notices
-since the sidecar started. A gap means a lost notice.
-The header X-Galera-Lease-Signature is "sha256=" and the HMAC-SHA256 of the body's bytes in hexadecimal.
+A notice is a POST of a JSON object: _version_ (1), _lease_, _member_, _event_ ("role" or another event),
+_from_ and _role_, _reason_, _epoch_, _alarm_ (true: it needs an operator's attention), _number_ and _at_
+(UTC). _number_ counts this webhook's notices since the sidecar started. A gap means a lost notice. The header
+X-Galera-Lease-Signature is "sha256=" and the HMAC-SHA256 of the body's bytes in hexadecimal.
 
-2xx is delivered. 408, 429, 5xx and no answer are tried again after 1s, 2s, 4s and so on, at most 1m; a receiver may get a notice twice.
-Any other answer is final; redirects are not followed. *galera-lease status* counts the outcomes.
+A notice is delivered if the status is 2xx. After 408, 429, 5xx or no answer it is retried after 1s, 2s, 4s
+and so on, at most 1m. So a receiver may get a notice twice. Any other answer is final; redirects are not
+followed. *galera-lease status* counts the outcomes.
 
-# WHERE THINGS ARE
+# THE HOST
 
 *state_dir* (default /var/lib/galera-lease/NAME)
-	The folder for state that survives a restart. Do not share it between hosts, and do not copy it.
+	The directory for state that survives a restart. Do not share it between hosts, and do not copy it.
 
 *run_dir* (default /run/galera-lease/NAME)
-	The folder for files that do not survive a reboot: the status for the command line, and the records that name the controller to stop. The sidecar
-	ignores files from another boot. Each configuration on a host needs its own folder. A second sidecar with the same one does not start.
+	The directory for files that do not survive a reboot: the status for the command line, and the records
+	that name the controller to stop. The sidecar ignores files from another boot. Each configuration on a
+	host needs its own directory. A second sidecar with the same one does not start.
 
 *libexec_dir* (default as installed)
-	Where the guardian and the launcher are.
+	The directory of the guardian, the launcher and the shipped hooks.
 
 *watchdog* (default "off")
-	The kernel's watchdog resets this host if its controller cannot be stopped before the lease ends. This happens when sidecar and guardian are
-	both killed or hang, or when the kernel does not let the controller exit. "automatic": use a watchdog if there is one; otherwise the log
-	and *check* warn. "required": this member leads only with a watchdog, and steps down when the device is lost.
+	The kernel's watchdog resets this host if its controller cannot be stopped before the lease ends. This
+	happens when sidecar and guardian are both killed or hang, or when the kernel does not let the
+	controller exit. "automatic": use a watchdog if there is one; otherwise the log and *check* warn.
+	"required": this member leads only with a watchdog, and steps down when the device is lost.
 
 	The guardian starts the device before each start of the controller, and stops it when the stop is
-	confirmed. If a fence fails, the reset comes between *margin* and 0.1s before the end of the lease. If the
-	guardian is dead or frozen, the reset can come earlier: at most 60s after the last feeding, also in a
-	hold.
+	confirmed. If a fence fails, the reset comes between *margin* and 0.1s before the end of the lease. If
+	the guardian is dead or frozen, the reset can come earlier: at most 60s after the last feeding, also
+	in a hold.
 
-	A device counts only if its reset is known to come in time. With a shortest time-out of _T_, most devices
-	need a *margin* of _T_ + 300ms, and 2 _T_ + 300ms must fit into *ttl* less 1 % and *renew*. So *margin* is
-	at least 1.3s. iTCO_wdt and wdat_wdt may reset the host only at the second expiry. They need 3 _T_ + 300ms
-	and 4 _T_ + 300ms. For iTCO_wdt, _T_ counts as 5s: set _margin = "15300ms"_ and _ttl = "46s"_.
-	ipmi_watchdog is not used, because the kernel must describe the device in _/sys/class/watchdog_.
+	A device counts only if its reset is known to come in time. With a shortest timeout of _T_, most
+	devices need a *margin* of _T_ + 300ms, and 2 _T_ + 300ms must fit into *ttl* less 1 % and *renew*. So
+	*margin* is at least 1.3s. iTCO_wdt and wdat_wdt may reset the host only at the second expiry. They
+	need 3 _T_ + 300ms and 4 _T_ + 300ms. For iTCO_wdt, _T_ counts as 5s. docs/watchdog.md has the
+	resulting times for each driver. ipmi_watchdog is not used, because the kernel must describe the
+	device in _/sys/class/watchdog_.
 
-	A device is not used either if it cannot be stopped again (nowayout), if another program has it (systemd's
-	_RuntimeWatchdogSec_, sbd, the sidecar of another lease), or if it stops when its program is killed. The
-	log, *status*, *check* and the metric _watchdog_fault_ say so. *status*, *check* and *run \--check-config*
-	name the times or the driver that would fit. The last two read sysfs, and need no sidecar. Two faults show
-	only when the device is opened for a start: a shortest time-out that sysfs hides, and a device that stops
-	with its program. A device that failed while it was open is tried again after a restart of the sidecar.
+	A device is not used either if it cannot be stopped again (nowayout), if another program has it
+	(systemd's _RuntimeWatchdogSec_, sbd, the sidecar of another lease), or if it stops when its program
+	is killed. The log, *status*, *check* and the metric _watchdog_fault_ say so. *status*, *check* and
+	*run \--check-config* name the times or the driver that would fit. The last two read sysfs, and need
+	no sidecar. Two faults show only when the device is opened for a start: a shortest timeout that sysfs
+	hides, and a device that stops with its program. A device that failed while it was open is tried again
+	after a restart of the sidecar.
 
 	softdog fits the default times, but needs a kernel that still runs its timers. Do not set its
-	_soft_noboot_ or _soft_reboot_cmd_. To use it in place of iTCO_wdt, type this while the member follows:
+	_soft_noboot_ or _soft_reboot_cmd_. To use it in place of iTCO_wdt, type this while the member
+	follows:
 
 	```
 	echo blacklist iTCO_wdt >/etc/modprobe.d/watchdog.conf
@@ -688,18 +775,21 @@ Any other answer is final; redirects are not followed. *galera-lease status* cou
 	modprobe -r iTCO_wdt && modprobe softdog
 	```
 
-	If the old driver cannot be unloaded, reboot. Where softdog is blacklisted, systemd does not load it at
-	boot: run _modprobe softdog_ from a unit.
+	If the old driver cannot be unloaded, reboot. Where softdog is blacklisted, systemd does not load it
+	at boot: run _modprobe softdog_ from a unit.
 
 	A pretimeout, such as that of hpwdt, is off while the guardian has the device, and is then restored.
 
-	A hypervisor that pauses a guest also pauses its watchdog. A guardian that is paused for seconds, as in a debugger, causes a reset.
+	A hypervisor that pauses a guest also pauses its watchdog. A guardian that is paused for seconds, as
+	in a debugger, causes a reset.
 
 *watchdog_device* (default "/dev/watchdog")
 	The path of the watchdog device.
 
 *cgroup* (default "auto")
-	"auto": cgroup v2 where it is writable, else sessions; "off": never.
+	"auto": the hooks and the controller that they start get their own cgroups, if cgroup v2 is writable.
+	"off": they get none. In both cases the supervisors track and kill the controller, and each hook has
+	its own session.
 
 *log_level* (default "info"; reload)
 	"error", "warning", "info" or "debug".
@@ -712,10 +802,7 @@ endpoints = ("unix:/run/mysqld/mysqld.sock", "10.0.0.2:3306", "10.0.0.3:3306");
 user = "galera_lease";
 password_file = "/etc/galera-lease/password";
 tls_ca = "/etc/galera-lease/ca.pem";
-promote = "/usr/local/libexec/galera-lease/hooks/process";
-demote = "/usr/local/libexec/galera-lease/hooks/process";
-fence = "/usr/local/libexec/galera-lease/hooks/process";
-check = "/usr/local/libexec/galera-lease/hooks/process";
+controller_unit = "cmon.service";
 ```
 
 # SEE ALSO
