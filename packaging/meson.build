@@ -1,3 +1,4 @@
-custom_target('galera-lease.conf.sample', input: 'galera-lease.conf.sample', output: 'galera-lease.conf.sample',
+custom_target('galera-lease.conf.sample', input: 'galera-lease.conf.sample',
+  output: 'galera-lease.conf.sample',
   command: [find_program('as-installed'), '@INPUT@', pkglibexecdir],
   capture: true, install: true, install_dir: pkgdatadir)

@@ -1,4 +1,4 @@
-# Alerts for galera-lease. Copy this file to the folder of your rule_files, and have Prometheus ask every sidecar (its http_listen):
+# Alerts for galera-lease. Add this file to your rule_files, and scrape the http_listen of every sidecar:
 #
 #   scrape_configs:
 #   - job_name: galera-lease          # the rules use this name
@@ -6,10 +6,10 @@
 #     static_configs:
 #     - targets: ["node1:8008", "node2:8008", "node3:8008"]
 #
-# One Prometheus for several database clusters, each with a lease of the same name: give the targets a label "cluster", and write
+# If several database clusters have a lease of the same name, give the targets a label "cluster", and write
 # "lease, cluster" where the rules have "lease" after by or on.
 #
-# critical: wake somebody. warning: look at it today. info: good to know.
+# critical: act now. warning: act today. info: not urgent.
 groups:
 - name: galera-lease
   rules:
@@ -22,8 +22,9 @@ groups:
     annotations:
       summary: "{{ $value }} members lead {{ $labels.lease }} at the same time"
       action: >-
-        Run "galera-lease list --lease {{ $labels.lease }}" on each host that says it leads. If the answers differ, the database was bootstrapped twice: decide which
-        half is the right one, and on the hosts of the other one run "systemctl stop galera-lease@{{ $labels.lease }}".
+        Run "galera-lease list --lease {{ $labels.lease }}" on each host that says it leads. If the answers
+        differ, the database was bootstrapped twice: decide which half is the right one, and on the hosts of
+        the other one run "systemctl stop galera-lease@{{ $labels.lease }}".
   - alert: GaleraLeaseNoLeader
     expr: sum by (lease) (galera_lease_leader) == 0 unless max by (lease) (galera_lease_stopped) == 1
     for: 2m
@@ -31,15 +32,17 @@ groups:
     annotations:
       summary: "No member leads {{ $labels.lease }}: its controller runs nowhere"
       action: >-
-        Run "galera-lease check --lease {{ $labels.lease }}" on any host: it says what is wrong and what to do. "galera-lease list --lease {{ $labels.lease }}" has each member's reason. If the
-        alert GaleraLeaseMemberDown names a host that still runs, the leader may be there.
+        Run "galera-lease check --lease {{ $labels.lease }}" on any host: it says what is wrong and what to
+        do. "galera-lease list --lease {{ $labels.lease }}" has each member's reason. If the alert
+        GaleraLeaseMemberDown names a host that still runs, the leader may be there.
   - alert: GaleraLeaseNoMetrics
     expr: absent(galera_lease_build_info)
     for: 2m
     labels: {severity: critical}
     annotations:
       summary: "Prometheus reaches no sidecar at all: nobody knows who leads"
-      action: Look whether the hosts are up, and whether http_listen and the targets in scrape_configs are the same.
+      action: >-
+        Check that the hosts are up, and that http_listen and the targets in scrape_configs are the same.
   - alert: GaleraLeaseControllerNotStopped
     expr: galera_lease_unstopped == 1
     for: 30s
@@ -47,8 +50,9 @@ groups:
     annotations:
       summary: "The controller of {{ $labels.lease }} on {{ $labels.instance }} must be stopped, and is not"
       action: >-
-        The lease is kept by force, so that no other host starts a second controller; if the database fails now, two may run. Stop the controller by hand, at once. Then
-        mend the hooks: the log of that host has event=fence-unconfirmed.
+        The member keeps the lease, so that no other host starts a second controller. If the database fails
+        now, two may run. Stop the controller by hand, at once. Then fix the hooks: the log of that host has
+        event=fence-unconfirmed.
 
   # ---- what has happened
   - alert: GaleraLeaseCommitsLost
@@ -57,20 +61,24 @@ groups:
     annotations:
       summary: "The database has lost commits: the epoch of {{ $labels.lease }} went back"
       action: >-
-        Find the crash, the restore or the bootstrap from an old node, and what the controller has lost with it: galera-lease(1), MAINTENANCE. Then run
-        "galera-lease alarm ack --lease {{ $labels.lease }}".
+        Find the crash, the restore or the bootstrap from an old node, and what the controller has lost with
+        it: galera-lease(1), MAINTENANCE. Then run "galera-lease alarm ack --lease {{ $labels.lease }}".
   - alert: GaleraLeaseAlarm
     expr: sum by (lease, alarm) (increase(galera_lease_alarms_total{alarm!="regression"}[1h])) > 0
     labels: {severity: critical}
     annotations:
       summary: "Alarm {{ $labels.alarm }} of {{ $labels.lease }}"
-      action: Run "galera-lease history --lease {{ $labels.lease }}". galera-lease-sql(7), EVENTS AND ALARMS, says what to do about {{ $labels.alarm }}. Then run "galera-lease alarm ack --lease {{ $labels.lease }}".
+      action: >-
+        Run "galera-lease history --lease {{ $labels.lease }}". galera-lease-sql(7), EVENTS AND ALARMS, says
+        what to do about {{ $labels.alarm }}. Then run "galera-lease alarm ack --lease {{ $labels.lease }}".
   - alert: GaleraLeaseFenced
     expr: increase(galera_lease_guardian_fences_total[15m]) > 0
     labels: {severity: warning}
     annotations:
-      summary: "The guardian on {{ $labels.instance }} has stopped the controller of {{ $labels.lease }} by force"
-      action: Run "galera-lease history --lease {{ $labels.lease }}" for the reason, then look into the log of that host.
+      summary: >-
+        The guardian on {{ $labels.instance }} has stopped the controller of {{ $labels.lease }} by force
+      action: >-
+        Run "galera-lease history --lease {{ $labels.lease }}" for the reason, then read the log of that host.
   - alert: GaleraLeaseHookFails
     expr: >-
       increase(galera_lease_hook_failures_total[15m]) > 2
@@ -78,7 +86,8 @@ groups:
         and on (lease) max_over_time(galera_lease_write_stall_leader_info[16m]))
     labels: {severity: warning}
     annotations:
-      summary: "The {{ $labels.hook }} hook of {{ $labels.lease }} fails again and again on {{ $labels.instance }}"
+      summary: >-
+        The {{ $labels.hook }} hook of {{ $labels.lease }} fails again and again on {{ $labels.instance }}
       action: Its output is in the log of that host, with event=hook-output.
 
   # ---- would a failover work?
@@ -98,15 +107,18 @@ groups:
     annotations:
       summary: "The sidecar on {{ $labels.instance }} does not answer"
       action: >-
-        Look whether the host is up, then run "systemctl status 'galera-lease@*'" there. If it led, its log says whether the guardian has stopped the
-        controller.
+        Check that the host is up, then run "systemctl status 'galera-lease@*'" there. If it led, its log says
+        whether the guardian has stopped the controller.
   - alert: GaleraLeaseUnhealthy
     expr: galera_lease_healthy == 0
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "The sidecar of {{ $labels.lease }} on {{ $labels.instance }} is not well, and cannot take over"
-      action: Open /health there for the reason, or run "galera-lease check --lease {{ $labels.lease }}" on that host.
+      summary: >-
+        The sidecar of {{ $labels.lease }} on {{ $labels.instance }} is not well, and cannot take over
+      action: >-
+        Open /health there for the reason, or run "galera-lease check --lease {{ $labels.lease }}" on that
+        host.
   - alert: GaleraLeaseWatchdogFault
     expr: galera_lease_watchdog_fault == 1
     for: 2m
@@ -122,7 +134,9 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.lease }} has been on hold for an hour: there is no failover"
-      action: Run "galera-lease list --lease {{ $labels.lease }}" to see who asked for it and why, and "galera-lease unhold --lease {{ $labels.lease }}" if the maintenance is over.
+      action: >-
+        Run "galera-lease list --lease {{ $labels.lease }}" to see who asked for it and why, and "galera-lease
+        unhold --lease {{ $labels.lease }}" if the maintenance is over.
   - alert: GaleraLeaseStoppedForLong
     expr: max by (lease) (galera_lease_stopped) == 1
     for: 1h
@@ -130,8 +144,8 @@ groups:
     annotations:
       summary: "{{ $labels.lease }} has been stopped for an hour: its controller runs nowhere"
       action: >-
-        Run "galera-lease list --lease {{ $labels.lease }}" to see who stopped it and why, and
-        "galera-lease start --lease {{ $labels.lease }}" if the maintenance is over.
+        Run "galera-lease list --lease {{ $labels.lease }}" to see who stopped it and why, and "galera-lease
+        start --lease {{ $labels.lease }}" if the maintenance is over.
   - alert: GaleraLeaseFilesDiffer
     expr: galera_lease_drifted == 1
     for: 1h
@@ -155,8 +169,8 @@ groups:
     annotations:
       summary: "Writes are stalled; {{ $labels.leader }} keeps leading {{ $labels.lease }}"
       action: >-
-        There is no failover until the stall ends. If no schema change or backup is planned, run
-        SHOW PROCESSLIST on every database node.
+        There is no failover until the stall ends. If no schema change or backup is planned, run SHOW
+        PROCESSLIST on every database node.
   - alert: GaleraLeaseStallTimeoutNear
     expr: >-
       galera_lease_write_stall_seconds > 0.75 * galera_lease_stall_timeout_seconds
@@ -173,7 +187,7 @@ groups:
       summary: "A long schema change would stop the controller of {{ $labels.lease }}"
       action: Run "galera-lease check --lease {{ $labels.lease }}" on {{ $labels.instance }} for the remedy.
 
-  # ---- what safety rests on
+  # ---- conditions of safety
   - alert: GaleraLeaseClock
     expr: >-
       abs(deriv(galera_lease_clock_seconds[30m]) - 1) > 0.005
@@ -184,21 +198,27 @@ groups:
     annotations:
       summary: "The clock of {{ $labels.instance }} is {{ $value | humanizePercentage }} too fast or too slow"
       action: >-
-        At 1 % two controllers may run. If several hosts have this alert, look at the clock of the Prometheus host first. Else move the lease away
-        ("galera-lease step-down --lease {{ $labels.lease }}"), stop that sidecar, and mend the clock source of the machine.
+        At 1 % two controllers may run. If several hosts have this alert, check the clock of the Prometheus
+        host first. Else move the lease away ("galera-lease step-down --lease {{ $labels.lease }}"), stop that
+        sidecar, and fix the clock source of the machine.
   - alert: GaleraLeaseGuardianDown
     expr: galera_lease_guardian_up == 0
     for: 30s
     labels: {severity: critical}
     annotations:
-      summary: "The guardian of {{ $labels.lease }} does not run on {{ $labels.instance }}: this member cannot lead"
-      action: The log of that host says why it cannot be started. Often galera-lease has to be installed again there.
+      summary: >-
+        The guardian of {{ $labels.lease }} does not run on {{ $labels.instance }}: this member cannot lead
+      action: >-
+        The log of that host says why it cannot be started. Often galera-lease has to be installed again
+        there.
   - alert: GaleraLeaseGuardianRestarts
     expr: increase(galera_lease_guardian_restarts_total[15m]) > 2
     labels: {severity: warning}
     annotations:
       summary: "The guardian of {{ $labels.lease }} on {{ $labels.instance }} dies again and again"
-      action: Find out who kills it (the log of the kernel names the OOM killer). It stops the controller when the sidecar cannot.
+      action: >-
+        Find out what kills it (the kernel log names the OOM killer). It stops the controller when the sidecar
+        cannot.
 
   # ---- controller, database, and the rest
   - alert: GaleraLeaseControllerUnhealthy
@@ -206,8 +226,11 @@ groups:
     for: 2m
     labels: {severity: warning}
     annotations:
-      summary: "The controller of {{ $labels.lease }} on {{ $labels.instance }} does not answer well at its health_url"
-      action: It is started again, then another member takes over. If it only needs longer to start, raise start_timeout.
+      summary: >-
+        The controller of {{ $labels.lease }} on {{ $labels.instance }} does not answer well at its health_url
+      action: >-
+        It is started again, then another member takes over. If it only needs longer to start, raise
+        start_timeout.
   - alert: GaleraLeaseCrashLoop
     expr: max by (lease) (galera_lease_crash_loop) == 1
     labels: {severity: warning}
@@ -223,8 +246,11 @@ groups:
       unless on (lease) increase(galera_lease_write_stalls_total[11m]) > 0
     labels: {severity: warning}
     annotations:
-      summary: "The database often fails to confirm the lease {{ $labels.lease }} held on {{ $labels.instance }}"
-      action: If it stays silent for longer, the controller is stopped. Look at the load and the flow control of the Galera nodes, and run "galera-lease check --lease {{ $labels.lease }}".
+      summary: >-
+        The database often fails to confirm the lease {{ $labels.lease }} held on {{ $labels.instance }}
+      action: >-
+        If it stays silent for longer, the controller is stopped. Check the load and the flow control of the
+        Galera nodes, and run "galera-lease check --lease {{ $labels.lease }}".
   - alert: GaleraLeaseNoticesLost
     expr: increase(galera_lease_notices_total{outcome=~"failed|dropped"}[15m]) > 0
     labels: {severity: warning}
@@ -237,7 +263,8 @@ groups:
     labels: {severity: info}
     annotations:
       summary: "Another build of galera-lease was installed on {{ $labels.instance }}; the old one still runs"
-      action: Start the sidecar again, the leader last, after "galera-lease step-down --lease {{ $labels.lease }}".
+      action: >-
+        Start the sidecar again, the leader last, after "galera-lease step-down --lease {{ $labels.lease }}".
   - alert: GaleraLeaseVersionsDiffer
     expr: count by (lease) (count by (lease, version) (galera_lease_build_info)) > 1
     for: 1d
