@@ -2,7 +2,7 @@
  * Exports a failing run as a scenario of one member: the events that its core got since the sidecar last
  * started.
  *
- * Polls, ticks and renewals are dropped if the member's story (roles, hooks, claims, messages) stays the same
+ * Polls, ticks and renewals are dropped if the important commands (roles, hooks, claims, notes) stay the same
  * without them. Statements and hooks are then renumbered, so the scenario runs without edits.
  */
 #include "scenario_export.h"
@@ -80,7 +80,7 @@ static void mix(uint64_t *digest, uint64_t value)
     *digest ^= *digest >> 29;
 }
 
-/* Adds the command to the digest if it is part of the story. */
+/* Adds the command to the digest if it is important. */
 static void digest_command(uint64_t *digest, const struct lease_command *c)
 {
     bool renewal = c->type == LEASE_COMMAND_WRITE && c->write.kind == LEASE_WRITE_RENEW;
@@ -142,7 +142,7 @@ static void print_event(const struct lease_event *e)
         printf("event %s\n", text);
 }
 
-/* Plays the remaining events once. Returns the digest of the story. */
+/* Plays the remaining events once. Returns the digest of the important commands. */
 static uint64_t play(unsigned host, bool original, bool print)
 {
     static struct lease lease;

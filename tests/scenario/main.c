@@ -7,11 +7,10 @@
  * role change. --coverage writes all role changes, for tests/coverage.
  */
 #include <errno.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "play.h"
+#include "verb.h"
 
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
 {
@@ -33,45 +32,6 @@ static char *read_file(const char *path)
     return text;
 }
 
-static void print_difference(const char *path, const char *expected, const char *actual);
-
-/*
- * Returns the script with its current output. Ends the program if a line cannot be played. Then either the
- * script is wrong, or the core diverged earlier; that difference is printed.
- */
-static char *play_file(const char *path, const char *expected, char *script)
-{
-    static struct play play;
-    char *text = NULL, *save = NULL;
-    const char *what = NULL;
-    size_t size = 0;
-    unsigned number = 0;
-    FILE *out = open_memstream(&text, &size);
-
-    play_init(&play, out);
-    for (char *line = script, *next; line && *line; line = next) {
-        next = strchr(line, '\n');
-        if (next)
-            *next++ = '\0';
-        number++;
-        if (strncmp(line, "  ", 2) == 0)
-            continue; /* the output of an earlier run */
-        fprintf(out, "%s\n", line);
-        if (line[0] == '#' || line[0] == '\0')
-            continue;
-        if (play_line(&play, line, &what) < 0) {
-            fclose(out);
-            if (strncmp(expected, text, strlen(text) - strlen(line) - 1) != 0)
-                print_difference(path, expected, text);
-            fprintf(stderr, "%s:%u: %s: %s\n", path, number, line, what);
-            exit(2);
-        }
-    }
-    (void)save;
-    fclose(out);
-    return text;
-}
-
 /* Prints the first line that differs. */
 static void print_difference(const char *path, const char *expected, const char *actual)
 {
@@ -88,6 +48,42 @@ static void print_difference(const char *path, const char *expected, const char 
             actual + begin);
     fprintf(stderr, "  if that is right: %s --rewrite %s, and review the diff\n", program_invocation_name,
             path);
+}
+
+/*
+ * Returns the script with its current output. Ends the program if a line cannot be played. Then either the
+ * script is wrong, or the core diverged earlier; that difference is printed.
+ */
+static char *play_file(const char *path, const char *expected, char *script)
+{
+    static struct play play;
+    char *text = NULL;
+    const char *error = NULL;
+    size_t size = 0;
+    unsigned number = 0;
+    FILE *out = open_memstream(&text, &size);
+
+    play_init(&play, out);
+    for (char *line = script, *next; line && *line; line = next) {
+        next = strchr(line, '\n');
+        if (next)
+            *next++ = '\0';
+        number++;
+        if (strncmp(line, "  ", 2) == 0)
+            continue; /* the output of an earlier run */
+        fprintf(out, "%s\n", line);
+        if (line[0] == '#' || line[0] == '\0')
+            continue;
+        if (verb_play_line(&play, line, &error) < 0) {
+            fclose(out);
+            if (strncmp(expected, text, strlen(text) - strlen(line) - 1) != 0)
+                print_difference(path, expected, text);
+            fprintf(stderr, "%s:%u: %s: %s\n", path, number, line, error);
+            exit(2);
+        }
+    }
+    fclose(out);
+    return text;
 }
 
 static bool check_file(const char *path, bool rewrite)
@@ -107,7 +103,7 @@ static bool check_file(const char *path, bool rewrite)
     } else if (!same) {
         print_difference(path, expected, actual);
     } else {
-        printf("ok   scenario %s\n", basename(script = (free(script), strdup(path))));
+        printf("ok   scenario %s\n", basename(path));
     }
     free(expected);
     free(script);

@@ -1,7 +1,6 @@
 #pragma once
 /*
- * One member of one lease, played from a script: the pure core, a database row, and a controller that do what
- * the lines say. README.md lists the verbs.
+ * One scripted member: the core, a database row and a controller. README.md lists the verbs.
  */
 #include <stdbool.h>
 #include <stdio.h>
@@ -39,5 +38,20 @@ extern struct role_coverage play_coverage;
 
 void play_init(struct play *play, FILE *out);
 
-/* Plays one line and prints its output, indented by two spaces. Returns 0, or -EINVAL with *@ret_error. */
-int play_line(struct play *play, const char *line, const char **ret_error);
+/* Gives the core an event at the current time, with a counter as entropy. */
+void play_feed(struct play *play, struct lease_event *event);
+void play_print_commands(struct play *play, const struct lease_commands *commands);
+/* Prints the summary line about the role, if it has changed. */
+void play_print_summary(struct play *play);
+
+/* Applies the pending write, without answering it. */
+void play_apply(struct play *play);
+/* Answers the read or write that is pending, from the row. */
+void play_answer(struct play *play, enum lease_result answer, bool non_primary);
+/* Ends the running hook. */
+void play_end_hook(struct play *play, enum lease_hook_result result);
+/*
+ * Advances the time, wakes the core when due, and answers automatically. Returns -ELOOP if the core keeps
+ * asking for wake-ups while no time passes.
+ */
+int play_run(struct play *play, uint64_t length_ns, uint64_t slow_ns);

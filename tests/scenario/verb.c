@@ -1,14 +1,13 @@
-/* The verbs that make something happen, and the table of all. */
+/* The verbs that send events to the core, and the table of all verbs. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "step.h"
 #include "util/parse.h"
 #include "verb.h"
 
-static int verb_answer(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_answer(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const answers[] = {"row",     "mismatch",    "no-row", "refused",
                                           "unknown", "non-primary", "denied", NULL};
@@ -16,9 +15,10 @@ static int verb_answer(struct play *p, char *words[], unsigned count, const char
     bool applied = count == 2 && strcmp(words[1], "applied") == 0;
 
     if (a < 0 || (count > 1 && !applied))
-        return verb_error("row, mismatch, no-row, refused, unknown [applied], non-primary or denied", what);
+        return verb_error("row, mismatch, no-row, refused, unknown [applied], non-primary or denied",
+                          ret_error);
     if (p->lease.op.id == 0)
-        return verb_error("no statement is under way", what);
+        return verb_error("no statement is pending", ret_error);
     if (applied)
         play_apply(p); /* applied, but the answer was lost */
     if (a == 6)
@@ -29,39 +29,39 @@ static int verb_answer(struct play *p, char *words[], unsigned count, const char
     return 0;
 }
 
-static int verb_hook(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_hook(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const results[] = {"done", "stopped", "failed", NULL};
     int result = count == 1 ? verb_choose(words[0], results) : -1;
 
     if (result < 0)
-        return verb_error("done, stopped or failed", what);
+        return verb_error("done, stopped or failed", ret_error);
     if (p->lease.hook.id == 0)
-        return verb_error("no hook runs", what);
+        return verb_error("no hook runs", ret_error);
     play_end_hook(p, (enum lease_hook_result)result);
     return 0;
 }
 
-static int verb_saved(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_saved(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const results[] = {"failed", "ok", NULL};
     int ok = count == 1 ? verb_choose(words[0], results) : -1;
     struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = p->lease.save.id, .ok = ok == 1}};
 
     if (ok < 0 || p->lease.save.id == 0)
-        return verb_error(ok < 0 ? "ok or failed" : "nothing is being saved", what);
+        return verb_error(ok < 0 ? "ok or failed" : "nothing is being saved", ret_error);
     play_feed(p, &e);
     return 0;
 }
 
-static int verb_guardian(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_guardian(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const news[] = {"up", "down", "fencing", "stopped", NULL};
     int n = count == 1 ? verb_choose(words[0], news) : -1;
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.epoch = p->lease.guardian.epoch}};
 
     if (n < 0)
-        return verb_error("up, down, fencing or stopped", what);
+        return verb_error("up, down, fencing or stopped", ret_error);
     e.guardian.kind = (enum lease_guardian_event)n;
     if (e.guardian.kind == LEASE_GUARDIAN_STOPPED)
         p->controller_runs = false;
@@ -73,7 +73,7 @@ static int verb_guardian(struct play *p, char *words[], unsigned count, const ch
  * NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]. Only the named members send a heartbeat. A row with our name
  * is ours if it has :drifted or :matches; otherwise it belongs to another sidecar with that name.
  */
-static int verb_members(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_members(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS};
 
@@ -90,13 +90,13 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
         if (has_files_state)
             *files = '\0';
         if (sscanf(words[i], "%63[^:]:%u:%llu", m.name, &m.priority, &epoch) < 2)
-            return verb_error("NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]", what);
+            return verb_error("NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]", ret_error);
         if (has_files_state && strcmp(m.name, p->config.member) == 0)
             m.incarnation = p->config.incarnation;
         while (k < p->member_count && strcmp(p->members[k].name, m.name) != 0)
             k++;
         if (k == LEASE_MEMBERS_MAX)
-            return verb_error("too many members", what);
+            return verb_error("too many members", ret_error);
         m.heartbeat = k < p->member_count ? p->members[k].heartbeat + 1 : 1;
         m.epoch_seen = epoch;
         p->members[k] = m;
@@ -109,7 +109,7 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
     return 0;
 }
 
-static int verb_request(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_request(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const kinds[] = {"step-down", "switchover", "hold", "unhold", NULL};
     int kind = count > 0 ? verb_choose(words[0], kinds) : -1;
@@ -117,32 +117,32 @@ static int verb_request(struct play *p, char *words[], unsigned count, const cha
                             .request = {.id = 1, .reason = LEASE_REASON_STEP_DOWN}};
 
     if (kind < 0 || count != (kind == 1 || kind == 2 ? 2 : 1))
-        return verb_error("step-down, switchover MEMBER, hold TIME or unhold", what);
+        return verb_error("step-down, switchover MEMBER, hold TIME or unhold", ret_error);
     if (kind == 1) {
         e.request.reason = LEASE_REASON_SWITCHOVER;
         snprintf(e.request.target, sizeof e.request.target, "%s", words[1]);
     }
     if (kind == 2 && parse_duration_ns(words[1], &e.request.hold_ns) < 0)
-        return verb_error("how long?", what);
+        return verb_error("hold needs a time", ret_error);
     if (kind >= 2)
         e.request.kind = kind == 2 ? LEASE_REQUEST_HOLD : LEASE_REQUEST_UNHOLD;
     play_feed(p, &e);
     return 0;
 }
 
-static int verb_precheck(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_precheck(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const values[] = {"no", "yes", NULL};
     int n = count == 1 ? verb_choose(words[0], values) : -1;
     struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = n == 1}};
 
     if (n < 0)
-        return verb_error("yes or no", what);
+        return verb_error("yes or no", ret_error);
     play_feed(p, &e);
     return 0;
 }
 
-static int verb_settings(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_settings(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static struct trace_event t;
     struct lease_config *c = &p->lease.config;
@@ -155,15 +155,15 @@ static int verb_settings(struct play *p, char *words[], unsigned count, const ch
                                                 .start_timeout_ns = c->start_timeout_ns,
                                                 .stop_timeout_ns = c->stop_timeout_ns,
                                                 .stall_timeout_ns = c->stall_timeout_ns}};
-    int r = verb_parse_over(&t, "settings", words, count, what);
+    int r = verb_parse_over(&t, "settings", words, count, ret_error);
 
     if (r == 0)
         play_feed(p, &t.event);
     return r;
 }
 
-/* no [EPOCH]: about an earlier start than the one that leads. */
-static int verb_health(struct play *p, char *words[], unsigned count, const char **what)
+/* yes|no [EPOCH]. With EPOCH, the answer belongs to that start instead of the current one. */
+static int verb_health(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const values[] = {"no", "yes", NULL};
     int n = count == 1 || count == 2 ? verb_choose(words[0], values) : -1;
@@ -171,60 +171,61 @@ static int verb_health(struct play *p, char *words[], unsigned count, const char
                             .health = {.epoch = p->lease.own.epoch, .healthy = n == 1}};
 
     if (n < 0 || (count == 2 && parse_u64(words[1], &e.health.epoch) < 0))
-        return verb_error("yes or no, and of which epoch", what);
+        return verb_error("yes or no, and optionally an epoch", ret_error);
     play_feed(p, &e);
     return 0;
 }
 
-static int verb_ended(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_ended(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static struct trace_event t;
-    int r = verb_parse("ended", words, count, &t, what);
+    int r = verb_parse("ended", words, count, &t, ret_error);
 
     if (r == 0)
         play_feed(p, &t.event);
     return r;
 }
 
-static int verb_stop(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_stop(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     struct lease_event e = {.type = LEASE_EVENT_STOP};
 
     (void)words;
     if (count != 0)
-        return verb_error("stop stands alone", what);
+        return verb_error("stop takes no arguments", ret_error);
     play_feed(p, &e);
     return 0;
 }
 
-static int verb_run(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_run(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     uint64_t fast, slow;
 
     if (verb_times(words, count, &fast, &slow) < 0)
-        return verb_error("run TIME [slow=TIME]", what);
+        return verb_error("run TIME [slow=TIME]", ret_error);
     return play_run(p, fast, slow) < 0
-               ? verb_error("the core asks to be woken again and again without time going on", what)
+               ? verb_error("the core keeps asking for wake-ups while no time passes", ret_error)
                : 0;
 }
 
-static int verb_tick(struct play *p, char *words[], unsigned count, const char **what)
+static int verb_tick(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     struct lease_event e = {.type = LEASE_EVENT_TICK};
 
     (void)words;
     if (count != 0)
-        return verb_error("tick stands alone", what);
+        return verb_error("tick takes no arguments", ret_error);
     play_feed(p, &e);
     return 0;
 }
 
-/* A line of a trace as it stands: from a failing run of another driver. Its times are absolute. */
-static int verb_event(struct play *p, char *words[], unsigned count, const char **what)
+/* A line of a trace, as a failing simulator run prints it. Its times are absolute. */
+static int verb_event(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static struct trace_event t;
     struct lease_commands commands;
-    int r = count > 0 ? verb_parse(words[0], words + 1, count - 1, &t, what) : verb_error("event LINE", what);
+    int r = count > 0 ? verb_parse(words[0], words + 1, count - 1, &t, ret_error)
+                      : verb_error("event LINE", ret_error);
 
     if (r < 0)
         return r;
@@ -244,41 +245,55 @@ static const struct {
     int (*play)(struct play *p, char *words[], unsigned count, const char **ret_error);
     bool early; /* it may come before start */
 } verbs[] = {
-    {"config", verb_config, true},  {"start", verb_start, true},        {"row", verb_row, true},
-    {"server", verb_server, true},  {"node", verb_node, true},          {"controller", verb_controller, true},
-    {"hooks", verb_hooks, true},    {"answer", verb_answer, false},     {"hook", verb_hook, false},
-    {"saved", verb_saved, false},   {"guardian", verb_guardian, false}, {"members", verb_members, false},
-    {"ask", verb_request, false},   {"precheck", verb_precheck, false}, {"settings", verb_settings, false},
-    {"health", verb_health, false}, {"ended", verb_ended, false},       {"stop", verb_stop, false},
-    {"wait", verb_wait, true},      {"run", verb_run, false},           {"tick", verb_tick, false},
+    {"config", verb_config, true},
+    {"start", verb_start, true},
+    {"row", verb_row, true},
+    {"server", verb_server, true},
+    {"node", verb_node, true},
+    {"controller", verb_controller, true},
+    {"hooks", verb_hooks, true},
+    {"answer", verb_answer, false},
+    {"hook", verb_hook, false},
+    {"saved", verb_saved, false},
+    {"guardian", verb_guardian, false},
+    {"members", verb_members, false},
+    {"request", verb_request, false},
+    {"precheck", verb_precheck, false},
+    {"settings", verb_settings, false},
+    {"health", verb_health, false},
+    {"ended", verb_ended, false},
+    {"stop", verb_stop, false},
+    {"wait", verb_wait, true},
+    {"run", verb_run, false},
+    {"tick", verb_tick, false},
     {"event", verb_event, true},
 };
 
-int play_line(struct play *p, const char *line, const char **what)
+int verb_play_line(struct play *p, const char *line, const char **ret_error)
 {
     static char copy[TRACE_LIST_MAX], *words[WORDS_MAX];
     char *save = NULL;
     unsigned count = 0;
 
     if (snprintf(copy, sizeof copy, "%s", line) >= (int)sizeof copy)
-        return verb_error("the line is too long", what);
+        return verb_error("the line is too long", ret_error);
     for (char *w = strtok_r(copy, " ", &save); w; w = strtok_r(NULL, " ", &save)) {
         if (count == WORDS_MAX)
-            return verb_error("too many words", what);
+            return verb_error("too many words", ret_error);
         words[count++] = w;
     }
     for (unsigned i = 0; count > 0 && i < sizeof verbs / sizeof verbs[0]; i++) {
         if (strcmp(words[0], verbs[i].name) != 0)
             continue;
         if (!p->started && !verbs[i].early)
-            return verb_error("start comes first", what);
+            return verb_error("start comes first", ret_error);
         if (p->lease.exited && verbs[i].play != verb_config)
-            return verb_error("the member has ended", what);
-        int r = verbs[i].play(p, words + 1, count - 1, what);
+            return verb_error("the sidecar has exited", ret_error);
+        int r = verbs[i].play(p, words + 1, count - 1, ret_error);
 
         if (r == 0 && p->started)
             play_print_summary(p);
         return r;
     }
-    return verb_error("there is no such verb", what);
+    return verb_error("unknown verb", ret_error);
 }

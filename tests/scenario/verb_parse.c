@@ -6,9 +6,9 @@
 
 #include "util/parse.h"
 
-int verb_error(const char *what, const char **ret_error)
+int verb_error(const char *message, const char **ret_error)
 {
-    *ret_error = what;
+    *ret_error = message;
     return -EINVAL;
 }
 
@@ -31,7 +31,9 @@ int verb_parse(const char *type, char *words[], unsigned count, struct trace_eve
         length += (size_t)snprintf(line + length, sizeof line - length, " %s", words[i]);
     return trace_event_parse(line, ret, &error) < 0 ? verb_error(error.what, ret_error) : 0;
 }
-int verb_parse_over(struct trace_event *t, const char *type, char *words[], unsigned count, const char **what)
+
+int verb_parse_over(struct trace_event *t, const char *type, char *words[], unsigned count,
+                    const char **ret_error)
 {
     char now[TRACE_LINE_MAX], *known[WORDS_MAX], *save = NULL;
     unsigned n = 0;
@@ -41,9 +43,10 @@ int verb_parse_over(struct trace_event *t, const char *type, char *words[], unsi
         if (strcmp(w, type) != 0)
             known[n++] = w;
     for (unsigned i = 0; i < count && n < WORDS_MAX; i++)
-        known[n++] = words[i]; /* the later one counts */
-    return verb_parse(type, known, n, t, what);
+        known[n++] = words[i]; /* a later word overrides an earlier one */
+    return verb_parse(type, known, n, t, ret_error);
 }
+
 int verb_times(char *words[], unsigned count, uint64_t *ret_fast, uint64_t *ret_slow)
 {
     if (count < 1 || count > 2 || parse_duration_ns(words[0], ret_fast) < 0)

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "step.h"
 #include "util/parse.h"
 #include "verb.h"
 
@@ -66,23 +65,23 @@ static int config_word(struct play *p, const char *word)
     return 0;
 }
 
-int verb_config(struct play *p, char *words[], unsigned count, const char **what)
+int verb_config(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     if (p->started)
-        return verb_error("config comes before start", what);
+        return verb_error("config comes before start", ret_error);
     for (unsigned i = 0; i < count; i++)
         if (config_word(p, words[i]) < 0)
             return verb_error(
                 "member= ttl= priority= restarts= check_failures= incarnation= prechecked require_match "
                 "has_health_url or a time",
-                what);
+                ret_error);
     return 0;
 }
 
-int verb_start(struct play *p, char *words[], unsigned count, const char **what)
+int verb_start(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static struct trace_event t;
-    int r = verb_parse("start", words, count, &t, what);
+    int r = verb_parse("start", words, count, &t, ret_error);
 
     if (r < 0)
         return r;
@@ -92,7 +91,7 @@ int verb_start(struct play *p, char *words[], unsigned count, const char **what)
     return 0;
 }
 
-int verb_row(struct play *p, char *words[], unsigned count, const char **what)
+int verb_row(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static struct trace_event t;
 
@@ -105,14 +104,14 @@ int verb_row(struct play *p, char *words[], unsigned count, const char **what)
     }
     t.event = (struct lease_event){.type = LEASE_EVENT_READ};
     t.event.read.row = p->row;
-    int r = verb_parse_over(&t, "read", words, count, what);
+    int r = verb_parse_over(&t, "read", words, count, ret_error);
 
     if (r == 0)
         p->row = t.event.read.row;
     return r;
 }
 
-int verb_server(struct play *p, char *words[], unsigned count, const char **what)
+int verb_server(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     for (unsigned i = 0; i < count; i++) {
         uint64_t up;
@@ -131,55 +130,55 @@ int verb_server(struct play *p, char *words[], unsigned count, const char **what
         } else {
             return verb_error("silent, answers, non-primary, primary, stalled, commits, pulses, no-pulses or "
                               "restarted=TIME",
-                              what);
+                              ret_error);
         }
     }
     return 0;
 }
 
-int verb_node(struct play *p, char *words[], unsigned count, const char **what)
+int verb_node(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static struct trace_event t;
     uint64_t i;
 
     if (count == 0 || parse_u64(words[0], &i) < 0 || i >= LEASE_ENDPOINTS_MAX)
-        return verb_error("node ENDPOINT FIELD=VALUE...", what);
+        return verb_error("node ENDPOINT FIELD=VALUE...", ret_error);
     t.event = p->nodes[i];
-    int r = verb_parse_over(&t, "probe", words + 1, count - 1, what);
+    int r = verb_parse_over(&t, "probe", words + 1, count - 1, ret_error);
 
     if (r == 0)
         p->nodes[i] = t.event;
     return r;
 }
 
-int verb_controller(struct play *p, char *words[], unsigned count, const char **what)
+int verb_controller(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const states[] = {"stopped", "runs", NULL};
     int state = count == 1 ? verb_choose(words[0], states) : -1;
 
     if (state < 0)
-        return verb_error("runs or stopped", what);
+        return verb_error("runs or stopped", ret_error);
     p->controller_runs = state == 1;
     return 0;
 }
 
-int verb_hooks(struct play *p, char *words[], unsigned count, const char **what)
+int verb_hooks(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const states[] = {"end", "hang", NULL};
     int state = count == 1 ? verb_choose(words[0], states) : -1;
 
     if (state < 0)
-        return verb_error("end or hang", what);
+        return verb_error("end or hang", ret_error);
     p->hooks_hang = state == 1;
     return 0;
 }
 
-int verb_wait(struct play *p, char *words[], unsigned count, const char **what)
+int verb_wait(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     uint64_t fast, slow;
 
     if (verb_times(words, count, &fast, &slow) < 0)
-        return verb_error("wait TIME [slow=TIME]", what);
+        return verb_error("wait TIME [slow=TIME]", ret_error);
     p->now.fast_ns += fast;
     p->now.slow_ns += slow;
     return 0;

@@ -96,7 +96,8 @@ def test_leader_path_fails_before_demote_hook(group):
     m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")
     log = m.dir / "asked"
     m.environment = {
-        "LD_PRELOAD": str(BUILD / "tests/lib/libasker.so"), "ASKER_PORT": str(HTTP_PORT), "ASKER_LOG": str(log)}
+        "LD_PRELOAD": str(BUILD / "tests/lib/libleader_probe.so"),
+        "LEADER_PROBE_PORT": str(HTTP_PORT), "LEADER_PROBE_LOG": str(log)}
     group.init().start()
 
     def responses(*hooks):

@@ -8,7 +8,7 @@ launcher = exe_launch.full_path()
 unit_tests = {
   'background_queue': {'deps': [db_dep]},
   'backoff': {'deps': [db_dep]},
-  'child': {'deps': [hook_dep, dep_dl, dep_threads], 'sources': ['test_child.c', '../lib/asker.c']},
+  'child': {'deps': [hook_dep, dep_dl, dep_threads], 'sources': ['test_child.c', '../lib/leader_probe.c']},
   'cli': {'deps': [cli_dep],
     'sources': ['cli/main.c', 'cli/fixture.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c']},
   'clocks': {'deps': [util_dep]},

@@ -1,6 +1,6 @@
 /*
  * A child must reach its exec even if another thread held a lock of libc during the fork. This program is
- * linked with lib/asker.c, whose execve() runs in that child, too.
+ * linked with lib/leader_probe.c, whose execve() runs in that child, too.
  */
 #include <malloc.h>
 #include <poll.h>
@@ -59,7 +59,7 @@ static void test_child_starts_while_another_thread_allocates(void **state)
 
     (void)state;
     mallopt(M_ARENA_MAX, 1); /* the sidecar's threads share heaps, too */
-    setenv("ASKER_LOG", "/dev/null", 1);
+    setenv("LEADER_PROBE_LOG", "/dev/null", 1);
     assert_int_equal(pthread_create(&thread, NULL, allocate, NULL), 0);
     while (succeeded < CHILDREN && child_succeeds())
         succeeded++;

@@ -1,7 +1,7 @@
 /*
  * Preloaded into a sidecar and its guardian. Just before each hook starts, this requests /leader at
- * 127.0.0.1:$ASKER_PORT and appends "HOOK STATUS" to $ASKER_LOG. So the test knows the order of answer and
- * hook without comparing timestamps.
+ * 127.0.0.1:$LEADER_PROBE_PORT and appends "HOOK STATUS" to $LEADER_PROBE_LOG. So the test knows the order of
+ * answer and hook without comparing timestamps.
  */
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -53,7 +53,7 @@ static int query_leader(const char *port)
 /* The guardian gets a minimal environment, so add our variables to it. */
 static char *const *add_probe_variables(char *const envp[], char *ret[], size_t room)
 {
-    static const char *const names[] = {"LD_PRELOAD", "ASKER_PORT", "ASKER_LOG"};
+    static const char *const names[] = {"LD_PRELOAD", "LEADER_PROBE_PORT", "LEADER_PROBE_LOG"};
     size_t n = 0;
 
     for (; envp && *envp && n + 4 < room; envp++)
@@ -84,7 +84,7 @@ pid_t _Fork(void);
 
 pid_t _Fork(void)
 {
-    const char *port = getenv("ASKER_PORT");
+    const char *port = getenv("LEADER_PROBE_PORT");
     fork_fn next = (fork_fn)dlsym(RTLD_NEXT, "_Fork");
 
     snprintf(status_line, sizeof status_line, " %d\n", port ? query_leader(port) : 0);
@@ -94,7 +94,7 @@ pid_t _Fork(void)
 /* Runs in the forked child. dprintf() would wait for ever if another thread had locked the heap. */
 int execve(const char *path, char *const argv[], char *const envp[])
 {
-    const char *hook = find_variable(envp, "GALERA_LEASE_HOOK"), *log = getenv("ASKER_LOG");
+    const char *hook = find_variable(envp, "GALERA_LEASE_HOOK"), *log = getenv("LEADER_PROBE_LOG");
 
     if (hook && log) {
         int fd = open(log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);

@@ -1,4 +1,4 @@
-#include "step.h"
+#include "play.h"
 
 #include <errno.h>
 #include <string.h>
@@ -204,7 +204,6 @@ static bool auto_answer(struct play *p)
     return false;
 }
 
-/* Time passes; the core wakes when it asked to, and the world answers. */
 int play_run(struct play *p, uint64_t length_ns, uint64_t slow_ns)
 {
     struct lease_now end = {.fast_ns = p->now.fast_ns + length_ns, .slow_ns = p->now.slow_ns + slow_ns};
