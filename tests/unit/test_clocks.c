@@ -14,7 +14,7 @@
 
 #define S UINT64_C(1000000000)
 
-static void test_salt(void **state)
+static void test_salt_depends_on_time(void **state)
 {
     uint8_t one[8] = {7, 7, 7, 7, 7, 7, 7, 7}, same[8], other[8];
 
@@ -28,7 +28,7 @@ static void test_salt(void **state)
     assert_memory_not_equal(one, other, sizeof one);
 }
 
-static void test_fast_and_slow(void **state)
+static void test_fast_adds_larger_and_slow_smaller_step(void **state)
 {
     struct clocks c = {.boot_ns = 10 * S, .raw_ns = 5 * S, .fast_ns = S, .slow_ns = S};
 
@@ -45,7 +45,7 @@ static void test_fast_and_slow(void **state)
 }
 
 /* If a reading goes back, the clock stands still. The time that it regains is not counted twice. */
-static void test_back(void **state)
+static void test_backward_reading_is_ignored(void **state)
 {
     struct clocks c = {.boot_ns = 1000, .raw_ns = 1000, .fast_ns = S, .slow_ns = S};
 
@@ -60,7 +60,7 @@ static void test_back(void **state)
     assert_int_equal(c.slow_ns, S + 1);
 }
 
-static void test_sample(void **state)
+static void test_sample_advances_both_clocks(void **state)
 {
     struct clocks c, before;
 
@@ -75,7 +75,7 @@ static void test_sample(void **state)
     assert_true(c.fast_ns >= c.slow_ns);
 }
 
-static void test_elapsed(void **state)
+static void test_elapsed_time_includes_suspend(void **state)
 {
     static const struct {
         struct clocks_instant from, to;
@@ -94,7 +94,7 @@ static void test_elapsed(void **state)
         assert_int_equal(clocks_elapsed_fast_ns(&rows[i].from, &rows[i].to), rows[i].elapsed);
 }
 
-static void test_left(void **state)
+static void test_time_left_does_not_underflow(void **state)
 {
     static const struct {
         uint64_t left;
@@ -114,7 +114,7 @@ static void test_left(void **state)
         assert_int_equal(clocks_left_ns(rows[i].left, &rows[i].from, &rows[i].to), rows[i].left_then);
 }
 
-static void test_boot_id(void **state)
+static void test_boot_id_is_stable(void **state)
 {
     char a[CLOCKS_BOOT_ID_SIZE], b[CLOCKS_BOOT_ID_SIZE];
 
@@ -128,9 +128,13 @@ static void test_boot_id(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_fast_and_slow), cmocka_unit_test(test_salt),    cmocka_unit_test(test_back),
-        cmocka_unit_test(test_sample),        cmocka_unit_test(test_elapsed), cmocka_unit_test(test_left),
-        cmocka_unit_test(test_boot_id),
+        cmocka_unit_test(test_fast_adds_larger_and_slow_smaller_step),
+        cmocka_unit_test(test_salt_depends_on_time),
+        cmocka_unit_test(test_backward_reading_is_ignored),
+        cmocka_unit_test(test_sample_advances_both_clocks),
+        cmocka_unit_test(test_elapsed_time_includes_suspend),
+        cmocka_unit_test(test_time_left_does_not_underflow),
+        cmocka_unit_test(test_boot_id_is_stable),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

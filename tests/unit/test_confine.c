@@ -48,7 +48,7 @@ static int outcome(int what, bool confined)
     return WEXITSTATUS(status);
 }
 
-static void test_refused_calls(void **state)
+static void test_confined_process_cannot_open_exec_or_signal(void **state)
 {
     (void)state;
     assert_int_equal(pipe(ends), 0);
@@ -60,7 +60,7 @@ static void test_refused_calls(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_refused_calls)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_confined_process_cannot_open_exec_or_signal)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,7 +41,7 @@ static uint64_t shortest_lease(const struct chip *c)
 }
 
 /* One look, and the time until the next; the guardian is @late. */
-static void look(struct run *r, uint64_t late)
+static void step(struct run *r, uint64_t late)
 {
     struct feed f = feed_plan(r->deadline - r->now, &r->chip->device);
 
@@ -52,7 +52,7 @@ static void look(struct run *r, uint64_t late)
     r->now += f.next_ns + late;
 }
 
-static void test_left_alone(void **state)
+static void test_reset_comes_within_margin(void **state)
 {
     (void)state;
     for (const struct chip *c = chips; c < chips + CHIPS; c++)
@@ -60,14 +60,14 @@ static void test_left_alone(void **state)
             struct run r = {.chip = c, .deadline = left};
 
             while (r.fires == 0 || r.now < r.fires)
-                look(&r, 10 * MS_NS);
+                step(&r, 10 * MS_NS);
             assert_true(r.fires < r.deadline);
             assert_true(r.fires + feed_margin_ns(c->device.min_timeout_s, c->device.expiries) >= r.deadline);
         }
 }
 
 /* The kernel feeds it once more when the last process that has it open is killed. */
-static void test_killed_at_any_time(void **state)
+static void test_reset_precedes_deadline_after_kill(void **state)
 {
     (void)state;
     for (const struct chip *c = chips; c < chips + CHIPS; c++)
@@ -75,14 +75,14 @@ static void test_killed_at_any_time(void **state)
             struct run r = {.chip = c, .deadline = 45 * S_NS};
 
             while (r.now < killed && (r.fires == 0 || r.now < r.fires))
-                look(&r, 0);
+                step(&r, 0);
             if (killed < r.fires)
                 r.fires = reset_after(&r, killed);
             assert_true(r.fires < r.deadline);
         }
 }
 
-static void test_renewed_every_half_second(void **state)
+static void test_renewals_prevent_reset(void **state)
 {
     struct run r = {.chip = &chips[0]};
 
@@ -90,13 +90,13 @@ static void test_renewed_every_half_second(void **state)
     for (uint64_t renewed = 0; renewed < 100 * S_NS; renewed += S_NS / 2) {
         r.deadline = renewed + 99 * S_NS / 10;
         while (r.now < renewed + S_NS / 2)
-            look(&r, 0);
+            step(&r, 0);
         assert_true(r.fires > r.now + 5 * S_NS); /* so long may a guardian be held up */
     }
 }
 
 /* A device that is accepted is fed on a healthy leader. */
-static void test_slow_devices(void **state)
+static void test_accepted_device_can_be_fed(void **state)
 {
     (void)state;
     assert_int_equal(feed_min_timeout_limit_s(&(struct feed_lease){1300 * MS_NS, 9400 * MS_NS}, 1), 1);
@@ -118,10 +118,10 @@ static void test_slow_devices(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_left_alone),
-        cmocka_unit_test(test_killed_at_any_time),
-        cmocka_unit_test(test_renewed_every_half_second),
-        cmocka_unit_test(test_slow_devices),
+        cmocka_unit_test(test_reset_comes_within_margin),
+        cmocka_unit_test(test_reset_precedes_deadline_after_kill),
+        cmocka_unit_test(test_renewals_prevent_reset),
+        cmocka_unit_test(test_accepted_device_can_be_fed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,15 +15,15 @@
 #include "util/fsio.h"
 #include "util/log.h"
 
-static char folder[] = "/tmp/galera-lease-fsio-XXXXXX";
+static char dir[] = "/tmp/galera-lease-fsio-XXXXXX";
 static char path[128], tmp[136];
 
 static int set_up(void **state)
 {
     (void)state;
-    if (!mkdtemp(folder))
+    if (!mkdtemp(dir))
         return -1;
-    snprintf(path, sizeof path, "%s/file", folder);
+    snprintf(path, sizeof path, "%s/file", dir);
     snprintf(tmp, sizeof tmp, "%s.tmp", path);
     return 0;
 }
@@ -34,14 +34,14 @@ static int tear_down(void **state)
 
     (void)state;
     unlink(path);
-    snprintf(inner, sizeof inner, "%s/a/b", folder);
+    snprintf(inner, sizeof inner, "%s/a/b", dir);
     rmdir(inner);
-    snprintf(inner, sizeof inner, "%s/a", folder);
+    snprintf(inner, sizeof inner, "%s/a", dir);
     rmdir(inner);
-    return rmdir(folder);
+    return rmdir(dir);
 }
 
-static void test_replace_and_read(void **state)
+static void test_replaced_file_is_read_back(void **state)
 {
     char buf[6];
     size_t length = 99;
@@ -65,7 +65,7 @@ static void test_replace_and_read(void **state)
 }
 
 /* A failed replacement leaves the old content. */
-static void test_replace_fails(void **state)
+static void test_failed_replace_keeps_old_content(void **state)
 {
     char buf[16];
 
@@ -78,13 +78,13 @@ static void test_replace_fails(void **state)
     assert_string_equal(buf, "old");
 }
 
-static void test_mkdir_p(void **state)
+static void test_mkdir_p_creates_parents(void **state)
 {
     char inner[160];
     struct stat st;
 
     (void)state;
-    snprintf(inner, sizeof inner, "%s/a/b", folder);
+    snprintf(inner, sizeof inner, "%s/a/b", dir);
     assert_int_equal(fsio_mkdir_p(inner, 0700), 0);
     assert_int_equal(fsio_mkdir_p(inner, 0700), 0);
     assert_int_equal(stat(inner, &st), 0);
@@ -102,7 +102,7 @@ static void catch_line(enum log_level level, const char *event, const char *mess
     emitted++;
 }
 
-static void test_log(void **state)
+static void test_log_line_is_sanitised_and_filtered(void **state)
 {
     char quoted[16];
 
@@ -124,10 +124,10 @@ static void test_log(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_replace_and_read),
-        cmocka_unit_test(test_replace_fails),
-        cmocka_unit_test(test_mkdir_p),
-        cmocka_unit_test(test_log),
+        cmocka_unit_test(test_replaced_file_is_read_back),
+        cmocka_unit_test(test_failed_replace_keeps_old_content),
+        cmocka_unit_test(test_mkdir_p_creates_parents),
+        cmocka_unit_test(test_log_line_is_sanitised_and_filtered),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

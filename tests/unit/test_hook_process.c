@@ -26,12 +26,12 @@
 
 #define S UINT64_C(1000000000)
 
-static char home[] = "/tmp/galera-lease-process-XXXXXX";
+static char base_dir[] = "/tmp/galera-lease-process-XXXXXX";
 static char output[4096];
 static char names[3][48];                          /* unique, so that parallel runs do not fence each other */
 static const char *lease, *cgroup, *role, *reason; /* of the next hook */
 
-static void remember(void *userdata, const char *line)
+static void append_output(void *userdata, const char *line)
 {
     (void)userdata;
     if (strlen(output) + strlen(line) + 2 < sizeof output)
@@ -40,8 +40,8 @@ static void remember(void *userdata, const char *line)
 
 static enum hook_outcome quick_check(void)
 {
-    const struct command c = {.run_dir = home,
-                              .state_dir = home,
+    const struct command c = {.run_dir = base_dir,
+                              .state_dir = base_dir,
                               .lease = lease,
                               .member = "node1",
                               .scan_rogue = command_rogue_possible(role, reason)};
@@ -57,8 +57,8 @@ static enum hook_outcome run(enum hook_kind kind, uint64_t budget_ns)
                                .role = role,
                                .reason = reason,
                                .previous = "",
-                               .run_dir = home,
-                               .state_dir = home,
+                               .run_dir = base_dir,
+                               .state_dir = base_dir,
                                .libexec_dir = getenv("LIBEXEC"),
                                .promote_cgroup = cgroup,
                                .epoch = 42,
@@ -73,22 +73,22 @@ static enum hook_outcome run(enum hook_kind kind, uint64_t budget_ns)
 
     output[0] = '\0';
     if (kind != HOOK_CHECK)
-        return hook_run_blocking(&spec, &facts, remember, NULL);
+        return hook_run_blocking(&spec, &facts, append_output, NULL);
     enum hook_outcome known = quick_check();
-    enum hook_outcome said = hook_run_blocking(&spec, &facts, remember, NULL);
+    enum hook_outcome outcome = hook_run_blocking(&spec, &facts, append_output, NULL);
 
     /* In every tested state, the built-in check must agree with the hook. */
-    if (known != said)
+    if (known != outcome)
         known = quick_check(); /* a process may have begun since */
-    assert_true(known == HOOK_NOT_RUN || known == said);
-    return said;
+    assert_true(known == HOOK_NOT_RUN || known == outcome);
+    return outcome;
 }
 
-static void file(const char *name, unsigned mode, const char *text)
+static void write_file(const char *name, unsigned mode, const char *text)
 {
     char path[256];
 
-    snprintf(path, sizeof path, "%s/%s", home, name);
+    snprintf(path, sizeof path, "%s/%s", base_dir, name);
     assert_int_equal(fsio_replace(path, text, strlen(text), mode, false), 0);
 }
 
@@ -97,7 +97,7 @@ static void command(const char *text)
     char line[512];
 
     snprintf(line, sizeof line, "COMMAND=\"%s\"\n", text);
-    file("process.conf", 0600, line);
+    write_file("process.conf", 0600, line);
 }
 
 /* Waits until the controller has written home/NAME, and returns the pid in it. */
@@ -106,7 +106,7 @@ static pid_t pid_in(const char *name)
     char path[256], text[32];
     uint64_t pid = 0;
 
-    snprintf(path, sizeof path, "%s/%s", home, name);
+    snprintf(path, sizeof path, "%s/%s", base_dir, name);
     for (int i = 0; i < 500; i++, poll(NULL, 0, 10)) {
         if (fsio_read(path, text, sizeof text, NULL) < 0 || !strchr(text, '\n'))
             continue;
@@ -130,7 +130,7 @@ static int clean(void)
 {
     char text[256];
 
-    snprintf(text, sizeof text, "rm -f %s/*", home);
+    snprintf(text, sizeof text, "rm -f %s/*", base_dir);
     return system(text);
 }
 
@@ -155,12 +155,12 @@ static int finish(void **state)
     return 0;
 }
 
-static void test_polite(void **state)
+static void test_demote_stops_controller_with_sigterm(void **state)
 {
     (void)state;
-    file("c", 0755,
-         "#!/bin/sh\ntrap 'echo \"bye $GALERA_LEASE_EPOCH\"; kill $! 2>/dev/null; exit' TERM\n"
-         "echo $$ >$GALERA_LEASE_RUNDIR/pid\nsleep 600 &\nwait\n");
+    write_file("c", 0755,
+               "#!/bin/sh\ntrap 'echo \"bye $GALERA_LEASE_EPOCH\"; kill $! 2>/dev/null; exit' TERM\n"
+               "echo $$ >$GALERA_LEASE_RUNDIR/pid\nsleep 600 &\nwait\n");
     command("$GALERA_LEASE_STATEDIR/c");
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
@@ -172,7 +172,7 @@ static void test_polite(void **state)
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
     char path[256], text[64];
 
-    snprintf(path, sizeof path, "%s/controller.log", home);
+    snprintf(path, sizeof path, "%s/controller.log", base_dir);
     assert_int_equal(fsio_read(path, text, sizeof text, NULL), 0);
     assert_string_equal(text, "bye 42\n");
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);     /* and again */
@@ -180,15 +180,16 @@ static void test_polite(void **state)
     assert_non_null(strstr(output, "runs already"));
 }
 
-static const char stubborn[] = "#!/bin/sh\ntrap '' TERM INT HUP\n"
-                               "setsid sh -c '(setsid sh -c \"echo \\$\\$ >$GALERA_LEASE_RUNDIR/grandchild; "
-                               "while :; do sleep 600; done\" &)'\n"
-                               "echo $$ >$GALERA_LEASE_RUNDIR/pid\nwhile :; do sleep 600; done\n";
+static const char ignores_sigterm[] =
+    "#!/bin/sh\ntrap '' TERM INT HUP\n"
+    "setsid sh -c '(setsid sh -c \"echo \\$\\$ >$GALERA_LEASE_RUNDIR/grandchild; "
+    "while :; do sleep 600; done\" &)'\n"
+    "echo $$ >$GALERA_LEASE_RUNDIR/pid\nwhile :; do sleep 600; done\n";
 
-static void stubborn_ends(enum hook_kind kind)
+static void assert_stopped_despite_ignored_sigterm(enum hook_kind kind)
 {
     assert_int_equal(clean(), 0);
-    file("c", 0755, stubborn);
+    write_file("c", 0755, ignores_sigterm);
     command("$GALERA_LEASE_STATEDIR/c");
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
     pid_t pid = pid_in("pid"), grandchild = pid_in("grandchild");
@@ -208,40 +209,41 @@ static void stubborn_ends(enum hook_kind kind)
     }
 }
 
-static void test_stubborn_demote(void **state)
+static void test_demote_kills_if_sigterm_is_ignored(void **state)
 {
     (void)state;
-    stubborn_ends(HOOK_DEMOTE);
+    assert_stopped_despite_ignored_sigterm(HOOK_DEMOTE);
 }
 
-static void test_stubborn_fence(void **state)
+static void test_fence_kills_at_once(void **state)
 {
     (void)state;
-    stubborn_ends(HOOK_FENCE);
+    assert_stopped_despite_ignored_sigterm(HOOK_FENCE);
 }
 
 /* The controller is found by session, environment and maybe cgroup, but is signalled only once. */
-static void test_asked_once(void **state)
+static void test_sigterm_is_sent_once(void **state)
 {
     char path[256], text[64];
 
     (void)state;
-    file("c", 0755,
-         "#!/bin/sh\ntrap 'echo term >>$GALERA_LEASE_RUNDIR/terms' TERM\necho $$ >$GALERA_LEASE_RUNDIR/pid\n"
-         "while [ ! -e $GALERA_LEASE_RUNDIR/terms ]; do sleep 0.05; done\nsleep 0.3\n");
+    write_file(
+        "c", 0755,
+        "#!/bin/sh\ntrap 'echo term >>$GALERA_LEASE_RUNDIR/terms' TERM\necho $$ >$GALERA_LEASE_RUNDIR/pid\n"
+        "while [ ! -e $GALERA_LEASE_RUNDIR/terms ]; do sleep 0.05; done\nsleep 0.3\n");
     command("$GALERA_LEASE_STATEDIR/c");
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
     pid_t pid = pid_in("pid");
 
     assert_int_equal(run(HOOK_DEMOTE, 5 * S), HOOK_OK);
     assert_false(alive(pid));
-    snprintf(path, sizeof path, "%s/terms", home);
+    snprintf(path, sizeof path, "%s/terms", base_dir);
     assert_int_equal(fsio_read(path, text, sizeof text, NULL), 0);
     assert_string_equal(text, "term\n");
 }
 
 /* The child has no session or environment of its own yet. It is found because promote has stored its pid. */
-static void test_not_begun_yet(void **state)
+static void test_new_child_is_found_by_recorded_pid(void **state)
 {
     char script[512];
 
@@ -251,9 +253,9 @@ static void test_not_begun_yet(void **state)
         "#!/bin/sh\ncd %s || exit 1\nsleep 600 >/dev/null 2>&1 &\nread -r boot "
         "</proc/sys/kernel/random/boot_id\n"
         "set -- $(sed 's/.*) //' /proc/$!/stat)\necho \"$boot $! ${20}\" >process.started\necho $! >pid\n",
-        home);
-    file("begin", 0755, script);
-    snprintf(script, sizeof script, "%s/begin", home);
+        base_dir);
+    write_file("begin", 0755, script);
+    snprintf(script, sizeof script, "%s/begin", base_dir);
     assert_int_equal(system(script), 0);
     pid_t pid = pid_in("pid");
 
@@ -264,7 +266,7 @@ static void test_not_begun_yet(void **state)
 }
 
 /* In a real cgroup of its own, where this machine lets us. */
-static void test_cgroup(void **state)
+static void test_unmarked_process_is_found_in_cgroup(void **state)
 {
     char base[CGROUP_PATH_MAX], slot[CGROUP_PATH_MAX];
 
@@ -273,7 +275,8 @@ static void test_cgroup(void **state)
         skip();
     cgroup = slot;
     assert_false(cgroup_populated(slot));
-    file("c", 0755, "#!/bin/sh\n(exec env -i setsid sleep 600) &\necho $$ >$GALERA_LEASE_RUNDIR/pid\nwait\n");
+    write_file("c", 0755,
+               "#!/bin/sh\n(exec env -i setsid sleep 600) &\necho $$ >$GALERA_LEASE_RUNDIR/pid\nwait\n");
     command("$GALERA_LEASE_STATEDIR/c");
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
     pid_t pid = pid_in("pid");
@@ -286,14 +289,14 @@ static void test_cgroup(void **state)
     assert_int_equal(run(HOOK_FENCE, 5 * S), HOOK_OK);
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
     assert_false(cgroup_populated(slot));
-    stubborn_ends(HOOK_DEMOTE);
+    assert_stopped_despite_ignored_sigterm(HOOK_DEMOTE);
     assert_false(cgroup_populated(slot));
     rmdir(slot);
     rmdir(base);
 }
 
 /* Empty cgroups were removed. They are created again, and the controller runs in its own. */
-static void test_cgroup_removed(void **state)
+static void test_removed_cgroup_is_created_again(void **state)
 {
     char base[CGROUP_PATH_MAX], slot[CGROUP_PATH_MAX];
 
@@ -312,13 +315,13 @@ static void test_cgroup_removed(void **state)
 }
 
 /* The sidecar was started again from elsewhere: its cgroup is another one, and empty. */
-static void test_other_cgroup(void **state)
+static void test_controller_is_found_outside_empty_cgroup(void **state)
 {
     (void)state;
     command("sleep 600");
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
-    file("cgroup.procs", 0600, "");
-    cgroup = home;
+    write_file("cgroup.procs", 0600, "");
+    cgroup = base_dir;
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_OK);
     assert_int_equal(run(HOOK_DEMOTE, 5 * S), HOOK_OK);
     cgroup = "";
@@ -326,7 +329,7 @@ static void test_other_cgroup(void **state)
 }
 
 /* A program that wiped its environment is found by its session. */
-static void test_no_marks(void **state)
+static void test_unmarked_process_is_found_by_session(void **state)
 {
     (void)state;
     command("env -i sh -c 'sleep 600 & wait'");
@@ -346,14 +349,14 @@ static int check_by_hand(void)
         "env -i PATH=/usr/bin:/bin GALERA_LEASE_HOOK=check GALERA_LEASE_ROLE=follower GALERA_LEASE_NAME=%s "
         "GALERA_LEASE_LIBEXECDIR=$LIBEXEC "
         "GALERA_LEASE_MEMBER=node1 GALERA_LEASE_STATEDIR=%s GALERA_LEASE_RUNDIR=%s %s",
-        lease, home, home, getenv("HOOK"));
+        lease, base_dir, base_dir, getenv("HOOK"));
     int status = system(text);
 
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
 /* A controller that our hooks did not start is found, even if the record says "stopped". */
-static void test_started_by_somebody_else(void **state)
+static void test_rogue_controller_is_found(void **state)
 {
     char text[512];
 
@@ -366,7 +369,7 @@ static void test_started_by_somebody_else(void **state)
     snprintf(text, sizeof text,
              "env -i GALERA_LEASE_CONTROLLER=1 GALERA_LEASE_NAME=%s GALERA_LEASE_MEMBER=node1 "
              "GALERA_LEASE_STATEDIR=%s /usr/bin/setsid /bin/sleep 600 >/dev/null 2>&1 &",
-             lease, home);
+             lease, base_dir);
     assert_int_equal(system(text), 0);
     for (int i = 0; i < 500 && run(HOOK_CHECK, 5 * S) == HOOK_STOPPED; i++)
         poll(NULL, 0, 10); /* until it has its environment */
@@ -382,23 +385,23 @@ static void test_started_by_somebody_else(void **state)
 }
 
 /* A dot in a name is a dot. */
-static void test_similar_names(void **state)
+static void test_similar_lease_name_does_not_match(void **state)
 {
     (void)state;
     command("sleep 600");
     lease = names[2];
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
-    file("process.started", 0600, ""); /* one folder serves both leases here */
+    write_file("process.started", 0600, ""); /* one folder serves both leases here */
     lease = names[1];
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
     assert_int_equal(run(HOOK_FENCE, 5 * S), HOOK_OK);
-    file("process.started", 0600, "");
+    write_file("process.started", 0600, "");
     lease = names[2];
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_OK);
 }
 
 /* The stored pid now belongs to another process, after a reboot or a pid wraparound. */
-static void test_pid_reused(void **state)
+static void test_reused_pid_is_not_killed(void **state)
 {
     char boot[CLOCKS_BOOT_ID_SIZE], record[128], stat[1024];
     pid_t other = fork();
@@ -421,13 +424,13 @@ static void test_pid_reused(void **state)
                "%*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %llu", &start),
         1);
     snprintf(record, sizeof record, "%s %d %llu\n", boot, (int)other, start);
-    file("process.started", 0600, record);
+    write_file("process.started", 0600, record);
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_OK); /* the record is believed when all of it fits */
     snprintf(record, sizeof record, "%s %d %llu\n", boot, (int)other, start - 1);
-    file("process.started", 0600, record);
+    write_file("process.started", 0600, record);
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
     snprintf(record, sizeof record, "00000000-0000-0000-0000-000000000000 %d %llu\n", (int)other, start);
-    file("process.started", 0600, record);
+    write_file("process.started", 0600, record);
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
     assert_int_equal(run(HOOK_FENCE, 5 * S), HOOK_OK);
     assert_true(alive(other));
@@ -435,23 +438,23 @@ static void test_pid_reused(void **state)
 }
 
 /* If LOG cannot be written, nothing starts, because a failed start would be invisible. */
-static void test_log(void **state)
+static void test_unwritable_log_blocks_start(void **state)
 {
     char path[256], text[64];
 
     (void)state;
-    file("process.conf", 0600,
-         "COMMAND='sh -c \"echo said; echo $$ >$GALERA_LEASE_RUNDIR/pid; exec sleep "
-         "600\"'\nLOG=$GALERA_LEASE_STATEDIR/own.log\n");
+    write_file("process.conf", 0600,
+               "COMMAND='sh -c \"echo said; echo $$ >$GALERA_LEASE_RUNDIR/pid; exec sleep "
+               "600\"'\nLOG=$GALERA_LEASE_STATEDIR/own.log\n");
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
     pid_in("pid");
-    snprintf(path, sizeof path, "%s/own.log", home);
+    snprintf(path, sizeof path, "%s/own.log", base_dir);
     assert_int_equal(fsio_read(path, text, sizeof text, NULL), 0);
     assert_string_equal(text, "said\n");
-    snprintf(path, sizeof path, "%s/controller.log", home);
+    snprintf(path, sizeof path, "%s/controller.log", base_dir);
     assert_int_equal(access(path, F_OK), -1);
     assert_int_equal(run(HOOK_FENCE, 5 * S), HOOK_OK);
-    file("process.conf", 0600, "COMMAND='sleep 600'\nLOG=/nonexistent/own.log\n");
+    write_file("process.conf", 0600, "COMMAND='sleep 600'\nLOG=/nonexistent/own.log\n");
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_FAILED);
     assert_non_null(strstr(output, "LOG: /nonexistent/own.log cannot be written"));
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
@@ -464,7 +467,7 @@ static int set_up(void **state)
     (void)state;
     for (unsigned i = 0; i < 3; i++)
         snprintf(names[i], sizeof names[i], forms[i], (int)getpid());
-    return getenv("LAUNCHER") && getenv("HOOK") && mkdtemp(home) ? 0 : -1;
+    return getenv("LAUNCHER") && getenv("HOOK") && mkdtemp(base_dir) ? 0 : -1;
 }
 
 static int tear_down(void **state)
@@ -472,7 +475,7 @@ static int tear_down(void **state)
     char text[256];
 
     (void)state;
-    snprintf(text, sizeof text, "rm -rf %s", home);
+    snprintf(text, sizeof text, "rm -rf %s", base_dir);
     return system(text);
 }
 
@@ -481,19 +484,19 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(test_polite),
-        T(test_stubborn_demote),
-        T(test_stubborn_fence),
-        T(test_asked_once),
-        T(test_not_begun_yet),
-        T(test_cgroup),
-        T(test_cgroup_removed),
-        T(test_other_cgroup),
-        T(test_no_marks),
-        T(test_similar_names),
-        T(test_pid_reused),
-        T(test_log),
-        T(test_started_by_somebody_else),
+        T(test_demote_stops_controller_with_sigterm),
+        T(test_demote_kills_if_sigterm_is_ignored),
+        T(test_fence_kills_at_once),
+        T(test_sigterm_is_sent_once),
+        T(test_new_child_is_found_by_recorded_pid),
+        T(test_unmarked_process_is_found_in_cgroup),
+        T(test_removed_cgroup_is_created_again),
+        T(test_controller_is_found_outside_empty_cgroup),
+        T(test_unmarked_process_is_found_by_session),
+        T(test_similar_lease_name_does_not_match),
+        T(test_reused_pid_is_not_killed),
+        T(test_unwritable_log_blocks_start),
+        T(test_rogue_controller_is_found),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

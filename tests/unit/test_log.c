@@ -87,7 +87,7 @@ static void read_and_count(void)
     assert_int_equal(whole + lost, FLOOD);
 }
 
-static void test_full_pipe(void **state)
+static void test_full_pipe_does_not_block(void **state)
 {
     (void)state;
     assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
@@ -98,7 +98,7 @@ static void test_full_pipe(void **state)
     read_and_count();
 }
 
-static void test_full_socket(void **state)
+static void test_full_socket_does_not_block(void **state)
 {
     (void)state;
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
@@ -110,7 +110,7 @@ static void test_full_socket(void **state)
 }
 
 /* Another user's pipe cannot be reopened, so the log checks for space before it writes. */
-static void test_full_pipe_of_another_user(void **state)
+static void test_full_pipe_of_another_user_does_not_block(void **state)
 {
     (void)state;
     if (geteuid() != 0)
@@ -126,7 +126,7 @@ static void test_full_pipe_of_another_user(void **state)
 }
 
 /* A file is written in order, whatever else writes to it. */
-static void test_file(void **state)
+static void test_file_is_written_in_order(void **state)
 {
     char path[] = "/tmp/galera-lease-log-XXXXXX", text[512] = "";
 
@@ -146,7 +146,7 @@ static void test_file(void **state)
     unlink(path);
 }
 
-static void test_journal(void **state)
+static void test_full_journal_does_not_block(void **state)
 {
     char path[] = "/tmp/galera-lease-journal-XXXXXX", name[64], entry[8192] = "";
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -200,8 +200,11 @@ int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        T(test_full_pipe), T(test_full_socket), T(test_full_pipe_of_another_user),
-        T(test_file),      T(test_journal),
+        T(test_full_pipe_does_not_block),
+        T(test_full_socket_does_not_block),
+        T(test_full_pipe_of_another_user_does_not_block),
+        T(test_file_is_written_in_order),
+        T(test_full_journal_does_not_block),
     };
 
     signal(SIGPIPE, SIG_IGN);

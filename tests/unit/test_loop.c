@@ -19,7 +19,7 @@
 
 #include "util/loop.h"
 
-struct box {
+struct context {
     struct loop *loop;
     unsigned count;
     int fd, signal;
@@ -35,7 +35,7 @@ static uint64_t now_ns(void)
 
 static void end(void *userdata)
 {
-    struct box *b = userdata;
+    struct context *b = userdata;
 
     b->count++;
     loop_exit(b->loop, 42);
@@ -43,12 +43,12 @@ static void end(void *userdata)
 
 static void count(void *userdata)
 {
-    ((struct box *)userdata)->count++;
+    ((struct context *)userdata)->count++;
 }
 
-static void test_timer(void **state)
+static void test_timer_fires_once(void **state)
 {
-    struct box b = {0}, never = {0};
+    struct context b = {0}, never = {0};
 
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
@@ -69,23 +69,23 @@ static void test_timer(void **state)
 
 static char order[16];
 
-static void note(void *userdata)
+static void on_inexact_timer(void *userdata)
 {
     (void)userdata;
     strcat(order, "n");
 }
 
-static void wake_next_turn(void *userdata)
+static void wake_next_iteration(void *userdata)
 {
-    struct box *b = userdata;
+    struct context *b = userdata;
 
     strcat(order, "w");
     assert_int_equal(eventfd_write(b->fd, 1), 0);
 }
 
-static void on_next_turn(void *userdata)
+static void on_next_iteration(void *userdata)
 {
-    struct box *b = userdata;
+    struct context *b = userdata;
 
     strcat(order, "t");
     loop_unwatch(b->loop, b->fd);
@@ -93,16 +93,16 @@ static void on_next_turn(void *userdata)
 }
 
 /* The timer may fire 5 ms early or late. It shares a wake-up with another event, and causes no extra one. */
-static void test_timer_about(void **state)
+static void test_inexact_timer_shares_wake_up(void **state)
 {
-    struct box b = {.fd = eventfd(0, EFD_CLOEXEC)}, never = {0};
+    struct context b = {.fd = eventfd(0, EFD_CLOEXEC)}, never = {0};
 
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
-    assert_int_equal(loop_watch(b.loop, b.fd, on_next_turn, &b), 0);
+    assert_int_equal(loop_watch(b.loop, b.fd, on_next_iteration, &b), 0);
     assert_int_equal(loop_timer_inexact(b.loop, 4, 3600000000000, count, &never), 0);
-    assert_int_equal(loop_timer_inexact(b.loop, 1, 100000000, note, NULL), 0);
-    assert_int_equal(loop_timer(b.loop, 0, 97000000, wake_next_turn, &b), 0);
+    assert_int_equal(loop_timer_inexact(b.loop, 1, 100000000, on_inexact_timer, NULL), 0);
+    assert_int_equal(loop_timer(b.loop, 0, 97000000, wake_next_iteration, &b), 0);
     assert_int_equal(loop_run(b.loop), 42);
     /* On a busy machine both may be due when the loop gets its turn: then either comes first. */
     assert_true(strcmp(order, "wnt") == 0 || strcmp(order, "nwt") == 0);
@@ -113,7 +113,7 @@ static void test_timer_about(void **state)
 
 static void drain(void *userdata)
 {
-    struct box *b = userdata;
+    struct context *b = userdata;
     uint64_t value;
 
     assert_int_equal(read(b->fd, &value, sizeof value), sizeof value);
@@ -123,9 +123,9 @@ static void drain(void *userdata)
     assert_int_equal(write(b->fd, &value, sizeof value), sizeof value); /* nobody listens any more */
 }
 
-static void test_watch(void **state)
+static void test_unwatched_descriptor_is_not_reported(void **state)
 {
-    struct box b = {.fd = eventfd(1, EFD_CLOEXEC)}, ender = {0};
+    struct context b = {.fd = eventfd(1, EFD_CLOEXEC)}, ender = {0};
 
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
@@ -140,15 +140,15 @@ static void test_watch(void **state)
 
 static void on_signal(void *userdata, int signal)
 {
-    struct box *b = userdata;
+    struct context *b = userdata;
 
     b->signal = signal;
     loop_exit(b->loop, 0);
 }
 
-static void test_signal(void **state)
+static void test_signal_is_delivered(void **state)
 {
-    struct box b = {0};
+    struct context b = {0};
 
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
@@ -167,7 +167,7 @@ static void send_signal(void *userdata)
 
 static void test_after_function_follows_timers_and_signals(void **state)
 {
-    struct box b = {0}, after = {0};
+    struct context b = {0}, after = {0};
 
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
@@ -223,7 +223,7 @@ static void crowded(void *userdata)
 
 static void stall_of(loop_fn fn, uint64_t *ret_whole, uint64_t *ret_own)
 {
-    struct box b = {0};
+    struct context b = {0};
 
     assert_int_equal(loop_new(&b.loop), 0);
     assert_int_equal(loop_timer(b.loop, 0, 0, fn, &b), 0);
@@ -235,7 +235,7 @@ static void stall_of(loop_fn fn, uint64_t *ret_whole, uint64_t *ret_own)
     b.loop = loop_free(b.loop);
 }
 
-static void test_stall(void **state)
+static void test_own_stall_excludes_cpu_wait(void **state)
 {
     uint64_t whole, own;
 
@@ -253,12 +253,12 @@ static void test_stall(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_timer),
-        cmocka_unit_test(test_timer_about),
-        cmocka_unit_test(test_watch),
-        cmocka_unit_test(test_signal),
+        cmocka_unit_test(test_timer_fires_once),
+        cmocka_unit_test(test_inexact_timer_shares_wake_up),
+        cmocka_unit_test(test_unwatched_descriptor_is_not_reported),
+        cmocka_unit_test(test_signal_is_delivered),
         cmocka_unit_test(test_after_function_follows_timers_and_signals),
-        cmocka_unit_test(test_stall),
+        cmocka_unit_test(test_own_stall_excludes_cpu_wait),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

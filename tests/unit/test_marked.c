@@ -21,12 +21,12 @@
 #include "controller/scan.h"
 
 #define CONTROLLER "GALERA_LEASE_CONTROLLER=1"
-#define HOME       "GALERA_LEASE_STATEDIR=/var/lib/galera-lease/cmon"
+#define STATE_DIR  "GALERA_LEASE_STATEDIR=/var/lib/galera-lease/cmon"
 
 static char name[64], similar[64],
     bulk[3][60000]; /* the name is only ours: other tests run beside this one */
 static const char *const marks[] = {CONTROLLER, name, NULL};
-static const struct scan scan = {.marks = marks, .optional_mark = HOME};
+static const struct scan scan = {.marks = marks, .optional_mark = STATE_DIR};
 
 static bool has_environment(pid_t pid)
 {
@@ -67,21 +67,21 @@ static void end(pid_t pid)
     waitpid(pid, NULL, 0);
 }
 
-static void test_which(void **state)
+static void test_process_matches_only_with_all_marks(void **state)
 {
     const struct {
         const char *what;
         bool found;
         const char *environment[8];
     } cases[] = {
-        {"all marks", true, {"PATH=/bin", CONTROLLER, name, HOME}},
+        {"all marks", true, {"PATH=/bin", CONTROLLER, name, STATE_DIR}},
         {"no folder", true, {name, CONTROLLER}},
-        {"another folder", false, {CONTROLLER, name, HOME "2"}},
+        {"another folder", false, {CONTROLLER, name, STATE_DIR "2"}},
         {"a folder with a similar name", true, {CONTROLLER, name, "GALERA_LEASE_STATEDIR2=/x"}},
-        {"not a controller", false, {name, HOME}},
-        {"another lease", false, {CONTROLLER, similar, HOME}},
-        {"one mark twice", false, {CONTROLLER, CONTROLLER, HOME}},
-        {"after much else", true, {bulk[0], bulk[1], bulk[2], CONTROLLER, name, HOME}},
+        {"not a controller", false, {name, STATE_DIR}},
+        {"another lease", false, {CONTROLLER, similar, STATE_DIR}},
+        {"one mark twice", false, {CONTROLLER, CONTROLLER, STATE_DIR}},
+        {"after much else", true, {bulk[0], bulk[1], bulk[2], CONTROLLER, name, STATE_DIR}},
     };
     char found[4096];
 
@@ -100,7 +100,7 @@ static void test_which(void **state)
     }
 }
 
-static void test_several(void **state)
+static void test_list_has_all_matches_or_fails(void **state)
 {
     const char *const environment[] = {CONTROLLER, name, NULL};
     pid_t one = start(environment), two = start(environment);
@@ -117,7 +117,7 @@ static void test_several(void **state)
 }
 
 /* A failed search must not report "nothing found". */
-static void test_could_not_look(void **state)
+static void test_incomplete_scan_is_an_error(void **state)
 {
     struct rlimit before, few;
     char found[64];
@@ -151,9 +151,9 @@ static int set_up(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_which),
-        cmocka_unit_test(test_several),
-        cmocka_unit_test(test_could_not_look),
+        cmocka_unit_test(test_process_matches_only_with_all_marks),
+        cmocka_unit_test(test_list_has_all_matches_or_fails),
+        cmocka_unit_test(test_incomplete_scan_is_an_error),
     };
 
     return cmocka_run_group_tests(tests, set_up, NULL);

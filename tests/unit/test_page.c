@@ -54,16 +54,16 @@ static uint64_t in(uint64_t ns)
     return sidecar_clock.fast_ns + ns;
 }
 
-static struct page_view look(void)
+static struct page_view read_page(void)
 {
     struct page_clock fresh = {0};
 
     return page_read(page, &fresh);
 }
 
-static void test_states(void **state)
+static void test_states_follow_arm_fence_and_stop(void **state)
 {
-    struct page_view view = look();
+    struct page_view view = read_page();
     uint64_t epoch = 99;
 
     (void)state;
@@ -71,16 +71,16 @@ static void test_states(void **state)
     assert_true(view.remaining_ns == UINT64_MAX);
     assert_int_equal(page_extend(page, in(20 * S), &sidecar_clock), PAGE_DISARMED);
     assert_int_equal(page_arm(page, 7, in(20 * S), &sidecar_clock), PAGE_OK);
-    view = look();
+    view = read_page();
     assert_int_equal(view.state, PAGE_STATE_ARMED);
     assert_true(view.remaining_ns <= 20 * S - K - M && view.remaining_ns > 16 * S);
     assert_int_equal(page_extend(page, in(30 * S), &sidecar_clock), PAGE_OK);
-    assert_true(look().remaining_ns > 26 * S);
+    assert_true(read_page().remaining_ns > 26 * S);
     assert_int_equal(page_extend(page, in(10 * S), &sidecar_clock), PAGE_OK); /* a deadline can come nearer */
-    assert_true(look().remaining_ns <= 10 * S - K - M);
+    assert_true(read_page().remaining_ns <= 10 * S - K - M);
     assert_false(page_fencing(page));
 
-    view = look();
+    view = read_page();
     assert_true(page_begin_fence(page, &view));
     assert_int_equal(view.state, PAGE_STATE_FENCING);
     assert_true(page_fencing(page));
@@ -88,12 +88,12 @@ static void test_states(void **state)
     assert_int_equal(page_disarm(page), PAGE_FENCING);
     assert_false(page_stopped(page, &epoch));
     assert_true(page_set_stopped(page, &view));
-    assert_int_equal(look().state, PAGE_STATE_STOPPED);
+    assert_int_equal(read_page().state, PAGE_STATE_STOPPED);
     assert_true(page_stopped(page, &epoch));
     assert_int_equal(epoch, 7);
     assert_int_equal(page_extend(page, in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_int_equal(page_disarm(page), PAGE_OK);
-    assert_int_equal(look().state, PAGE_STATE_DISARMED);
+    assert_int_equal(read_page().state, PAGE_STATE_DISARMED);
     assert_false(page_stopped(page, &epoch));
 }
 
@@ -105,66 +105,66 @@ static void test_deadline_is_rounded_down(void **state)
         uint64_t deadline = in(20 * S) + odd;
 
         assert_int_equal(page_arm(page, 1, deadline, &sidecar_clock), PAGE_OK);
-        assert_true(look().remaining_ns <= deadline - sidecar_clock.fast_ns - K - M);
+        assert_true(read_page().remaining_ns <= deadline - sidecar_clock.fast_ns - K - M);
     }
     assert_int_equal(page_arm(page, 1, 0, &sidecar_clock), PAGE_OK); /* past, not disarmed */
-    assert_int_equal(look().state, PAGE_STATE_ARMED);
-    assert_int_equal(look().remaining_ns, 0);
+    assert_int_equal(read_page().state, PAGE_STATE_ARMED);
+    assert_int_equal(read_page().remaining_ns, 0);
 }
 
-static void test_without_an_anchor_it_is_due_now(void **state)
+static void test_fence_is_due_without_anchor(void **state)
 {
     (void)state;
     page_arm(page, 1, in(20 * S), &sidecar_clock);
     atomic_store(&page->anchor_seq, 0);
-    assert_int_equal(look().remaining_ns, 0);
+    assert_int_equal(read_page().remaining_ns, 0);
     assert_false(page_may_start(page, getpid(), 1));
 }
 
 /* "Stopped" applies to the last arm or order before the fence began, never to a later one. */
-static void test_stopped_is_for_its_turn(void **state)
+static void test_stopped_applies_to_one_generation(void **state)
 {
     struct page_view view;
     uint64_t epoch = 0;
 
     (void)state;
     page_arm(page, 7, in(20 * S), &sidecar_clock);
-    view = look();
+    view = read_page();
     assert_true(page_begin_fence(page, &view));
     page_order_fence(page, 8); /* the sidecar awaits 8 from now on */
     assert_false(page_set_stopped(page, &view));
     assert_false(page_stopped(page, &epoch));
-    view = look();
+    view = read_page();
     assert_int_equal(view.state, PAGE_STATE_FENCING);
     assert_int_equal(page_arm(page, 9, in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_false(page_set_stopped(page, &view));
-    view = look();
+    view = read_page();
     assert_true(page_set_stopped(page, &view));
     assert_true(page_stopped(page, &epoch));
     assert_int_equal(epoch, 9);
     page_order_fence(page, 9); /* the same epoch again, before it was cleared */
-    assert_int_equal(look().state, PAGE_STATE_FENCING);
+    assert_int_equal(read_page().state, PAGE_STATE_FENCING);
     assert_false(page_stopped(page, &epoch));
-    view = look();
+    view = read_page();
     assert_true(page_set_stopped(page, &view));
     assert_int_equal(page_arm(page, 10, in(20 * S), &sidecar_clock), PAGE_FENCING);
-    assert_int_equal(look().state, PAGE_STATE_FENCING);
+    assert_int_equal(read_page().state, PAGE_STATE_FENCING);
 }
 
-static void test_a_changed_word_is_not_fenced(void **state)
+static void test_extended_page_is_not_fenced(void **state)
 {
     struct page_view view;
 
     (void)state;
     page_arm(page, 7, in(K + M), &sidecar_clock);
-    view = look();
+    view = read_page();
     assert_int_equal(view.remaining_ns, 0);
     page_extend(page, in(20 * S), &sidecar_clock); /* just in time */
     assert_false(page_begin_fence(page, &view));
     assert_false(page_fencing(page));
 }
 
-static void test_may_start(void **state)
+static void test_only_armed_epoch_may_start(void **state)
 {
     struct page_view view;
 
@@ -183,14 +183,14 @@ static void test_may_start(void **state)
     page_extend(page, in(K + M), &sidecar_clock);
     assert_false(page_may_start(page, getpid(), 7));
     page_extend(page, in(20 * S), &sidecar_clock);
-    view = look();
+    view = read_page();
     page_begin_fence(page, &view);
     assert_false(page_may_start(page, getpid(), 7));
     page_set_stopped(page, &view);
     assert_false(page_may_start(page, getpid(), 7));
 }
 
-static void test_map(void **state)
+static void test_foreign_file_is_not_mapped(void **state)
 {
     struct page *other;
     int fd = memfd_create("test", MFD_CLOEXEC);
@@ -208,7 +208,7 @@ static void test_map(void **state)
 }
 
 /* Killed between any two stores, the sidecar leaves one whole anchor. */
-static void test_killed_while_it_writes(void **state)
+static void test_anchor_is_consistent_after_writer_is_killed(void **state)
 {
     unsigned random = 1;
 
@@ -277,7 +277,7 @@ static void *guardian_obeys(void *userdata)
  * The sidecar orders a fence, waits for "stopped", disarms, and arms. The guardian fences exactly once per
  * order.
  */
-static void test_no_fence_that_nobody_ordered(void **state)
+static void test_each_order_causes_one_fence(void **state)
 {
     uint64_t end = now_ns() + S;
     unsigned long orders = 0;
@@ -323,7 +323,7 @@ static void *guardian_begins(void *userdata)
 }
 
 /* Sidecar and guardian race for the atomic word. A granted extension always came before the fence. */
-static void test_the_loser_obeys(void **state)
+static void test_extension_fails_once_fence_has_begun(void **state)
 {
     uint64_t end = now_ns() + S, epoch;
     unsigned long rounds = 0;
@@ -357,9 +357,9 @@ static void test_the_loser_obeys(void **state)
 }
 
 /* A watchdog report from before an epoch was armed does not apply to that epoch. */
-static void test_watchdog(void **state)
+static void test_watchdog_state_applies_to_one_generation(void **state)
 {
-    struct page_view view = look();
+    struct page_view view = read_page();
     bool current;
 
     (void)state;
@@ -369,7 +369,7 @@ static void test_watchdog(void **state)
     page_arm(page, 7, in(20 * S), &sidecar_clock);
     assert_int_equal(page_watchdog(page, &current), 2);
     assert_false(current);
-    view = look();
+    view = read_page();
     page_set_watchdog(page, &view, 3);
     page_extend(page, in(30 * S), &sidecar_clock);
     assert_int_equal(page_watchdog(page, &current), 3);
@@ -377,34 +377,34 @@ static void test_watchdog(void **state)
 }
 
 /* A fence keeps the deadline. The host need not be reset before then. */
-static void test_time_left(void **state)
+static void test_fence_keeps_deadline(void **state)
 {
     (void)state;
-    assert_true(look().left_ns == 0);
+    assert_true(read_page().left_ns == 0);
     page_arm(page, 7, in(20 * S), &sidecar_clock);
-    assert_true(look().left_ns > 19 * S && look().left_ns <= 20 * S);
+    assert_true(read_page().left_ns > 19 * S && read_page().left_ns <= 20 * S);
     page_order_fence(page, 7);
-    assert_true(look().left_ns > 18 * S && look().left_ns <= 20 * S);
+    assert_true(read_page().left_ns > 18 * S && read_page().left_ns <= 20 * S);
     assert_int_equal(page_extend(page, in(40 * S), &sidecar_clock), PAGE_FENCING);
-    assert_true(look().left_ns <= 20 * S);
+    assert_true(read_page().left_ns <= 20 * S);
 }
 
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        T(test_states),
-        T(test_watchdog),
-        T(test_time_left),
+        T(test_states_follow_arm_fence_and_stop),
+        T(test_watchdog_state_applies_to_one_generation),
+        T(test_fence_keeps_deadline),
         T(test_deadline_is_rounded_down),
-        T(test_without_an_anchor_it_is_due_now),
-        T(test_stopped_is_for_its_turn),
-        T(test_a_changed_word_is_not_fenced),
-        T(test_may_start),
-        T(test_map),
-        T(test_killed_while_it_writes),
-        T(test_no_fence_that_nobody_ordered),
-        T(test_the_loser_obeys),
+        T(test_fence_is_due_without_anchor),
+        T(test_stopped_applies_to_one_generation),
+        T(test_extended_page_is_not_fenced),
+        T(test_only_armed_epoch_may_start),
+        T(test_foreign_file_is_not_mapped),
+        T(test_anchor_is_consistent_after_writer_is_killed),
+        T(test_each_order_causes_one_fence),
+        T(test_extension_fails_once_fence_has_begun),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

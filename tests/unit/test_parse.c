@@ -16,7 +16,7 @@
 #include "util/parse.h"
 #include "util/utf8.h"
 
-static void test_u64(void **state)
+static void test_u64_accepts_only_digits(void **state)
 {
     static const char *const bad[] = {"", "-1", "+1", " 1", "1 ", "0x1", "1.0", "a"};
     uint64_t v = 7;
@@ -33,7 +33,7 @@ static void test_u64(void **state)
     assert_int_equal(v, 0);
 }
 
-static void test_duration(void **state)
+static void test_duration_needs_whole_numbers_with_units(void **state)
 {
     static const struct {
         const char *text;
@@ -88,7 +88,7 @@ static void test_duration(void **state)
     }
 }
 
-static void test_name(void **state)
+static void test_unsafe_names_are_invalid(void **state)
 {
     static const char *const bad[] = {"", "-a", ".a", "..", "a/b", "a b", "a\n", "a'", "\xc3\xa9"};
     char longest[65];
@@ -105,7 +105,7 @@ static void test_name(void **state)
     assert_true(parse_name_valid(longest));
 }
 
-static void test_hex(void **state)
+static void test_hex_needs_exact_length(void **state)
 {
     uint8_t bytes[4] = {9, 9, 9, 9};
     char text[9];
@@ -121,7 +121,7 @@ static void test_hex(void **state)
     assert_string_equal(text, "00ff7fa0");
 }
 
-static void test_sanitise(void **state)
+static void test_control_characters_are_replaced(void **state)
 {
     char text[] = "a\x1b[2J\n\t\x7f\xc3\xa9 ~z";
 
@@ -130,7 +130,7 @@ static void test_sanitise(void **state)
     assert_string_equal(text, "a?[2J???\xc3\xa9 ~z");
 }
 
-static void test_socket_address(void **state)
+static void test_socket_address_needs_number_and_port(void **state)
 {
     static const char *const bad[] = {
         "",       ":80",   "127.0.0.1",      "127.0.0.1:", "127.0.0.1:0", "1.2.3.4:65536", "localhost:80",
@@ -161,8 +161,12 @@ static void test_socket_address(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_u64), cmocka_unit_test(test_duration), cmocka_unit_test(test_name),
-        cmocka_unit_test(test_hex), cmocka_unit_test(test_sanitise), cmocka_unit_test(test_socket_address),
+        cmocka_unit_test(test_u64_accepts_only_digits),
+        cmocka_unit_test(test_duration_needs_whole_numbers_with_units),
+        cmocka_unit_test(test_unsafe_names_are_invalid),
+        cmocka_unit_test(test_hex_needs_exact_length),
+        cmocka_unit_test(test_control_characters_are_replaced),
+        cmocka_unit_test(test_socket_address_needs_number_and_port),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

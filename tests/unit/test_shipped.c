@@ -22,14 +22,14 @@
 
 #define S UINT64_C(1000000000)
 
-static char home[] = "/tmp/galera-lease-shipped-XXXXXX";
+static char base_dir[] = "/tmp/galera-lease-shipped-XXXXXX";
 static char lease[48]; /* of our own: other tests run beside this one */
 
-static void file(const char *name, const char *text)
+static void write_file(const char *name, const char *text)
 {
     char path[256];
 
-    snprintf(path, sizeof path, "%s/%s", home, name);
+    snprintf(path, sizeof path, "%s/%s", base_dir, name);
     assert_int_equal(fsio_replace(path, text, strlen(text), 0755, false), 0);
 }
 
@@ -47,7 +47,7 @@ static void command(const char *format, ...)
 static int clean(void **state)
 {
     (void)state;
-    command("[ ! -e %s/pid ] || kill -9 $(cat %s/pid); rm -rf %s/*", home, home, home);
+    command("[ ! -e %s/pid ] || kill -9 $(cat %s/pid); rm -rf %s/*", base_dir, base_dir, base_dir);
     return 0;
 }
 
@@ -60,8 +60,8 @@ static struct hook_facts facts_as(const char *role)
                                .role = role,
                                .reason = "test",
                                .previous = "",
-                               .run_dir = home,
-                               .state_dir = home,
+                               .run_dir = base_dir,
+                               .state_dir = base_dir,
                                .promote_cgroup = "",
                                .libexec_dir = getenv("LIBEXEC"),
                                .epoch = 42,
@@ -79,10 +79,10 @@ static enum hook_outcome run(const char *hook, enum hook_kind kind, const char *
     return hook_run_blocking(&spec, &facts, NULL, NULL);
 }
 
-static enum hook_outcome known(const char *role)
+static enum hook_outcome quick_check(const char *role)
 {
-    const struct command c = {.run_dir = home,
-                              .state_dir = home,
+    const struct command c = {.run_dir = base_dir,
+                              .state_dir = base_dir,
                               .lease = lease,
                               .member = "node1",
                               .scan_rogue = command_rogue_possible(role, "")};
@@ -100,70 +100,70 @@ static enum controller_driver driver_of(const char *directory, const char *name)
     return controller_driver_of(path, getenv("LIBEXEC"));
 }
 
-static void test_which(void **state)
+static void test_only_shipped_hook_selects_driver(void **state)
 {
     const char *hooks = getenv("HOOKS");
 
     (void)state;
-    command("cp %s/process %s; ln -s %s/process %s/link", hooks, home, hooks, home);
+    command("cp %s/process %s; ln -s %s/process %s/link", hooks, base_dir, hooks, base_dir);
     assert_int_equal(driver_of(hooks, "process"), CONTROLLER_DRIVER_PROCESS);
     assert_int_equal(driver_of(hooks, "systemd"), CONTROLLER_DRIVER_UNIT);
-    assert_int_equal(driver_of(home, "link"), CONTROLLER_DRIVER_PROCESS);
+    assert_int_equal(driver_of(base_dir, "link"), CONTROLLER_DRIVER_PROCESS);
     assert_int_equal(driver_of(hooks, "floating-ip"), CONTROLLER_DRIVER_CUSTOM);
     assert_int_equal(driver_of(hooks, "."), CONTROLLER_DRIVER_CUSTOM);
-    assert_int_equal(driver_of(home, "process"), CONTROLLER_DRIVER_CUSTOM); /* a copy may be edited */
-    assert_int_equal(driver_of(home, "missing"), CONTROLLER_DRIVER_CUSTOM);
+    assert_int_equal(driver_of(base_dir, "process"), CONTROLLER_DRIVER_CUSTOM); /* a copy may be edited */
+    assert_int_equal(driver_of(base_dir, "missing"), CONTROLLER_DRIVER_CUSTOM);
 }
 
 /* At rest nothing needs to be run. */
-static void test_process(void **state)
+static void test_quick_check_agrees_with_hook(void **state)
 {
     (void)state;
-    assert_int_equal(known("follower"), HOOK_NOT_RUN); /* the hook looks once in each boot */
+    assert_int_equal(quick_check("follower"), HOOK_NOT_RUN); /* the hook looks once in each boot */
     assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_STOPPED);
-    assert_int_equal(known("follower"), HOOK_STOPPED);
-    assert_int_equal(known("leader"), HOOK_NOT_RUN);
+    assert_int_equal(quick_check("follower"), HOOK_STOPPED);
+    assert_int_equal(quick_check("leader"), HOOK_NOT_RUN);
 
-    file("process.conf", "COMMAND='sleep 600'\n");
+    write_file("process.conf", "COMMAND='sleep 600'\n");
     assert_int_equal(run("process", HOOK_PROMOTE, "promoting"), HOOK_OK);
-    assert_int_equal(known("leader"), HOOK_OK);
-    assert_int_equal(known("follower"), HOOK_NOT_RUN);
-    assert_int_equal(known("demoting"), HOOK_NOT_RUN);
+    assert_int_equal(quick_check("leader"), HOOK_OK);
+    assert_int_equal(quick_check("follower"), HOOK_NOT_RUN);
+    assert_int_equal(quick_check("demoting"), HOOK_NOT_RUN);
 
     assert_int_equal(run("process", HOOK_FENCE, "demoting"), HOOK_OK);
-    assert_int_equal(known("leader"), HOOK_NOT_RUN);
-    assert_int_equal(known("follower"), HOOK_STOPPED);
+    assert_int_equal(quick_check("leader"), HOOK_NOT_RUN);
+    assert_int_equal(quick_check("follower"), HOOK_STOPPED);
 }
 
 /* R13: a person runs the controller by hand, beside a record that says "none". */
-static void test_somebody_elses(void **state)
+static void test_quick_check_does_not_hide_rogue(void **state)
 {
     (void)state;
     assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_STOPPED);
     command("env GALERA_LEASE_CONTROLLER=1 GALERA_LEASE_NAME=%s GALERA_LEASE_MEMBER=node1 "
             "GALERA_LEASE_STATEDIR=%s "
             "sleep 600 >/dev/null 2>&1 & echo $! >%s/pid",
-            lease, home, home);
+            lease, base_dir, base_dir);
     for (uint64_t end = clocks_boot_ns() + 5 * S;
-         clocks_boot_ns() < end && known("follower") == HOOK_STOPPED;)
+         clocks_boot_ns() < end && quick_check("follower") == HOOK_STOPPED;)
         usleep(1000); /* until it has its environment */
-    assert_int_equal(known("follower"), HOOK_NOT_RUN);
+    assert_int_equal(quick_check("follower"), HOOK_NOT_RUN);
     assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_OK);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_which, clean, clean),
-        cmocka_unit_test_setup_teardown(test_process, clean, clean),
-        cmocka_unit_test_setup_teardown(test_somebody_elses, clean, clean),
+        cmocka_unit_test_setup_teardown(test_only_shipped_hook_selects_driver, clean, clean),
+        cmocka_unit_test_setup_teardown(test_quick_check_agrees_with_hook, clean, clean),
+        cmocka_unit_test_setup_teardown(test_quick_check_does_not_hide_rogue, clean, clean),
     };
 
-    if (!mkdtemp(home) || chmod(home, 0755) < 0)
+    if (!mkdtemp(base_dir) || chmod(base_dir, 0755) < 0)
         return 1;
-    snprintf(lease, sizeof lease, "shipped.%s", strrchr(home, '-') + 1);
+    snprintf(lease, sizeof lease, "shipped.%s", strrchr(base_dir, '-') + 1);
     int r = cmocka_run_group_tests(tests, NULL, NULL);
 
-    rmdir(home);
+    rmdir(base_dir);
     return r;
 }

@@ -26,7 +26,7 @@ static const struct {
      "a???b??????"}, /* turns the direction; cannot be seen */
 };
 
-static void test_what_is_shown(void **state)
+static void test_unprintable_bytes_are_replaced(void **state)
 {
     char text[64], copy[64], quoted[128];
 
@@ -45,7 +45,7 @@ static void test_what_is_shown(void **state)
 }
 
 /* Never through a character, and never beyond the room. */
-static void test_cuts(void **state)
+static void test_truncation_keeps_characters_whole(void **state)
 {
     static const char text[] = "a\xc3\xbc\xe2\x80\x93\xf0\x9f\x94\xa7";
     static const size_t whole[] = {0, 1, 1, 3, 3, 3, 6, 6, 6, 6, 10, 10};
@@ -65,7 +65,8 @@ static void test_cuts(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_what_is_shown), cmocka_unit_test(test_cuts)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_unprintable_bytes_are_replaced),
+                                       cmocka_unit_test(test_truncation_keeps_characters_whole)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

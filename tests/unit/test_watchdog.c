@@ -31,7 +31,7 @@
 
 static struct driver {
     atomic_int min_timeout_s, max_timeout_s, timeout_s, feedings, refusals, pretimeout_s;
-    atomic_int told_least_s; /* 0: sysfs does not show it */
+    atomic_int sysfs_min_timeout_s; /* 0: sysfs does not show it */
     atomic_bool magic, nowayout, active;
     _Atomic(const char *) identity;
     bool undescribed, ipmi;
@@ -98,7 +98,7 @@ int __wrap_fsio_read(const char *path, char *buf, size_t size, size_t *ret_lengt
     else if (strcmp(path, SYSFS "identity") == 0)
         snprintf(buf, size, "%s\n", driver.identity);
     else if (strcmp(path, SYSFS "min_timeout") == 0)
-        snprintf(buf, size, "%d\n", driver.told_least_s);
+        snprintf(buf, size, "%d\n", driver.sysfs_min_timeout_s);
     else if (strcmp(path, SYSFS "timeout") == 0)
         snprintf(buf, size, "%d\n", driver.timeout_s);
     else if (strcmp(path, SYSFS "pretimeout") == 0)
@@ -178,7 +178,7 @@ static void lease_left(uint64_t ms)
     wake();
 }
 
-static bool says(enum device_state state)
+static bool reports(enum device_state state)
 {
     bool current;
 
@@ -188,7 +188,7 @@ static bool says(enum device_state state)
 static void lead(void)
 {
     lease_left(3600000);
-    SOON(says(DEVICE_ARMED));
+    SOON(reports(DEVICE_ARMED));
 }
 
 static bool disarmed(void)
@@ -242,7 +242,7 @@ static void test_disarmed_only_after_the_stop(void **state)
     SOON(disarmed());
 }
 
-static void test_left_running_until_nothing_is_left(void **state)
+static void test_orphaned_device_runs_until_stop_is_confirmed(void **state)
 {
     (void)state;
     left_by_a_killed_guardian();
@@ -262,64 +262,64 @@ static void test_taken_over_at_the_second_try(void **state)
     assert_int_equal(unlink(config.watchdog_device), 0);
     assert_int_equal(mkdir(config.watchdog_device, 0700), 0); /* open() fails */
     lease_left(30000);
-    SOON(says(DEVICE_MISSING));
+    SOON(reports(DEVICE_MISSING));
     assert_int_equal(rmdir(config.watchdog_device), 0);
     put(config.watchdog_device, "");
-    SOON(says(DEVICE_ARMED));
+    SOON(reports(DEVICE_ARMED));
     assert_false(disarmed());
 }
 
 /* ---------------------------------------------------------------- the devices */
 
-static void assert_refused(enum device_state fault)
+static void assert_refused(enum device_state expected)
 {
     lease_left(30000);
-    SOON(says(fault));
+    SOON(reports(expected));
     page_disarm(page);
     settle();
-    assert_true(says(fault));
+    assert_true(reports(expected));
     assert_int_equal(driver.feedings, 0);
 }
 
-static void test_nowayout(void **state)
+static void test_nowayout_is_refused(void **state)
 {
     (void)state;
     driver.nowayout = true;
     assert_refused(DEVICE_NOWAYOUT);
 }
 
-static void test_no_magic_close(void **state)
+static void test_device_without_magic_close_is_refused(void **state)
 {
     (void)state;
     driver.magic = false;
     assert_refused(DEVICE_NO_MAGIC_CLOSE);
 }
 
-static void test_another_kind_of_device(void **state)
+static void test_other_kind_of_device_is_refused(void **state)
 {
     (void)state;
     driver.number = makedev(10, 200);
     assert_refused(DEVICE_MISSING);
 }
 
-static void test_untold_least_too_long(void **state)
+static void test_long_hidden_min_timeout_is_refused(void **state)
 {
     (void)state;
     driver.min_timeout_s = 3;
     lease_left(30000);
-    SOON(says(DEVICE_TOO_SLOW));
+    SOON(reports(DEVICE_TOO_SLOW));
     assert_true(disarmed());
     page_disarm(page);
     settle();
-    assert_true(says(DEVICE_TOO_SLOW));
+    assert_true(reports(DEVICE_TOO_SLOW));
     assert_int_equal(driver.feedings, 1);
     assert_int_equal(page->watchdog_min_timeout_s, 3);
     driver.identity = "Software Watchdog"; /* as advised */
     wake();
-    SOON(says(DEVICE_USABLE));
+    SOON(reports(DEVICE_USABLE));
 }
 
-static void test_untold_least_fits(void **state)
+static void test_short_hidden_min_timeout_is_accepted(void **state)
 {
     (void)state;
     driver.min_timeout_s = 3;
@@ -330,7 +330,7 @@ static void test_untold_least_fits(void **state)
     assert_false(disarmed());
 }
 
-static void test_short_longest_time_out(void **state)
+static void test_max_timeout_is_respected(void **state)
 {
     (void)state;
     driver.max_timeout_s = 15;
@@ -338,23 +338,23 @@ static void test_short_longest_time_out(void **state)
     assert_int_equal(driver.timeout_s, 15);
 }
 
-static void test_broken_on_a_healthy_host(void **state)
+static void test_broken_device_is_stopped_on_healthy_host(void **state)
 {
     (void)state;
     lead();
     driver.min_timeout_s = INT_MAX;
     wake();
-    SOON(says(DEVICE_FAILED));
+    SOON(reports(DEVICE_FAILED));
     assert_true(disarmed());
 }
 
-static void test_broken_during_a_fence(void **state)
+static void test_broken_device_keeps_running_during_fence(void **state)
 {
     (void)state;
     lead();
     page_order_fence(page, 1);
     wake();
-    SOON(says(DEVICE_ARMED));
+    SOON(reports(DEVICE_ARMED));
     driver.min_timeout_s = INT_MAX;
     settle();
     SOON(driver.refusals > 0);
@@ -363,18 +363,18 @@ static void test_broken_during_a_fence(void **state)
 
 /* ---------------------------------------------------------------- the drivers */
 
-static enum device_state look_with(uint64_t margin_ms, struct device_facts *ret)
+static enum device_state probe_with_margin(uint64_t margin_ms, struct device_facts *ret)
 {
     return device_probe(config.watchdog_device, config.run_dir,
                         &(struct feed_lease){margin_ms * MS_NS, 40000 * MS_NS}, ret);
 }
 
 /* Without opening the device, so before an election. */
-static void test_margin_of_each_driver(void **state)
+static void test_each_driver_needs_its_margin(void **state)
 {
     static const struct {
         const char *identity;
-        int told_least_s;
+        int sysfs_min_timeout_s;
         uint64_t margin_ms;
     } rows[] = {
         {"iTCO_wdt", 0, 15300},
@@ -391,9 +391,9 @@ static void test_margin_of_each_driver(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         driver.identity = rows[i].identity;
-        driver.told_least_s = rows[i].told_least_s;
-        assert_int_equal(look_with(rows[i].margin_ms, &facts), DEVICE_USABLE);
-        assert_int_equal(look_with(rows[i].margin_ms - 1, &facts), DEVICE_TOO_SLOW);
+        driver.sysfs_min_timeout_s = rows[i].sysfs_min_timeout_s;
+        assert_int_equal(probe_with_margin(rows[i].margin_ms, &facts), DEVICE_USABLE);
+        assert_int_equal(probe_with_margin(rows[i].margin_ms - 1, &facts), DEVICE_TOO_SLOW);
     }
 }
 
@@ -409,21 +409,21 @@ static void test_second_expiry_is_in_time(void **state)
     SOON(driver.timeout_s < 20);
 }
 
-static void test_driver_without_sysfs(void **state)
+static void test_driver_without_sysfs_is_refused(void **state)
 {
     struct device_facts facts;
 
     (void)state;
     driver.number = makedev(10, 130);
     driver.undescribed = true;
-    assert_int_equal(look_with(1300, &facts), DEVICE_MISSING); /* only a device file */
+    assert_int_equal(probe_with_margin(1300, &facts), DEVICE_MISSING); /* only a device file */
     driver.ipmi = true;
     assert_refused(DEVICE_UNDESCRIBED);
     assert_int_equal(page->watchdog_driver, DEVICE_IPMI);
 }
 
 /* hpwdt. The guardian that stops the device need not be the one that has started it. */
-static void test_pretimeout_comes_back(void **state)
+static void test_pretimeout_is_restored(void **state)
 {
     struct device_facts facts;
     enum device_state opened;
@@ -431,7 +431,7 @@ static void test_pretimeout_comes_back(void **state)
     (void)state;
     driver.timeout_s = 30;
     driver.pretimeout_s = 9;
-    assert_int_equal(look_with(1300, &facts), DEVICE_USABLE);
+    assert_int_equal(probe_with_margin(1300, &facts), DEVICE_USABLE);
     assert_int_equal(close(device_open(config.watchdog_device, config.run_dir, 1, &facts, &opened)), 0);
     driver.active = true;
     lead();
@@ -450,20 +450,20 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_fed_only_within_the_deadline),
         TEST(test_disarmed_only_after_the_stop),
-        TEST(test_left_running_until_nothing_is_left),
+        TEST(test_orphaned_device_runs_until_stop_is_confirmed),
         TEST(test_taken_over_at_the_second_try),
-        TEST(test_nowayout),
-        TEST(test_no_magic_close),
-        TEST(test_another_kind_of_device),
-        TEST(test_untold_least_too_long),
-        TEST(test_untold_least_fits),
-        TEST(test_short_longest_time_out),
-        TEST(test_broken_on_a_healthy_host),
-        TEST(test_broken_during_a_fence),
-        TEST(test_margin_of_each_driver),
+        TEST(test_nowayout_is_refused),
+        TEST(test_device_without_magic_close_is_refused),
+        TEST(test_other_kind_of_device_is_refused),
+        TEST(test_long_hidden_min_timeout_is_refused),
+        TEST(test_short_hidden_min_timeout_is_accepted),
+        TEST(test_max_timeout_is_respected),
+        TEST(test_broken_device_is_stopped_on_healthy_host),
+        TEST(test_broken_device_keeps_running_during_fence),
+        TEST(test_each_driver_needs_its_margin),
         TEST(test_second_expiry_is_in_time),
-        TEST(test_driver_without_sysfs),
-        TEST(test_pretimeout_comes_back),
+        TEST(test_driver_without_sysfs_is_refused),
+        TEST(test_pretimeout_is_restored),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

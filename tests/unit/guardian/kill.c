@@ -19,7 +19,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
-#include "kit.h"
+#include "fixture.h"
 
 static pid_t start_session(const char *const argv[])
 {
@@ -37,7 +37,7 @@ static pid_t start_session(const char *const argv[])
     return pid;
 }
 
-static bool lives(pid_t pid)
+static bool is_alive(pid_t pid)
 {
     return waitpid(pid, NULL, WNOHANG) == 0;
 }
@@ -54,7 +54,7 @@ static void fence_now(uint64_t promote)
 
 static void assert_ends(pid_t pid)
 {
-    uint64_t end = clocks_boot_ns() + PATIENCE;
+    uint64_t end = clocks_boot_ns() + TIMEOUT_NS;
 
     while (waitpid(pid, NULL, WNOHANG) == 0) {
         if (clocks_boot_ns() > end) {
@@ -66,19 +66,19 @@ static void assert_ends(pid_t pid)
 }
 
 /* The pid of a finished promote hook may now belong to another process. */
-static void test_reused_number(void **state)
+static void test_reused_pid_is_not_killed(void **state)
 {
     static const char *const argv[] = {"/bin/sleep", "600", NULL};
     pid_t innocent = start_session(argv), promote = start_session(argv);
 
     (void)state;
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     fence_now(pidref_from_pid(innocent) - (UINT64_C(1) << 22)); /* the same number, started a tick earlier */
-    assert_true(lives(innocent));
+    assert_true(is_alive(innocent));
     fence_now(pidref_from_pid(promote));
     assert_ends(promote);
-    assert_true(lives(innocent));
+    assert_true(is_alive(innocent));
     kill(innocent, SIGKILL);
     waitpid(innocent, NULL, 0);
 }
@@ -87,15 +87,14 @@ static void test_reused_number(void **state)
 static pid_t orphan_of(const char *lease, const char *program)
 {
     static const char body[] = "$1 & echo $! >\"$0\"; read x";
-    char *argv[] = {(char *)"/bin/sh",   (char *)"-c",    (char *)body,
-                    in_folder("orphan"), (char *)program, NULL};
+    char *argv[] = {(char *)"/bin/sh", (char *)"-c", (char *)body, in_dir("orphan"), (char *)program, NULL};
     char name[64], run_dir[256];
     int hold[2];
 
-    unlink(in_folder("orphan"));
+    unlink(in_dir("orphan"));
     assert_int_equal(pipe2(hold, O_CLOEXEC), 0);
     snprintf(name, sizeof name, "GALERA_LEASE_NAME=%s", lease);
-    snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", folder);
+    snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", dir);
     pid_t leader = fork();
 
     if (leader == 0) {
@@ -128,49 +127,50 @@ static void lose_tree(void)
     if (gone == 0)
         for (;;)
             pause();
-    uint64_t who = pidref_from_pid(gone);
+    uint64_t pidref = pidref_from_pid(gone);
 
-    snprintf(record, sizeof record, "%s", in_folder(TREE_RECORD "0"));
+    snprintf(record, sizeof record, "%s", in_dir(TREE_RECORD "0"));
     int fd = tree_record_open(record);
 
-    assert_int_equal(tree_record_running(fd, record, &(struct tree){.supervisor = who, .standby = who}), 0);
+    assert_int_equal(tree_record_running(fd, record, &(struct tree){.supervisor = pidref, .standby = pidref}),
+                     0);
     close(fd);
     kill(gone, SIGKILL);
     waitpid(gone, NULL, 0);
-    assert_int_equal(tree_probe_all(folder), TREE_LOST);
+    assert_int_equal(tree_probe_all(dir), TREE_LOST);
 }
 
 /* Only processes with the marks of this lease, member and run_dir die. The test reaps the orphans. */
-static void test_both_supervisors_lost(void **state)
+static void test_lost_tree_is_killed_by_marks(void **state)
 {
     (void)state;
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     lose_tree();
     pid_t foreign = orphan_of("cmon2", "sleep 600"), ours = orphan_of("cmon", "sleep 600");
 
-    assert_true(lives(foreign) && lives(ours));
+    assert_true(is_alive(foreign) && is_alive(ours));
     fence_now(0);
     assert_ends(ours);
-    assert_true(lives(foreign));
+    assert_true(is_alive(foreign));
     kill(foreign, SIGKILL);
     waitpid(foreign, NULL, 0);
 }
 
 /* During an exec, a process has no environment that could identify it. */
-static void test_in_the_middle_of_an_exec(void **state)
+static void test_process_is_killed_during_exec(void **state)
 {
     static const char again[] = "#!/bin/sh\nexec $0\n";
     char run_dir[256];
     const char *const marks[] = {"GALERA_LEASE_NAME=cmon", run_dir, NULL};
 
     (void)state;
-    snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", folder);
+    snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", dir);
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
-    assert_int_equal(fsio_replace(in_folder("again"), again, sizeof again - 1, 0755, false), 0);
+    assert_int_equal(fsio_replace(in_dir("again"), again, sizeof again - 1, 0755, false), 0);
     for (int round = 0; round < 200; round++) {
-        pid_t ours = orphan_of("cmon", in_folder("again"));
+        pid_t ours = orphan_of("cmon", in_dir("again"));
 
         scan_kill(&(struct scan){.marks = marks});
         assert_ends(ours);
@@ -178,13 +178,13 @@ static void test_in_the_middle_of_an_exec(void **state)
 }
 
 /* Processes left by an earlier script in the promote folder could also start the controller. */
-static void test_earlier_parts_of_a_promote(void **state)
+static void test_earlier_promote_parts_are_killed(void **state)
 {
     static const char *const sleeps[] = {"/bin/sleep", "600", NULL};
 
     (void)state;
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     pid_t first = start_session(sleeps), second = start_session(sleeps);
 
     atomic_store(&page->promotes[1], pidref_from_pid(second));
@@ -202,8 +202,8 @@ static void test_running_promote_is_killed(void **state)
                                .role = "leader",
                                .reason = "test",
                                .previous = "",
-                               .run_dir = folder,
-                               .state_dir = folder,
+                               .run_dir = dir,
+                               .state_dir = dir,
                                .promote_cgroup = "",
                                .epoch = 7};
     struct hook_spec spec = {.kind = HOOK_PROMOTE, .launcher = config.launcher, .budget_ns = 60 * S};
@@ -213,11 +213,11 @@ static void test_running_promote_is_killed(void **state)
     (void)state;
     script("promote", "echo $$ >$D/promote-pid; touch $D/promoting; sleep 600");
     script("fence", "[ ! -e /proc/$(cat $D/promote-pid) ] || echo promote-lives >>$D/log; rm -f $D/runs");
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     arm(7, 3600 * S);
     spec.page_fd = page_fd;
-    snprintf(path, sizeof path, "%s", in_folder("promote"));
+    snprintf(path, sizeof path, "%s", in_dir("promote"));
     spec.path = path;
     assert_int_equal(hook_start(&run, &spec, &facts, NULL, NULL), 0);
     for (int i = 0; i < 1000 && !exists("promoting"); i++)
@@ -227,11 +227,11 @@ static void test_running_promote_is_killed(void **state)
     page_order_fence(page, 7);
     guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
-    bool lives_on = strstr(contents("log"), "promote-lives") != NULL;
+    bool survived = strstr(contents("log"), "promote-lives") != NULL;
 
-    if (lives_on)
+    if (survived)
         hook_deinit(&run); /* it would outlive us */
-    assert_false(lives_on);
+    assert_false(survived);
     enum hook_outcome outcome;
 
     while ((outcome = hook_dispatch(&run)) == HOOK_RUNNING)
@@ -239,35 +239,35 @@ static void test_running_promote_is_killed(void **state)
     assert_int_equal(outcome, HOOK_FAILED);
     hook_deinit(&run);
     /* And now nothing starts. */
-    unlink(in_folder("promoting"));
+    unlink(in_dir("promoting"));
     assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_FAILED);
     assert_false(exists("promoting"));
 }
 
 /* If the cgroup is unavailable, a fence still runs outside it, but a promote does not. */
-static void test_without_its_cgroup(void **state)
+static void test_missing_cgroup_blocks_promote_but_not_fence(void **state)
 {
     struct hook_facts facts = {.lease = "cmon",
                                .member = "node1",
                                .role = "leader",
                                .reason = "test",
                                .previous = "",
-                               .run_dir = folder,
-                               .state_dir = folder,
+                               .run_dir = dir,
+                               .state_dir = dir,
                                .promote_cgroup = "",
                                .epoch = 7};
     struct hook_spec spec = {.kind = HOOK_PROMOTE, .launcher = config.launcher, .budget_ns = 5 * S};
     char path[256], nowhere[256];
 
     (void)state;
-    snprintf(nowhere, sizeof nowhere, "%s", in_folder("no-cgroup"));
+    snprintf(nowhere, sizeof nowhere, "%s", in_dir("no-cgroup"));
     snprintf(config.guardian_cgroup, sizeof config.guardian_cgroup, "%s", nowhere);
     script("promote", "touch $D/promoted");
     script("fence", "touch $D/fenced; rm -f $D/runs");
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     arm(7, 3600 * S);
-    snprintf(path, sizeof path, "%s", in_folder("promote"));
+    snprintf(path, sizeof path, "%s", in_dir("promote"));
     spec.path = path;
     spec.cgroup = nowhere;
     spec.page_fd = page_fd;
@@ -292,23 +292,23 @@ static void kill_without_hook(const char *launcher, const char *fence)
 
     snprintf(config.launcher, sizeof config.launcher, "%s", launcher);
     script("fence", fence);
-    assert_int_equal(mkdir(in_folder("controller"), 0755), 0);
-    snprintf(config.promote_cgroup, sizeof config.promote_cgroup, "%s", in_folder("controller"));
-    begin();
-    start();
+    assert_int_equal(mkdir(in_dir("controller"), 0755), 0);
+    snprintf(config.promote_cgroup, sizeof config.promote_cgroup, "%s", in_dir("controller"));
+    prepare_guardian();
+    start_guardian();
     pid_t controller = start_session(sleeps);
     int length = snprintf(list, sizeof list, "%d\n", (int)controller);
 
-    assert_int_equal(mkdir(in_folder("controller/sub"), 0755), 0);
-    assert_int_equal(fsio_replace(in_folder("controller/cgroup.procs"), "0\n", 2, 0644, false), 0);
-    assert_int_equal(
-        fsio_replace(in_folder("controller/sub/cgroup.procs"), list, (size_t)length, 0644, false), 0);
-    assert_true(lives(controller));
+    assert_int_equal(mkdir(in_dir("controller/sub"), 0755), 0);
+    assert_int_equal(fsio_replace(in_dir("controller/cgroup.procs"), "0\n", 2, 0644, false), 0);
+    assert_int_equal(fsio_replace(in_dir("controller/sub/cgroup.procs"), list, (size_t)length, 0644, false),
+                     0);
+    assert_true(is_alive(controller));
     arm(7, 0);
     assert_ends(controller);
 }
 
-static void test_no_hook_can_be_started(void **state)
+static void test_controller_is_killed_without_launcher(void **state)
 {
     (void)state;
     kill_without_hook("/nonexistent", FENCE_STOPS);
@@ -316,7 +316,7 @@ static void test_no_hook_can_be_started(void **state)
     assert_false(is_stopped()); /* no check has confirmed the stop */
 }
 
-static void test_fence_fails(void **state)
+static void test_controller_is_killed_if_fence_hook_fails(void **state)
 {
     (void)state;
     kill_without_hook(getenv("LAUNCHER"), FENCE_STOPS "; exit 1");
@@ -327,28 +327,28 @@ static void test_fence_fails(void **state)
  * The fence hook misses processes, such as the workers. Repeating it would not help, so they are killed long
  * before the last resort.
  */
-static void test_fence_misses(void **state)
+static void test_controller_is_killed_if_fence_hook_misses_it(void **state)
 {
     (void)state;
     config.kill_budget_ns = 60 * S;
     kill_without_hook(getenv("LAUNCHER"), "true");
     assert_false(is_stopped()); /* the check goes by the file */
-    unlink(in_folder("runs"));
+    unlink(in_dir("runs"));
     wait_until("stopped", is_stopped);
 }
 
 /* The guardian hangs, as it does when its log or a hook is on an unreachable file system. */
-static void test_guardian_hangs(void **state)
+static void test_controller_is_killed_before_guardian_hangs(void **state)
 {
     (void)state;
     kill_without_hook(getenv("LAUNCHER"), "kill -STOP $PPID; exec sleep 600");
-    assert_true(running());
+    assert_true(guardian_runs());
     assert_false(is_stopped());
 }
 
-static void unit_says(const char *events)
+static void set_unit_events(const char *events)
 {
-    assert_int_equal(fsio_replace(in_folder("unit/cgroup.events"), events, strlen(events), 0644, false), 0);
+    assert_int_equal(fsio_replace(in_dir("unit/cgroup.events"), events, strlen(events), 0644, false), 0);
 }
 
 /* A controller that systemd has started. Its cgroup is a folder that looks like one. */
@@ -359,11 +359,11 @@ static pid_t start_unit(void)
     pid_t controller = start_session(sleeps);
     int length = snprintf(text, sizeof text, "%d\n", (int)controller);
 
-    assert_int_equal(mkdir(in_folder("unit"), 0755), 0);
-    assert_int_equal(fsio_replace(in_folder("unit/cgroup.procs"), text, (size_t)length, 0644, false), 0);
-    unit_says("populated 1\n");
-    length = snprintf(text, sizeof text, "%s\n", in_folder("unit"));
-    assert_int_equal(fsio_replace(in_folder(UNIT_OLD_RECORD), text, (size_t)length, 0644, false), 0);
+    assert_int_equal(mkdir(in_dir("unit"), 0755), 0);
+    assert_int_equal(fsio_replace(in_dir("unit/cgroup.procs"), text, (size_t)length, 0644, false), 0);
+    set_unit_events("populated 1\n");
+    length = snprintf(text, sizeof text, "%s\n", in_dir("unit"));
+    assert_int_equal(fsio_replace(in_dir(UNIT_OLD_RECORD), text, (size_t)length, 0644, false), 0);
     touch(UNIT_GATE);
     return controller;
 }
@@ -381,8 +381,8 @@ static void test_unit_is_killed(void **state)
 {
     (void)state;
 
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     pid_t controller = start_unit();
 
     arm(7, 0);
@@ -390,45 +390,45 @@ static void test_unit_is_killed(void **state)
     wait_until("another try: the check hook says that it is stopped, and its cgroup does not", fenced_twice);
     assert_false(exists(UNIT_GATE));
     assert_false(is_stopped());
-    unit_says("populated 0\n");
+    set_unit_events("populated 0\n");
     wait_until("stopped", is_stopped);
 }
 
 /* Sidecar and guardian were both killed, and no sidecar starts again. */
-static void test_orphan(void **state)
+static void test_orphan_kills_unit_once_lock_is_free(void **state)
 {
-    const char *const order[] = {getenv("GUARDIAN"), "--orphan", "cmon", folder, folder, NULL};
+    const char *const order[] = {getenv("GUARDIAN"), "--orphan", "cmon", dir, dir, NULL};
     (void)state;
 
     pid_t controller = start_unit();
-    _cleanup_(closep) int lock = open(in_folder("lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    _cleanup_(closep) int lock = open(in_dir("lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
     assert_int_equal(flock(lock, LOCK_EX), 0);
     assert_ends(start_session(order));
-    assert_true(lives(controller)); /* the lock is still held */
+    assert_true(is_alive(controller)); /* the lock is still held */
     assert_int_equal(flock(lock, LOCK_UN), 0);
     pid_t orphan = start_session(order);
 
     assert_ends(controller);
-    unit_says("populated 0\n");
+    set_unit_events("populated 0\n");
     assert_ends(orphan);
 }
 
-int guardian_kill(void)
+int kill_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        KIT_TEST(test_reused_number),
-        KIT_TEST(test_both_supervisors_lost),
-        KIT_TEST(test_in_the_middle_of_an_exec),
-        KIT_TEST(test_earlier_parts_of_a_promote),
-        KIT_TEST(test_running_promote_is_killed),
-        KIT_TEST(test_without_its_cgroup),
-        KIT_TEST(test_no_hook_can_be_started),
-        KIT_TEST(test_fence_fails),
-        KIT_TEST(test_fence_misses),
-        KIT_TEST(test_guardian_hangs),
-        KIT_TEST(test_unit_is_killed),
-        KIT_TEST(test_orphan),
+        FIXTURE_TEST(test_reused_pid_is_not_killed),
+        FIXTURE_TEST(test_lost_tree_is_killed_by_marks),
+        FIXTURE_TEST(test_process_is_killed_during_exec),
+        FIXTURE_TEST(test_earlier_promote_parts_are_killed),
+        FIXTURE_TEST(test_running_promote_is_killed),
+        FIXTURE_TEST(test_missing_cgroup_blocks_promote_but_not_fence),
+        FIXTURE_TEST(test_controller_is_killed_without_launcher),
+        FIXTURE_TEST(test_controller_is_killed_if_fence_hook_fails),
+        FIXTURE_TEST(test_controller_is_killed_if_fence_hook_misses_it),
+        FIXTURE_TEST(test_controller_is_killed_before_guardian_hangs),
+        FIXTURE_TEST(test_unit_is_killed),
+        FIXTURE_TEST(test_orphan_kills_unit_once_lock_is_free),
     };
 
     return cmocka_run_group_tests_name("kill", tests, NULL, NULL);

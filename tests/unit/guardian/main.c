@@ -1,11 +1,11 @@
-#include "kit.h"
+#include "fixture.h"
 
 int main(void)
 {
     int failed;
 
-    if (begin_all(NULL) != 0)
+    if (group_set_up(NULL) != 0)
         return 1;
-    failed = guardian_due() + guardian_sidecar() + guardian_kill() + guardian_orphan() + guardian_obstacle();
-    return end_all(NULL) != 0 ? 1 : failed;
+    failed = deadline_tests() + sidecar_tests() + kill_tests() + orphan_tests() + resources_tests();
+    return group_tear_down(NULL) != 0 ? 1 : failed;
 }

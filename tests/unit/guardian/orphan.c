@@ -10,7 +10,7 @@
 #include "proc/cgroup.h"
 #include "proc/pidref.h"
 #include "proc/tree.h"
-#include "kit.h"
+#include "fixture.h"
 
 static bool has_started(void)
 {
@@ -19,24 +19,24 @@ static bool has_started(void)
 
 static bool is_lost(void)
 {
-    return tree_any_lost(folder);
+    return tree_any_lost(dir);
 }
 
 static uint64_t start_and_lose(const char *cgroup)
 {
-    struct hook_facts facts = {.lease = "cmon", .member = "node1", .run_dir = folder, .state_dir = folder};
+    struct hook_facts facts = {.lease = "cmon", .member = "node1", .run_dir = dir, .state_dir = dir};
     struct hook_spec spec = {.kind = HOOK_PROMOTE,
                              .launcher = config.launcher,
                              .cgroup = cgroup,
                              .page_fd = -1,
-                             .budget_ns = PATIENCE};
+                             .budget_ns = TIMEOUT_NS};
     struct tree tree;
 
     script("promote", "env -i setsid sh -c 'echo $$; exec sleep 60' >$D/pid 2>&1 &");
-    spec.path = in_folder("promote");
+    spec.path = in_dir("promote");
     assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_OK);
     wait_until("the controller runs", has_started);
-    assert_int_equal(tree_probe(folder, 0, &tree), TREE_RUNNING);
+    assert_int_equal(tree_probe(dir, 0, &tree), TREE_RUNNING);
     pidref_kill(tree.standby, SIGSTOP); /* it would see the other's end */
     pidref_kill(tree.supervisor, SIGKILL);
     pidref_kill(tree.standby, SIGKILL);
@@ -51,7 +51,7 @@ static int run_orphan(void)
 {
     char command[512];
 
-    snprintf(command, sizeof command, "$GUARDIAN --orphan cmon %s %s/unlocked", folder, folder);
+    snprintf(command, sizeof command, "$GUARDIAN --orphan cmon %s %s/unlocked", dir, dir);
     int status = system(command);
 
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
@@ -62,7 +62,7 @@ static void test_orphan_kills_recorded_cgroup(void **state)
     char name[64], cgroup[CGROUP_PATH_MAX];
 
     (void)state;
-    begin();
+    prepare_guardian();
     snprintf(name, sizeof name, "orphan-%d", (int)getpid());
     assert_int_equal(cgroup_create_base(name, cgroup), 0);
     uint64_t controller = start_and_lose(cgroup);
@@ -79,23 +79,23 @@ static void test_orphan_kills_recorded_cgroup(void **state)
 static void test_orphan_fails_without_proof(void **state)
 {
     (void)state;
-    begin();
+    prepare_guardian();
     uint64_t controller = start_and_lose(NULL);
     int code = run_orphan();
 
     pidref_kill(controller, SIGKILL);
     assert_int_equal(code, 1);
-    start();
+    start_guardian();
     arm(7, 0);
     wait_until("stopped", is_stopped);
     assert_int_equal(run_orphan(), 0);
 }
 
-int guardian_orphan(void)
+int orphan_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        KIT_TEST(test_orphan_kills_recorded_cgroup),
-        KIT_TEST(test_orphan_fails_without_proof),
+        FIXTURE_TEST(test_orphan_kills_recorded_cgroup),
+        FIXTURE_TEST(test_orphan_fails_without_proof),
     };
 
     return cmocka_run_group_tests_name("orphan", tests, NULL, NULL);

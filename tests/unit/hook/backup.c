@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "hook/backup.h"
-#include "kit.h"
+#include "fixture.h"
 
-static void test_copies(void **state)
+static void test_backup_names_are_recognised(void **state)
 {
     static const struct {
         const char *name, *original;
@@ -71,7 +71,7 @@ static void test_copies(void **state)
 }
 
 /* What people call their hooks. */
-static void test_hooks(void **state)
+static void test_hook_names_are_not_backups(void **state)
 {
     static const char *const names[] = {"10-hook",
                                         "10-hook.sh",
@@ -106,7 +106,7 @@ static void test_hooks(void **state)
  * Filters the space-separated @names. @expected are the scripts that would run, and @first is the first that
  * blocks a promote.
  */
-static void left(const char *names, const char *expected, const char *first)
+static void assert_filtered(const char *names, const char *expected, const char *first)
 {
     char text[256], got[256] = "", *paths[16], *rest = text;
     unsigned count = 0;
@@ -128,21 +128,21 @@ static void left(const char *names, const char *expected, const char *first)
     assert_string_equal(got, expected);
 }
 
-static void test_copies_that_turn_up(void **state)
+static void test_backup_is_filtered_if_original_exists(void **state)
 {
     (void)state;
-    left("10-a 10-a~ 20-b 20-b.dpkg-old", "10-a 20-b", NULL);
-    left("10-a.bak~ 10-a 10-a.bak", "10-a", NULL);
-    left("10-a~ 20-b", "10-a~ 20-b", "10-a~"); /* its original is just being written */
-    left("20-b #10-a#", "20-b #10-a#", "#10-a#");
-    left("10-a", "10-a", NULL);
+    assert_filtered("10-a 10-a~ 20-b 20-b.dpkg-old", "10-a 20-b", NULL);
+    assert_filtered("10-a.bak~ 10-a 10-a.bak", "10-a", NULL);
+    assert_filtered("10-a~ 20-b", "10-a~ 20-b", "10-a~"); /* its original is just being written */
+    assert_filtered("20-b #10-a#", "20-b #10-a#", "#10-a#");
+    assert_filtered("10-a", "10-a", NULL);
 }
 
 /*
  * Hooks are edited while the sidecar runs. Each script runs once, even if the backups exceed the folder's
  * limit.
  */
-static void test_edited_while_it_runs(void **state)
+static void test_each_part_runs_once_despite_backups(void **state)
 {
     static const enum hook_kind kinds[] = {HOOK_PROMOTE, HOOK_DEMOTE,   HOOK_FENCE,
                                            HOOK_CHECK,   HOOK_PRECHECK, HOOK_NOTIFY};
@@ -165,7 +165,7 @@ static void test_edited_while_it_runs(void **state)
  * The backup may be the hook itself, just renamed by an editor. Checks and stops run it. A promote refuses,
  * and says why.
  */
-static void test_copy_without_its_original(void **state)
+static void test_backup_without_original_blocks_only_promote(void **state)
 {
     (void)state;
     script("moved/10-a~", "echo a");
@@ -176,24 +176,24 @@ static void test_copy_without_its_original(void **state)
     assert_string_equal(output, "b|a|");
     assert_int_equal(run(HOOK_FENCE, "moved", 5 * S), HOOK_OK);
     assert_string_equal(output, "b|a|");
-    assert_int_equal(run_kept(HOOK_PROMOTE, "moved"), HOOK_NOT_RUN);
+    assert_int_equal(run_and_keep(HOOK_PROMOTE, "moved"), HOOK_NOT_RUN);
     assert_string_equal(output, "");
-    assert_string_equal(kept.backup, "10-a~");
+    assert_string_equal(last_run.backup, "10-a~");
     script("moved/10-a", "echo a");
-    assert_int_equal(run_kept(HOOK_PROMOTE, "moved"), HOOK_OK);
+    assert_int_equal(run_and_keep(HOOK_PROMOTE, "moved"), HOOK_OK);
     assert_string_equal(output, "10-a:a|20-b:b|");
-    assert_string_equal(kept.backup, "");
-    hook_deinit(&kept);
+    assert_string_equal(last_run.backup, "");
+    hook_deinit(&last_run);
 }
 
-int hook_backup(void)
+int backup_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_copies),
-        cmocka_unit_test(test_hooks),
-        cmocka_unit_test(test_copies_that_turn_up),
-        cmocka_unit_test(test_edited_while_it_runs),
-        cmocka_unit_test(test_copy_without_its_original),
+        cmocka_unit_test(test_backup_names_are_recognised),
+        cmocka_unit_test(test_hook_names_are_not_backups),
+        cmocka_unit_test(test_backup_is_filtered_if_original_exists),
+        cmocka_unit_test(test_each_part_runs_once_despite_backups),
+        cmocka_unit_test(test_backup_without_original_blocks_only_promote),
     };
 
     return cmocka_run_group_tests_name("backup", tests, NULL, NULL);

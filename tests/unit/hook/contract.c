@@ -11,9 +11,9 @@
 
 #include "proc/priority.h"
 #include "util/clocks.h"
-#include "kit.h"
+#include "fixture.h"
 
-static void test_environment(void **state)
+static void test_environment_follows_contract(void **state)
 {
     (void)state;
     setenv("GALERA_LEASE_SECRET", "inherited", 1);
@@ -38,7 +38,7 @@ static void test_environment(void **state)
  * The search for marks runs only where a rogue controller is possible, because reading every process costs
  * CPU time.
  */
-static void test_marked(void **state)
+static void test_marks_are_scanned_only_where_rogue_is_possible(void **state)
 {
     (void)state;
     script("marked", "echo \"marked=${GALERA_LEASE_MARKED-?}\"; exit 3");
@@ -53,7 +53,7 @@ static void test_marked(void **state)
 }
 
 /* Own session, no descriptor of ours, no blocked or ignored signal. */
-static void test_fresh_process(void **state)
+static void test_hook_inherits_no_descriptor_or_signal(void **state)
 {
     (void)state;
     int leaked = open("/dev/null", O_RDONLY); /* not close-on-exec, on purpose */
@@ -77,10 +77,10 @@ static void test_fresh_process(void **state)
  * Hooks that stop or check get a raised priority. The controller does not, nor does any process that a hook
  * leaves running.
  */
-static void test_priority(void **state)
+static void test_only_urgent_hooks_get_priority(void **state)
 {
     static const enum hook_kind urgent[] = {HOOK_DEMOTE, HOOK_FENCE, HOOK_CHECK};
-    static const char look[] = "read -r s </proc/$$/stat; set -- ${s##*) }; echo ${17}";
+    static const char print_nice[] = "read -r s </proc/$$/stat; set -- ${s##*) }; echo ${17}";
     char body[512], expected[64];
 
     (void)state;
@@ -91,7 +91,7 @@ static void test_priority(void **state)
     int raised = getpriority(PRIO_PROCESS, 0);
 
     assert_true(geteuid() != 0 || before != 0 || raised < 0);
-    snprintf(body, sizeof body, "%s; sh -c '%s'", look, look);
+    snprintf(body, sizeof body, "%s; sh -c '%s'", print_nice, print_nice);
     script("nice", body);
     snprintf(expected, sizeof expected, "%d|%d|", raised, before);
     for (unsigned i = 0; i < sizeof urgent / sizeof urgent[0]; i++) {
@@ -120,14 +120,14 @@ static void test_output_is_bounded(void **state)
     assert_int_equal(run(HOOK_PROMOTE, "endless", S / 5), HOOK_TIMED_OUT);
 }
 
-static void test_not_run(void **state)
+static void test_missing_hook_is_not_run(void **state)
 {
     (void)state;
     assert_int_equal(run(HOOK_DEMOTE, "missing", S), HOOK_NOT_RUN);
     script("noexec", "exit 0");
     char path[512];
 
-    snprintf(path, sizeof path, "%s/noexec", home);
+    snprintf(path, sizeof path, "%s/noexec", base_dir);
     chmod(path, 0644);
     assert_int_equal(run(HOOK_CHECK, "noexec", S), HOOK_FAILED); /* 127 of the launcher, never "stopped" */
 }
@@ -144,7 +144,7 @@ int __wrap_execve(const char *path, char *const argv[], char *const envp[])
 }
 
 /* No CPU is free, or the launcher's disk is slow: the loop goes on meanwhile. */
-static void test_nobody_waits_for_its_begin(void **state)
+static void test_start_does_not_wait_for_exec(void **state)
 {
     struct hook_run started;
 
@@ -153,7 +153,7 @@ static void test_nobody_waits_for_its_begin(void **state)
     exec_takes_ms = 1500;
     uint64_t begun = clocks_boot_ns();
 
-    assert_int_equal(go(HOOK_CHECK, "slow", 5 * S, &started, remember), HOOK_RUNNING);
+    assert_int_equal(start_or_run(HOOK_CHECK, "slow", 5 * S, &started, append_output), HOOK_RUNNING);
     assert_true(clocks_boot_ns() - begun < S);
     while (hook_dispatch(&started) == HOOK_RUNNING)
         poll(&(struct pollfd){.fd = started.child.pidfd, .events = POLLIN}, 1, 1000);
@@ -162,20 +162,20 @@ static void test_nobody_waits_for_its_begin(void **state)
     assert_string_equal(output, "here|");
 }
 
-static void test_verify(void **state)
+static void test_hook_writable_by_others_is_refused(void **state)
 {
-    char path[512], folder[512], reason[512] = "";
+    char path[512], dir[512], reason[512] = "";
 
     (void)state;
     script("safe/hook", "exit 0");
-    snprintf(path, sizeof path, "%s/safe/hook", home);
-    snprintf(folder, sizeof folder, "%s/safe", home);
+    snprintf(path, sizeof path, "%s/safe/hook", base_dir);
+    snprintf(dir, sizeof dir, "%s/safe", base_dir);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 0);
-    assert_int_equal(hook_verify(folder, reason, sizeof reason), 0);
+    assert_int_equal(hook_verify(dir, reason, sizeof reason), 0);
     chmod(path, 0775);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 1);
     assert_non_null(strstr(reason, "writable only by its owner"));
-    assert_int_equal(hook_verify(folder, reason, sizeof reason), 1);
+    assert_int_equal(hook_verify(dir, reason, sizeof reason), 1);
     chmod(path, 0644);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 1);
     assert_non_null(strstr(reason, "not an executable"));
@@ -185,30 +185,30 @@ static void test_verify(void **state)
         assert_int_equal(hook_verify(path, reason, sizeof reason), 1);
         assert_int_equal(chown(path, 0, 0), 0);
     }
-    chmod(folder, 0777);
+    chmod(dir, 0777);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 1);
     assert_non_null(strstr(reason, "safe can be written by others"));
-    chmod(folder, 01777);
+    chmod(dir, 01777);
     /* Sticky helps only where root owns the folder. */
     assert_int_equal(hook_verify(path, reason, sizeof reason), geteuid() == 0 ? 0 : 1);
-    chmod(folder, 0755);
+    chmod(dir, 0755);
     unlink(path);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 1);
-    assert_int_equal(hook_verify(folder, reason, sizeof reason), 1);
+    assert_int_equal(hook_verify(dir, reason, sizeof reason), 1);
     assert_non_null(strstr(reason, "no hook"));
 }
 
-int hook_contract(void)
+int contract_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_environment),
-        cmocka_unit_test(test_marked),
-        cmocka_unit_test(test_fresh_process),
-        cmocka_unit_test(test_priority),
+        cmocka_unit_test(test_environment_follows_contract),
+        cmocka_unit_test(test_marks_are_scanned_only_where_rogue_is_possible),
+        cmocka_unit_test(test_hook_inherits_no_descriptor_or_signal),
+        cmocka_unit_test(test_only_urgent_hooks_get_priority),
         cmocka_unit_test(test_output_is_bounded),
-        cmocka_unit_test(test_not_run),
-        cmocka_unit_test(test_nobody_waits_for_its_begin),
-        cmocka_unit_test(test_verify),
+        cmocka_unit_test(test_missing_hook_is_not_run),
+        cmocka_unit_test(test_start_does_not_wait_for_exec),
+        cmocka_unit_test(test_hook_writable_by_others_is_refused),
     };
 
     return cmocka_run_group_tests_name("contract", tests, NULL, NULL);

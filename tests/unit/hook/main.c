@@ -1,4 +1,4 @@
-#include "kit.h"
+#include "fixture.h"
 
 int main(void)
 {
@@ -6,6 +6,6 @@ int main(void)
 
     if (set_up(NULL) != 0)
         return 1;
-    failed = hook_contract() + hook_folder() + hook_backup() + hook_tree() + hook_end();
+    failed = contract_tests() + directory_tests() + backup_tests() + tree_tests() + termination_tests();
     return tear_down(NULL) != 0 ? 1 : failed;
 }

@@ -14,7 +14,7 @@
 #include "proc/tree.h"
 #include "util/fsio.h"
 #include "util/parse.h"
-#include "kit.h"
+#include "fixture.h"
 
 /* Each script writes its pid to home/escaped and keeps running. */
 static const struct {
@@ -35,9 +35,9 @@ static pid_t start(const char *body)
 
     snprintf(text, sizeof text, "exec >${0%%/*}/escaped 2>&1 </dev/null; %s", body);
     script("starts", text);
-    snprintf(path, sizeof path, "%s/escaped", home);
+    snprintf(path, sizeof path, "%s/escaped", base_dir);
     unlink(path);
-    tree_remove_records(home);
+    tree_remove_records(base_dir);
     assert_int_equal(run(HOOK_PROMOTE, "starts", 5 * S), HOOK_OK);
     for (int i = 0; i < 1000; i++, poll(NULL, 0, 5))
         if (fsio_read(path, number, sizeof number, NULL) == 0 && strchr(number, '\n')) {
@@ -51,90 +51,90 @@ static pid_t start(const char *body)
 
 static void assert_stops(void)
 {
-    for (int i = 0; i < 1000 && tree_probe_all(home) == TREE_RUNNING; i++)
+    for (int i = 0; i < 1000 && tree_probe_all(base_dir) == TREE_RUNNING; i++)
         poll(NULL, 0, 5);
-    assert_int_equal(tree_probe_all(home), TREE_STOPPED);
+    assert_int_equal(tree_probe_all(base_dir), TREE_STOPPED);
 }
 
-static void test_nothing_escapes(void **state)
+static void test_daemonized_processes_are_killed(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-        uint64_t who = pidref_from_pid(start(forms[i].body));
+        uint64_t pidref = pidref_from_pid(start(forms[i].body));
 
-        assert_true(pidref_alive(who));
-        assert_int_equal(tree_probe_all(home), TREE_RUNNING);
+        assert_true(pidref_alive(pidref));
+        assert_int_equal(tree_probe_all(base_dir), TREE_RUNNING);
         assert_int_equal(kill_trees(), TREE_STOPPED);
-        assert_false(pidref_alive(who));
+        assert_false(pidref_alive(pidref));
     }
 }
 
 /* The tree ends without an order, and its end is still noted. */
-static void test_its_own_end(void **state)
+static void test_exit_of_tree_is_recorded(void **state)
 {
     (void)state;
     pid_t pid = start(forms[2].body);
 
-    assert_int_equal(tree_probe_all(home), TREE_RUNNING);
+    assert_int_equal(tree_probe_all(base_dir), TREE_RUNNING);
     kill(pid, SIGKILL);
     assert_stops();
 }
 
 /* If the supervisor or the standby is killed, the other kills the tree. */
-static void test_one_supervisor_killed(void **state)
+static void test_tree_dies_with_either_supervisor(void **state)
 {
     struct tree tree;
 
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
-        uint64_t who = pidref_from_pid(start(forms[2].body));
+        uint64_t pidref = pidref_from_pid(start(forms[2].body));
 
-        assert_int_equal(tree_probe(home, 0, &tree), TREE_RUNNING);
+        assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
         assert_true(pidref_kill(i == 0 ? tree.supervisor : tree.standby, SIGKILL));
         assert_stops();
-        assert_false(pidref_alive(who));
+        assert_false(pidref_alive(pidref));
     }
 }
 
 /* A stopped supervisor (for example, under a debugger) still obeys. */
-static void test_a_stopped_supervisor(void **state)
+static void test_suspended_supervisor_still_kills(void **state)
 {
     struct tree tree;
 
     (void)state;
-    uint64_t who = pidref_from_pid(start(forms[0].body));
+    uint64_t pidref = pidref_from_pid(start(forms[0].body));
 
-    assert_int_equal(tree_probe(home, 0, &tree), TREE_RUNNING);
+    assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
     assert_true(pidref_kill(tree.supervisor, SIGSTOP) && pidref_kill(tree.standby, SIGSTOP));
     assert_int_equal(kill_trees(), TREE_STOPPED);
-    assert_false(pidref_alive(who));
+    assert_false(pidref_alive(pidref));
 }
 
 /* With both supervisors killed, only their record is left. It does not say "stopped". */
-static void test_both_killed(void **state)
+static void test_tree_is_lost_without_both_supervisors(void **state)
 {
     struct tree tree;
 
     (void)state;
     pid_t pid = start(forms[2].body);
 
-    assert_int_equal(tree_probe(home, 0, &tree), TREE_RUNNING);
+    assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
     pidref_kill(tree.standby, SIGSTOP); /* it would see the other's end */
     pidref_kill(tree.supervisor, SIGKILL);
     pidref_kill(tree.standby, SIGKILL);
-    for (int i = 0; i < 1000 && tree_probe_all(home) == TREE_RUNNING; i++)
+    for (int i = 0; i < 1000 && tree_probe_all(base_dir) == TREE_RUNNING; i++)
         poll(NULL, 0, 5);
-    assert_int_equal(tree_probe_all(home), TREE_LOST);
+    assert_int_equal(tree_probe_all(base_dir), TREE_LOST);
     assert_true(pidref_alive(pidref_from_pid(pid)));
     kill(pid, SIGKILL);
 }
 
 /* While a controller runs, no second controller starts, whatever the hook does. */
-static void test_never_two(void **state)
+static void test_promote_fails_while_tree_runs(void **state)
 {
     (void)state;
     start(forms[2].body);
-    tree_remove_records(home); /* keeps a running tree */
+    tree_remove_records(base_dir); /* keeps a running tree */
     assert_int_equal(run(HOOK_PROMOTE, "starts", 5 * S), HOOK_FAILED);
     assert_non_null(strstr(output, "runs already"));
     assert_stops(); /* a failed promote leaves no controller */
@@ -144,22 +144,22 @@ static void test_never_two(void **state)
  * The controller survives if it prints after its hook has ended, with no reader left. While the hook runs, no
  * output is lost.
  */
-static void test_output(void **state)
+static void test_controller_survives_output_without_reader(void **state)
 {
     (void)state;
     script("prints",
            "seq 3 | sed 's/^/line /'; (sleep 0.2; seq 20000; echo $? >${0%/*}/printed; exec sleep 600) &");
-    tree_remove_records(home);
+    tree_remove_records(base_dir);
     assert_int_equal(run(HOOK_PROMOTE, "prints", 5 * S), HOOK_OK);
     assert_string_equal(output, "line 1|line 2|line 3|");
     char path[512], text[16] = "";
 
-    snprintf(path, sizeof path, "%s/printed", home);
+    snprintf(path, sizeof path, "%s/printed", base_dir);
     for (int i = 0; i < 1000 && !strchr(text, '\n'); i++, poll(NULL, 0, 5))
         if (fsio_read(path, text, sizeof text, NULL) < 0)
             text[0] = '\0';
     assert_string_equal(text, "0\n");
-    assert_int_equal(tree_probe_all(home), TREE_RUNNING);
+    assert_int_equal(tree_probe_all(base_dir), TREE_RUNNING);
     assert_int_equal(kill_trees(), TREE_STOPPED);
 }
 
@@ -176,13 +176,13 @@ static void test_output_does_not_delay_kill(void **state)
 
     (void)state;
     script("floods", "sleep 600 & echo $!");
-    tree_remove_records(home);
-    assert_int_equal(go(HOOK_PROMOTE, "floods", 5 * S, &kept, remember), HOOK_RUNNING);
-    while (hook_dispatch(&kept) == HOOK_RUNNING)
+    tree_remove_records(base_dir);
+    assert_int_equal(start_or_run(HOOK_PROMOTE, "floods", 5 * S, &last_run, append_output), HOOK_RUNNING);
+    while (hook_dispatch(&last_run) == HOOK_RUNNING)
         poll(NULL, 0, 1);
-    assert_int_equal(tree_probe(home, 0, &tree), TREE_RUNNING);
+    assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
     snprintf(path, sizeof path, "/proc/%d/fd/1", atoi(output));
-    int pipe_fd = open(path, O_RDWR | O_CLOEXEC), forwarded = kept.trees[0].out_fd;
+    int pipe_fd = open(path, O_RDWR | O_CLOEXEC), forwarded = last_run.trees[0].out_fd;
 
     assert_int_equal(fcntl(pipe_fd, F_SETPIPE_SZ, sizeof flood), sizeof flood);
     assert_int_equal(fcntl(forwarded, F_SETOWN, pidref_pid(tree.supervisor)), 0);
@@ -192,7 +192,7 @@ static void test_output_does_not_delay_kill(void **state)
     assert_stops();
     assert_int_equal(ioctl(pipe_fd, FIONREAD, &unread), 0);
     close(pipe_fd);
-    hook_deinit(&kept);
+    hook_deinit(&last_run);
     assert_in_range(unread, sizeof flood / 2, sizeof flood);
 }
 
@@ -208,7 +208,7 @@ static void freeze(const char *cgroup, bool frozen)
 static void test_promote_survives_kill_at_fork(void **state)
 {
     char cgroup[CGROUP_PATH_MAX], path[512];
-    const char *name = strrchr(home, '/') + 1;
+    const char *name = strrchr(base_dir, '/') + 1;
     struct hook_spec spec = {.kind = HOOK_PROMOTE,
                              .path = path,
                              .launcher = getenv("LAUNCHER"),
@@ -219,24 +219,25 @@ static void test_promote_survives_kill_at_fork(void **state)
 
     (void)state;
     script("where", "grep ^0:: /proc/self/cgroup");
-    snprintf(path, sizeof path, "%s/where", home);
+    snprintf(path, sizeof path, "%s/where", base_dir);
     output[0] = '\0';
     assert_int_equal(cgroup_create_base(name, cgroup), 0);
     freeze(cgroup, true);
-    assert_int_equal(hook_start(&kept, &spec, &(struct hook_facts){.run_dir = home}, remember, NULL), 0);
+    assert_int_equal(
+        hook_start(&last_run, &spec, &(struct hook_facts){.run_dir = base_dir}, append_output, NULL), 0);
     for (int i = 0; i < 5000 && !cgroup_populated(cgroup); i++)
         poll(NULL, 0, 1);
     cgroup_kill(cgroup);
     freeze(cgroup, false);
-    while ((outcome = hook_dispatch(&kept)) == HOOK_RUNNING)
+    while ((outcome = hook_dispatch(&last_run)) == HOOK_RUNNING)
         poll(NULL, 0, 1);
-    hook_deinit(&kept);
+    hook_deinit(&last_run);
     cgroup_remove(cgroup);
     assert_int_equal(outcome, HOOK_OK);
     assert_non_null(strstr(output, name));
 }
 
-static void test_a_lost_part_hides_no_running_one(void **state)
+static void test_lost_part_does_not_hide_running_part(void **state)
 {
     const uint64_t gone = pidref_make(getpid(), 1); /* this process did not start then */
     char path[512];
@@ -244,33 +245,33 @@ static void test_a_lost_part_hides_no_running_one(void **state)
 
     (void)state;
     start(forms[2].body);
-    snprintf(path, sizeof path, "%s/" TREE_RECORD "1", home);
+    snprintf(path, sizeof path, "%s/" TREE_RECORD "1", base_dir);
     int fd = tree_record_open(path);
 
     assert_int_equal(tree_record_running(fd, path, &(struct tree){gone, gone}), 0);
     close(fd);
-    enum tree_state before = tree_probe_all(home);
+    enum tree_state before = tree_probe_all(base_dir);
 
-    assert_true(tree_any_lost(home));
+    assert_true(tree_any_lost(base_dir));
     assert_int_equal(kill_trees(), TREE_LOST);
     unlink(path);
     assert_int_equal(before, TREE_RUNNING);
-    assert_int_equal(tree_probe(home, 0, &tree), TREE_STOPPED);
+    assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_STOPPED);
 }
 
-int hook_tree(void)
+int tree_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing_escapes),
-        cmocka_unit_test(test_its_own_end),
-        cmocka_unit_test(test_one_supervisor_killed),
-        cmocka_unit_test(test_a_stopped_supervisor),
-        cmocka_unit_test(test_both_killed),
-        cmocka_unit_test(test_never_two),
-        cmocka_unit_test(test_output),
+        cmocka_unit_test(test_daemonized_processes_are_killed),
+        cmocka_unit_test(test_exit_of_tree_is_recorded),
+        cmocka_unit_test(test_tree_dies_with_either_supervisor),
+        cmocka_unit_test(test_suspended_supervisor_still_kills),
+        cmocka_unit_test(test_tree_is_lost_without_both_supervisors),
+        cmocka_unit_test(test_promote_fails_while_tree_runs),
+        cmocka_unit_test(test_controller_survives_output_without_reader),
         cmocka_unit_test(test_promote_survives_kill_at_fork),
         cmocka_unit_test(test_output_does_not_delay_kill),
-        cmocka_unit_test(test_a_lost_part_hides_no_running_one),
+        cmocka_unit_test(test_lost_part_does_not_hide_running_part),
     };
 
     return cmocka_run_group_tests_name("tree", tests, NULL, NULL);

@@ -4,14 +4,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "kit.h"
+#include "fixture.h"
 #include "state/machine.h"
 #include "util/fsio.h"
 
 static char sys[80];
 
 /* Writes @file below the test's /sys. NULL means that the file does not exist. */
-static void say(const char *file, const char *text)
+static void write_sys_file(const char *file, const char *text)
 {
     char full[160], *slash;
 
@@ -30,49 +30,49 @@ static void say(const char *file, const char *text)
 static int begin(void **state)
 {
     (void)state;
-    snprintf(sys, sizeof sys, "%s/sys", folder);
-    say("net/lo/address", "00:00:00:00:00:00\n");
-    say("net/lo/addr_assign_type", "0\n");
+    snprintf(sys, sizeof sys, "%s/sys", dir);
+    write_sys_file("net/lo/address", "00:00:00:00:00:00\n");
+    write_sys_file("net/lo/addr_assign_type", "0\n");
     return 0;
 }
 
 /* Does the mark change when @file contains @text? Restores @before afterwards. */
-static bool tells(const char *file, const char *before, const char *text)
+static bool changes_mark(const char *file, const char *before, const char *text)
 {
-    struct machine_mark a = machine_mark(sys, folder);
+    struct machine_mark a = machine_mark(sys, dir);
 
-    say(file, text);
-    struct machine_mark b = machine_mark(sys, folder);
+    write_sys_file(file, text);
+    struct machine_mark b = machine_mark(sys, dir);
 
-    say(file, before);
+    write_sys_file(file, before);
     assert_true(a.known);
     return a.known != b.known || memcmp(a.bytes, b.bytes, sizeof a.bytes) != 0;
 }
 
-static void test_machine_mark(void **state)
+static void test_mark_depends_on_hardware_and_directory(void **state)
 {
     (void)state;
-    assert_false(machine_mark(sys, folder).known); /* the loopback is the same everywhere */
-    say("net/veth1/address", "5a:0d:36:74:b8:6e\n");
-    say("net/veth1/addr_assign_type", "1\n");
-    assert_true(tells("net/veth1/address", "5a:0d:36:74:b8:6e\n", "5a:0d:36:74:b8:6f\n"));
-    say("net/eth0/address", "52:54:00:00:00:01\n");
-    say("net/eth0/addr_assign_type", "0\n");
-    assert_true(tells("net/eth0/address", "52:54:00:00:00:01\n", "52:54:00:00:00:02\n"));
+    assert_false(machine_mark(sys, dir).known); /* the loopback is the same everywhere */
+    write_sys_file("net/veth1/address", "5a:0d:36:74:b8:6e\n");
+    write_sys_file("net/veth1/addr_assign_type", "1\n");
+    assert_true(changes_mark("net/veth1/address", "5a:0d:36:74:b8:6e\n", "5a:0d:36:74:b8:6f\n"));
+    write_sys_file("net/eth0/address", "52:54:00:00:00:01\n");
+    write_sys_file("net/eth0/addr_assign_type", "0\n");
+    assert_true(changes_mark("net/eth0/address", "52:54:00:00:00:01\n", "52:54:00:00:00:02\n"));
     /* This address changes with each boot, so it must not count if the host has a real network card. */
-    assert_false(tells("net/veth1/address", "5a:0d:36:74:b8:6e\n", "5a:0d:36:74:b8:6f\n"));
-    say("dmi/id/product_uuid", "6b0e6c1a-0000-4000-8000-000000000001\n");
-    say("dmi/id/board_serial", "7\n");
-    assert_true(tells("dmi/id/product_uuid", "6b0e6c1a-0000-4000-8000-000000000001\n", "other\n"));
-    assert_true(tells("dmi/id/board_serial", "7\n", "8\n"));
-    assert_false(tells("net/eth0/address", "52:54:00:00:00:01\n", "52:54:00:00:00:02\n"));
-    struct machine_mark here = machine_mark(sys, folder), elsewhere = machine_mark(sys, sys);
+    assert_false(changes_mark("net/veth1/address", "5a:0d:36:74:b8:6e\n", "5a:0d:36:74:b8:6f\n"));
+    write_sys_file("dmi/id/product_uuid", "6b0e6c1a-0000-4000-8000-000000000001\n");
+    write_sys_file("dmi/id/board_serial", "7\n");
+    assert_true(changes_mark("dmi/id/product_uuid", "6b0e6c1a-0000-4000-8000-000000000001\n", "other\n"));
+    assert_true(changes_mark("dmi/id/board_serial", "7\n", "8\n"));
+    assert_false(changes_mark("net/eth0/address", "52:54:00:00:00:01\n", "52:54:00:00:00:02\n"));
+    struct machine_mark here = machine_mark(sys, dir), elsewhere = machine_mark(sys, sys);
 
     assert_memory_not_equal(here.bytes, elsewhere.bytes, sizeof here.bytes); /* a copy of the files */
     assert_false(machine_mark(sys, "/nowhere").known);
 }
 
-static void test_machine_sign(void **state)
+static void test_signed_nonce_is_recognised(void **state)
 {
     struct machine_mark mark = {.known = true, .bytes = {1, 2, 3, 4, 5, 6, 7, 8}}, nothing = {0};
     struct lease_nonce nonce = {{0xaa, 0xbb}}, same = nonce;
@@ -90,9 +90,9 @@ static void test_machine_sign(void **state)
 }
 
 /* The nonce in a file from another boot is used only on the host that drew it. */
-static void test_machine_of_another_boot(void **state)
+static void test_nonce_of_other_boot_counts_only_on_this_machine(void **state)
 {
-    struct machine_mark mark = machine_mark(MACHINE_SYS, folder);
+    struct machine_mark mark = machine_mark(MACHINE_SYS, dir);
     struct state_record record = example;
     char text[STATE_TEXT_MAX];
     struct lease_saved_state memory;
@@ -102,22 +102,22 @@ static void test_machine_of_another_boot(void **state)
     size_t length = state_encode(&record, "01234567-89ab-cdef-0123-456789abcdef", text);
 
     assert_int_equal(fsio_replace(path, text, length, 0600, false), 0);
-    assert_int_equal(state_load(folder, &memory), STATE_OTHER_BOOT);
+    assert_int_equal(state_load(dir, &memory), STATE_OTHER_BOOT);
     assert_int_equal(memory.rebooted, mark.known);
     assert_int_equal(memcmp(&memory.nonce, &record.nonce, sizeof record.nonce) == 0, mark.known);
     assert_true(memory.epoch == 0 && memory.remaining_ns == 0);
     length = state_encode(&example, "01234567-89ab-cdef-0123-456789abcdef", text);
     assert_int_equal(fsio_replace(path, text, length, 0600, false), 0);
-    assert_int_equal(state_load(folder, &memory), STATE_OTHER_BOOT);
+    assert_int_equal(state_load(dir, &memory), STATE_OTHER_BOOT);
     assert_false(memory.rebooted);
 }
 
-int state_machine(void)
+int machine_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_machine_mark),
-        cmocka_unit_test(test_machine_sign),
-        cmocka_unit_test(test_machine_of_another_boot),
+        cmocka_unit_test(test_mark_depends_on_hardware_and_directory),
+        cmocka_unit_test(test_signed_nonce_is_recognised),
+        cmocka_unit_test(test_nonce_of_other_boot_counts_only_on_this_machine),
     };
 
     return cmocka_run_group_tests_name("machine", tests, begin, NULL);

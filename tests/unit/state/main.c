@@ -1,11 +1,11 @@
-#include "kit.h"
+#include "fixture.h"
 
 int main(void)
 {
     int failed;
 
-    if (begin_all(NULL) != 0)
+    if (group_set_up(NULL) != 0)
         return 1;
-    failed = state_text() + state_disk() + state_saver() + state_machine();
-    return end_all(NULL) != 0 ? 1 : failed;
+    failed = text_tests() + disk_tests() + saver_tests() + machine_tests();
+    return group_tear_down(NULL) != 0 ? 1 : failed;
 }

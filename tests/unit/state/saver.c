@@ -3,16 +3,16 @@
 #include <poll.h>
 #include <string.h>
 
-#include "kit.h"
+#include "fixture.h"
 
 static void next_result(struct saver *saver, uint32_t id, int error)
 {
-    struct pollfd news = {.fd = saver_fd(saver), .events = POLLIN};
+    struct pollfd event = {.fd = saver_fd(saver), .events = POLLIN};
     uint32_t got = 0;
     int result = 1;
 
     for (int i = 0; i < 100 && !saver_take(saver, &got, &result); i++)
-        poll(&news, 1, 100);
+        poll(&event, 1, 100);
     assert_int_equal(got, id);
     assert_int_equal(result, error);
 }
@@ -21,7 +21,7 @@ static uint64_t epoch_on_disk(void)
 {
     struct lease_saved_state memory;
 
-    assert_int_equal(state_load(folder, &memory), STATE_OK);
+    assert_int_equal(state_load(dir, &memory), STATE_OK);
     return memory.epoch_seen;
 }
 
@@ -37,14 +37,14 @@ static void submit(struct saver *saver, uint32_t id, bool awaited, int result)
  * On a slow disk, a save is confirmed only once it is stored. The caller never waits, and saves keep their
  * order.
  */
-static void test_saver_on_a_slow_disk(void **state)
+static void test_saver_keeps_order_on_slow_disk(void **state)
 {
     struct saver *saver;
     uint32_t id;
     int error;
 
     (void)state;
-    assert_int_equal(saver_new(folder, &saver), 0);
+    assert_int_equal(saver_new(dir, &saver), 0);
     atomic_store(&slow, true);
     submit(saver, 1, true, 0);
     sem_wait(&arrived); /* 1 is being synced, and stays there */
@@ -53,17 +53,17 @@ static void test_saver_on_a_slow_disk(void **state)
     submit(saver, 3, false, 0);
     submit(saver, 4, true, 0);
     submit(saver, 5, false, 0); /* behind one that is awaited: both are written */
-    sem_post(&go_on);
+    sem_post(&proceed);
     sem_wait(&arrived);
     next_result(saver, 1, 0);
     assert_true(epoch_on_disk() == 1001);
     assert_int_equal(saver_take(saver, &id, &error), 0);
-    sem_post(&go_on);
+    sem_post(&proceed);
     sem_wait(&arrived);
     next_result(saver, 4, 0);
     assert_true(epoch_on_disk() == 1004);
     atomic_store(&slow, false);
-    sem_post(&go_on);
+    sem_post(&proceed);
     assert_null(saver_free(saver)); /* finishes what is queued */
     assert_true(epoch_on_disk() == 1005);
     assert_int_equal(sem_trywait(&arrived), -1);
@@ -77,7 +77,7 @@ static void test_saver_always_syncs(void **state)
 
     (void)state;
     calls[0] = '\0';
-    assert_int_equal(saver_new(folder, &saver), 0);
+    assert_int_equal(saver_new(dir, &saver), 0);
     submit(saver, 1, false, 0);
     saver_free(saver);
     assert_string_equal(calls, "sync-file rename sync-folder ");
@@ -92,7 +92,7 @@ static void test_saver_does_not_sync_time(void **state)
 
     (void)state;
     calls[0] = '\0';
-    assert_int_equal(saver_new(folder, &saver), 0);
+    assert_int_equal(saver_new(dir, &saver), 0);
     assert_int_equal(saver_submit(saver, 1, &r, true), 0);
     next_result(saver, 1, 0);
     assert_string_equal(calls, "sync-file rename sync-folder ");
@@ -100,19 +100,19 @@ static void test_saver_does_not_sync_time(void **state)
     assert_int_equal(saver_submit(saver, 2, &r, false), 0);
     saver_free(saver);
     assert_string_equal(calls, "sync-file rename sync-folder ");
-    assert_int_equal(state_load(folder, &memory), STATE_OK);
+    assert_int_equal(state_load(dir, &memory), STATE_OK);
     assert_true(memory.remaining_ns > 10 * S);
 }
 
 /* What must be known after a power cut: epochs (R8), and whose lease this host held (R7). */
-static void test_saver_syncs_all_else(void **state)
+static void test_saver_syncs_epochs_and_nonces(void **state)
 {
     struct state_record r = now_record(10 * S);
     struct saver *saver;
 
     (void)state;
     for (unsigned changed = 0; changed < 5; changed++) {
-        assert_int_equal(saver_new(folder, &saver), 0);
+        assert_int_equal(saver_new(dir, &saver), 0);
         assert_int_equal(saver_submit(saver, 1, &r, true), 0);
         next_result(saver, 1, 0);
         r.epoch_seen += changed == 0;
@@ -128,7 +128,7 @@ static void test_saver_syncs_all_else(void **state)
 }
 
 /* No result is lost: the saver refuses a save if it has no room for the result. */
-static void test_saver_is_full(void **state)
+static void test_full_saver_refuses_save(void **state)
 {
     struct state_record r = now_record(20 * S);
     struct saver *saver;
@@ -136,7 +136,7 @@ static void test_saver_is_full(void **state)
     int error;
 
     (void)state;
-    assert_int_equal(saver_new(folder, &saver), 0);
+    assert_int_equal(saver_new(dir, &saver), 0);
     for (; taken < 100; taken++) { /* all are written, none is asked for */
         r.epoch_seen = 2000 + taken;
         if (saver_submit(saver, taken + 1, &r, true) < 0)
@@ -154,12 +154,12 @@ static void test_saver_is_full(void **state)
 }
 
 /* A failure is reported even if the save is not awaited. */
-static void test_saver_tells_failures(void **state)
+static void test_saver_reports_failures(void **state)
 {
     struct saver *saver;
 
     (void)state;
-    assert_int_equal(saver_new(folder, &saver), 0);
+    assert_int_equal(saver_new(dir, &saver), 0);
     atomic_store(&failing, true);
     submit(saver, 1, true, 0);
     next_result(saver, 1, -EIO);
@@ -171,15 +171,15 @@ static void test_saver_tells_failures(void **state)
     saver_free(saver);
 }
 
-int state_saver(void)
+int saver_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_saver_on_a_slow_disk),
+        cmocka_unit_test(test_saver_keeps_order_on_slow_disk),
         cmocka_unit_test(test_saver_always_syncs),
         cmocka_unit_test(test_saver_does_not_sync_time),
-        cmocka_unit_test(test_saver_syncs_all_else),
-        cmocka_unit_test(test_saver_is_full),
-        cmocka_unit_test(test_saver_tells_failures),
+        cmocka_unit_test(test_saver_syncs_epochs_and_nonces),
+        cmocka_unit_test(test_full_saver_refuses_save),
+        cmocka_unit_test(test_saver_reports_failures),
     };
 
     return cmocka_run_group_tests_name("saver", tests, NULL, NULL);

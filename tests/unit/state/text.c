@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "util/fsio.h"
-#include "kit.h"
+#include "fixture.h"
 
 static const struct lease_nonce example_next = {
     .bytes = {0xbe, 0xef, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 0xfe}};
@@ -25,7 +25,7 @@ static void assert_nothing_known(const char *text, size_t length, int result)
 
     put(text, length);
     memset(&memory, 0x55, sizeof memory);
-    assert_int_equal(state_load(folder, &memory), result);
+    assert_int_equal(state_load(dir, &memory), result);
     assert_memory_equal(&memory, &nothing, sizeof memory);
 }
 
@@ -46,7 +46,7 @@ static size_t encode_with_next(char text[STATE_TEXT_MAX])
     return state_encode(&record, other_boot, text);
 }
 
-static void test_round_trip(void **state)
+static void test_encoded_record_decodes_unchanged(void **state)
 {
     struct state_record extremes[4] = {example, {0}, {0}, example}, back;
     char text[STATE_TEXT_MAX], again[STATE_TEXT_MAX], boot[CLOCKS_BOOT_ID_SIZE];
@@ -67,7 +67,7 @@ static void test_round_trip(void **state)
     }
 }
 
-static void test_every_truncation(void **state)
+static void test_truncated_file_is_damaged(void **state)
 {
     char text[STATE_TEXT_MAX];
     size_t length = encode_for_this_boot(text);
@@ -106,7 +106,7 @@ static void flip_every_byte(char text[STATE_TEXT_MAX], size_t length)
 }
 
 /* Changes each byte to every other value. */
-static void test_every_flipped_byte(void **state)
+static void test_flipped_byte_is_detected(void **state)
 {
     char text[STATE_TEXT_MAX];
 
@@ -125,7 +125,7 @@ static uint64_t fnv(const char *text, size_t length)
 }
 
 /* A file with a correct checksum but different wording is not ours. */
-static void test_only_our_own_words(void **state)
+static void test_noncanonical_text_is_damaged(void **state)
 {
     static const char *const changes[][2] = {
         {"epoch_seen 43", "epoch_seen 043"},
@@ -158,10 +158,10 @@ static void test_only_our_own_words(void **state)
 
     sprintf(text + body, "sum %016llx\n", (unsigned long long)fnv(text, body));
     put(text, strlen(text));
-    assert_int_equal(state_load(folder, &memory), STATE_OK);
+    assert_int_equal(state_load(dir, &memory), STATE_OK);
 }
 
-static void test_other_contents(void **state)
+static void test_foreign_contents_are_ignored(void **state)
 {
     static char big[5000];
     char text[STATE_TEXT_MAX], twice[2 * STATE_TEXT_MAX];
@@ -182,27 +182,27 @@ static void test_other_contents(void **state)
     memcpy(big, "galera-lease state 12\n", 22);
     assert_nothing_known(big, 900, STATE_OTHER_VERSION);
     assert_int_equal(unlink(path), 0);
-    assert_int_equal(state_load(folder, &memory), STATE_ABSENT);
+    assert_int_equal(state_load(dir, &memory), STATE_ABSENT);
     assert_int_equal(mkdir(path, 0700), 0);
-    assert_int_equal(state_load(folder, &memory), -EISDIR);
+    assert_int_equal(state_load(dir, &memory), -EISDIR);
     assert_int_equal(rmdir(path), 0);
 }
 
-static void test_other_boot(void **state)
+static void test_other_boot_keeps_only_epoch_seen(void **state)
 {
     char text[STATE_TEXT_MAX];
     struct lease_saved_state memory;
 
     (void)state;
     put(text, state_encode(&example, other_boot, text));
-    assert_int_equal(state_load(folder, &memory), STATE_OTHER_BOOT);
+    assert_int_equal(state_load(dir, &memory), STATE_OTHER_BOOT);
     assert_true(memory.epoch_seen == 43);
     assert_true(memory.epoch == 0 && memory.remaining_ns == 0 && !memory.rebooted);
     for (unsigned i = 0; i < LEASE_NONCE_SIZE; i++)
         assert_int_equal(memory.nonce.bytes[i], 0);
 }
 
-static void test_result_text(void **state)
+static void test_result_texts_differ(void **state)
 {
     (void)state;
     for (int r = STATE_OK; r <= STATE_LOCKED; r++)
@@ -211,13 +211,16 @@ static void test_result_text(void **state)
     assert_string_equal(state_result_text(-EIO), strerror(EIO));
 }
 
-int state_text(void)
+int text_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_round_trip),         cmocka_unit_test(test_every_truncation),
-        cmocka_unit_test(test_every_flipped_byte), cmocka_unit_test(test_only_our_own_words),
-        cmocka_unit_test(test_other_contents),     cmocka_unit_test(test_other_boot),
-        cmocka_unit_test(test_result_text),
+        cmocka_unit_test(test_encoded_record_decodes_unchanged),
+        cmocka_unit_test(test_truncated_file_is_damaged),
+        cmocka_unit_test(test_flipped_byte_is_detected),
+        cmocka_unit_test(test_noncanonical_text_is_damaged),
+        cmocka_unit_test(test_foreign_contents_are_ignored),
+        cmocka_unit_test(test_other_boot_keeps_only_epoch_seen),
+        cmocka_unit_test(test_result_texts_differ),
     };
 
     return cmocka_run_group_tests_name("text", tests, NULL, NULL);

@@ -81,17 +81,17 @@ static void test_child_in_another_cgroup_is_killed(void **state)
     await_end(child);
 }
 
-static void test_scope_is_followed_after_its_founder_ends(void **state)
+static void test_scope_is_followed_after_first_process_ends(void **state)
 {
     (void)state;
-    uint64_t founder = spawn("session-1.scope", SLEEPER);
+    uint64_t first = spawn("session-1.scope", SLEEPER);
 
-    record(RECORD_DAEMON, founder);
+    record(RECORD_DAEMON, first);
     unit_follow(run_dir);
     uint64_t daemon = spawn("session-1.scope", SLEEPER);
 
-    pidref_kill(founder, SIGKILL);
-    await_end(founder);
+    pidref_kill(first, SIGKILL);
+    await_end(first);
     kill_until_stopped();
     await_end(daemon);
 }
@@ -121,7 +121,7 @@ static void test_unit_without_process_needs_its_stop_command(void **state)
     assert_true(file_exists("done"));
 }
 
-static void test_only_stopped_units_are_forgotten(void **state)
+static void test_records_are_removed_only_after_stop(void **state)
 {
     (void)state;
     record(RECORD_PASSIVE, 0);
@@ -205,10 +205,10 @@ int driver_tests(void)
         TEST(test_open_gate_is_not_stopped),
         TEST(test_fenced_gate_cannot_be_resumed),
         TEST(test_child_in_another_cgroup_is_killed),
-        TEST(test_scope_is_followed_after_its_founder_ends),
+        TEST(test_scope_is_followed_after_first_process_ends),
         TEST(test_administrators_session_is_spared),
         TEST(test_unit_without_process_needs_its_stop_command),
-        TEST(test_only_stopped_units_are_forgotten),
+        TEST(test_records_are_removed_only_after_stop),
         TEST(test_detached_units_are_left_alone),
         TEST(test_damaged_record_is_unknown),
         TEST(test_hook_fences_by_the_old_record),

@@ -5,15 +5,15 @@
 #include <unistd.h>
 
 #include "util/fsio.h"
-#include "kit.h"
+#include "fixture.h"
 
 static char root[] = "/root/galera-lease-hook-XXXXXX";
-char home[256], output[8192];
+char base_dir[256], output[8192];
 const char *role = "leader";
 unsigned lines;
-struct hook_run kept;
+struct hook_run last_run;
 
-void remember(void *userdata, const char *line)
+void append_output(void *userdata, const char *line)
 {
     (void)userdata;
     lines++;
@@ -25,29 +25,29 @@ void remember(void *userdata, const char *line)
  * Stores the line with the name of the script that printed it. After the end, hook_step() names the script
  * that failed.
  */
-static void remember_step(void *userdata, const char *line)
+static void append_step_output(void *userdata, const char *line)
 {
     char text[HOOK_LINE_MAX + 64];
 
-    snprintf(text, sizeof text, "%s:%s", hook_step(&kept), line);
-    remember(userdata, text);
+    snprintf(text, sizeof text, "%s:%s", hook_step(&last_run), line);
+    append_output(userdata, text);
 }
 
 void script(const char *name, const char *body)
 {
-    char path[512], folder[512], text[2048];
+    char path[512], dir[512], text[2048];
 
-    snprintf(path, sizeof path, "%s/%s", home, name);
-    snprintf(folder, sizeof folder, "%s", path);
-    *strrchr(folder, '/') = '\0';
-    assert_int_equal(fsio_mkdir_p(folder, 0755), 0);
+    snprintf(path, sizeof path, "%s/%s", base_dir, name);
+    snprintf(dir, sizeof dir, "%s", path);
+    *strrchr(dir, '/') = '\0';
+    assert_int_equal(fsio_mkdir_p(dir, 0755), 0);
     int n = snprintf(text, sizeof text, "#!/bin/sh\n%s\n", body);
 
     assert_int_equal(fsio_replace(path, text, (size_t)n, 0755, false), 0);
 }
 
-enum hook_outcome go(enum hook_kind kind, const char *name, uint64_t budget_ns, struct hook_run *running,
-                     hook_line_fn line_fn)
+enum hook_outcome start_or_run(enum hook_kind kind, const char *name, uint64_t budget_ns,
+                               struct hook_run *running, hook_line_fn line_fn)
 {
     static const uint8_t nonce[16] = {0xab, 1};
     char path[512];
@@ -56,8 +56,8 @@ enum hook_outcome go(enum hook_kind kind, const char *name, uint64_t budget_ns, 
                                .role = role,
                                .reason = "test",
                                .previous = "node2",
-                               .run_dir = home,
-                               .state_dir = home,
+                               .run_dir = base_dir,
+                               .state_dir = base_dir,
                                .promote_cgroup = "",
                                .epoch = 42,
                                .nonce = nonce,
@@ -67,7 +67,7 @@ enum hook_outcome go(enum hook_kind kind, const char *name, uint64_t budget_ns, 
     struct hook_spec spec = {
         .kind = kind, .path = path, .launcher = getenv("LAUNCHER"), .page_fd = -1, .budget_ns = budget_ns};
 
-    snprintf(path, sizeof path, "%s/%s", home, name);
+    snprintf(path, sizeof path, "%s/%s", base_dir, name);
     output[0] = '\0';
     lines = 0;
     if (running)
@@ -77,24 +77,24 @@ enum hook_outcome go(enum hook_kind kind, const char *name, uint64_t budget_ns, 
 
 enum hook_outcome run(enum hook_kind kind, const char *name, uint64_t budget_ns)
 {
-    return go(kind, name, budget_ns, NULL, remember);
+    return start_or_run(kind, name, budget_ns, NULL, append_output);
 }
 
-enum hook_outcome run_kept(enum hook_kind kind, const char *name)
+enum hook_outcome run_and_keep(enum hook_kind kind, const char *name)
 {
-    enum hook_outcome outcome = go(kind, name, 5 * S, &kept, remember_step);
+    enum hook_outcome outcome = start_or_run(kind, name, 5 * S, &last_run, append_step_output);
 
     while (outcome == HOOK_RUNNING) {
-        poll(&(struct pollfd){.fd = kept.child.pidfd, .events = POLLIN}, 1, 1000);
-        outcome = hook_dispatch(&kept);
+        poll(&(struct pollfd){.fd = last_run.child.pidfd, .events = POLLIN}, 1, 1000);
+        outcome = hook_dispatch(&last_run);
     }
     return outcome;
 }
 
 enum tree_state kill_trees(void)
 {
-    controller_kill_wait(&(struct controller_ref){.run_dir = home}, 5 * S);
-    return tree_probe_all(home);
+    controller_kill_wait(&(struct controller_ref){.run_dir = base_dir}, 5 * S);
+    return tree_probe_all(base_dir);
 }
 
 int set_up(void **state)
@@ -105,7 +105,7 @@ int set_up(void **state)
 
     if (!getenv("LAUNCHER") || !mkdtemp(root))
         return -1;
-    snprintf(home, sizeof home, "%s", base);
+    snprintf(base_dir, sizeof base_dir, "%s", base);
     return 0;
 }
 
@@ -114,6 +114,6 @@ int tear_down(void **state)
     char command[300];
 
     (void)state;
-    snprintf(command, sizeof command, "rm -rf %s", home);
+    snprintf(command, sizeof command, "rm -rf %s", base_dir);
     return system(command);
 }

@@ -2,8 +2,8 @@
  * Helpers for the state file, the flock, and the saver thread. Files, locks and threads are real. The linker
  * wraps fsync and rename, so tests can see their order and simulate a slow or failing disk.
  */
-#ifndef TEST_STATE_KIT_H
-#define TEST_STATE_KIT_H
+#ifndef TEST_STATE_FIXTURE_H
+#define TEST_STATE_FIXTURE_H
 
 #include <semaphore.h>
 #include <setjmp.h>
@@ -18,27 +18,27 @@
 
 #define S UINT64_C(1000000000)
 
-extern char folder[], path[]; /* the state_dir of all tests, and the state file in it */
+extern char dir[], path[]; /* the state_dir of all tests, and the state file in it */
 
 /* What reached the disk since a test last emptied it: "sync-file rename sync-folder ". */
 extern char calls[256];
 extern atomic_bool failing; /* every fsync */
-/* While the disk is @slow, the fsync of a file posts @arrived and waits for @go_on. */
+/* While the disk is @slow, the fsync of a file posts @arrived and waits for @proceed. */
 extern atomic_bool slow;
-extern sem_t arrived, go_on;
+extern sem_t arrived, proceed;
 
 extern const struct state_record example;
 /* The example, saved now. */
 struct state_record now_record(uint64_t remaining_ns);
 
 /* Once for all tests. */
-int begin_all(void **state);
-int end_all(void **state);
+int group_set_up(void **state);
+int group_tear_down(void **state);
 
 /* One function per test file. Each returns the number of failed tests. */
-int state_text(void);
-int state_disk(void);
-int state_saver(void);
-int state_machine(void);
+int text_tests(void);
+int disk_tests(void);
+int saver_tests(void);
+int machine_tests(void);
 
 #endif

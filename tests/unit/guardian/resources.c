@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "util/fsio.h"
-#include "kit.h"
+#include "fixture.h"
 
 #define ANON_MAX_KB 300
 
@@ -25,9 +25,9 @@ static void fence_with_full_stderr(int fds[2])
     while (write(fds[1], noise, 1) > 0)
         ;
     fcntl(fds[1], F_SETFL, flags);
-    begin();
+    prepare_guardian();
     dup2(fds[1], STDERR_FILENO);
-    start();
+    start_guardian();
     dup2(saved, STDERR_FILENO);
     close(saved);
     arm(7, 0);
@@ -36,7 +36,7 @@ static void fence_with_full_stderr(int fds[2])
     assert_int_equal(fcntl(fds[1], F_GETFL), flags); /* the flag of others is not touched */
 }
 
-static void test_full_pipe(void **state)
+static void test_fence_works_with_full_stderr_pipe(void **state)
 {
     int fds[2];
 
@@ -47,7 +47,7 @@ static void test_full_pipe(void **state)
     close(fds[1]);
 }
 
-static void test_full_socket(void **state)
+static void test_fence_works_with_full_stderr_socket(void **state)
 {
     int fds[2];
 
@@ -58,7 +58,7 @@ static void test_full_socket(void **state)
     close(fds[1]);
 }
 
-static void test_hooks_start_clean(void **state)
+static void test_hooks_start_with_default_signals(void **state)
 {
     unsigned long long ignored = 1, blocked = 1, pending = 1;
 
@@ -66,8 +66,8 @@ static void test_hooks_start_clean(void **state)
     /* Do not read the shell's masks: the shell blocks signals itself while it waits. */
     script("fence", "rm $D/runs; exec sed -n 's/^ShdPnd:.//p; s/^SigBlk:.//p; s/^SigIgn:.//p' "
                     "/proc/self/status >$D/signals");
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     arm(7, 0);
     wait_until("stopped", is_stopped);
     assert_int_equal(sscanf(contents("signals"), "%llx %llx %llx", &pending, &blocked, &ignored), 3);
@@ -80,14 +80,14 @@ static void test_hooks_start_clean(void **state)
  * Without a descriptor to watch it, the guardian must not run. The next attempt would start a second
  * guardian.
  */
-static void test_unwatched(void **state)
+static void test_start_fails_without_free_descriptor(void **state)
 {
     struct rlimit before;
     int held[128];
     unsigned count = 0;
 
     (void)state;
-    begin();
+    prepare_guardian();
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
     assert_int_equal(prlimit(0, RLIMIT_NOFILE, &(struct rlimit){128, before.rlim_max}, NULL), 0);
     while (count < 128 && (held[count] = open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0)
@@ -106,19 +106,19 @@ static void test_unwatched(void **state)
     assert_int_equal(guardian_process.pidfd, -1);
     assert_int_equal(left, -1);
     assert_int_equal(error, ECHILD);
-    start(); /* and now it can */
+    start_guardian(); /* and now it can */
     arm(7, 0);
     wait_until("stopped", is_stopped);
 }
 
-static void test_memory(void **state)
+static void test_memory_stays_small(void **state)
 {
     char path[64], text[8192];
     long anon = 0;
 
     (void)state;
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     arm(7, 0);
     wait_until("stopped", is_stopped);
     snprintf(path, sizeof path, "/proc/%d/status", (int)guardian_process.pid);
@@ -132,11 +132,14 @@ static void test_memory(void **state)
 #endif
 }
 
-int guardian_obstacle(void)
+int resources_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        KIT_TEST(test_full_pipe), KIT_TEST(test_full_socket), KIT_TEST(test_hooks_start_clean),
-        KIT_TEST(test_unwatched), KIT_TEST(test_memory),
+        FIXTURE_TEST(test_fence_works_with_full_stderr_pipe),
+        FIXTURE_TEST(test_fence_works_with_full_stderr_socket),
+        FIXTURE_TEST(test_hooks_start_with_default_signals),
+        FIXTURE_TEST(test_start_fails_without_free_descriptor),
+        FIXTURE_TEST(test_memory_stays_small),
     };
 
     return cmocka_run_group_tests_name("obstacle", tests, NULL, NULL);

@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "kit.h"
+#include "fixture.h"
 
-static void test_order(void **state)
+static void test_stop_parts_run_in_reverse_order(void **state)
 {
     (void)state;
     script("order/10-a", "echo a");
@@ -19,7 +19,7 @@ static void test_order(void **state)
 }
 
 /* A promote ends at its first failure; a stop goes through all its parts and has failed all the same. */
-static void test_failed_step(void **state)
+static void test_failed_part_ends_promote_but_not_stop(void **state)
 {
     (void)state;
     script("first/10-a", "echo a; exit 7");
@@ -36,7 +36,7 @@ static void test_failed_step(void **state)
     assert_string_equal(output, "b|a|");
 }
 
-static void test_check(void **state)
+static void test_check_combines_exit_codes(void **state)
 {
     static const struct {
         int a, b;
@@ -60,11 +60,11 @@ static void test_check(void **state)
     assert_int_equal(run(HOOK_CHECK, "killed", 5 * S), HOOK_FAILED);
 }
 
-static void test_step_is_named(void **state)
+static void test_failed_part_is_named(void **state)
 {
     static const struct {
         enum hook_kind kind;
-        const char *folder, *says, *step;
+        const char *dir, *output_text, *step;
         enum hook_outcome outcome;
         bool mixed;
     } rows[] = {
@@ -87,18 +87,18 @@ static void test_step_is_named(void **state)
     script("unhealthy/1", "exit 1");
     script("unhealthy/2", "exit 3");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        assert_int_equal(run_kept(rows[i].kind, rows[i].folder), rows[i].outcome);
-        assert_string_equal(output, rows[i].says);
-        assert_string_equal(hook_step(&kept), rows[i].step);
-        assert_int_equal(kept.mixed, rows[i].mixed);
-        hook_deinit(&kept);
+        assert_int_equal(run_and_keep(rows[i].kind, rows[i].dir), rows[i].outcome);
+        assert_string_equal(output, rows[i].output_text);
+        assert_string_equal(hook_step(&last_run), rows[i].step);
+        assert_int_equal(last_run.mixed, rows[i].mixed);
+        hook_deinit(&last_run);
     }
-    assert_string_equal(hook_step(&kept), "-");
+    assert_string_equal(hook_step(&last_run), "-");
     assert_string_equal(hook_outcome_name(HOOK_TIMED_OUT), "timed-out");
 }
 
 /* A failing notify script does not stop the others. One failing precheck script fails the precheck. */
-static void test_notify_and_precheck(void **state)
+static void test_failed_part_ends_precheck_but_not_notify(void **state)
 {
     (void)state;
     script("n/1", "echo one; exit 3");
@@ -111,7 +111,7 @@ static void test_notify_and_precheck(void **state)
 }
 
 /* More parts than the limit: refused, because the part left out could be the one that runs. */
-static void test_too_many(void **state)
+static void test_too_many_parts_are_refused(void **state)
 {
     char name[32], path[512], reason[512];
 
@@ -121,7 +121,7 @@ static void test_too_many(void **state)
         script(name, "exit 3");
     }
     assert_int_equal(run(HOOK_CHECK, "many", 20 * S), HOOK_STOPPED);
-    snprintf(path, sizeof path, "%s/many", home);
+    snprintf(path, sizeof path, "%s/many", base_dir);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 0);
     script("many/99", "exit 0");
     assert_int_equal(run(HOOK_CHECK, "many", 20 * S), HOOK_NOT_RUN);
@@ -129,15 +129,15 @@ static void test_too_many(void **state)
     assert_non_null(strstr(reason, "too many"));
 }
 
-int hook_folder(void)
+int directory_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_order),
-        cmocka_unit_test(test_failed_step),
-        cmocka_unit_test(test_check),
-        cmocka_unit_test(test_step_is_named),
-        cmocka_unit_test(test_notify_and_precheck),
-        cmocka_unit_test(test_too_many),
+        cmocka_unit_test(test_stop_parts_run_in_reverse_order),
+        cmocka_unit_test(test_failed_part_ends_promote_but_not_stop),
+        cmocka_unit_test(test_check_combines_exit_codes),
+        cmocka_unit_test(test_failed_part_is_named),
+        cmocka_unit_test(test_failed_part_ends_precheck_but_not_notify),
+        cmocka_unit_test(test_too_many_parts_are_refused),
     };
 
     return cmocka_run_group_tests_name("folder", tests, NULL, NULL);

@@ -5,13 +5,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "kit.h"
+#include "fixture.h"
 
-char folder[] = "/tmp/galera-lease-state-XXXXXX";
+char dir[] = "/tmp/galera-lease-state-XXXXXX";
 char path[64];
 char calls[256];
 atomic_bool slow, failing;
-sem_t arrived, go_on;
+sem_t arrived, proceed;
 
 const struct state_record example = {
     .epoch_seen = 43,
@@ -26,7 +26,7 @@ int __wrap_fsync(int fd);
 int __real_rename(const char *from, const char *to);
 int __wrap_rename(const char *from, const char *to);
 
-static void note(const char *what)
+static void record_call(const char *what)
 {
     if (strlen(calls) + strlen(what) + 2 < sizeof calls)
         strcat(strcat(calls, what), " ");
@@ -39,19 +39,19 @@ int __wrap_fsync(int fd)
     assert_int_equal(fstat(fd, &st), 0);
     if (atomic_load(&slow) && !S_ISDIR(st.st_mode)) {
         sem_post(&arrived);
-        sem_wait(&go_on);
+        sem_wait(&proceed);
     }
     if (atomic_load(&failing)) {
         errno = EIO;
         return -1;
     }
-    note(S_ISDIR(st.st_mode) ? "sync-folder" : "sync-file");
+    record_call(S_ISDIR(st.st_mode) ? "sync-folder" : "sync-file");
     return __real_fsync(fd);
 }
 
 int __wrap_rename(const char *from, const char *to)
 {
-    note("rename");
+    record_call("rename");
     return __real_rename(from, to);
 }
 
@@ -64,20 +64,20 @@ struct state_record now_record(uint64_t remaining_ns)
     return r;
 }
 
-int begin_all(void **state)
+int group_set_up(void **state)
 {
     (void)state;
-    if (!mkdtemp(folder) || sem_init(&arrived, 0, 0) < 0 || sem_init(&go_on, 0, 0) < 0)
+    if (!mkdtemp(dir) || sem_init(&arrived, 0, 0) < 0 || sem_init(&proceed, 0, 0) < 0)
         return -1;
-    snprintf(path, sizeof path, "%s/state", folder);
+    snprintf(path, sizeof path, "%s/state", dir);
     return 0;
 }
 
-int end_all(void **state)
+int group_tear_down(void **state)
 {
     char command[128];
 
     (void)state;
-    snprintf(command, sizeof command, "rm -rf %s", folder);
+    snprintf(command, sizeof command, "rm -rf %s", dir);
     return system(command);
 }

@@ -10,24 +10,24 @@
 #include "proc/pidref.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
-#include "kit.h"
+#include "fixture.h"
 
-static char home[] = "/tmp/galera-lease-guardian-XXXXXX";
+static char base_dir[] = "/tmp/galera-lease-guardian-XXXXXX";
 struct page_config config;
 struct page *page;
 struct guardian_process guardian_process;
 struct clocks sidecar_clock;
 int page_fd = -1, lock_fd = -1;
-char folder[128];
+char dir[128];
 static unsigned serial;
 
-char *in_folder(const char *name)
+char *in_dir(const char *name)
 {
     static char path[4][256];
     static unsigned next;
     char *p = path[next++ % 4];
 
-    snprintf(p, 256, "%s/%s", folder, name);
+    snprintf(p, 256, "%s/%s", dir, name);
     return p;
 }
 
@@ -42,51 +42,51 @@ void script(const char *name, const char *body)
                  "%s\n",
                  body);
 
-    assert_int_equal(fsio_replace(in_folder(name), text, (size_t)n, 0755, false), 0);
+    assert_int_equal(fsio_replace(in_dir(name), text, (size_t)n, 0755, false), 0);
 }
 
 void touch(const char *name)
 {
-    assert_int_equal(fsio_replace(in_folder(name), "", 0, 0644, false), 0);
+    assert_int_equal(fsio_replace(in_dir(name), "", 0, 0644, false), 0);
 }
 
 const char *contents(const char *name)
 {
     static char text[65536];
 
-    return fsio_read(in_folder(name), text, sizeof text, NULL) < 0 ? "" : text;
+    return fsio_read(in_dir(name), text, sizeof text, NULL) < 0 ? "" : text;
 }
 
 bool exists(const char *name)
 {
-    return access(in_folder(name), F_OK) == 0;
+    return access(in_dir(name), F_OK) == 0;
 }
 
 int set_up(void **state)
 {
     (void)state;
-    snprintf(folder, sizeof folder, "%s/%u", home, serial++);
-    if (mkdir(folder, 0755) < 0)
+    snprintf(dir, sizeof dir, "%s/%u", base_dir, serial++);
+    if (mkdir(dir, 0755) < 0)
         return -1;
     config = (struct page_config){
         .kill_budget_ns = S, .margin_ns = S / 2, .check_budget_ns = S, .lease = "cmon", .member = "node1"};
-    snprintf(config.fence_hook, sizeof config.fence_hook, "%s", in_folder("fence"));
-    snprintf(config.check_hook, sizeof config.check_hook, "%s", in_folder("check"));
+    snprintf(config.fence_hook, sizeof config.fence_hook, "%s", in_dir("fence"));
+    snprintf(config.check_hook, sizeof config.check_hook, "%s", in_dir("check"));
     snprintf(config.launcher, sizeof config.launcher, "%s", getenv("LAUNCHER"));
-    snprintf(config.run_dir, sizeof config.run_dir, "%s", folder);
-    snprintf(config.state_dir, sizeof config.state_dir, "%s", folder);
+    snprintf(config.run_dir, sizeof config.run_dir, "%s", dir);
+    snprintf(config.state_dir, sizeof config.state_dir, "%s", dir);
     script("fence", FENCE_STOPS);
-    script("check", CHECK_LOOKS);
+    script("check", CHECK_PROBES);
     touch("runs");
     clocks_init(&sidecar_clock);
     sidecar_clock.fast_ns += 30000000 * S;
     return 0;
 }
 
-void begin(void)
+void prepare_guardian(void)
 {
     assert_int_equal(page_create(&config, &page, &page_fd), 0);
-    lock_fd = open(in_folder("lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    lock_fd = open(in_dir("lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(flock(lock_fd, LOCK_EX | LOCK_NB), 0);
     assert_int_equal(guardian_process_init(&guardian_process, getenv("GUARDIAN"), page_fd, lock_fd), 0);
 }
@@ -99,12 +99,12 @@ void arm(uint64_t epoch, uint64_t ns)
     guardian_process_wake(&guardian_process);
 }
 
-void start(void)
+void start_guardian(void)
 {
     assert_int_equal(guardian_process_start(&guardian_process), 0);
 }
 
-bool running(void)
+bool guardian_runs(void)
 {
     struct pollfd ended = {.fd = guardian_process.pidfd, .events = POLLIN};
 
@@ -113,11 +113,11 @@ bool running(void)
 
 void wait_until(const char *what, bool (*done)(void))
 {
-    uint64_t end = clocks_boot_ns() + PATIENCE;
+    uint64_t end = clocks_boot_ns() + TIMEOUT_NS;
 
     while (!done()) {
         if (clocks_boot_ns() > end)
-            fail_msg("not within %llu s: %s; log:\n%s", (unsigned long long)(PATIENCE / S), what,
+            fail_msg("not within %llu s: %s; log:\n%s", (unsigned long long)(TIMEOUT_NS / S), what,
                      contents("log"));
         poll(&(struct pollfd){.fd = guardian_process.notify_fd, .events = POLLIN}, 1, 5);
     }
@@ -140,9 +140,9 @@ bool fence_tried(void)
     return contents("log")[0] != '\0';
 }
 
-bool is_over(void)
+bool guardian_has_exited(void)
 {
-    return !running();
+    return !guardian_runs();
 }
 
 int tear_down(void **state)
@@ -158,17 +158,17 @@ int tear_down(void **state)
     return 0;
 }
 
-int begin_all(void **state)
+int group_set_up(void **state)
 {
     (void)state;
-    return getenv("LAUNCHER") && getenv("GUARDIAN") && mkdtemp(home) ? 0 : -1;
+    return getenv("LAUNCHER") && getenv("GUARDIAN") && mkdtemp(base_dir) ? 0 : -1;
 }
 
-int end_all(void **state)
+int group_tear_down(void **state)
 {
     char command[128];
 
     (void)state;
-    snprintf(command, sizeof command, "rm -rf %s", home);
+    snprintf(command, sizeof command, "rm -rf %s", base_dir);
     return system(command);
 }

@@ -15,7 +15,7 @@
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/parse.h"
-#include "kit.h"
+#include "fixture.h"
 
 #define HELD_MAX 8 /* no hook starts once this many killed hooks have not ended */
 
@@ -24,7 +24,7 @@ static pid_t read_pid(const char *name)
     char path[512], text[32];
     uint64_t pid;
 
-    snprintf(path, sizeof path, "%s/%s", home, name);
+    snprintf(path, sizeof path, "%s/%s", base_dir, name);
     assert_int_equal(fsio_read(path, text, sizeof text, NULL), 0);
     text[strcspn(text, "\n")] = '\0';
     assert_int_equal(parse_u64(text, &pid), 0);
@@ -45,7 +45,7 @@ static int dead(pid_t pid)
     return 0;
 }
 
-static void test_time_out_kills_all(void **state)
+static void test_timeout_kills_all_processes(void **state)
 {
     (void)state;
     /* The child ignores TERM and has a process group of its own. */
@@ -63,7 +63,7 @@ static void test_time_out_kills_all(void **state)
  * A hanging fence script uses only its share of the budget, so the other scripts still run. Demote scripts do
  * not split their budget, because a fence follows if one hangs.
  */
-static void test_hanging_part(void **state)
+static void test_hanging_fence_part_uses_only_its_share(void **state)
 {
     long second, last;
 
@@ -73,10 +73,10 @@ static void test_hanging_part(void **state)
     script("stop/10-too", "echo $GALERA_LEASE_BUDGET_MS");
     uint64_t start = clocks_boot_ns();
 
-    assert_int_equal(run_kept(HOOK_FENCE, "stop"), HOOK_TIMED_OUT);
+    assert_int_equal(run_and_keep(HOOK_FENCE, "stop"), HOOK_TIMED_OUT);
     assert_true(clocks_boot_ns() - start < 4 * S);
-    assert_string_equal(hook_step(&kept), "30-hangs");
-    hook_deinit(&kept);
+    assert_string_equal(hook_step(&last_run), "30-hangs");
+    hook_deinit(&last_run);
     assert_int_equal(sscanf(output, "20-stops:%ld|10-too:%ld|", &second, &last), 2);
     assert_true(second > 500 && second <= 5000 / 3); /* half of what a third has left, at most */
     assert_true(last > second && last <= 5000 * 2 / 3);
@@ -106,7 +106,7 @@ static void test_failed_promote_leaves_nothing(void **state)
     }
 }
 
-static void test_exit_0_leaves_alone(void **state)
+static void test_successful_promote_keeps_children(void **state)
 {
     (void)state;
     script("leave", "sleep 600 >/dev/null 2>&1 & echo $! >$GALERA_LEASE_RUNDIR/pid");
@@ -116,9 +116,9 @@ static void test_exit_0_leaves_alone(void **state)
     assert_int_equal(kill(pid, 0), 0);
     kill(pid, SIGKILL);
     /* The next promote starts nothing before the supervisor has written this down. */
-    for (int i = 0; i < 1000 && tree_probe_all(home) == TREE_RUNNING; i++)
+    for (int i = 0; i < 1000 && tree_probe_all(base_dir) == TREE_RUNNING; i++)
         poll(NULL, 0, 10);
-    assert_int_equal(tree_probe_all(home), TREE_STOPPED);
+    assert_int_equal(tree_probe_all(base_dir), TREE_STOPPED);
 }
 
 static bool gone(pid_t pid)
@@ -130,12 +130,12 @@ static bool gone(pid_t pid)
 }
 
 /* Waits for home/NAME and returns the pid in it. */
-static pid_t number_in(const char *name)
+static pid_t await_pid(const char *name)
 {
     char path[512], text[32];
     uint64_t number = 0;
 
-    snprintf(path, sizeof path, "%s/%s", home, name);
+    snprintf(path, sizeof path, "%s/%s", base_dir, name);
     for (int i = 0; i < 1000; i++, poll(NULL, 0, 10))
         if (fsio_read(path, text, sizeof text, NULL) == 0 && strchr(text, '\n')) {
             *strchr(text, '\n') = '\0';
@@ -150,7 +150,7 @@ static pid_t number_in(const char *name)
  * A hook dies with its parent, because nothing else would wait for it or stop it. Its children survive,
  * except for promote: they would be a half-started controller.
  */
-static void test_ends_with_who_started_it(void **state)
+static void test_hook_dies_with_its_parent(void **state)
 {
     static const enum hook_kind kinds[] = {HOOK_PROMOTE, HOOK_DEMOTE, HOOK_CHECK, HOOK_NOTIFY};
 
@@ -164,7 +164,7 @@ static void test_ends_with_who_started_it(void **state)
             run(kinds[i], "long", 600 * S);
             _exit(0);
         }
-        pid_t hook = number_in("number"), started = number_in("started");
+        pid_t hook = await_pid("number"), started = await_pid("started");
 
         assert_false(gone(hook));
         kill(sidecar, SIGKILL);
@@ -173,13 +173,13 @@ static void test_ends_with_who_started_it(void **state)
             poll(NULL, 0, 10);
         for (int n = 0; n < 500 && kinds[i] == HOOK_PROMOTE && !gone(started); n++)
             poll(NULL, 0, 10);
-        bool ended = gone(hook), lives = !gone(started);
+        bool ended = gone(hook), alive = !gone(started);
 
         kill(hook, SIGKILL);
         kill(started, SIGKILL);
         assert_true(ended);
-        assert_int_equal(lives, kinds[i] != HOOK_PROMOTE);
-        assert_int_equal(unlink(strcat(strcpy(output, home), "/number")), 0);
+        assert_int_equal(alive, kinds[i] != HOOK_PROMOTE);
+        assert_int_equal(unlink(strcat(strcpy(output, base_dir), "/number")), 0);
     }
 }
 
@@ -187,12 +187,12 @@ static void test_ends_with_who_started_it(void **state)
  * Simulates processes that hang in the kernel and cannot be reaped. A tracer that never waits hides their
  * exit from their parent. It attaches to every pid in home/held, and counts them.
  */
-static _Noreturn void hold_back(atomic_uint *count)
+static _Noreturn void trace_without_waiting(atomic_uint *count)
 {
     char path[512], text[4096];
 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    snprintf(path, sizeof path, "%s/held", home);
+    snprintf(path, sizeof path, "%s/held", base_dir);
     for (;; poll(NULL, 0, 1)) {
         unsigned line = 0;
 
@@ -209,7 +209,7 @@ static void hang(const atomic_uint *count, unsigned held)
 {
     struct hook_run hook;
 
-    assert_int_equal(go(HOOK_FENCE, "hangs", 600 * S, &hook, remember), HOOK_RUNNING);
+    assert_int_equal(start_or_run(HOOK_FENCE, "hangs", 600 * S, &hook, append_output), HOOK_RUNNING);
     for (int n = 0; n < 1000 && atomic_load(count) < held; n++)
         poll(NULL, 0, 10);
     assert_int_equal(atomic_load(count), held);
@@ -217,7 +217,7 @@ static void hang(const atomic_uint *count, unsigned held)
 }
 
 /* Killed hooks that do not end are tracked. While there are too many, no new hook starts. */
-static void test_killed_and_not_ended(void **state)
+static void test_stuck_hooks_block_new_ones(void **state)
 {
     atomic_uint *count = mmap(NULL, sizeof *count, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
@@ -228,7 +228,7 @@ static void test_killed_and_not_ended(void **state)
     pid_t tracer = fork();
 
     if (tracer == 0)
-        hold_back(count);
+        trace_without_waiting(count);
     script("hangs", "echo $$ >>${0%/*}/held; exec sleep 600");
     script("quick", "exit 0");
     /* Notify hooks leave the last slots to the hooks that stop the controller. */
@@ -245,15 +245,15 @@ static void test_killed_and_not_ended(void **state)
     munmap(count, sizeof *count);
 }
 
-int hook_end(void)
+int termination_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_time_out_kills_all),
-        cmocka_unit_test(test_hanging_part),
+        cmocka_unit_test(test_timeout_kills_all_processes),
+        cmocka_unit_test(test_hanging_fence_part_uses_only_its_share),
         cmocka_unit_test(test_failed_promote_leaves_nothing),
-        cmocka_unit_test(test_exit_0_leaves_alone),
-        cmocka_unit_test(test_ends_with_who_started_it),
-        cmocka_unit_test(test_killed_and_not_ended),
+        cmocka_unit_test(test_successful_promote_keeps_children),
+        cmocka_unit_test(test_hook_dies_with_its_parent),
+        cmocka_unit_test(test_stuck_hooks_block_new_ones),
     };
 
     return cmocka_run_group_tests_name("end", tests, NULL, NULL);

@@ -9,15 +9,15 @@
 #include "hook/hook.h"
 #include "proc/pidref.h"
 #include "util/clocks.h"
-#include "kit.h"
+#include "fixture.h"
 
-static void test_deadline(void **state)
+static void test_fence_begins_at_deadline(void **state)
 {
     uint64_t begun, epoch;
 
     (void)state;
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     begun = clocks_boot_ns();
     arm(7, 400 * MS);
     wait_until("a fence", is_fencing);
@@ -29,15 +29,15 @@ static void test_deadline(void **state)
     assert_false(exists("runs"));
     assert_string_equal(contents("log"), "fence epoch=7 reason=deadline\n");
     assert_int_equal(page_disarm(page), PAGE_OK);
-    assert_true(running()); /* it goes on watching */
+    assert_true(guardian_runs()); /* it goes on watching */
 }
 
 /* An earlier deadline wakes the guardian. While the deadline keeps moving later, no fence begins. */
-static void test_deadline_moves(void **state)
+static void test_extended_deadline_delays_fence(void **state)
 {
     (void)state;
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     for (unsigned i = 0; i < 20; i++) {
         arm(7, 600 * MS);
         poll(NULL, 0, 50);
@@ -50,13 +50,13 @@ static void test_deadline_moves(void **state)
     wait_until("stopped", is_stopped);
 }
 
-static void test_order_without_arming(void **state)
+static void test_ordered_fence_runs_while_disarmed(void **state)
 {
     uint64_t epoch;
 
     (void)state;
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     page_order_fence(page, 5);
     guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
@@ -68,18 +68,18 @@ static void test_order_without_arming(void **state)
  * The sidecar arms epoch 8 while 7 is being fenced. The guardian must report "stopped" for 8, or this host
  * never starts a controller again.
  */
-static void test_stopped_for_what_is_awaited(void **state)
+static void test_stop_is_reported_for_newest_epoch(void **state)
 {
     uint64_t epoch;
 
     (void)state;
     script("fence", "true"); /* the first fences are in vain */
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     arm(7, 0);
     wait_until("a fence", fence_tried);
     arm(8, 3600 * S);
-    assert_int_equal(unlink(in_folder("runs")), 0);
+    assert_int_equal(unlink(in_dir("runs")), 0);
     wait_until("stopped", is_stopped);
     assert_true(page_stopped(page, &epoch) && epoch == 8);
     assert_non_null(strstr(contents("log"), "fence epoch=7 reason=deadline\n"));
@@ -103,8 +103,8 @@ static void test_budgets_fit_in_k(void **state)
     script("fence", "echo $GALERA_LEASE_BUDGET_MS >>$D/fence-ms; cut -d' ' -f1 /proc/uptime >>$D/times; "
                     "exec sleep 5");
     script("check", "echo $GALERA_LEASE_BUDGET_MS >>$D/check-ms; exec sleep 5");
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     arm(7, 0);
     wait_until("a second attempt", two_fences);
     assert_int_equal(sscanf(contents("times"), "%lf %lf", &first, &second), 2);
@@ -119,40 +119,40 @@ static void test_budgets_fit_in_k(void **state)
 }
 
 /* A new guardian takes over from one that was killed during a fence, or before it reported the result. */
-static void test_guardian_dies(void **state)
+static void test_new_guardian_continues_fence(void **state)
 {
     uint64_t count;
 
     (void)state;
     script("fence", "[ -e $D/may ] && rm -f $D/runs; true");
-    begin();
-    start();
+    prepare_guardian();
+    start_guardian();
     arm(7, 0);
     wait_until("a fence", fence_tried);
     kill(guardian_process.pid, SIGKILL);
     guardian_process_reap(&guardian_process);
     touch("may");
-    start();
+    start_guardian();
     wait_until("stopped", is_stopped);
     kill(guardian_process.pid, SIGKILL);
     guardian_process_reap(&guardian_process);
     assert_true(read(guardian_process.notify_fd, &count, sizeof count) < 0 || count > 0);
-    start();
-    struct pollfd news = {.fd = guardian_process.notify_fd, .events = POLLIN};
+    start_guardian();
+    struct pollfd event = {.fd = guardian_process.notify_fd, .events = POLLIN};
 
-    assert_int_equal(poll(&news, 1, 5000), 1);
+    assert_int_equal(poll(&event, 1, 5000), 1);
     assert_true(is_stopped());
 }
 
-int guardian_due(void)
+int deadline_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        KIT_TEST(test_deadline),
-        KIT_TEST(test_deadline_moves),
-        KIT_TEST(test_order_without_arming),
-        KIT_TEST(test_stopped_for_what_is_awaited),
-        KIT_TEST(test_budgets_fit_in_k),
-        KIT_TEST(test_guardian_dies),
+        FIXTURE_TEST(test_fence_begins_at_deadline),
+        FIXTURE_TEST(test_extended_deadline_delays_fence),
+        FIXTURE_TEST(test_ordered_fence_runs_while_disarmed),
+        FIXTURE_TEST(test_stop_is_reported_for_newest_epoch),
+        FIXTURE_TEST(test_budgets_fit_in_k),
+        FIXTURE_TEST(test_new_guardian_continues_fence),
     };
 
     return cmocka_run_group_tests_name("due", tests, NULL, NULL);
