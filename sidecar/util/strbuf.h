@@ -19,5 +19,9 @@ void strbuf_add_hex(struct strbuf *strbuf, const uint8_t *bytes, size_t count);
 /* The length, or -ENOSPC after an overflow. */
 int strbuf_end(const struct strbuf *strbuf);
 
-/* For messages. Appends to the string in @buf, and truncates like snprintf(). */
-__attribute__((format(printf, 3, 4))) void strbuf_append(char *buf, size_t size, const char *format, ...);
+/*
+ * For messages. Appends to the string in @buf, and truncates like snprintf(). Hidden, because libconfig 1.5
+ * exports a function of this name, and would call ours instead.
+ */
+__attribute__((format(printf, 3, 4), visibility("hidden"))) void strbuf_append(char *buf, size_t size,
+                                                                               const char *format, ...);
