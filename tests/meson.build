@@ -1,3 +1,8 @@
+# Priorities: the slowest tests begin first, so that no core is idle for long. Those that run alone, or that
+# only compute and would delay the others, come last.
+first = 1
+last = -1
+
 subdir('lib')
 subdir('unit')
 subdir('integration')
@@ -6,3 +11,29 @@ subdir('sim')
 subdir('model')
 subdir('bench')
 subdir('fuzz')
+
+# Scenarios and simulator record their role changes there, for tests/lib/check-role-coverage.
+coverage = meson.project_build_root() / 'coverage'
+run_command('mkdir', '-p', coverage, check: true)
+
+test('scenarios', find_program('sh'), suite: 'scenario', depends: exe_scenario,
+  args: ['-c', 'exec "$0" --edges --coverage "$1" "$2"/*.txt', exe_scenario.full_path(),
+    coverage / 'scenario', meson.current_source_dir() / 'scenario'])
+
+foreach name, args : {
+  'checkers-fire': ['--self-test'],
+  'controls-break': ['--controls'],
+  'all-profiles': ['--seeds', '500', '--coverage', coverage / 'sim'],
+  'adoption': ['--profile', 'adoption', '--seeds', '200'],
+  'bars': ['--profile', 'bars', '--seeds', '50'],
+  'deaths': ['--profile', 'deaths', '--seeds', '50'],
+  'failover': ['--profile', 'failover', '--seeds', '50'],
+  'pulse-edge': ['--profile', 'pulse-edge', '--seeds', '50'],
+  'watchdog': ['--profile', 'watchdog', '--seeds', '200'],
+}
+  test('sim-' + name, exe_sim, args: args, suite: 'sim', timeout: 300, priority: last)
+endforeach
+
+# It uses every core.
+test('small-worlds', files('model/run'), args: [exe_model, '--short'], suite: 'model', timeout: 300,
+  is_parallel: false, priority: last - 1)

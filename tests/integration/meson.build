@@ -1,9 +1,24 @@
-# Tests that start the built programs or a database server, but no cluster. Some cases need root.
+# Tests that start the built programs or a server, but no cluster. Some cases need root.
 test_db_live = executable('test_db_live',
   'db_live/main.c', 'db_live/fixture.c', 'db_live/schema.c', 'db_live/rows.c', 'db_live/pulse.c',
   'db_live/replication.c', 'db_live/session.c', 'db_live/connection.c',
   dependencies: [db_dep, dep_cmocka])
 test('db_live', test_db_live, suite: 'integration', timeout: 120, is_parallel: false, priority: last)
+
+test('hook_process', executable('test_hook_process', 'test_hook_process.c',
+    dependencies: [hook_dep, dep_cmocka]),
+  env: {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOK': source_root / 'hooks/process'},
+  depends: [exe_launch, exe_process], suite: 'integration', timeout: 120, is_parallel: false, priority: last)
+test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]),
+  suite: 'integration', timeout: 60, priority: first)
+test('http_client', executable('test_http_client', 'test_http_client.c',
+    dependencies: [http_client_dep, util_dep, dep_cmocka]),
+  suite: 'integration')
+test('webhook', executable('test_webhook', 'test_webhook.c',
+    dependencies: [notify_dep, http_client_dep, dep_cmocka],
+    c_args: '-DRECEIVER="@0@"'.format(source_root / 'tests/lib/receiver.py')),
+  suite: 'integration')
+test('log_as_root', unit_programs['log'], args: '--as-root', suite: 'integration')
 
 # The Python and Node.js of Debian 11 are too old for these.
 need_new_tools = ['dashboard_texts', 'mutant_refresh']

@@ -1,7 +1,5 @@
 # One test program for each module. Its source is test_NAME.c, or the files of the directory NAME.
-# The slowest begin first, and those that must run alone come last, so that no core is idle for long.
-first = 1
-last = -1
+# They need no root, and start no server.
 source_root = meson.project_source_root()
 launcher = exe_launch.full_path()
 
@@ -38,11 +36,6 @@ unit_tests = {
     'sources': ['hook/main.c', 'hook/fixture.c', 'hook/contract.c', 'hook/directory.c', 'hook/backup.c',
       'hook/termination.c', 'hook/tree.c'],
     'link_args': ['-Wl,--wrap=execve'], 'env': {'LAUNCHER': launcher}, 'depends': [exe_launch]},
-  'hook_process': {'deps': [hook_dep],
-    'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOK': source_root / 'hooks/process'},
-    'depends': [exe_launch, exe_process], 'timeout': 120, 'priority': last},
-  'http': {'deps': [http_dep], 'timeout': 60, 'priority': first},
-  'http_client': {'deps': [http_client_dep, util_dep]},
   'http_handlers': {'deps': [handlers_dep]},
   'log': {'deps': [loop_dep]},
   'loop': {'deps': [loop_dep]},
@@ -76,15 +69,14 @@ unit_tests = {
   'watchdog': {'deps': [device_dep, page_dep, dep_threads],
     'sources': ['test_watchdog.c', '../../sidecar/guardian/watchdog.c'],
     'link_args': ['-Wl,--wrap=stat64,--wrap=__xstat64,--wrap=ioctl,--wrap=fsio_read'], 'timeout': 120},
-  'webhook': {'deps': [notify_dep, http_client_dep],
-    'c_args': ['-DRECEIVER="@0@"'.format(source_root / 'tests/lib/receiver.py')]},
 }
 
+unit_programs = {}
 foreach name, t : unit_tests
   program = executable('test_' + name, t.get('sources', ['test_' + name + '.c']),
     dependencies: t['deps'] + [dep_cmocka],
     c_args: t.get('c_args', []), link_args: t.get('link_args', []))
-  priority = t.get('priority', 0)
   test(name, program, suite: 'unit', env: t.get('env', {}), depends: t.get('depends', []),
-    timeout: t.get('timeout', 30), priority: priority, is_parallel: priority != last)
+    timeout: t.get('timeout', 30))
+  unit_programs += {name: program}
 endforeach

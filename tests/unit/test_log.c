@@ -196,17 +196,19 @@ static void test_full_journal_does_not_block(void **state)
     rmdir(path);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         T(test_full_pipe_does_not_block),
         T(test_full_socket_does_not_block),
-        T(test_full_pipe_of_another_user_does_not_block),
         T(test_file_is_written_in_order),
         T(test_full_journal_does_not_block),
     };
+    const struct CMUnitTest root_tests[] = {T(test_full_pipe_of_another_user_does_not_block)};
 
     signal(SIGPIPE, SIG_IGN);
+    if (argc > 1 && strcmp(argv[1], "--as-root") == 0)
+        return cmocka_run_group_tests(root_tests, NULL, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
