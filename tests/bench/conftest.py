@@ -22,17 +22,17 @@ if not table.SHORT:  # the numbers of a short run do not matter
 
 # The longest benches come first, so that the workers finish together. Each worker takes two at the start, so
 # the first, the third ... begin at once.
-FIRST = ("test_long_stall", "test_stalls[apart]", "test_host_cut_off[Galera's own times]",
-         "test_growth[3]", "test_another_node_dies", "test_growth[10]",
-         "test_host_cut_off[tuned]", "test_cut[etcdctl]", "test_cut[galera-lease]", "test_kill[galera-lease]")
+FIRST = ("test_server_threads_in_long_stall", "test_leader_in_each_kind_of_stall[apart]", "test_failover_time_after_host_is_cut_off[Galera's own times]",
+         "test_cost_by_member_count[3]", "test_leader_survives_death_of_another_node", "test_cost_by_member_count[10]",
+         "test_failover_time_after_host_is_cut_off[tuned]", "test_failover_time_after_network_cut[etcdctl]", "test_failover_time_after_network_cut[galera-lease]", "test_failover_time_after_kill[galera-lease]")
 
 
 def pytest_collection_modifyitems(items):
-    def turn(item):
+    def position(item):
         return item.get_closest_marker("alone") is not None, FIRST.index(
             item.name) if item.name in FIRST else len(FIRST)
 
-    items.sort(key=turn)
+    items.sort(key=position)
 
 
 @pytest.hookimpl(hookwrapper=True)

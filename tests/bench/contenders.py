@@ -28,9 +28,9 @@ from table import TTL_S
 class GaleraLease:
     who = "galera-lease"
 
-    def __init__(self, lab, folder):
+    def __init__(self, lab, directory):
         self.lab = lab
-        self.group = Group(lab, folder, f"{folder.name}.{lab.tag}")
+        self.group = Group(lab, directory, f"{directory.name}.{lab.tag}")
         self.memory = tempfile.TemporaryDirectory(dir="/dev/shm")  # for run_dir, as /run is on a host
         for index in (1, 2, 3):
             member = self.group.add(index, ttl=f"{TTL_S}s")
@@ -117,9 +117,9 @@ class EtcdLock:
     """Three nodes of etcd with its defaults, beside the database's on the same hosts and disk."""
     who = "etcdctl lock"
 
-    def __init__(self, lab, folder):
+    def __init__(self, lab, directory):
         self.lab = lab
-        self.dir = folder
+        self.dir = directory
         self.servers = {}
         self.begun_anew = 0
         self.members = [Waiter(self, node) for node in lab.nodes]

@@ -48,18 +48,18 @@ def row(what, values, unit, remark="", who="galera-lease"):
 
 def aim(what, values, unit, median, worst=None, noise=NOISE, remark=""):
     """Adds a row. If its median or worst value misses the aim, the test fails at its end."""
-    said = f"<= {median}" + (f", worst <= {worst}" if worst is not None else "")
-    row(what, values, unit, f"{remark}; {said}" if remark else said)
+    output = f"<= {median}" + (f", worst <= {worst}" if worst is not None else "")
+    row(what, values, unit, f"{remark}; {output}" if remark else output)
     if SHORT:
         return
     if statistics.median(values) > median * noise or (worst is not None and max(values) > worst * noise):
         missed.append(
             f"{what}: median {_text(statistics.median(values))} {unit}, worst {_text(max(values))}: the aim "
-            f"is {said}"
+            f"is {output}"
         )
 
 
-def _said(*command):
+def _command_output(*command):
     try:
         return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
     except (OSError, subprocess.CalledProcessError):
@@ -67,7 +67,7 @@ def _said(*command):
 
 
 def _packages(*names):
-    found = [f"{n} {_said('dpkg-query', '-W', '-f=${Version}', n)}" for n in names]
+    found = [f"{n} {_command_output('dpkg-query', '-W', '-f=${Version}', n)}" for n in names]
     return ", ".join(n for n in found if not n.endswith(" "))
 
 
@@ -77,7 +77,7 @@ def machine(binary):
     memory = re.search(r"^MemTotal:\s+(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
     return ((
         f"{os.cpu_count()} x {model[1] if model else os.uname().machine}, {int(memory[1]) / 1048576:.0f} GB, "
-        f"Linux {os.uname().release}; {_said(str(binary), 'version').splitlines()[0]}, "
+        f"Linux {os.uname().release}; {_command_output(str(binary), 'version').splitlines()[0]}, "
         f"{_packages('mariadb-server', 'galera-4', 'libmariadb3', 'etcd-server')}; load before "
         f"{load_before[0]:.1f}, "
         f"after {os.getloadavg()[0]:.1f}; {RUNS} repetitions"))

@@ -23,11 +23,11 @@ CONTENDERS = [GaleraLease] if SHORT else [GaleraLease, EtcdLock]
 @contextlib.contextmanager
 def running(kind, lab, tmp_path_factory):
     lab.repair()
-    folder = tmp_path_factory.mktemp("contender")
-    for parent in (folder, *folder.parents):
+    directory = tmp_path_factory.mktemp("contender")
+    for parent in (directory, *directory.parents):
         if str(parent).startswith("/tmp/"):
             parent.chmod(0o755)
-    contender = kind(lab, folder)
+    contender = kind(lab, directory)
     try:
         contender.start()
         yield contender
@@ -104,11 +104,11 @@ def fail_overs(contender, what, strike, heal):
         contender.begun_anew = 0
 
 
-def test_kill(contender):
+def test_failover_time_after_kill(contender):
     fail_overs(contender, "kill -9, for good", contender.kill, contender.revive)
 
 
-def test_cut(contender):
+def test_failover_time_after_network_cut(contender):
     def heal(name):
         contender.host(name).heal()
         contender.lab.repair()
@@ -130,7 +130,7 @@ def hand_overs(contender, act):
 
 
 @pytest.mark.alone
-def test_hand_over(lab, tmp_path_factory):
+def test_hand_over_time(lab, tmp_path_factory):
     """One test measures both, because the aim is relative."""
     what, gaps = "handed over: from the old one's last act to the next's first", {}
     for kind in CONTENDERS:
@@ -144,7 +144,7 @@ def test_hand_over(lab, tmp_path_factory):
 
 
 @pytest.mark.alone
-def test_switchover(contender):
+def test_switchover_time(contender):
     if contender.who != "galera-lease":
         row("switchover --to M", [], "ms", "there is no such thing", contender.who)
         return
@@ -165,7 +165,7 @@ def test_switchover(contender):
 
 
 @pytest.mark.alone
-def test_at_rest(contender):
+def test_idle_cost_of_contenders(contender):
     names, ours = contender.names, contender.who == "galera-lease"
     nodes = contender.lab.nodes
     time.sleep(2)

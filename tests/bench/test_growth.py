@@ -145,7 +145,7 @@ def kills(group, what):
 
 
 @pytest.mark.parametrize("count", [4] if SHORT else [3, 10, 30, pytest.param(100, marks=pytest.mark.alone)])
-def test_growth(group, count):
+def test_cost_by_member_count(group, count):
     for node in group.lab.nodes:
         node.query("SET GLOBAL max_connections = 1000")  # the default is 151: see the row
     what = f"{count} members"

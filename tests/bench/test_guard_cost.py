@@ -52,7 +52,7 @@ def bulk(lab, connection):
 
 
 @pytest.mark.alone
-def test_guard(group, lab):
+def test_guard_overhead(group, lab):
     group.add(1)
     group.init()
     node = lab.nodes[0]

@@ -56,7 +56,7 @@ def load(member, pause_ms, script):
 
 
 @pytest.mark.alone
-def test_load(group):
+def test_loop_latency_under_http_load(group):
     m = group.add(1)
     m.options["http_listen"] = f"{m.node.address}:{PORT}"
     group.init().start()
@@ -81,7 +81,7 @@ def memory_rows(when, member):
         row(f"{when}: anonymous in the {name}", [anonymous], "MB", "<= 5 MB")
 
 
-def test_memory(group):
+def test_memory_with_full_http_server(group):
     """TLS, every path asked, webhooks delivered over TLS, and all places held by clients that have shaken
     hands."""
     m = group.add(1, ttl="20s")

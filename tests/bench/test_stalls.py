@@ -27,7 +27,7 @@ def report(group, what, remark):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_stalls(members, lab, kind):
+def test_leader_in_each_kind_of_stall(members, lab, kind):
     members.start()
     count = math.ceil(RUNS / len(KINDS))
     for i in range(count):
@@ -54,7 +54,7 @@ def logs_in(node):
     return True
 
 
-def test_long_stall(members, lab):
+def test_server_threads_in_long_stall(members, lab):
     """Monitoring runs `check` on each host once a minute."""
     members.start()
     all_follow(members)

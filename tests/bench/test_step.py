@@ -7,9 +7,9 @@ from table import summary
 
 
 @pytest.mark.alone
-def test_step():
-    said = subprocess.run([str(BUILD / "tests/bench/step")], check=True, capture_output=True,
+def test_step_time():
+    output = subprocess.run([str(BUILD / "tests/bench/step")], check=True, capture_output=True,
                           text=True).stdout
-    for line in said.splitlines():
+    for line in output.splitlines():
         what, low, middle, high, unit, count, remark = line.split("|")
         summary(what, float(low), float(middle), float(high), unit, count, remark)

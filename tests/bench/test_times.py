@@ -42,7 +42,7 @@ def all_follow(group):
 @pytest.mark.parametrize("times, ttl_s, median, worst", [(DEFAULT_TIMEOUTS, TTL_S, 10.5, 11.5),
                                                          (TUNED_TIMEOUTS, TUNED_TTL_S, 4.5, 5.5)],
                          ids=["Galera's own times", "tuned"])
-def test_host_cut_off(members, lab, times, ttl_s, median, worst):
+def test_failover_time_after_host_is_cut_off(members, lab, times, ttl_s, median, worst):
     members.start()
     found = []
     with lab.galera_timeouts(";".join(part for part in times.split(";") if "inactive_check" not in part)):
@@ -61,7 +61,7 @@ def test_host_cut_off(members, lab, times, ttl_s, median, worst):
         remark=f"ttl {ttl_s} s, marked row")
 
 
-def test_another_node_dies(members, lab):
+def test_leader_survives_death_of_another_node(members, lab):
     members.start()
     all_follow(members)
     changes = 0
@@ -78,7 +78,7 @@ def test_another_node_dies(members, lab):
 
 
 @pytest.mark.alone
-def test_crash(members):
+def test_restart_time_after_crash(members):
     members.start()
     found = []
     for _ in range(RUNS):
@@ -96,7 +96,7 @@ def test_crash(members):
 
 
 @pytest.mark.alone
-def test_long_stop(members):
+def test_handover_time_after_long_stop(members):
     for member in members.members:
         member.command += f" --ends-after {STOP_S * 1000}"
     members.start()

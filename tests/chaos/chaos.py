@@ -24,8 +24,8 @@ from collections import Counter
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import plan
-from faults import Act
-from judge import Judge
+from faults import Injector
+from checker import Checker
 from lease_row import is_marked, wait_renewals
 from released import LATEST
 from sidecars import BUILD
@@ -52,9 +52,9 @@ class Timeline:
     def note(self, text):
         self.lines.append((time.clock_gettime_ns(time.CLOCK_BOOTTIME), "chaos", text))
 
-    def tell(self, world, judge):
+    def lines(self, world, checker):
         lines = list(self.lines)
-        for log in judge.logs:
+        for log in checker.logs:
             log.read()
             lines += [(at, log.member.name, f"{event} {text}") for at, event, text in log.events
                       if event in NOTEWORTHY or (event == "write" and "renew" not in text)]
@@ -70,7 +70,7 @@ class Run:
         self.seed = seed
         self.world = world
         self.timeline = Timeline()
-        self.judge = Judge(world.group, world.observer, world.order, world.causal)
+        self.checker = Checker(world.group, world.observer, world.order, world.causal)
         self.done = Counter()
         self.recoveries = []
 
@@ -92,11 +92,11 @@ class Run:
         try:
             time.sleep(max(0.0, start + fault.after_s - time.monotonic()))
             self.timeline.note(f"{what}: begins")
-            said = act.begin()
-            self.timeline.note(f"{what}: {said or 'done'}")
+            output = act.begin()
+            self.timeline.note(f"{what}: {output or 'done'}")
             time.sleep(max(0.0, start + fault.after_s + fault.lasts_s - time.monotonic()))
-            said = act.end()
-            self.timeline.note(f"{what}: ended{', ' + said if said else ''}")
+            output = act.end()
+            self.timeline.note(f"{what}: ended{', ' + output if output else ''}")
         except Exception as error:  # a fault that cannot be injected is a lab error, and must be reported
             self.timeline.note(f"{what}: {type(error).__name__}: {error}")
             self.broken.append(f"LAB: {what}: {type(error).__name__}: {error}")
@@ -114,13 +114,13 @@ class Run:
         for act in acts:
             act.prepare()
         wait_renewals(self.world.group, 15)  # the leader takes a roster once a ttl
-        self.judge.counts["stalls with a marked row"] += is_marked(self.world.group)
+        self.checker.counts["stalls with a marked row"] += is_marked(self.world.group)
         next(act for act in acts if act.object == "stall").start_stall()
         return set(self.world.observer.watched)
 
     def _survived(self, r, controllers):
         survived = bool(controllers) and controllers == set(self.world.observer.watched)
-        self.judge.counts["stalls survived"] += survived
+        self.checker.counts["stalls survived"] += survived
         return ["L2: the controller has stopped in a write stall"] if r.survivable and not survived else []
 
     def round(self, r):
@@ -128,7 +128,7 @@ class Run:
         self.broken = []  # what could not be done or undone
         parts = self._parts()
         self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in parts.items()))
-        acts = [Act(self.world, f, parts[f.host]) for f in r.faults]
+        acts = [Injector(self.world, f, parts[f.host]) for f in r.faults]
         try:
             controllers = self._start_stall(acts) if r.stalls else set()
         except Exception as error:
@@ -150,7 +150,7 @@ class Run:
         problems = self.broken + self._live(r)
         time.sleep(r.pause_s)
         try:
-            return problems + self._survived(r, controllers) + self.judge.problems(r.promised)
+            return problems + self._survived(r, controllers) + self.checker.problems(r.promised)
         except Exception as error:  # told in one line, and its timeline kept
             return [*problems, f"LAB: cannot be judged: {type(error).__name__}: {error}"]
 
@@ -168,14 +168,14 @@ class Run:
         until = time.monotonic() + WORK_LIMIT_S
         healed_ns = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
         while time.monotonic() < until:
-            self.judge.jobs.read()
-            if self.judge.jobs.last_ok_ns > healed_ns:
+            self.checker.jobs.read()
+            if self.checker.jobs.last_ok_ns > healed_ns:
                 return []
             time.sleep(0.1)
         return [f"L1: {WORK_LIMIT_S} s after somebody led again no guarded row is committed"]
 
 
-def tell_plan(seed, rounds, left_out):
+def print_plan(seed, rounds, left_out):
     print(f"seed {seed}: {len(rounds)} rounds, {sum(len(r.faults) for r in rounds)} faults")
     for why, count in sorted(left_out.items()):
         print(f"left out {count} times: {why}")
@@ -183,7 +183,7 @@ def tell_plan(seed, rounds, left_out):
 
 def run(seed, faults, beyond):
     rounds, left_out = plan.rounds(seed, faults, beyond)
-    tell_plan(seed, rounds, left_out)
+    print_plan(seed, rounds, left_out)
     directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
     if any("released" in f.kind.name for r in rounds for f in r.faults):
@@ -222,19 +222,19 @@ def run(seed, faults, beyond):
 def replay(world):
     """Replays each sidecar's trace. The core must return the same commands."""
     try:
-        said = world.group.replay()
+        output = world.group.replay()
     except AssertionError as error:
         print(f"PROBLEM REPLAY: {error}")
         return [str(error)]
     print(
-        f"replayed: {sum(s['steps'] for s in said)} steps of {sum(s['runs'] for s in said)} runs of "
+        f"replayed: {sum(s['steps'] for s in output)} steps of {sum(s['runs'] for s in output)} runs of "
         "sidecars, all as recorded",
         flush=True)
     return []
 
 
 def fail(this, directory, problems, again):
-    lines = this.timeline.tell(this.world, this.judge)
+    lines = this.timeline.lines(this.world, this.checker)
     (directory / "timeline").write_text("".join(lines))
     for node in this.world.lab.nodes:
         shutil.copy(node.dir / "error.log", directory / f"{node.name}.error.log")
@@ -260,7 +260,7 @@ def summary(this):
     took = sorted(this.recoveries) or [0]
     print(
         f"{len(spans)} starts of controllers; " + ", ".join(f"{n} {what}"
-                                                            for what, n in this.judge.counts.items())
+                                                            for what, n in this.checker.counts.items())
         + f"; somebody led {took[len(took) // 2]:.1f} s after a healing (median), {took[-1]:.1f} s at most",
         flush=True)
 
@@ -275,7 +275,7 @@ def main():
     args = parser.parse_args()
     if args.plan:
         rounds, left_out = plan.rounds(args.seed, args.faults, args.beyond)
-        tell_plan(args.seed, rounds, left_out)
+        print_plan(args.seed, rounds, left_out)
         for r in rounds:
             print(f"round {r.number}: {'; '.join(map(str, r.faults))}")
         for name, why in plan.NEVER.items():

@@ -23,7 +23,7 @@ def run(*args):
     subprocess.run(args, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
-class Act:
+class Injector:
     """One active fault on one host. begin() and end() name their target. A target that is already gone is not
     an error."""
 
@@ -45,7 +45,7 @@ class Act:
         """Runs before the round, on a healthy cluster."""
         if self.how == "join":
             self.node.stop()
-            self.world.order.harvest(self.node, running=False)
+            self.world.order.collect(self.node, running=False)
         elif self.how == "released-before":
             self.world.restart(self.member, released=True)
 

@@ -22,7 +22,7 @@ class Order:
         self.diverged = []
         self.done = set()
 
-    def harvest(self, node, running):
+    def collect(self, node, running):
         """Reads this node's new binary logs. On a running node it reads only the closed logs."""
         if running:
             node.query_retry("FLUSH LOCAL BINARY LOGS")

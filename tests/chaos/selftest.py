@@ -100,8 +100,8 @@ def two_act(world, epoch):
 
 def work_of(run, epoch):
     def seen():
-        run.judge.jobs.read()
-        return any(key[0] == epoch and what == "ok" for key, what in run.judge.jobs.answers.items())
+        run.checker.jobs.read()
+        return any(key[0] == epoch and what == "ok" for key, what in run.checker.jobs.answers.items())
     wait_for(f"work of epoch {epoch}", seen, 15)
 
 
@@ -110,13 +110,13 @@ def unguarded(directory, lab, results):
     try:
         first = wait_for("a leader", world.leads, 10)
         work_of(run, 1)
-        results.expect("nothing is found where nothing has happened", (p := run.judge.problems()) == [], p)
+        results.expect("nothing is found where nothing has happened", (p := run.checker.problems()) == [], p)
         first.cli("step-down", "--no-wait")
         two_act(world, 1)
         work_of(run, 2)
-        mark = len(run.judge.jobs.answers)
-        wait_for("more work", lambda: run.judge.jobs.read() or len(run.judge.jobs.answers) > mark + 20, 15)
-        problems = run.judge.problems()
+        mark = len(run.checker.jobs.answers)
+        wait_for("more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.answers) > mark + 20, 15)
+        problems = run.checker.problems()
         results.expect("S1: two controllers act", fired(problems, "S1"), problems)
         results.expect("S3: unguarded rows of the old epoch behind the takeover",
                        fired(problems, "S3: a guarded row"), problems)
@@ -127,7 +127,7 @@ def unguarded(directory, lab, results):
 
 
 def forged(world, run, results):
-    epoch, pid, writer, seq = next(k for k, w in run.judge.jobs.answers.items() if w == "ok")
+    epoch, pid, writer, seq = next(k for k, w in run.checker.jobs.answers.items() if w == "ok")
     world.lab.nodes[0].query(
         "DELETE FROM chaos.job WHERE lease = %s AND epoch = %s AND pid = %s AND writer = %s AND seq = %s",
         (world.group.lease, epoch, pid, writer, seq))
@@ -137,7 +137,7 @@ def forged(world, run, results):
     last = max(world.observer.spans(), key=lambda s: s[3])
     with open(world.group.members[0].ticks, "a") as f:
         f.write(f"{last[4] + 1_000_000_000} 999999999 1\n")
-    problems = run.judge.problems()
+    problems = run.checker.problems()
     results.expect("S2: a start with an old epoch", fired(problems, "S2"), problems)
     results.expect("S3: an acknowledged row that is gone", fired(problems, "S3: a row was answered OK"),
                    problems)
@@ -156,7 +156,7 @@ def guarded(directory, lab, results):
         first.process.wait()
         two_act(world, 1)
         work_of(run, 2)
-        problems = run.judge.problems()
+        problems = run.checker.problems()
         results.expect("S1: sidecar and guardian killed, and the controller acts on", fired(problems, "S1"),
                        problems)
         results.expect("S3: and yet no row of it behind the takeover", not fired(problems, "S3"), problems)
@@ -186,9 +186,9 @@ def wall_clock(results):
     wall.changes, wall.sampled_ns = [], 0
     for at in range(0, 3000, 10):
         wall.record(at * ms, (4920 if 1000 < at <= 2000 else 5000) * ms)
-    said = [wall.boottime_ns(t * ms) // ms for t in (5500, 5950, 6420, 6919, 7100)]
+    output = [wall.boottime_ns(t * ms) // ms for t in (5500, 5950, 6420, 6919, 7100)]
     results.expect("times of logs are understood where the wall clock is set",
-                   said == [500, 1030, 1500, 1999, 2100], said)
+                   output == [500, 1030, 1500, 1999, 2100], output)
 
 
 def run():

@@ -85,7 +85,7 @@ class World:
         nodes = self.lab.nodes
         for node in nodes:
             if not _alive(node):
-                self.order.harvest(node, running=False)  # before a state transfer takes it away
+                self.order.collect(node, running=False)  # before a state transfer takes it away
         living = [n for n in nodes if _alive(n)]
         if not living:
             self.lab.start_cluster()

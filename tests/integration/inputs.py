@@ -12,11 +12,11 @@ PRIVATE_RULE = (
     "is not private: it must be a regular file owned by root or this user, with no access for group or "
     "others (chmod 600)"
 )
-MINE_RULE = "must belong to root or the running user and be writable only by its owner"
+OWNER_RULE = "must belong to root or the running user and be writable only by its owner"
 NOBODY = 65534
 
 
-def good(**changes):
+def config_text(**changes):
     """A whole configuration in one line, as GOOD, with other values; None leaves one out."""
     settings = {
         "name": '"a"', "endpoints": '("unix:/s")', "user": '"u"', "promote": f'"{HOOK}"', "demote":
@@ -24,13 +24,13 @@ def good(**changes):
     return "; ".join(f"{k} = {v}" for k, v in settings.items() if v is not None) + ";\n"
 
 
-def check(folder, text):
+def check(directory, text):
     """(exit code, stderr by line, with CONF and DIR for the paths)"""
-    path = folder / "x.conf"
-    path.write_text(text.replace("DIR", str(folder)))
+    path = directory / "x.conf"
+    path.write_text(text.replace("DIR", str(directory)))
     code, out, err = run("run", "--check-config", "--config", str(path))
     assert code == 0 or out == ""
-    return code, err.replace(str(path), "CONF").replace(str(folder), "DIR").splitlines()
+    return code, err.replace(str(path), "CONF").replace(str(directory), "DIR").splitlines()
 
 
 def write(path, mode, owner=0, text="#!/bin/sh\n"):

@@ -12,7 +12,7 @@ BINARY = BUILD / "sidecar/cli/galera-lease"
 os.environ["ASAN_OPTIONS"] = f'{os.environ.get("ASAN_OPTIONS", "")}:detect_leaks=0'
 
 # Everything that must be there, on line 1; what a test adds begins on line 2.
-GOOD = ('name = "a"; endpoints = ("unix:/s"); user = "u"; promote = "HOOK"; demote = "HOOK"; fence = "HOOK"; '
+VALID_CONFIG = ('name = "a"; endpoints = ("unix:/s"); user = "u"; promote = "HOOK"; demote = "HOOK"; fence = "HOOK"; '
         'check = "HOOK"; member = "m";\n').replace("HOOK", str(ROOT / "hooks/process"))
 
 

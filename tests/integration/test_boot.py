@@ -4,10 +4,10 @@ import re
 import subprocess
 import time
 
-from program import BINARY, BUILD, GOOD
+from program import BINARY, BUILD, VALID_CONFIG
 
-HELD_UP = 1.5
-STORED = 6.0  # seconds that were left when the state file was written
+DELAY_S = 1.5
+STORED_S = 6.0  # seconds that were left when the state file was written
 
 
 def write_state(path):
@@ -18,7 +18,7 @@ def write_state(path):
         for c in (time.CLOCK_BOOTTIME, time.CLOCK_MONOTONIC_RAW, time.CLOCK_MONOTONIC)]
     text = ((
         f"galera-lease state 1\nboot {boot}\nepoch_seen 7\nnonce {'ab' * 16}\nepoch 7\nremaining_ns "
-        f"{int(STORED * 1e9)}\n"
+        f"{int(STORED_S * 1e9)}\n"
         f"at {at[0]} {at[1]} {at[2]}\n"))
     total = 0xcbf29ce484222325
     for byte in text.encode():
@@ -27,15 +27,15 @@ def write_state(path):
     return at[0] / 1e9
 
 
-def test_held_up_between_the_state_file_and_the_core(tmp_path):
+def test_delay_at_start_does_not_extend_stored_deadline(tmp_path):
     """A delay at the start must not extend the stored deadline (R1, R7). The remaining time runs out during
     the delay."""
-    for folder in ("state", "run"):
-        (tmp_path / folder).mkdir()
+    for directory in ("state", "run"):
+        (tmp_path / directory).mkdir()
     # read after the state file: nobody writes, so the start waits here
     os.mkfifo(tmp_path / "run/incarnation")
     (tmp_path
-     / "conf").write_text(GOOD
+     / "conf").write_text(VALID_CONFIG
                           + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
                           f'ttl = "6s"; libexec_dir = "{BUILD}/sidecar/guardian";\n')
     written = write_state(tmp_path / "state/state")
@@ -48,52 +48,52 @@ def test_held_up_between_the_state_file_and_the_core(tmp_path):
             assert time.monotonic() < end and process.poll() is None, log.read_text()
             time.sleep(0.01)
         assert "resume=maybe" in log.read_text()
-        time.sleep(HELD_UP)
-        let_go = time.clock_gettime(time.CLOCK_BOOTTIME)
+        time.sleep(DELAY_S)
+        resumed_at = time.clock_gettime(time.CLOCK_BOOTTIME)
         os.close(os.open(tmp_path / "run/incarnation", os.O_WRONLY))
-        while not (told := re.search(r"^start .*remaining=([\d.]+)s",
+        while not (start_line := re.search(r"^start .*remaining=([\d.]+)s",
                                      trace.read_text() if trace.exists() else "", re.M)):
-            assert time.monotonic() < end + HELD_UP and process.poll() is None, log.read_text()
+            assert time.monotonic() < end + DELAY_S and process.poll() is None, log.read_text()
             time.sleep(0.01)
     finally:
         process.terminate()
         process.wait(30)
-    assert 0 < float(told[1]) <= STORED - (let_go - written)
+    assert 0 < float(start_line[1]) <= STORED_S - (resumed_at - written)
 
 
-def handed_over(folder, wrapper=()):
+def previous_incarnation(directory, wrapper=()):
     """The previous incarnation, as a starting sidecar sees it."""
-    trace = folder / "trace"
+    trace = directory / "trace"
     trace.unlink(missing_ok=True)
     process = subprocess.Popen(
         [*wrapper, BINARY, "run", "--config",
-         str(folder / "conf"), "--trace",
+         str(directory / "conf"), "--trace",
          str(trace)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     end = time.monotonic() + 10
     try:
-        while not (told := re.search(r"^start .*$", trace.read_text() if trace.exists() else "", re.M)):
+        while not (start_line := re.search(r"^start .*$", trace.read_text() if trace.exists() else "", re.M)):
             assert time.monotonic() < end and process.poll() is None
             time.sleep(0.01)
     finally:
         process.terminate()
         process.wait(30)
-    return re.findall(r"incarnation=(\w+)", told[0])
+    return re.findall(r"incarnation=(\w+)", start_line[0])
 
 
-def test_the_name_of_another_boot_is_not_taken_over(tmp_path):
+def test_incarnation_of_another_boot_is_ignored(tmp_path):
     """A persistent run_dir is part of the disk image. A clone must not take the name of the running original
     (R10)."""
     (tmp_path
-     / "conf").write_text(GOOD
+     / "conf").write_text(VALID_CONFIG
                           + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
                           f'libexec_dir = "{BUILD}/sidecar/guardian";\n')
     (tmp_path / "boot").write_text("01234567-89ab-cdef-0123-456789abcdef\n")
-    assert handed_over(tmp_path) == []
+    assert previous_incarnation(tmp_path) == []
     first = (tmp_path / "run/incarnation").read_bytes()[-16:].hex()
-    assert handed_over(tmp_path) == [first]
+    assert previous_incarnation(tmp_path) == [first]
     other = [
         "unshare", "--mount", "sh", "-c",
         f'mount --bind {tmp_path}/boot /proc/sys/kernel/random/boot_id && exec "$@"', "sh"]
-    assert handed_over(tmp_path, other) == []
+    assert previous_incarnation(tmp_path, other) == []
     (tmp_path / "run/incarnation").write_bytes(b"x" * 16)  # of an older version: of no known boot
-    assert handed_over(tmp_path) == []
+    assert previous_incarnation(tmp_path) == []

@@ -3,18 +3,18 @@ code."""
 import re
 
 import pytest
-from program import GOOD, run
+from program import VALID_CONFIG, run
 
-HELD = ("--reason", "x")
+REASON = ("--reason", "x")
 VERBS = {  # verb: its required arguments, except --config
     "run": ("--check-config",), "enable": ("--dry-run",), "disable": ("--dry-run",), "init": ("--print-sql",),
-    "list": (), "status": (), "step-down": (), "switchover": (), "stop": HELD, "start": (), "hold":
-    ("--for", "10m", *HELD), "unhold": (), "history": (), "alarm ack": HELD, "release":
-    ("--i-stopped-it", *HELD), "forget": ("--member", "node3"), "replay": None, "version": None}
+    "list": (), "status": (), "step-down": (), "switchover": (), "stop": REASON, "start": (), "hold":
+    ("--for", "10m", *REASON), "unhold": (), "history": (), "alarm ack": REASON, "release":
+    ("--i-stopped-it", *REASON), "forget": ("--member", "node3"), "replay": None, "version": None}
 ARGUMENTS = {"replay": ("recording",)}
 
 
-def test_every_verb_is_here():
+def test_table_lists_every_verb():
     shown = re.findall(r"^  ([a-z]+(?: ack|-[a-z]+)?)\s", run("--help")[1], re.M)
     missing = set(shown) - set(VERBS)
     assert set(VERBS) <= set(shown)
@@ -22,9 +22,9 @@ def test_every_verb_is_here():
 
 
 @pytest.mark.parametrize("verb", VERBS)
-def test_every_verb(folder, verb):
-    path = folder / "x.conf"
-    path.write_text(GOOD)
+def test_verb_rejects_bad_arguments(directory, verb):
+    path = directory / "x.conf"
+    path.write_text(VALID_CONFIG)
     words = verb.split()
     whole = [*words, "--config", str(path), *VERBS[verb]] if VERBS[verb] is not None else [
         *words, *ARGUMENTS.get(verb, ())]
@@ -48,12 +48,12 @@ def test_every_verb(folder, verb):
         elif verb not in ("hold", "alarm ack", "release", "status"):
             alone = run(*words, *VERBS[verb])
             assert alone == (2, "", "galera-lease: which lease? give --config FILE or --lease NAME\n")
-        none = run(*words, "--config", str(folder / "none"), *VERBS[verb])
-        assert none == (2, "", f"{folder}/none: cannot be read\n")
+        none = run(*words, "--config", str(directory / "none"), *VERBS[verb])
+        assert none == (2, "", f"{directory}/none: cannot be read\n")
         odd = run(*words, "--lease", "../x", *VERBS[verb])
         assert odd == (2, "", f'galera-lease {verb}: --lease "../x" is not a valid lease name; {see}')
-    for extra, said in bad.items():
-        assert run(*whole, *extra) == (2, "", said)
+    for extra, message in bad.items():
+        assert run(*whole, *extra) == (2, "", message)
     code, out, err = run(*words, "--help")
     assert code == 0 and out.startswith(f"usage: galera-lease {verb}") and err == ""
 
@@ -62,7 +62,7 @@ def test_every_verb(folder, verb):
                          [v for v in VERBS if v not in ("run", "replay", "version", "enable", "disable")])
 @pytest.mark.parametrize("time",
                          ["", "0s", "-1s", "1.5s", "61m", "2h", "10x", " 1s", "99999999999999999999s"])
-def test_timeouts(verb, time):
+def test_invalid_timeout_is_rejected(verb, time):
     assert (run(*verb.split(), "--lease", "a", "--timeout", time) == (
         2, "",
         f'galera-lease {verb}: --timeout "{time}" is not a valid time: write a whole number and ms, s or m, '
@@ -72,7 +72,7 @@ def test_timeouts(verb, time):
 
 @pytest.mark.parametrize("time",
                          ["", "0s", "-1s", "1.5s", "500ms", "1500ms", "25h", "86401s", "1d1s", "forever"])
-def test_hold_for(time):
+def test_invalid_hold_time_is_rejected(time):
     assert (run("hold", "--lease", "a", "--reason", "x", "--for", time) == (
         2, "",
         f'galera-lease hold: --for "{time}" is not a valid time for a hold: write whole seconds, minutes or '
@@ -82,7 +82,7 @@ def test_hold_for(time):
 
 @pytest.mark.parametrize("time",
                          ["", "0s", "999ms", "-1h", "yesterday", "2026-01-01", "876001h", "9999999999999h"])
-def test_since(time):
+def test_invalid_since_is_rejected(time):
     assert (run("history", "--lease", "a", "--since", time) == (
         2, "",
         f'galera-lease history: --since "{time}" is not a valid time: write a whole number and s, m or h, '
@@ -90,13 +90,13 @@ def test_since(time):
         "see galera-lease history --help\n"))
 
 
-SPELT = [("hold", "--for", "90", '"90s" or "90m"'), ("hold", "--for", "10 min", '"10m"'),
+UNKNOWN_UNITS = [("hold", "--for", "90", '"90s" or "90m"'), ("hold", "--for", "10 min", '"10m"'),
          ("history", "--since", "7days", '"7d"'), ("list", "--timeout", "10", '"10s" or "10m"'),
          ("list", "--interval", "2 sec", '"2s"')]
 
 
-@pytest.mark.parametrize("verb, option, time, right", SPELT)
-def test_times_without_a_unit_that_is_known(verb, option, time, right):
+@pytest.mark.parametrize("verb, option, time, right", UNKNOWN_UNITS)
+def test_unknown_time_unit_gets_a_suggestion(verb, option, time, right):
     assert (run(verb, "--lease", "a", option, time) == (
         2, "",
         f'galera-lease {verb}: {option} "{time}" is not a valid time: write {right}; see galera-lease '
@@ -107,13 +107,13 @@ def test_times_without_a_unit_that_is_known(verb, option, time, right):
 @pytest.mark.parametrize("verb, option, time", [("hold", "--for", "1h30m"), ("hold", "--for", "1d"),
                                                 ("history", "--since", "7d12h"),
                                                 ("list", "--timeout", "1m30s")])
-def test_times_as_people_write_them(verb, option, time):
+def test_compound_durations_are_accepted(verb, option, time):
     """These times are accepted. The only error is the missing configuration."""
-    code, _, err = run(verb, "--lease", "no-such-lease", option, time, *(HELD if verb == "hold" else ()))
+    code, _, err = run(verb, "--lease", "no-such-lease", option, time, *(REASON if verb == "hold" else ()))
     assert (code, err) == (2, "/etc/galera-lease/no-such-lease.conf: cannot be read\n")
 
 
-MEANT = {
+SUGGESTIONS = {
     "stepdown": "step-down", "step": "step-down", "switch": "switchover", "swichover": "switchover",
     "failover": "switchover", "lst": "list", "ls": "list", "stauts": "status", "chekc": "check", "hist":
     "history", "logs": "history", "relase": "release", "unhodl": "unhold", "ack": "alarm ack", "alarms":
@@ -121,9 +121,9 @@ MEANT = {
     "a-very-long-word-that-is-nothing": None}
 
 
-@pytest.mark.parametrize("word", MEANT)
-def test_a_verb_that_is_nearly_one(word):
-    meant = f": do you mean {MEANT[word]}? See" if MEANT[word] else "; see"
+@pytest.mark.parametrize("word", SUGGESTIONS)
+def test_misspelt_verb_gets_a_suggestion(word):
+    meant = f": do you mean {SUGGESTIONS[word]}? See" if SUGGESTIONS[word] else "; see"
     assert run(word) == (2, "", f'galera-lease: "{word}" is not a verb{meant} galera-lease --help\n')
 
 
@@ -134,7 +134,7 @@ def test_help_fits_a_screen():
     assert run() == (2, "", "\n".join(lines) + "\n")
 
 
-LINES = [
+BAD_COMMAND_LINES = [
     (("elect",), 'galera-lease: "elect" is not a verb; see galera-lease --help\n'),
     (("--lease", "a", "list"),
      'galera-lease: the verb comes first, then "--lease"; see galera-lease --help\n'),
@@ -174,21 +174,21 @@ LINES = [
     (("init", "--lease", "a", "--socket"), "galera-lease init: option '--socket' requires an argument\n")]
 
 
-@pytest.mark.parametrize("words, said", LINES, ids=[" ".join(line[0]) for line in LINES])
-def test_lines(words, said):
-    assert run(*words) == (2, "", said)
+@pytest.mark.parametrize("words, message", BAD_COMMAND_LINES, ids=[" ".join(line[0]) for line in BAD_COMMAND_LINES])
+def test_bad_command_line_gets_its_message(words, message):
+    assert run(*words) == (2, "", message)
 
 
-def test_no_words_at_all():
+def test_no_arguments_print_the_usage():
     code, out, err = run()
     assert (code, out) == (2, "") and err.startswith("usage: galera-lease VERB")
 
 
-def test_account_host_without_a_password(folder):
+def test_account_host_needs_a_password(directory):
     """The option used to be ignored silently. An account with socket authentication cannot have another
     host."""
-    path = folder / "x.conf"
-    path.write_text(GOOD)
+    path = directory / "x.conf"
+    path.write_text(VALID_CONFIG)
     assert (run("init", "--config", str(path), "--account-host", "10.0.0.%", "--print-sql") == (
         2, "",
         "galera-lease init: --account-host: there is no password_file: the account belongs to an OS user "
@@ -196,11 +196,11 @@ def test_account_host_without_a_password(folder):
     ))
 
 
-def test_a_reason_is_not_cut(folder):
+def test_long_reason_is_rejected_not_truncated(directory):
     """A reason is stored in full, or refused before the request is sent. So the history has exactly the given
     text."""
-    path = folder / "x.conf"
-    path.write_text(GOOD)
+    path = directory / "x.conf"
+    path.write_text(VALID_CONFIG)
     long = "x" * 256
     assert (run("step-down", "--config", str(path), "--reason", long) == (
         2, "",

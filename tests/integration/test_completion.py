@@ -8,7 +8,7 @@ from program import BINARY, ROOT, run
 
 SCRIPT = ROOT / "packaging/completion/galera-lease"
 # What bash does at Tab: the words, the word under the cursor, the one before it.
-ASK = '''
+COMPLETE_SCRIPT = '''
 source "$SCRIPT"
 [ "$(complete -p galera-lease)" = "complete -F _galera_lease galera-lease" ] || exit 9
 COMP_WORDS=("$@")
@@ -20,7 +20,7 @@ printf '%s\\n' "${COMPREPLY[@]}"
 
 def complete(*words, script=SCRIPT, cwd=None):
     """What is offered for the last of the words."""
-    done = subprocess.run(["bash", "--norc", "-c", ASK, "bash", "galera-lease", *words], capture_output=True,
+    done = subprocess.run(["bash", "--norc", "-c", COMPLETE_SCRIPT, "bash", "galera-lease", *words], capture_output=True,
                           text=True, timeout=20, cwd=cwd,
                           env={"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "SCRIPT": str(script)})
     assert (done.returncode, done.stderr) == (0, "")
@@ -31,7 +31,7 @@ def verbs():
     return [line[2:13].strip() for line in run("--help")[1].splitlines() if re.match(r"  [a-z]", line)]
 
 
-def test_verbs():
+def test_verbs_are_completed():
     assert complete("") == sorted({v.split()[0] for v in verbs()} | {"--help", "--version"})
     assert complete("s") == ["start", "status", "step-down", "stop", "switchover"]
     assert complete("alarm", "") == ["ack"]
@@ -39,19 +39,19 @@ def test_verbs():
 
 
 @pytest.mark.parametrize("verb", verbs())
-def test_options_are_those_of_the_help(verb):
+def test_options_match_the_help(verb):
     options = re.findall(r"^  (--[a-z-]+)", run(*verb.split(), "--help")[1], re.M)
     assert options
     assert complete(*verb.split(), "--") == sorted([*options, "--help"])
 
 
-def test_what_is_given_is_not_offered_again():
+def test_given_option_is_not_offered_again():
     assert complete("version", "--json", "--") == ["--help"]
     offered = complete("list", "--config", "x", "--long", "--")
     assert "--watch" in offered and not {"--config", "--lease", "--long"} & set(offered)
 
 
-def test_files(tmp_path):
+def test_file_names_are_completed(tmp_path):
     (tmp_path / "a.conf").touch()
     (tmp_path / "a dir").mkdir()
     assert complete("list", "--config", "a", cwd=tmp_path) == ["a dir", "a.conf"]
@@ -63,17 +63,17 @@ def test_files(tmp_path):
                                                                    cwd=tmp_path) == []
 
 
-def test_leases(tmp_path):
+def test_lease_names_are_completed(tmp_path):
     """The script as it is, but for the folder that it looks into."""
     script = SCRIPT.read_text()
     assert script.count("/etc/galera-lease") == 1
-    elsewhere, folder = tmp_path / "script", tmp_path / "etc"
-    elsewhere.write_text(script.replace("/etc/galera-lease", str(folder)))
+    elsewhere, directory = tmp_path / "script", tmp_path / "etc"
+    elsewhere.write_text(script.replace("/etc/galera-lease", str(directory)))
     assert complete("list", "--lease", "", script=elsewhere) == []
-    folder.mkdir()
+    directory.mkdir()
     assert complete("list", "--lease", "", script=elsewhere) == []
     for name in ("cmon", "ci"):
-        (folder / f"{name}.conf").touch()
+        (directory / f"{name}.conf").touch()
     assert complete("list", "--lease", "", script=elsewhere) == ["ci", "cmon"]
     assert complete("list", "--lease", "cm", script=elsewhere) == ["cmon"]
     assert complete("list", "--lease", "=", "ci", script=elsewhere) == ["ci"]

@@ -3,19 +3,19 @@ message."""
 import os
 
 import pytest
-from inputs import MINE_RULE, NOBODY, PRIVATE_RULE, check, good, mkdir, write
-from program import GOOD, run
+from inputs import OWNER_RULE, NOBODY, PRIVATE_RULE, check, config_text, mkdir, write
+from program import VALID_CONFIG, run
 
 
 def hook_group_writable(d):
     write(d / "hook", 0o775)
 
 
-def hook_everybodys(d):
+def hook_world_writable(d):
     write(d / "hook", 0o757)
 
 
-def hook_of_another(d):
+def hook_of_another_user(d):
     write(d / "hook", 0o755, NOBODY)
 
 
@@ -23,11 +23,11 @@ def hook_not_executable(d):
     write(d / "hook", 0o644)
 
 
-def hook_open_folder(d):
+def hook_open_directory(d):
     write(mkdir(d / "open", 0o777) / "hook", 0o755)
 
 
-def hook_folder_of_another(d):
+def hook_directory_of_another(d):
     write(mkdir(d / "open", 0o755, NOBODY) / "hook", 0o755)
 
 
@@ -40,23 +40,23 @@ def hook_link_to_bad(d):
     (d / "hook").symlink_to(d / "bad")
 
 
-def hook_link_in_open_folder(d):
+def hook_link_in_open_directory(d):
     write(d / "safe", 0o755)
     (mkdir(d / "open", 0o777) / "hook").symlink_to(d / "safe")
 
 
-def hook_link_through_open_folder(d):
+def hook_link_through_open_directory(d):
     write(d / "safe", 0o755)
     (mkdir(d / "open", 0o777) / "second").symlink_to(d / "safe")
     (d / "hook").symlink_to(d / "open/second")
 
 
-def hook_folder_link_in_open_folder(d):
+def hook_directory_link_in_open_directory(d):
     write(mkdir(d / "safe", 0o755) / "hook", 0o755)
     (mkdir(d / "open", 0o777) / "way").symlink_to(d / "safe")
 
 
-def hook_link_of_another_in_sticky_folder(d):
+def hook_link_of_another_in_sticky_directory(d):
     write(d / "safe", 0o755)
     mkdir(d / "sticky", 0o1777)
     (d / "sticky/hook").symlink_to(d / "safe")
@@ -75,100 +75,100 @@ def hook_fifo(d):
     os.mkfifo(d / "hook", 0o755)
 
 
-def hook_empty_folder(d):
+def hook_empty_directory(d):
     mkdir(d / "hook", 0o755)
 
 
-def hook_folder_with_a_bad_one(d):
+def hook_directory_with_a_bad_one(d):
     mkdir(d / "hook", 0o755)
     write(d / "hook/10-good", 0o755)
     write(d / "hook/20-bad", 0o777)
 
 
-def hook_folder_with_a_backup_and_a_bad_one(d):
-    hook_folder(d, "10-hook", "10-hook~")
+def hook_directory_with_a_backup_and_a_bad_one(d):
+    hook_directory(d, "10-hook", "10-hook~")
     write(d / "hook/20-bad", 0o777)
 
 
-def hook_folder_with_a_copy_only(d):
-    hook_folder(d, "10-hook (copy)")
+def hook_directory_with_a_copy_only(d):
+    hook_directory(d, "10-hook (copy)")
 
 
-def hook_folder(d, *names):
+def hook_directory(d, *names):
     mkdir(d / "hook", 0o755)
     for name in names:
         write(d / "hook" / name, 0o755)
 
 
-def nothing(_):
+def hook_missing(_):
     pass
 
 
 HOOKS = [
-    (nothing, "DIR/hook", "DIR/hook: No such file or directory"),
-    (hook_group_writable, "DIR/hook", f"DIR/hook {MINE_RULE}"),
-    (hook_everybodys, "DIR/hook", f"DIR/hook {MINE_RULE}"),
-    (hook_of_another, "DIR/hook", f"DIR/hook {MINE_RULE}"),
+    (hook_missing, "DIR/hook", "DIR/hook: No such file or directory"),
+    (hook_group_writable, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
+    (hook_world_writable, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
+    (hook_of_another_user, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
     (hook_not_executable, "DIR/hook", "DIR/hook is not an executable file"),
-    (hook_open_folder, "DIR/open/hook", "the folder DIR/open can be written by others"),
-    (hook_folder_of_another, "DIR/open/hook", "the folder DIR/open can be written by others"),
+    (hook_open_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
+    (hook_directory_of_another, "DIR/open/hook", "the folder DIR/open can be written by others"),
     (hook_open_parent, "DIR/open/safe/hook", "the folder DIR/open can be written by others"),
-    (hook_link_to_bad, "DIR/hook", f"DIR/hook {MINE_RULE}"),
-    (hook_link_in_open_folder, "DIR/open/hook", "the folder DIR/open can be written by others"),
-    (hook_link_through_open_folder, "DIR/hook", "the folder DIR/open can be written by others"),
-    (hook_folder_link_in_open_folder, "DIR/open/way/hook", "the folder DIR/open can be written by others"),
-    (hook_link_of_another_in_sticky_folder, "DIR/sticky/hook",
+    (hook_link_to_bad, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
+    (hook_link_in_open_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
+    (hook_link_through_open_directory, "DIR/hook", "the folder DIR/open can be written by others"),
+    (hook_directory_link_in_open_directory, "DIR/open/way/hook", "the folder DIR/open can be written by others"),
+    (hook_link_of_another_in_sticky_directory, "DIR/sticky/hook",
      "the link DIR/sticky/hook belongs to another user"),
     (hook_dangling, "DIR/hook", "DIR/hook: No such file or directory"),
     (hook_loop, "DIR/hook", "DIR/hook: Too many levels of symbolic links"),
     (hook_fifo, "DIR/hook", "DIR/hook is not an executable file"),
-    (hook_empty_folder, "DIR/hook", "the folder DIR/hook holds no hook"),
-    (hook_folder_with_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {MINE_RULE}"),
-    (hook_folder_with_a_backup_and_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {MINE_RULE}"),
-    (hook_folder_with_a_copy_only, "DIR/hook",
+    (hook_empty_directory, "DIR/hook", "the folder DIR/hook holds no hook"),
+    (hook_directory_with_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
+    (hook_directory_with_a_backup_and_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
+    (hook_directory_with_a_copy_only, "DIR/hook",
      "DIR/hook/10-hook (copy) is named like a backup, and there is no 10-hook: "
      "rename it if it is the hook, else move it out of the folder")]
 
 
 @pytest.mark.parametrize("prepare, path, reason", HOOKS, ids=[h[0].__name__ for h in HOOKS])
-def test_hooks(folder, prepare, path, reason):
-    prepare(folder)
-    said = f"CONF:1: demote: hook refused: {reason}"
-    assert check(folder, good(demote=f'\n"{path}"')) == (2, [said])
-    code, out, err = run("run", "--config", str(folder / "x.conf"))
-    assert (code, out, err.replace(str(folder / "x.conf"), "CONF").replace(str(folder),
-                                                                           "DIR")) == (2, "", said + "\n")
+def test_unsafe_hook_is_refused(directory, prepare, path, reason):
+    prepare(directory)
+    message = f"CONF:1: demote: hook refused: {reason}"
+    assert check(directory, config_text(demote=f'\n"{path}"')) == (2, [message])
+    code, out, err = run("run", "--config", str(directory / "x.conf"))
+    assert (code, out, err.replace(str(directory / "x.conf"), "CONF").replace(str(directory),
+                                                                           "DIR")) == (2, "", message + "\n")
 
 
-def test_hooks_that_are_fine(folder):
-    write(folder / "safe", 0o750)
-    (folder / "link").symlink_to("safe")
-    mkdir(folder / "sticky", 0o1777)
-    (folder / "sticky/link").symlink_to(folder / "link")
-    write(mkdir(folder / "many", 0o755) / "10-one", 0o700)
-    (folder / "many/20-two").symlink_to("../sticky/../link")
-    write(folder / "many/.20-two.swp", 0o600)  # hidden files are no hooks
-    (folder / "way").symlink_to(folder / "many")
+def test_safe_hooks_are_accepted(directory):
+    write(directory / "safe", 0o750)
+    (directory / "link").symlink_to("safe")
+    mkdir(directory / "sticky", 0o1777)
+    (directory / "sticky/link").symlink_to(directory / "link")
+    write(mkdir(directory / "many", 0o755) / "10-one", 0o700)
+    (directory / "many/20-two").symlink_to("../sticky/../link")
+    write(directory / "many/.20-two.swp", 0o600)  # hidden files are no hooks
+    (directory / "way").symlink_to(directory / "many")
     for path in ("DIR/safe", "DIR/link", "DIR/sticky/link", "DIR/many", "DIR/way", "DIR/way/20-two",
                  "DIR//many/../safe"):
-        assert check(folder, good(check=f'"{path}"')) == (0, []), path
+        assert check(directory, config_text(check=f'"{path}"')) == (0, []), path
 
 
-LEFT_OUT = "so it does not run: delete it or move it out of the folder"
+SKIPPED_ADVICE = "so it does not run: delete it or move it out of the folder"
 BACKUPS = [
     "10-hook~", "10-hook.bak", "10-hook.orig", "10-hook.dpkg-old", "10-hook.dpkg-dist", "10-hook.rpmsave",
     "10-hook.rpmnew", "#10-hook#", "10-hook.swp", "10-hook (copy)"]
 
 
 @pytest.mark.parametrize("name", BACKUPS)
-def test_backups_in_a_hook_folder(folder, name):
+def test_backup_in_hook_directory_is_reported(directory, name):
     """--check-config refuses them, by name. A sidecar starts all the same: they do not run
     (unit/hook/backup.c)."""
-    hook_folder(folder, "10-hook", name, "20-other")
-    said = f"CONF:1: demote: DIR/hook/{name} is named like a backup of 10-hook, {LEFT_OUT}"
-    assert check(folder, good(demote='"DIR/hook"')) == (2, [said])
-    check(folder, good(demote='"DIR/hook"', libexec_dir='"/nowhere"'))
-    code, _, err = run("run", "--config", str(folder / "x.conf"))
+    hook_directory(directory, "10-hook", name, "20-other")
+    message = f"CONF:1: demote: DIR/hook/{name} is named like a backup of 10-hook, {SKIPPED_ADVICE}"
+    assert check(directory, config_text(demote='"DIR/hook"')) == (2, [message])
+    check(directory, config_text(demote='"DIR/hook"', libexec_dir='"/nowhere"'))
+    code, _, err = run("run", "--config", str(directory / "x.conf"))
     # it came as far as that
     assert code == 2 and f"/{name} is named like a backup" in err and "event=libexec" in err
 
@@ -185,7 +185,7 @@ def password_read_by_others(d):
     write(d / "password", 0o604, text="secret\n")
 
 
-def password_of_another(d):
+def password_of_another_user(d):
     write(d / "password", 0o600, NOBODY, text="secret\n")
 
 
@@ -194,7 +194,7 @@ def password_link_to_open(d):
     (d / "password").symlink_to("open")
 
 
-def password_folder(d):
+def password_directory(d):
     (d / "password").mkdir(mode=0o700)
 
 
@@ -210,34 +210,34 @@ def password_too_long(d):
     write(d / "password", 0o600, text="x" * 256 + "\n")
 
 
-def password_odd(d):
+def password_with_tab(d):
     write(d / "password", 0o600, text="a\tb\n")
 
 
 UNUSABLE = "contains no usable password: one line of at most 255 printable characters"
 PASSWORDS = [(password_missing, "cannot be read: does it exist, and may this user read it?"),
              (password_read_by_group, PRIVATE_RULE), (password_read_by_others, PRIVATE_RULE),
-             (password_of_another, PRIVATE_RULE), (password_link_to_open, PRIVATE_RULE),
-             (password_folder, PRIVATE_RULE), (password_fifo, PRIVATE_RULE), (password_empty, UNUSABLE),
-             (password_too_long, UNUSABLE), (password_odd, UNUSABLE)]
+             (password_of_another_user, PRIVATE_RULE), (password_link_to_open, PRIVATE_RULE),
+             (password_directory, PRIVATE_RULE), (password_fifo, PRIVATE_RULE), (password_empty, UNUSABLE),
+             (password_too_long, UNUSABLE), (password_with_tab, UNUSABLE)]
 
 
 @pytest.mark.parametrize("prepare, reason", PASSWORDS, ids=[p[0].__name__ for p in PASSWORDS])
-def test_passwords(folder, prepare, reason):
-    prepare(folder)
-    text = GOOD + 'password_file = "DIR/password";\n'
-    assert check(folder, text) == (2, [f"CONF:2: password_file: DIR/password {reason}"])
+def test_unusable_password_file_is_refused(directory, prepare, reason):
+    prepare(directory)
+    text = VALID_CONFIG + 'password_file = "DIR/password";\n'
+    assert check(directory, text) == (2, [f"CONF:2: password_file: DIR/password {reason}"])
     # The verbs that log in as the sidecar say the same; run says it before it does anything.
     for verb in ("list", "init"):
-        code, out, err = run(verb, "--config", str(folder / "x.conf"))
+        code, out, err = run(verb, "--config", str(directory / "x.conf"))
         assert (code, out) == (2, "")
-        assert err == f"{folder}/x.conf: password_file: {folder}/password {reason}\n"
-    code, out, err = run("run", "--config", str(folder / "x.conf"))
-    assert (code, out, err) == (2, "", f"{folder}/x.conf:2: password_file: {folder}/password {reason}\n")
+        assert err == f"{directory}/x.conf: password_file: {directory}/password {reason}\n"
+    code, out, err = run("run", "--config", str(directory / "x.conf"))
+    assert (code, out, err) == (2, "", f"{directory}/x.conf:2: password_file: {directory}/password {reason}\n")
 
 
 @pytest.mark.parametrize("prepare, reason", PASSWORDS, ids=[p[0].__name__ for p in PASSWORDS])
-def test_webhook_secrets(folder, prepare, reason):
-    prepare(folder)
-    text = GOOD + 'webhooks = (\n{ url = "http://h";\nsecret_file = "DIR/password"; });\n'
-    assert check(folder, text) == (2, [f"CONF:4: webhooks: secret_file: DIR/password {reason}"])
+def test_unusable_webhook_secret_is_refused(directory, prepare, reason):
+    prepare(directory)
+    text = VALID_CONFIG + 'webhooks = (\n{ url = "http://h";\nsecret_file = "DIR/password"; });\n'
+    assert check(directory, text) == (2, [f"CONF:4: webhooks: secret_file: DIR/password {reason}"])

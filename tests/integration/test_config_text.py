@@ -2,79 +2,79 @@
 import re
 
 import pytest
-from inputs import DURATION_RULE, NAME_RULE, check, good
-from program import GOOD, run
+from inputs import DURATION_RULE, NAME_RULE, check, config_text
+from program import VALID_CONFIG, run
 
 
-def test_good_input_is_good(folder):
-    assert check(folder, GOOD) == (0, [])
-    assert check(folder, good()) == (0, [])
+def test_valid_configuration_is_accepted(directory):
+    assert check(directory, VALID_CONFIG) == (0, [])
+    assert check(directory, config_text()) == (0, [])
 
 
 # ---- one mistake, or all kinds at once
 
 TEXTS = {
-    "unknown_key": (GOOD + 'tlt = "6s";\n', ["CONF:2: tlt: there is no such option"]),
-    "duplicate_key": (GOOD + 'ttl = "6s";\nttl = "7s";\n', ["CONF:3: duplicate setting name"]),
-    "duplicate_of_the_first_line": (GOOD + 'name = "b";\n', ["CONF:2: duplicate setting name"]),
-    "syntax": (GOOD + "ttl = ;\n", ["CONF:2: ttl: its value is missing"]),
-    "nested_too_deeply": (GOOD + "ttl = " + "(" * 20000 + "\n",
+    "unknown_key": (VALID_CONFIG + 'tlt = "6s";\n', ["CONF:2: tlt: there is no such option"]),
+    "duplicate_key": (VALID_CONFIG + 'ttl = "6s";\nttl = "7s";\n', ["CONF:3: duplicate setting name"]),
+    "duplicate_of_the_first_line": (VALID_CONFIG + 'name = "b";\n', ["CONF:2: duplicate setting name"]),
+    "syntax": (VALID_CONFIG + "ttl = ;\n", ["CONF:2: ttl: its value is missing"]),
+    "nested_too_deeply": (VALID_CONFIG + "ttl = " + "(" * 20000 + "\n",
                           ["CONF:2: the brackets are nested too deeply: remove the extra ones"]),
-    "not_closed": (GOOD + 'address = "x;\n', ["CONF:2: a quote is opened and not closed on this line"]),
+    "not_closed": (VALID_CONFIG + 'address = "x;\n', ["CONF:2: a quote is opened and not closed on this line"]),
     "binary":
     ("\x01\x02\x7f\n", ['CONF:1: "???" is found where an option name is expected, as in: ttl = "10s";']),
-    "missing_key": (good(user=None), ["CONF: user: is missing (database account of the sidecar)"]),
+    "missing_key": (config_text(user=None), ["CONF: user: is missing (database account of the sidecar)"]),
     "group_for_a_value":
-    (GOOD + "ttl = { a = 1; };\n", ['CONF:2: ttl: must be a string in quotes with its unit, like "20s"']),
-    "list_for_a_value": (GOOD + 'address = ("a", "b");\n', ["CONF:2: address: must be a string in quotes"]),
+    (VALID_CONFIG + "ttl = { a = 1; };\n", ['CONF:2: ttl: must be a string in quotes with its unit, like "20s"']),
+    "list_for_a_value": (VALID_CONFIG + 'address = ("a", "b");\n', ["CONF:2: address: must be a string in quotes"]),
     "bare_number":
-    (GOOD + "ttl = 6;\n", ['CONF:2: ttl: must be a string in quotes with its unit, like "20s"']),
-    "negative": (GOOD + 'ttl = "-6s";\n', [f'CONF:2: ttl: "-6s" {DURATION_RULE}']),
-    "no_unit": (GOOD + 'poll = "6";\n', ['CONF:2: poll: "6" is not a duration: write "6s" or "6m"']),
-    "words": (GOOD + 'restart_window = "10 minutes";\n',
+    (VALID_CONFIG + "ttl = 6;\n", ['CONF:2: ttl: must be a string in quotes with its unit, like "20s"']),
+    "negative": (VALID_CONFIG + 'ttl = "-6s";\n', [f'CONF:2: ttl: "-6s" {DURATION_RULE}']),
+    "no_unit": (VALID_CONFIG + 'poll = "6";\n', ['CONF:2: poll: "6" is not a duration: write "6s" or "6m"']),
+    "words": (VALID_CONFIG + 'restart_window = "10 minutes";\n',
               ['CONF:2: restart_window: "10 minutes" is not a duration: write "10m"']),
     "too_many_digits":
-    (GOOD + 'ttl = "99999999999999999999s";\n', [f'CONF:2: ttl: "99999999999999999999s" {DURATION_RULE}']),
+    (VALID_CONFIG + 'ttl = "99999999999999999999s";\n', [f'CONF:2: ttl: "99999999999999999999s" {DURATION_RULE}']),
     # what libconfig makes of it is refused, whatever it is
-    "count_too_big": (GOOD + "priority = 99999999999999999999;\n", None),
-    "hexadecimal_is_a_number": (GOOD + "priority = 0x400;\n",
+    "count_too_big": (VALID_CONFIG + "priority = 99999999999999999999;\n", None),
+    "hexadecimal_is_a_number": (VALID_CONFIG + "priority = 0x400;\n",
                                 ["CONF:2: priority: 1024 is not between 0 and 1000"]),
-    "switch_as_text": (GOOD + 'standalone = "yes";\n',
+    "switch_as_text": (VALID_CONFIG + 'standalone = "yes";\n',
                        ["CONF:2: standalone: must be true or false, without quotes"]),
-    "standalone_of_two": (good(endpoints='("unix:/s", "unix:/t")') + "standalone = true;\n", [
+    "standalone_of_two": (config_text(endpoints='("unix:/s", "unix:/t")') + "standalone = true;\n", [
         "CONF:2: standalone: true is for a single endpoint, but there are 2: servers that are not in one "
         "cluster would each "
         "have a leader"]),
-    "tcp_without_a_password": (good(endpoints='("unix:/s", "127.0.0.1:3306")'), [
+    "tcp_without_a_password": (config_text(endpoints='("unix:/s", "127.0.0.1:3306")'), [
         'CONF:1: endpoints: "127.0.0.1:3306" is reached over TCP, but there is no password_file: '
         'unix_socket authentication works '
         "on a local socket only"]),
-    "impossible_ttl": (GOOD + 'ttl = "999ms";\n', [
+    "impossible_ttl": (VALID_CONFIG + 'ttl = "999ms";\n', [
         "CONF:2: ttl: ttl must lie between 1s and 1h (ttl 999ms - ttl/100 - (demote_budget 49ms + "
         "kill_budget 187ms + margin "
         "62ms) - renew 49ms leaves 642.010000ms)"]),
-    "impossible_silence": (GOOD + 'ttl = "6s";\nrenew = "2s";\nkill_budget = "3s";\n', [
+    "impossible_silence": (VALID_CONFIG + 'ttl = "6s";\nrenew = "2s";\nkill_budget = "3s";\n', [
         "CONF:3: renew: ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least one "
         "renew: otherwise a single lost "
         "renewal stops the controller (ttl 6s - ttl/100 - (demote_budget 300ms + kill_budget 3s + margin "
         "333ms) - renew 2s leaves 307ms)"
     ]),
-    "impossible_check": (GOOD + 'check_budget = "5s";\n', [
+    "impossible_check": (VALID_CONFIG + 'check_budget = "5s";\n', [
         "CONF:2: check_budget: check_budget must be at most kill_budget or ttl/5: otherwise a check that "
         "hangs is noticed late "
         "(ttl 20s - ttl/100 - (demote_budget 5s + kill_budget 2s + margin 1s) - renew 2s leaves 9800ms)"]),
-    "health_url": (GOOD + 'health_url = "ftp://h/";\nhealth_timeout = "10ms";\nhealth_ca = "DIR/none";\n', [
+    "health_url": (VALID_CONFIG + 'health_url = "ftp://h/";\nhealth_timeout = "10ms";\nhealth_ca = "DIR/none";\n', [
         'CONF:2: health_url: "ftp://h/" is neither http nor https',
         "CONF:3: health_timeout: 10ms is not between 100ms and 1m",
         "CONF:4: health_ca: DIR/none cannot be read: No such file or directory"]),
-    "health_without_url": (GOOD + 'health_text = "well";\nhealth_timeout = "1s";\n', [
+    "health_without_url": (VALID_CONFIG + 'health_text = "well";\nhealth_timeout = "1s";\n', [
         "CONF:2: health_text: has no effect without health_url",
         "CONF:3: health_timeout: has no effect without health_url"]),
-    "files_no_list": (GOOD + 'files = "/etc/x";\nignore_lines = { a = "b"; };\n', [
+    "files_no_list": (VALID_CONFIG + 'files = "/etc/x";\nignore_lines = { a = "b"; };\n', [
         'CONF:2: files: must be a list of at most 8 strings in quotes, like ("/etc/cmon.cnf")',
         'CONF:3: ignore_lines: must be a list of at most 16 strings in quotes, like ("^#")']),
     "files":
-    (GOOD +
+    (VALID_CONFIG +
      'files = ("/etc/x",\n"etc/y", "/a,b",\n"/a:b", 7, "/etc/x", "");\nignore_lines = ("a(", "^#", "^#");\n',
      [
          'CONF:3: files: "etc/y" must be an absolute path',
@@ -85,23 +85,23 @@ TEXTS = {
          'CONF:5: ignore_lines: "a(" is not a regular expression: Unmatched ( or \\(',
          'CONF:5: ignore_lines: "^#" is given twice']),
     "files_too_long":
-    (GOOD + "files = (" + ", ".join(f'"/{i}{"x" * 200}"' for i in range(5)) + ");\n",
+    (VALID_CONFIG + "files = (" + ", ".join(f'"/{i}{"x" * 200}"' for i in range(5)) + ");\n",
      ["CONF:2: files: their paths are too long: 1010 characters in total, but only 953 fit"]),
     "files_too_many":
-    (GOOD + "files = (" + ", ".join(f'"/{i}"' for i in range(9)) + ");\n",
+    (VALID_CONFIG + "files = (" + ", ".join(f'"/{i}"' for i in range(9)) + ");\n",
      ['CONF:2: files: must be a list of at most 8 strings in quotes, like ("/etc/cmon.cnf")']),
-    "no_files": (GOOD + 'require_match = true;\nignore_lines = ("^#");\n', [
+    "no_files": (VALID_CONFIG + 'require_match = true;\nignore_lines = ("^#");\n', [
         "CONF:3: ignore_lines: has no effect without files",
         "CONF:2: require_match: has no effect without files"]),
     "webhooks_no_list":
-    (GOOD + 'webhooks = { url = "http://h"; };\n',
+    (VALID_CONFIG + 'webhooks = { url = "http://h"; };\n',
      ['CONF:2: webhooks: must be a list of at most 8 groups, like ( { url = "https://host/path"; } )']),
-    "webhooks_no_group": (GOOD + 'webhooks = ("http://h");\n',
+    "webhooks_no_group": (VALID_CONFIG + 'webhooks = ("http://h");\n',
                           ['CONF:2: webhooks: entry 1 is not a group, like { url = "https://host/path"; }']),
-    "webhooks_too_many": (GOOD + "webhooks = (" + ", ".join(['{ url = "http://h"; }'] * 9) + ");\n", [
+    "webhooks_too_many": (VALID_CONFIG + "webhooks = (" + ", ".join(['{ url = "http://h"; }'] * 9) + ");\n", [
         'CONF:2: webhooks: must be a list of at most 8 groups, like ( { url = "https://host/path"; } )']),
     "webhooks":
-    (GOOD +
+    (VALID_CONFIG +
      'webhooks = ( { url = "http://h";\ncolour = "red"; },\n{ tries = 0; timeout = "2m";\nevents = '
      '("role",\n"roles", 7);\n},\n'
      '{ url = "ftp://h/";\nsecret_file = "DIR/none"; ca_file = "ca.pem"; },\n{ url = "http://me:pw@h/"; '
@@ -125,10 +125,10 @@ TEXTS = {
          "CONF:11: webhooks: ca_file: DIR/none cannot be read: No such file or directory",
          'CONF:12: webhooks: url: "h" is not an address: write http://host/path or https://host/path',
          "CONF:12: webhooks: url: must not be empty (where notices are posted to: http or https)"]),
-    "missing_include": (GOOD + '@include "DIR/none"\n', None),
+    "missing_include": (VALID_CONFIG + '@include "DIR/none"\n', None),
     # Every kind of mistake at once: each is said, with its own line, and none twice.
     "everything":
-    (good(name='"a b"', endpoints='("unix:s", "h:0", "unix:/s")', promote='"hooks/promote"', fence=None,
+    (config_text(name='"a b"', endpoints='("unix:s", "h:0", "unix:/s")', promote='"hooks/promote"', fence=None,
           member='"-m"')
      + 'colour = "red";\nttl = "6";\npriority = 2000;\ncgroup = "on";\ntls = 1;\nstate_dir = "var";\n'
      'controller_endpoint = "unix:/t";\npassword_file = "DIR/none";\nlog_level = "all";\nrestart_window = '
@@ -151,14 +151,14 @@ TEXTS = {
 
 
 @pytest.mark.parametrize("case", TEXTS)
-def test_file(folder, case):
+def test_invalid_text_gets_its_message(directory, case):
     text, expected = TEXTS[case]
-    code, said = check(folder, text)
+    code, message = check(directory, text)
     assert code == 2
     if expected is None:
-        assert len(said) == 1 and re.match(r"CONF:2: |DIR/none:?\d*: ", said[0]), said
+        assert len(message) == 1 and re.match(r"CONF:2: |DIR/none:?\d*: ", message[0]), message
     else:
-        assert said == expected
+        assert message == expected
 
 
 @pytest.mark.parametrize("key", ["name", "member"])
@@ -166,17 +166,17 @@ def test_file(folder, case):
                                           ("-a", None), ("", None), ("a'b", None), ("a;b", None),
                                           ("a\\nb", "a?b"), ("a\\x1b[31m", "a?[31m"), ("ä", None),
                                           ("a" * 64, None), ("$(id)", None), ("a`id`", None), ("%s%n", None)])
-def test_names(folder, key, value, shown):
-    code, said = check(folder, good(**{key: f'"{value}"'}))
+def test_invalid_name_is_refused(directory, key, value, shown):
+    code, message = check(directory, config_text(**{key: f'"{value}"'}))
     assert code == 2
-    assert said == [f'CONF:1: {key}: "{shown or value}" {NAME_RULE}']
+    assert message == [f'CONF:1: {key}: "{shown or value}" {NAME_RULE}']
 
 
 @pytest.mark.parametrize("value", ["a", "a" * 63, "A.b_c-9", "0"])
-def test_names_that_are_fine(folder, value):
-    assert check(folder, good(name=f'"{value}"', member=f'"{value}"')) == (0, [])
+def test_valid_name_is_accepted(directory, value):
+    assert check(directory, config_text(name=f'"{value}"', member=f'"{value}"')) == (0, [])
 
 
-def test_configuration_that_cannot_be_read(folder):
-    for path in (folder / "none", folder):
+def test_unreadable_configuration_is_reported(directory):
+    for path in (directory / "none", directory):
         assert run("run", "--check-config", "--config", str(path)) == (2, "", f"{path}: cannot be read\n")

@@ -15,23 +15,23 @@ def call(function, argument):
     return json.loads(subprocess.check_output(["node"], input=program, text=True))
 
 
-@pytest.mark.parametrize("since, says", [
+@pytest.mark.parametrize("since, expected", [
     (None, "Epoch 10 is the current one."),
     ("2026-01-02 03:04:05", "Epoch 10 began at 03:04:05 UTC (5 min ago)."),
 ])
-def test_the_epoch_is_in_a_sentence(since, says):
-    assert "".join(filter(None, call("verdict", LEADS | {"since": since})[2])) == says
+def test_the_epoch_is_in_a_sentence(since, expected):
+    assert "".join(filter(None, call("verdict", LEADS | {"since": since})[2])) == expected
 
 
-@pytest.mark.parametrize("role, reason, says", [
+@pytest.mark.parametrize("role, reason, expected", [
     ("leader", "free", "leader (it took the free lease)"),
     ("leader", "expired", "leader (it took over an expired lease)"),
     ("follower", "free", "follower"),
     ("follower", "start", "follower"),
     ("demoting", "step-down", "demoting (reason: step-down)"),
 ])
-def test_the_reason_of_a_role_is_explained(role, reason, says):
-    assert call("roleText", {"role": role, "reason": reason}) == says
+def test_the_reason_of_a_role_is_explained(role, reason, expected):
+    assert call("roleText", {"role": role, "reason": reason}) == expected
 
 
 def test_unknown_alarms_are_not_shown_as_none():

@@ -40,7 +40,7 @@ def serve(listener, plugin, capabilities):
     return received
 
 
-def meet(command, plugin, environment=None, capabilities=0):
+def run_against_fake_server(command, plugin, environment=None, capabilities=0):
     """Runs COMMAND(port). Returns its output, and what the server has received."""
     with socket.create_server(("127.0.0.1", 0)) as listener, concurrent.futures.ThreadPoolExecutor() as pool:
         received = pool.submit(serve, listener, plugin, capabilities)
@@ -53,49 +53,49 @@ def meet(command, plugin, environment=None, capabilities=0):
     return done.stderr, received.result()
 
 
-def list_verb(folder, tls=False):
+def list_verb(directory, tls=False):
     def command(port):
-        (folder / "password").write_bytes(PASSWORD)
-        (folder / "password").chmod(0o600)
-        (folder / "x.conf").write_text(
-            f'name = "x"; endpoints = ("127.0.0.1:{port}"); password_file = "{folder}/password";\n'
-            f'run_dir = "{folder}/run"; user = "lease"; controller_command = "/bin/true";\n'
-            + (f'tls_ca = "{Authority(folder).certificate}";\n' if tls else ""))
-        return [BINARY, "list", "--config", folder / "x.conf"]
+        (directory / "password").write_bytes(PASSWORD)
+        (directory / "password").chmod(0o600)
+        (directory / "x.conf").write_text(
+            f'name = "x"; endpoints = ("127.0.0.1:{port}"); password_file = "{directory}/password";\n'
+            f'run_dir = "{directory}/run"; user = "lease"; controller_command = "/bin/true";\n'
+            + (f'tls_ca = "{Authority(directory).certificate}";\n' if tls else ""))
+        return [BINARY, "list", "--config", directory / "x.conf"]
     return command
 
 
 @pytest.mark.parametrize("plugin", [b"mysql_clear_password", b"dialog"])
-def test_the_mariadb_client_gives_the_password_away(plugin):
+def test_mariadb_client_sends_clear_password(plugin):
     """The control for the other tests."""
     def client(port):
         return ["mariadb", "--no-defaults", "--skip-ssl", "-h127.0.0.1", f"-P{port}", b"-p" + PASSWORD]
-    assert PASSWORD in meet(client, plugin)[1]
+    assert PASSWORD in run_against_fake_server(client, plugin)[1]
 
 
 @pytest.mark.parametrize("plugin", [b"mysql_clear_password", b"dialog"])
-def test_password_is_kept(tmp_path, plugin):
-    said, received = meet(list_verb(tmp_path), plugin)
+def test_password_is_not_sent_in_clear(tmp_path, plugin):
+    message, received = run_against_fake_server(list_verb(tmp_path), plugin)
     assert PASSWORD not in received
-    assert ("restricted_auth" if CONNECTOR_RESTRICTS_AUTH else "TCP without TLS is refused") in said
-    assert "MySQL" not in said
+    assert ("restricted_auth" if CONNECTOR_RESTRICTS_AUTH else "TCP without TLS is refused") in message
+    assert "MySQL" not in message
 
 
 def test_old_connector_does_not_connect_without_tls(tmp_path):
-    said, received = meet(list_verb(tmp_path), b"mysql_clear_password", OLD_CONNECTOR)
+    message, received = run_against_fake_server(list_verb(tmp_path), b"mysql_clear_password", OLD_CONNECTOR)
     assert received == b""
-    assert "TCP without TLS is refused" in said and "do: use the server's unix socket, or set tls_ca" in said
+    assert "TCP without TLS is refused" in message and "do: use the server's unix socket, or set tls_ca" in message
 
 
 def test_old_connector_demands_tls_on_loopback(tmp_path):
-    said, received = meet(list_verb(tmp_path, tls=True), b"mysql_clear_password", OLD_CONNECTOR)
+    message, received = run_against_fake_server(list_verb(tmp_path, tls=True), b"mysql_clear_password", OLD_CONNECTOR)
     assert PASSWORD not in received
-    assert "the server does not support it" in said
+    assert "the server does not support it" in message
 
 
 def test_refused_login_names_mysql_and_keeps_its_advice(tmp_path):
     """A proxy for MariaDB may greet as MySQL, too."""
-    said, _ = meet(list_verb(tmp_path, tls=not CONNECTOR_RESTRICTS_AUTH), b"mysql_native_password",
+    message, _ = run_against_fake_server(list_verb(tmp_path, tls=not CONNECTOR_RESTRICTS_AUTH), b"mysql_native_password",
                    capabilities=MYSQL)
-    assert "a proxy, or else MySQL or Percona XtraDB Cluster, which is not supported" in said
-    assert ("do: check user and" if CONNECTOR_RESTRICTS_AUTH else "do: check the server's") in said
+    assert "a proxy, or else MySQL or Percona XtraDB Cluster, which is not supported" in message
+    assert ("do: check user and" if CONNECTOR_RESTRICTS_AUTH else "do: check the server's") in message

@@ -14,7 +14,7 @@ from program import BUILD, ROOT
 RUNNING, STOPPED = 0, 3
 DASH, BASH = "dash", "bash --posix"  # what /bin/sh is on most hosts
 STARTS_NOTHING = "Nothing is started"
-CANNOT_TELL = "So the hook cannot tell whether"
+STATE_UNKNOWN = "So the hook cannot tell whether"
 
 IP = r"""#!/bin/sh
 here=$TOOLS/addresses
@@ -53,21 +53,21 @@ exec /bin/sleep 600
 
 
 class Host:
-    def __init__(self, folder, hook):
-        self.dir, self.name = folder, hook
-        self.conf = folder / f"{hook}.conf"
-        self.server = folder / "mysqld.sock"
-        self.addresses = folder / "addresses"
+    def __init__(self, directory, hook):
+        self.dir, self.name = directory, hook
+        self.conf = directory / f"{hook}.conf"
+        self.server = directory / "mysqld.sock"
+        self.addresses = directory / "addresses"
         self.addresses.write_text("")
-        self.called = folder / "called"
+        self.called = directory / "called"
         tools = {
             "ip": IP, "mariadb": MARIADB, "arping": "#!/bin/sh\n", "sleep": "#!/bin/sh\n", "controller":
             CONTROLLER}
         for tool, text in tools.items():
-            (folder / tool).write_text(text)
-            (folder / tool).chmod(0o755)
-        (folder / "bash").mkdir()
-        (folder / "bash/sh").symlink_to("/bin/bash")
+            (directory / tool).write_text(text)
+            (directory / tool).chmod(0o755)
+        (directory / "bash").mkdir()
+        (directory / "bash/sh").symlink_to("/bin/bash")
 
     def run(self, kind, shell=DASH):
         """(exit code, what it says)"""
@@ -109,15 +109,15 @@ class Host:
         return True
 
 
-GOOD = {
+VALID_CONFIG = {
     "floating-ip": 'ADDRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', "event-scheduler":
     'SOCKET="DIR/mysqld.sock"\n', "process": 'COMMAND="DIR/controller --in foreground"\nLOG="DIR/own.log"\n'}
 
 
-def a_host(folder, hook):
-    host = Host(folder, hook)
+def make_host(directory, hook):
+    host = Host(directory, hook)
     host.server.write_text("OFF 0\n")
-    host.good = GOOD[hook].replace("DIR", str(folder))
+    host.config_text = VALID_CONFIG[hook].replace("DIR", str(directory))
     try:
         yield host
     finally:
@@ -132,18 +132,18 @@ def each(fixture, cases):
 def cases_of(forms, for_each_hook):
     """All hooks share the code that reads the file (tests/lint/check-hooks), so one hook is enough for most
     forms."""
-    return [(hook, form) for form in forms for hook in (GOOD if form in for_each_hook else ["floating-ip"])]
+    return [(hook, form) for form in forms for hook in (VALID_CONFIG if form in for_each_hook else ["floating-ip"])]
 
 
 @pytest.fixture
 def plain(request, tmp_path):
     hook, form = request.param
-    for host in a_host(tmp_path, hook):
-        spoil(host, PLAIN[form])
+    for host in make_host(tmp_path, hook):
+        broken(host, PLAIN[form])
         yield host
 
 
-def spoil(host, how):
+def broken(host, how):
     """Puts a spoilt file in place of the good one."""
     if host.conf.is_dir():
         host.conf.rmdir()
@@ -151,9 +151,9 @@ def spoil(host, how):
     if how == "a folder":
         host.conf.mkdir()
     elif isinstance(how, bytes):
-        host.conf.write_bytes(how.replace(b"GOOD", host.good.encode()))
+        host.conf.write_bytes(how.replace(b"GOOD", host.config_text.encode()))
     elif how is not None:
-        host.conf.write_bytes(how(host.good))
+        host.conf.write_bytes(how(host.config_text))
 
 
 # ---- what is plain is taken
@@ -178,7 +178,7 @@ PLAIN = {
 
 
 @each("plain", cases_of(PLAIN, ["crlf", "no_quotes", "another_file"]))
-def test_taken_as_the_clean_file(plain):
+def test_equivalent_spelling_is_accepted(plain):
     host = plain
     assert host.run("check-config") == (0, "")
     assert host.run("check") == (STOPPED, "")
@@ -253,54 +253,54 @@ UNCLEAR = {
         (b"\nX=$(printf '600\\r')\nCOMMAND=\"/bin/sleep $X\"\n",
          "CONF: line 3: COMMAND contains a carriage return: a file that CONF reads has Windows line endings. "
          ),}}
-SPOILT = cases_of(UNREADABLE, ["a_folder", "exits"]) + [
-    (hook, form) for hook in GOOD for form in UNCLEAR[hook]]
+BROKEN_FILES = cases_of(UNREADABLE, ["a_folder", "exits"]) + [
+    (hook, form) for hook in VALID_CONFIG for form in UNCLEAR[hook]]
 
 
 @pytest.fixture
 def spoilt(request, tmp_path):
     hook, form = request.param
-    for host in a_host(tmp_path, hook):
+    for host in make_host(tmp_path, hook):
         host.spoilt, host.words = (UNREADABLE | UNCLEAR[hook])[form]
         yield host
 
 
-@each("spoilt", SPOILT)
-def test_never_stopped_and_nothing_started(spoilt):
-    spoil(spoilt, spoilt.spoilt)
-    code, said = spoilt.run("check-config")
-    assert code == 1 and spoilt.words.removesuffix(". ") in said.splitlines()[-1], said
+@each("spoilt", BROKEN_FILES)
+def test_broken_file_starts_nothing_and_never_reports_stopped(spoilt):
+    broken(spoilt, spoilt.spoilt)
+    code, message = spoilt.run("check-config")
+    assert code == 1 and spoilt.words.removesuffix(". ") in message.splitlines()[-1], message
     for kind, shell in (("check", DASH), ("demote", BASH), ("promote", DASH), ("promote", BASH)):
-        code, said = spoilt.run(kind, shell)
+        code, message = spoilt.run(kind, shell)
         if spoilt.name == "process" and kind != "promote":  # it knows without a configuration
-            assert (code, said) == (STOPPED if kind == "check" else 0, "")
+            assert (code, message) == (STOPPED if kind == "check" else 0, "")
             continue
         assert code == 1, kind
-        last = said.splitlines()[-1]
-        assert spoilt.words in last and last.startswith("CONF"), said
-        assert (STARTS_NOTHING if kind == "promote" else CANNOT_TELL) in last
+        last = message.splitlines()[-1]
+        assert spoilt.words in last and last.startswith("CONF"), message
+        assert (STARTS_NOTHING if kind == "promote" else STATE_UNKNOWN) in last
     assert not spoilt.runs() and spoilt.addresses.read_text() == ""
 
 
 @each("spoilt", [
-    case for case in SPOILT
+    case for case in BROKEN_FILES
     if case[1] in ["missing", "misspelt", "a_folder", "quote_not_closed", "unset_variable", "exits"]])
-def test_spoilt_on_the_leader(spoilt):
+def test_controller_is_stopped_although_its_file_broke(spoilt):
     """The state that promote stored is enough to find and stop the controller. Then the lease can be
     released."""
     stop, shell = ("fence", BASH) if spoilt.name == "event-scheduler" else ("demote", DASH)
     words = spoilt.words if spoilt.name != "process" else ""  # it needs no configuration for that
-    spoilt.conf.write_text(spoilt.good)
+    spoilt.conf.write_text(spoilt.config_text)
     assert spoilt.run("promote") == (0, "")
-    spoil(spoilt, spoilt.spoilt)
-    code, said = spoilt.run("check", shell)
-    assert code == RUNNING and words in (said.splitlines() or [""])[-1], said
-    code, said = spoilt.run(stop, shell)
-    assert code == 0 and words in said, said
+    broken(spoilt, spoilt.spoilt)
+    code, message = spoilt.run("check", shell)
+    assert code == RUNNING and words in (message.splitlines() or [""])[-1], message
+    code, message = spoilt.run(stop, shell)
+    assert code == 0 and words in message, message
     assert not spoilt.runs()
     assert spoilt.run("check", shell)[0] == STOPPED
-    code, said = spoilt.run("promote", shell)
-    assert code == 1 and STARTS_NOTHING in said and not spoilt.runs()
+    code, message = spoilt.run("promote", shell)
+    assert code == 1 and STARTS_NOTHING in message and not spoilt.runs()
 
 
 QUOTES = 'the value has the quotes of a word processor: write "..."'
@@ -323,13 +323,13 @@ MISREAD = {  # the hook, a line behind its good file, what check-config says of 
 
 
 @pytest.mark.parametrize("form", MISREAD)
-def test_what_the_shell_misreads(tmp_path, form):
+def test_line_that_the_shell_misreads_is_refused(tmp_path, form):
     hook, line, words = MISREAD[form]
-    for host in a_host(tmp_path, hook):
-        host.conf.write_bytes((host.good + line.replace("DIR", str(tmp_path))).encode())
-        code, said = host.run("check-config")
-        number = len(host.good.splitlines()) + 1
-        assert (code, said.splitlines()[-1:]) == ((1, [f"CONF: line {number}: {words}"]) if words else
+    for host in make_host(tmp_path, hook):
+        host.conf.write_bytes((host.config_text + line.replace("DIR", str(tmp_path))).encode())
+        code, message = host.run("check-config")
+        number = len(host.config_text.splitlines()) + 1
+        assert (code, message.splitlines()[-1:]) == ((1, [f"CONF: line {number}: {words}"]) if words else
                                                   (0, []))
 
 
@@ -350,8 +350,8 @@ COMMANDS = {
 
 
 @pytest.mark.parametrize("form", COMMANDS)
-def test_commands(tmp_path, form):
-    for host in a_host(tmp_path, "process"):
+def test_command_forms_are_started(tmp_path, form):
+    for host in make_host(tmp_path, "process"):
         host.conf.write_bytes(COMMANDS[form].replace(b"DIR", str(tmp_path).encode()))
         assert host.run("promote") == (0, "")
         assert host.runs()
@@ -361,8 +361,8 @@ def test_promote_fails_without_command(tmp_path):
     host = Host(tmp_path, "process")
     assert host.run("promote") == (1, f"CONF cannot be read: No such file or directory. {STARTS_NOTHING}\n")
     host.conf.write_text('COMMAND=""\n')
-    code, said = host.run("promote")
-    assert code == 1 and "does not set COMMAND" in said
+    code, message = host.run("promote")
+    assert code == 1 and "does not set COMMAND" in message
 
 
 def test_program_is_found_through_link(tmp_path):
@@ -376,10 +376,10 @@ def test_program_is_found_through_link(tmp_path):
     assert subprocess.run([tmp_path / "link"], env=environment, check=False).returncode == STOPPED
 
 
-def test_why_a_controller_ended(tmp_path):
+def test_last_output_of_dead_controller_is_logged_once(tmp_path):
     """The controller's last output appears once in the sidecar's log, unless a hook stopped the
     controller."""
-    for host in a_host(tmp_path, "process"):
+    for host in make_host(tmp_path, "process"):
         host.conf.write_text("COMMAND=\"sh -c 'echo one; echo the password is wrong; exit 1'\"\n")
         assert host.run("promote") == (0, "")
         until = time.monotonic() + 20
@@ -389,7 +389,7 @@ def test_why_a_controller_ended(tmp_path):
             STOPPED, "the controller has ended. The last line in DIR/controller.log: the password is wrong\n")
         assert host.run("check") == (STOPPED, "")
         for stop in ("demote", "fence"):
-            host.conf.write_text(host.good)
+            host.conf.write_text(host.config_text)
             assert host.run("promote") == (0, "") and host.runs()
             assert host.run(stop) == (0, "")
             assert host.run("check") == (STOPPED, "")
@@ -403,18 +403,18 @@ ADDRESSES = [
 
 
 @pytest.mark.parametrize("address", ADDRESSES)
-def test_addresses(tmp_path, address):
+def test_invalid_address_is_refused(tmp_path, address):
     host = Host(tmp_path, "floating-ip")
     host.conf.write_text(f'ADDRESS="{address}"\nINTERFACE=eth0\n')
     zero = ": a number may not begin with 0" if address in ADDRESSES[:4] else ""
     shown = address if "/" in address else f"{address}/32"
-    said = f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24{zero}. '
-    assert host.run("promote") == (1, f"{said}{STARTS_NOTHING}\n")
-    assert host.run("check") == (1, f"{said}{CANNOT_TELL} this host has the address\n")
+    message = f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24{zero}. '
+    assert host.run("promote") == (1, f"{message}{STARTS_NOTHING}\n")
+    assert host.run("check") == (1, f"{message}{STATE_UNKNOWN} this host has the address\n")
 
 
 @pytest.mark.parametrize("address", ["0.0.0.0/0", "255.255.255.255", "10.0.0.1/32", "10.20.30.40/8"])
-def test_addresses_that_are_fine(tmp_path, address):
+def test_valid_address_is_accepted(tmp_path, address):
     host = Host(tmp_path, "floating-ip")
     host.conf.write_text(f'ADDRESS="{address}"\nINTERFACE=eth0\n')
     assert host.run("check") == (STOPPED, "")
@@ -430,35 +430,35 @@ def events(tmp_path):
     return host
 
 
-def test_a_server_that_has_answered_is_believed_to_be_gone(events):
+def test_vanished_server_counts_as_stopped(events):
     assert events.run("check") == (STOPPED, "")
     events.server.unlink()
     assert events.run("check") == (STOPPED, "")
     assert events.run("demote") == (0, "")
-    code, said = events.run("promote")
-    assert code == 1 and "2002" in said
+    code, message = events.run("promote")
+    assert code == 1 and "2002" in message
 
 
-def test_another_login_that_does_not_work(events):
+def test_scheduler_is_stopped_although_new_login_fails(events):
     assert events.run("promote") == (0, "")
     events.conf.write_text(f'SOCKET="{events.server}"\nDEFAULTS_FILE=/nowhere\n')
-    code, said = events.run("check")
+    code, message = events.run("check")
     assert (code == RUNNING
-            and "with DEFAULTS_FILE /nowhere the server says: Could not open required defaults file" in said)
+            and "with DEFAULTS_FILE /nowhere the server says: Could not open required defaults file" in message)
     assert events.run("demote")[0] == 0 and events.server.read_text() == "OFF 0\n"
     assert events.run("check")[0] == STOPPED
     assert events.run("promote")[0] == 1 and events.server.read_text() == "OFF 0\n"
 
 
-def test_another_server_while_it_leads(events):
+def test_both_servers_are_checked_after_a_change(events):
     """Both servers count until the scheduler has stopped on the first."""
     second = events.dir / "second.sock"
     second.write_text("OFF 0\n")
     assert events.run("promote") == (0, "")
     events.conf.write_text(f'SOCKET="{second}"\n')
     assert events.run("check") == (RUNNING, "")
-    code, said = events.run("promote")
-    assert code == 1 and "events still run at DIR/mysqld.sock" in said and second.read_text() == "OFF 0\n"
+    code, message = events.run("promote")
+    assert code == 1 and "events still run at DIR/mysqld.sock" in message and second.read_text() == "OFF 0\n"
     assert events.run("demote") == (0, "")
     assert events.run("check") == (STOPPED, "")
     assert events.run("promote") == (0, "") and second.read_text() == "ON 0\n"
@@ -468,7 +468,7 @@ def test_another_server_while_it_leads(events):
     assert events.run("check") == (STOPPED, "")
 
 
-def test_another_server_that_does_not_let_us_in(events):
+def test_refused_login_at_new_server_is_not_stopped(events):
     assert events.run("check") == (STOPPED, "")
     (events.dir / "second.sock").write_text("ERROR 1045 (28000): Access denied\n")
     events.conf.write_text(f'SOCKET="{events.dir}/second.sock"\n')

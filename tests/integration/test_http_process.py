@@ -13,7 +13,7 @@ import tempfile
 import time
 
 import pytest
-from program import BINARY, BUILD, GOOD, ROOT
+from program import BINARY, BUILD, VALID_CONFIG, ROOT
 
 NOBODY, OTHER = 65534, 4711
 SECRET = "the-password-of-the-database"
@@ -39,18 +39,18 @@ def alive(pid):
 class Sidecar:
     """It has its own copy of the programs, in a folder that only its user can enter."""
 
-    def __init__(self, folder):
-        self.dir, self.process, self.tls = folder, None, False
-        shutil.copy(BINARY, folder)
-        shutil.copy(ROOT / "hooks/process", folder)
+    def __init__(self, directory):
+        self.dir, self.process, self.tls = directory, None, False
+        shutil.copy(BINARY, directory)
+        shutil.copy(ROOT / "hooks/process", directory)
         for name in ("guardian", "launch", "process"):
-            shutil.copy(BUILD / f"sidecar/guardian/galera-lease-{name}", folder)
-        (folder / "password").write_text(SECRET)
-        (folder / "password").chmod(0o600)
+            shutil.copy(BUILD / f"sidecar/guardian/galera-lease-{name}", directory)
+        (directory / "password").write_text(SECRET)
+        (directory / "password").chmod(0o600)
 
     def start(self, *prefix, more="", user=0):
         (self.dir / "conf").write_text(
-            GOOD.replace(str(ROOT / "hooks"), str(self.dir)) + more +
+            VALID_CONFIG.replace(str(ROOT / "hooks"), str(self.dir)) + more +
             f'state_dir = "{self.dir}/state"; run_dir = "{self.dir}/run"; libexec_dir = "{self.dir}";\n'
             f'cgroup = "off"; password_file = "{self.dir}/password"; http_listen = "127.0.0.1:80";\n')
         for path in (self.dir, *self.dir.iterdir()):
@@ -85,9 +85,9 @@ class Sidecar:
     def child(self, other_than=None):
         """The pid of the HTTP process, once it answers."""
         def look():
-            said = subprocess.run(["pgrep", "-P", str(self.process.pid), "-xf", "galera-lease-http"],
+            message = subprocess.run(["pgrep", "-P", str(self.process.pid), "-xf", "galera-lease-http"],
                                   capture_output=True, text=True).stdout.split()
-            return said and int(said[0]) != other_than and self.get("/leader") and int(said[0])
+            return message and int(message[0]) != other_than and self.get("/leader") and int(message[0])
         return wait_for("the HTTP process", look)
 
     def end(self):
@@ -102,8 +102,8 @@ def sidecar():
     """Each test has a network of its own, so port 80 is free."""
     assert libc.unshare(0x40000000) == 0  # CLONE_NEWNET
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    with tempfile.TemporaryDirectory() as folder:
-        made = Sidecar(pathlib.Path(folder))
+    with tempfile.TemporaryDirectory() as directory:
+        made = Sidecar(pathlib.Path(directory))
         yield made
         made.end()
 
@@ -114,11 +114,11 @@ def status(pid):
 
 
 def assert_confined(pid, uid):
-    said = status(pid)
-    assert said["Uid"] == said["Gid"] == [str(uid)] * 4
-    assert {int(said[f"Cap{kind}"][0], 16) for kind in ("Inh", "Prm", "Eff", "Amb")} == {0}
-    assert said["NoNewPrivs"] == ["1"]
-    assert int(said["Seccomp_filters"][0]) == int(status(os.getpid())["Seccomp_filters"][0]) + 1
+    message = status(pid)
+    assert message["Uid"] == message["Gid"] == [str(uid)] * 4
+    assert {int(message[f"Cap{kind}"][0], 16) for kind in ("Inh", "Prm", "Eff", "Amb")} == {0}
+    assert message["NoNewPrivs"] == ["1"]
+    assert int(message["Seccomp_filters"][0]) == int(status(os.getpid())["Seccomp_filters"][0]) + 1
     assert os.stat(f"/proc/{pid}/mem").st_uid == 0  # the kernel's mark of a process that is not dumpable
     assert os.getsid(pid) == pid
 
@@ -133,25 +133,25 @@ def test_root_serves_port_80_as_nobody(sidecar):
     assert "level=warning event=http" not in sidecar.log()
 
 
-def test_its_own_account_is_preferred(sidecar):
+def test_dedicated_account_is_preferred(sidecar):
     (sidecar.dir / "passwd").write_text(f"galera-lease-http:x:{OTHER}:{OTHER}::/:/bin/false\n")
     script = f'mount --bind {sidecar.dir}/passwd /etc/passwd; exec "$@"'
     sidecar.start("unshare", "--mount", "sh", "-c", script, "sh")
     assert_confined(sidecar.child(), OTHER)
 
 
-def test_a_sidecar_that_is_not_root(sidecar):
+def test_unprivileged_sidecar_confines_http_process(sidecar):
     sidecar.start("setpriv", f"--reuid={OTHER}", f"--regid={OTHER}", "--clear-groups",
                   "--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service", user=OTHER)
     assert_confined(sidecar.child(), OTHER)
 
 
-def test_root_that_may_not_change_its_user_says_so(sidecar):
+def test_failed_user_change_is_logged(sidecar):
     assert_confined(sidecar.start("setpriv", "--bounding-set=-setuid,-setgid").child(), 0)
     wait_for("the warning", lambda: "It runs as root, without capabilities" in sidecar.log())
 
 
-def test_it_inherits_nothing(sidecar):
+def test_http_process_inherits_nothing(sidecar):
     pid = sidecar.start().child()
     os.kill(pid, signal.SIGSTOP)  # or it closes a connection while we look
     wait_for("its stop", lambda: status(pid)["State"][0] == "T")
@@ -165,7 +165,7 @@ def test_it_inherits_nothing(sidecar):
     assert not any({"wr", "mw"} & set(flags.split()) for _, flags in shared)
 
 
-def test_it_is_restarted_from_the_running_build(sidecar):
+def test_http_process_restarts_from_the_running_build(sidecar):
     first = sidecar.start().child()
     (sidecar.dir / "new").write_text("#!/bin/sh\nexit 9\n")
     (sidecar.dir / "new").chmod(0o755)
@@ -177,7 +177,7 @@ def test_it_is_restarted_from_the_running_build(sidecar):
 
 
 @pytest.mark.parametrize("end", [signal.SIGTERM, signal.SIGKILL])
-def test_it_ends_with_the_sidecar_even_if_it_hangs(sidecar, end):
+def test_hung_http_process_ends_with_the_sidecar(sidecar, end):
     pid = sidecar.start().child()
     os.kill(pid, signal.SIGSTOP)
     sidecar.process.send_signal(end)
@@ -186,7 +186,7 @@ def test_it_ends_with_the_sidecar_even_if_it_hangs(sidecar, end):
     assert sidecar.get("/leader") is None
 
 
-def test_a_stopped_sidecar_is_reported(sidecar):
+def test_stopped_sidecar_is_reported(sidecar):
     sidecar.start().child()
     sidecar.process.send_signal(signal.SIGSTOP)
     wait_for("the word about it", lambda: sidecar.get("/health") == (503, "the sidecar's loop hangs\n"))
@@ -194,7 +194,7 @@ def test_a_stopped_sidecar_is_reported(sidecar):
 
 @pytest.mark.parametrize("reports", [[b"short"], [bytes(9)], [b"\xff" * 8], [bytes(8)] * 100],
                          ids=["short", "long", "unknown", "too-many"])
-def test_a_wrong_report_ends_only_the_http_process(sidecar, reports):
+def test_malformed_report_ends_only_the_http_process(sidecar, reports):
     pid = sidecar.start().child()
     pidfd = os.pidfd_open(pid)
     with socket.socket(fileno=libc.syscall(PIDFD_GETFD, pidfd, 5, 0)) as its:
@@ -218,7 +218,7 @@ def served_name():
         return None
 
 
-def test_a_key_that_only_root_can_read_is_renewed(sidecar):
+def test_root_only_key_is_reloaded(sidecar):
     """The new key is wrong at first, and is then repaired without a change of size or time."""
     (old_cert, old_key), (new_cert, new_key) = sidecar.issue("old"), sidecar.issue("new")
     cert, key = sidecar.dir / "cert", sidecar.dir / "key"

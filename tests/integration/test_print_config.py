@@ -5,7 +5,7 @@ import re
 from fractions import Fraction
 
 import pytest
-from program import GOOD, run
+from program import VALID_CONFIG, run
 
 UNITS = {"h": 3600 * 10**9, "m": 60 * 10**9, "s": 10**9, "ms": 10**6}
 
@@ -23,8 +23,8 @@ def printed(path):
     return code, json.loads(out), err
 
 
-def test_text(config):
-    path = config(GOOD + 'ttl = "6s"; margin = "400ms";\npriority = 7;\n')
+def test_text_output_has_values_and_sources(config):
+    path = config(VALID_CONFIG + 'ttl = "6s"; margin = "400ms";\npriority = 7;\n')
     code, out, err = run("run", "--print-config", "--config", path)
     assert (code, err) == (0, "")
     lines = out.splitlines()
@@ -45,10 +45,10 @@ def test_text(config):
         assert line.replace("PATH", path) in lines
 
 
-def test_the_text_is_a_configuration(config):
+def test_printed_text_reads_back_unchanged(config):
     """Printed, read again and printed: the same values."""
     path = config(
-        GOOD
+        VALID_CONFIG
         + 'ttl = "7s"; address = "a \\"b\\" \\\\ c"; tls_cert = ""; restart_window = "90s"; tls = false;\n'
         'controller_endpoint = "unix:/s"; check_failures = 9;\n'
         'webhooks = ( { url = "https://h/\\"x\\""; events = ("rogue", "alarm"); tries = 2; }, { url = '
@@ -70,7 +70,7 @@ def test_the_text_is_a_configuration(config):
 
 def test_included_files_are_named(config, tmp_path):
     other = config('\nttl = "8s";\n', "times.conf")
-    path = config(GOOD + f'@include "{other}"\n')
+    path = config(VALID_CONFIG + f'@include "{other}"\n')
     code, found, _ = printed(path)
     assert code == 0
     ttl = next(o for o in found["options"] if o["name"] == "ttl")
@@ -86,7 +86,7 @@ def exact(text):
                 {"F": Fraction})  # noqa: S307: what the program printed, in a test
 
 
-def test_the_arithmetic_is_true(config):
+def test_printed_formulas_give_printed_values(config):
     """Each formula gives the printed value. A rule holds exactly when its formula does, and a broken rule
     makes the configuration invalid."""
     seed = 20
@@ -98,7 +98,7 @@ def test_the_arithmetic_is_true(config):
                            ("poll", 40), ("check_budget", 10)):
             if dice.random() < 0.4:
                 times[name] = max(0, int(times["ttl"] / part * dice.choice([0, 0.3, 0.9, 1, 1.1, 2, 4])))
-        path = config(GOOD + "".join(f'{k} = "{v}ms";\n' for k, v in times.items()))
+        path = config(VALID_CONFIG + "".join(f'{k} = "{v}ms";\n' for k, v in times.items()))
         code, found, err = printed(path)
         where = f"seed {seed} turn {turn}: {times}"
         for row in found["times"]:
@@ -114,7 +114,7 @@ def test_the_arithmetic_is_true(config):
 
 
 def test_refused_times_are_shown(config):
-    path = config(GOOD + 'ttl = "4s";\nrenew = "2s"; poll = "0s";\n')
+    path = config(VALID_CONFIG + 'ttl = "4s";\nrenew = "2s"; poll = "0s";\n')
     code, out, err = run("run", "--print-config", "--config", path)
     assert code == 2
     assert 'ttl = "4s"' not in out
@@ -129,5 +129,5 @@ def test_refused_times_are_shown(config):
 
 @pytest.mark.parametrize("text", ['ttl = "4";\n', "ttl = 4;\n", "ttl = = 4;\n"])
 def test_unreadable_times_show_nothing(config, text):
-    code, out, err = run("run", "--print-config", "--config", config(GOOD + text))
+    code, out, err = run("run", "--print-config", "--config", config(VALID_CONFIG + text))
     assert (code, out) == (2, "") and len(err.splitlines()) == 1

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from program import BINARY, BUILD, GOOD, run
+from program import BINARY, BUILD, VALID_CONFIG, run
 
 RELOADABLE = {
     "address": '"there"', "check_failures": "4", "restarts": "1", "restart_window": '"90s"', "start_timeout":
@@ -18,13 +18,13 @@ RELOADABLE = {
 class Running:
     """A running sidecar. It needs no database."""
 
-    def __init__(self, folder):
-        self.folder = folder
-        self.path = folder / "x.conf"
-        self.fixed = GOOD + (f'state_dir = "{folder}/state"; run_dir = "{folder}/run"; cgroup = "off"; '
+    def __init__(self, directory):
+        self.directory = directory
+        self.path = directory / "x.conf"
+        self.fixed = VALID_CONFIG + (f'state_dir = "{directory}/state"; run_dir = "{directory}/run"; cgroup = "off"; '
                              f'libexec_dir = "{BUILD}/sidecar/guardian";\n')
         self.write("")
-        self.log = folder / "log"
+        self.log = directory / "log"
         self.process = subprocess.Popen([BINARY, "run", "--config", str(self.path)], stdin=subprocess.DEVNULL,
                                         stdout=subprocess.DEVNULL, stderr=self.log.open("wb"))
 
@@ -33,7 +33,7 @@ class Running:
 
     def status(self):
         try:
-            return json.loads((self.folder / "run/status.json").read_text())
+            return json.loads((self.directory / "run/status.json").read_text())
         except OSError:
             return {}
 
@@ -62,12 +62,12 @@ def running(tmp_path):
     assert sidecar.process.wait(10) == 0
 
 
-def told(running):
+def reload_lines(running):
     return run("status", "--config", str(running.path))[1].splitlines()
 
 
-def test_what_may_change_changes(running):
-    assert "reloaded:" not in "\n".join(told(running))
+def test_reloadable_options_are_applied(running):
+    assert "reloaded:" not in "\n".join(reload_lines(running))
     lines = running.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items()))
     assert (sorted(lines[:-1]) == sorted(
         f"level=info event=reload option={name} from={before} "
@@ -80,7 +80,7 @@ def test_what_may_change_changes(running):
         }.items()))
     assert lines[-1] == "level=info event=reload file=FILE taken=13 waiting=0"
     running.wait(lambda: running.status()["reload"]["at"] > 0)
-    assert any(line.startswith("reloaded:   20") for line in told(running))
+    assert any(line.startswith("reloaded:   20") for line in reload_lines(running))
     # The same values change nothing. The debug line shows that the new log level applies.
     assert running.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items())) == [
         "level=info event=reload file=FILE taken=0 waiting=0"]
@@ -95,7 +95,7 @@ def test_priority_reaches_the_core(running):
     running.wait(lambda: "priority" not in running.status()["why_not_leader"])
 
 
-def test_mistakes_change_nothing(running):
+def test_invalid_file_changes_nothing(running):
     lines = running.reload('priority = 7;\nttl = "20";\nnonsense = 1;\nhistory_days = 0;\n')
     assert (lines == [
         'level=error event=reload mistake="FILE:4: ttl: \\"20\\" is not a duration: write \\"20s\\" or '
@@ -105,18 +105,18 @@ def test_mistakes_change_nothing(running):
         'level=error event=reload file=FILE mistakes=3'])
     running.wait(lambda: running.status()["reload"]["mistake"].startswith(f"{running.path}:4: ttl: "))
     running.write("")
-    assert any("REFUSED, nothing changed: " in line for line in told(running))
-    running.fixed, good = "name = ", running.fixed
+    assert any("REFUSED, nothing changed: " in line for line in reload_lines(running))
+    running.fixed, config_text = "name = ", running.fixed
     assert running.reload("")[0] == 'level=error event=reload mistake="FILE:1: name: its value is missing"'
-    running.fixed = good
+    running.fixed = config_text
     # Had the priority been taken, this would change it back.
     assert running.reload("") == ["level=info event=reload file=FILE taken=0 waiting=0"]
     running.wait(lambda: running.status()["reload"]["mistake"] == "")
 
 
-def test_a_backup_beside_a_hook(running):
+def test_new_backup_beside_a_hook_is_reported(running):
     """The folder was valid when the sidecar started, and a hook was edited later."""
-    hooks = running.folder / "hooks"
+    hooks = running.directory / "hooks"
     hooks.mkdir()
     for name in ("10-hook", "10-hook~"):
         (hooks / name).write_text("#!/bin/sh\n")
@@ -130,7 +130,7 @@ def test_a_backup_beside_a_hook(running):
         "level=info event=reload file=FILE taken=1 waiting=1"])
 
 
-def test_what_cannot_change_waits(running):
+def test_other_options_wait_for_a_restart(running):
     lines = running.reload('priority = 7;\nttl = "30s";\nprecheck = "";\ncontroller_endpoint = "unix:/s";\n')
     assert lines == ["level=warning event=reload option=controller_endpoint file=FILE line=6",
                      "level=warning event=reload option=ttl file=FILE line=4",
@@ -138,15 +138,15 @@ def test_what_cannot_change_waits(running):
                      "level=info event=reload file=FILE taken=1 waiting=2"]
     assert 'hint="Restart the sidecar to apply it"' in running.log.read_text()
     running.wait(lambda: running.status()["reload"]["waits_for_restart"] == ["controller_endpoint", "ttl"])
-    assert "waits for:  a restart, to change controller_endpoint, ttl" in told(running)
+    assert "waits for:  a restart, to change controller_endpoint, ttl" in reload_lines(running)
     running.reload("")
     running.wait(lambda: running.status()["reload"]["waits_for_restart"] == [])
 
 
-def test_a_file_that_is_slow_to_come(running):
+def test_sighup_during_slow_reload_reloads_again(running):
     """Only one reload runs at a time. A SIGHUP during a reload causes another one, because the file may have
     changed meanwhile."""
-    slow = running.folder / "slow"
+    slow = running.directory / "slow"
     os.mkfifo(slow)
     running.write(f'priority = 7;\n@include "{slow}"\n')
     running.process.send_signal(signal.SIGHUP)
@@ -159,7 +159,7 @@ def test_a_file_that_is_slow_to_come(running):
     running.wait(lambda: "from=7 to=8 " in running.log.read_text())
 
 
-def test_before_there_is_anything_to_reload(tmp_path):
+def test_sighup_before_the_lock_is_kept(tmp_path):
     """While it waits for another sidecar's lock, SIGHUP is kept."""
     first = Running(tmp_path)
     first.wait(lambda: first.status().get("role") == "follower")

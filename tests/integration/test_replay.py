@@ -7,22 +7,22 @@ import subprocess
 import time
 
 import pytest
-from program import BINARY, BUILD, GOOD, run
+from program import BINARY, BUILD, VALID_CONFIG, run
 
 
 class Sidecar:
-    def __init__(self, folder):
+    def __init__(self, directory):
         for name in ("state", "run"):
-            (folder / name).mkdir()
-        (folder / "state/process.conf").write_text('COMMAND="sleep 1000"\n')
-        self.config = folder / "config"
+            (directory / name).mkdir()
+        (directory / "state/process.conf").write_text('COMMAND="sleep 1000"\n')
+        self.config = directory / "config"
         self.config.write_text(
-            GOOD +
-            f'state_dir = "{folder}/state"; run_dir = "{folder}/run"; libexec_dir = '
+            VALID_CONFIG +
+            f'state_dir = "{directory}/state"; run_dir = "{directory}/run"; libexec_dir = '
             f'"{BUILD}/sidecar/guardian"; '
             'cgroup = "off"; ttl = "6s";\n')
-        self.trace = folder / "trace"
-        self.log = folder / "log"
+        self.trace = directory / "trace"
+        self.log = directory / "log"
 
     def start(self):
         self.process = subprocess.Popen(
@@ -64,18 +64,18 @@ def edit(sidecar, old, new):
     return text[:text.index(old)].count("\n") + 1
 
 
-def test_as_recorded(recording):
+def test_unchanged_trace_replays(recording):
     path = recording.trace
     code, out, err = run("replay", str(path))
     assert (code, err) == (0, "") and re.fullmatch(
         rf"{path}: \d+ steps, 1 segment, 0 gaps: all as recorded\n", out)
-    said = json.loads(run("replay", "--json", str(path))[1])
-    assert said["result"] == "as-recorded" and said["runs"] == 1 and said["runs_cut_short"] == 0
-    assert {"from": "boot", "to": "follower", "count": 1} in said["edges"] and said["reasons"] == {"start": 1}
+    message = json.loads(run("replay", "--json", str(path))[1])
+    assert message["result"] == "as-recorded" and message["runs"] == 1 and message["runs_cut_short"] == 0
+    assert {"from": "boot", "to": "follower", "count": 1} in message["edges"] and message["reasons"] == {"start": 1}
     assert os.stat(path).st_mode & 0o777 == 0o600
 
 
-def test_goes_on_after_a_kill(recording):
+def test_trace_continues_after_a_kill(recording):
     assert recording.start().stop(signal.SIGKILL) == -signal.SIGKILL
     with open(recording.trace, "a") as f:
         f.write("tick at=1.5s ent")  # a write that the kill ended
@@ -93,7 +93,7 @@ def test_goes_on_after_a_kill(recording):
             in out), (out + err)
 
 
-def test_a_difference(recording):
+def test_changed_command_is_reported(recording):
     line = edit(recording, "  READ op=1\n", "  READ op=7 causal\n")
     assert (run("replay", str(recording.trace)) == (
         1, "",
@@ -102,14 +102,14 @@ def test_a_difference(recording):
     ))
 
 
-def test_damage(recording):
+def test_damaged_trace_is_reported_with_its_line(recording):
     line = edit(recording, " answer=", " answer\x1b=")
     code, out, err = run("replay", str(recording.trace))
     assert (code, out) == (2, "") and err.startswith(f"{recording.trace}:{line}: column "), err
     assert "\x1b" not in err
 
 
-def test_another_core(recording):
+def test_trace_of_another_build_is_refused(recording):
     edit(recording, " core=", " core=00")
     text = recording.trace.read_text()
     recording.trace.write_text(re.sub(r"( core=00[0-9a-f]{30})[0-9a-f]{2}", r"\1", text))
@@ -121,7 +121,7 @@ def test_another_core(recording):
         "replay it with the program that recorded it\n", err), err
 
 
-def test_as_a_scenario(recording):
+def test_trace_converts_to_a_scenario(recording):
     code, out, err = run("replay", "--scenario", str(recording.trace))
     assert (code, err) == (0, "")
     path = recording.trace.with_suffix(".txt")
@@ -133,7 +133,7 @@ def test_as_a_scenario(recording):
     assert "\n  EXIT\n" in path.read_text()
 
 
-def test_a_file_that_is_no_recording_is_left_alone(recording):
+def test_other_file_is_not_overwritten(recording):
     recording.trace.write_text("important\n")
     process = subprocess.run(
         [str(BINARY), "run", "--config",

@@ -5,15 +5,15 @@ import pathlib
 import subprocess
 
 import pytest
-from inputs import check, good, mkdir, write
-from program import BINARY, BUILD, GOOD, ROOT, run
+from inputs import check, config_text, mkdir, write
+from program import BINARY, BUILD, VALID_CONFIG, ROOT, run
 
 # ---- a configuration
 
-CLEAN = GOOD + '# für alle\nttl = "12s";\nfiles = ("/etc/passwd", "/etc/group");\naddress = "db-1";\n'
+CLEAN = VALID_CONFIG + '# für alle\nttl = "12s";\nfiles = ("/etc/passwd", "/etc/group");\naddress = "db-1";\n'
 
 
-TAKEN = {
+ACCEPTED = {
     "crlf":
     lambda t: t.replace("\n", "\r\n").encode(), "cr_alone":
     lambda t: t.replace("\n", "\r").encode(), "byte_order_mark":
@@ -42,13 +42,13 @@ def values(path):
     return {option["name"]: option["value"] for option in json.loads(out)["options"]}
 
 
-@pytest.mark.parametrize("form", TAKEN)
-def test_configurations_that_are_taken(folder, form):
-    path = folder / "x.conf"
+@pytest.mark.parametrize("form", ACCEPTED)
+def test_equivalent_encoding_is_accepted(directory, form):
+    path = directory / "x.conf"
     path.write_text(CLEAN)
     clean = values(path)
     assert clean["ttl"] == "12s"
-    path.write_bytes(TAKEN[form](CLEAN))
+    path.write_bytes(ACCEPTED[form](CLEAN))
     assert values(path) == clean
     assert run("run", "--check-config", "--config", str(path))[::2] == (0, "")
 
@@ -106,24 +106,24 @@ REFUSED = {  # what is added to GOOD, or the whole file as bytes
 
 
 @pytest.mark.parametrize("form", REFUSED)
-def test_configurations_that_are_refused(folder, form):
-    text, said = REFUSED[form]
-    path = folder / "x.conf"
-    path.write_bytes(text if isinstance(text, bytes) else (GOOD + text).encode())
+def test_bad_encoding_is_refused(directory, form):
+    text, message = REFUSED[form]
+    path = directory / "x.conf"
+    path.write_bytes(text if isinstance(text, bytes) else (VALID_CONFIG + text).encode())
     code, out, err = run("run", "--check-config", "--config", str(path))
-    assert (code, out, err.replace(str(path), "CONF")) == (2, "", said + "\n")
+    assert (code, out, err.replace(str(path), "CONF")) == (2, "", message + "\n")
 
 
-def test_a_comma_forgotten_between_endpoints(folder):
-    assert (check(folder, good(endpoints='("unix:/run/mysqld/mysqld.sock" "unix:/run/other.sock")')) == (2, [
+def test_missing_comma_between_endpoints_is_refused(directory):
+    assert (check(directory, config_text(endpoints='("unix:/run/mysqld/mysqld.sock" "unix:/run/other.sock")')) == (2, [
         'CONF:1: endpoints: a "," is missing between "unix:/run/mysqld/mysqld.sock" and '
         '"unix:/run/other.sock"'
     ]))
 
 
-def test_two_endpoints_in_one(folder):
+def test_two_endpoints_in_one_string_are_refused(directory):
     for two in ("unix:/run/no.sock,10.0.0.2:3306", "unix:/run/no.sock 10.0.0.2:3306"):
-        assert (check(folder, good(endpoints=f'("{two}")')) == (2, [
+        assert (check(directory, config_text(endpoints=f'("{two}")')) == (2, [
             f'CONF:1: endpoints: "{two}" seems to be more than one: put each in its own quotes, with commas '
             'between them'
         ]))
@@ -133,18 +133,18 @@ FOUR = "write four numbers without leading zeros"
 BLANK = "begins or ends with a blank: it is taken as a part of the value"
 
 
-def test_an_endpoint_that_is_read_as_another(folder):
-    write(folder / "p", 0o600, text="secret\n")
-    code, said = check(
-        folder,
-        good(endpoints='("[2001:db8::1]:3306", "1.db", "10.0.0.070:3306")', password_file='"DIR/p"',
+def test_octal_endpoint_gets_a_warning(directory):
+    write(directory / "p", 0o600, text="secret\n")
+    code, message = check(
+        directory,
+        config_text(endpoints='("[2001:db8::1]:3306", "1.db", "10.0.0.070:3306")', password_file='"DIR/p"',
              tls="false"))
-    assert (code, said[:-1]) == (0, [f"CONF:1: warning: endpoints: 10.0.0.070 is read as 10.0.0.56: {FOUR}"])
+    assert (code, message[:-1]) == (0, [f"CONF:1: warning: endpoints: 10.0.0.070 is read as 10.0.0.56: {FOUR}"])
 
 
-def test_addresses_that_are_fine(folder):
+def test_valid_address_is_accepted(directory):
     for address in "2001:db8::1", "2001:db8::/64", "10.0.0.1:9501", "10.0.0.0/24":
-        assert check(folder, good(address=f'"{address}"')) == (0, [])
+        assert check(directory, config_text(address=f'"{address}"')) == (0, [])
 
 
 WARNINGS = {
@@ -164,22 +164,22 @@ WARNINGS = {
 
 
 @pytest.mark.parametrize("form", WARNINGS)
-def test_what_may_be_meant_so(folder, form):
-    text, said = WARNINGS[form]
-    assert check(folder, GOOD + text) == (0, [said])
+def test_doubtful_value_gets_a_warning(directory, form):
+    text, message = WARNINGS[form]
+    assert check(directory, VALID_CONFIG + text) == (0, [message])
 
 
-def test_includes(folder):
+def test_include_is_relative_to_the_including_file(directory):
     """A path is relative to the including file, at any depth. The working folder is only the fallback."""
-    inner = folder / "conf/inner"
+    inner = directory / "conf/inner"
     inner.mkdir(parents=True)
-    (folder / "conf/x.conf").write_text(GOOD + '@include "inner/a.conf"\npriority = 2000;\n')
+    (directory / "conf/x.conf").write_text(VALID_CONFIG + '@include "inner/a.conf"\npriority = 2000;\n')
     (inner / "a.conf").write_bytes(b'\xef\xbb\xbf# a\r\nttl = "30s";\r\n@include "b.conf"\r\naddress = ;')
     (inner / "b.conf").write_text('restarts = 7 # the end')
-    (folder / "b.conf").write_text("restarts = 8;\n")
+    (directory / "b.conf").write_text("restarts = 8;\n")
 
     def print_or_check(option):
-        return subprocess.run([BINARY, "run", option, "--config", "conf/x.conf"], cwd=folder,
+        return subprocess.run([BINARY, "run", option, "--config", "conf/x.conf"], cwd=directory,
                               capture_output=True, text=True, timeout=20)
 
     def look():
@@ -189,7 +189,7 @@ def test_includes(folder):
     assert look() == (2, ["conf/inner/a.conf:4: address: its value is missing"])
     (inner / "a.conf").write_bytes(b'ttl = "30s";\n@include "b.conf"\n')
     assert look() == (2, ["conf/x.conf:3: priority: 2000 is not between 0 and 1000"])
-    (folder / "conf/x.conf").write_text(GOOD + '@include "inner/a.conf"\n')
+    (directory / "conf/x.conf").write_text(VALID_CONFIG + '@include "inner/a.conf"\n')
     assert look() == (0, [])
     shown = next(line for line in print_or_check("--print-config").stdout.splitlines()
                  if line.startswith("restarts = 7;"))
@@ -199,11 +199,11 @@ def test_includes(folder):
         'conf/inner/a.conf:2: warning: @include "b.conf": there is no conf/inner/b.conf, so the one in the '
         'working '
         "folder is read: write its full path"]))
-    (folder / "b.conf").unlink()
+    (directory / "b.conf").unlink()
     assert look() == (2, ["conf/inner/a.conf:2: @include: conf/inner/b.conf cannot be read"])
     (inner / "b.conf").write_text('@include "a.conf"\n')
-    code, said = look()
-    assert code == 2 and "do the files include each other?" in said[0]
+    code, message = look()
+    assert code == 2 and "do the files include each other?" in message[0]
 
 
 # ---- a password, a webhook's secret: what is taken of each stands in unit/test_db.c
@@ -224,27 +224,27 @@ SECRETS = {
 
 
 @pytest.mark.parametrize("form", SECRETS)
-def test_secrets(folder, form):
-    data, said = SECRETS[form]
-    (folder / "p").write_bytes(data)
-    (folder / "p").chmod(0o600)
-    refused = said is not None and not said.startswith("warning")
+def test_secret_file_forms_get_their_message(directory, form):
+    data, message = SECRETS[form]
+    (directory / "p").write_bytes(data)
+    (directory / "p").chmod(0o600)
+    refused = message is not None and not message.startswith("warning")
     for text, name in (('password_file = "DIR/p";\n', "password_file"),
                        ('webhooks = ( { url = "http://h"; secret_file = "DIR/p"; } );\n',
                         "webhooks: secret_file")):
         expected = []
-        if said:
-            kind, _, rest = said.rpartition("warning: ")
-            expected = [f"CONF:2: {'warning: ' if 'warning: ' in said else ''}{name}: {rest.format('DIR/p')}"]
-        assert check(folder, GOOD + text) == (2 if refused else 0, expected)
+        if message:
+            kind, _, rest = message.rpartition("warning: ")
+            expected = [f"CONF:2: {'warning: ' if 'warning: ' in message else ''}{name}: {rest.format('DIR/p')}"]
+        assert check(directory, VALID_CONFIG + text) == (2 if refused else 0, expected)
 
 
-def test_check_shows_warnings(folder):
+def test_check_shows_warnings(directory):
     """They explain an "Access denied"."""
-    write(folder / "p", 0o600, text="secret \n")
-    check(folder,
-          good(password_file='"DIR/p"', endpoints='("unix:DIR/none",)', state_dir='"DIR"', run_dir='"DIR"'))
-    out = run("check", "--config", str(folder / "x.conf"), "--timeout", "1s")[1]
+    write(directory / "p", 0o600, text="secret \n")
+    check(directory,
+          config_text(password_file='"DIR/p"', endpoints='("unix:DIR/none",)', state_dir='"DIR"', run_dir='"DIR"'))
+    out = run("check", "--config", str(directory / "x.conf"), "--timeout", "1s")[1]
     assert any(
         line.startswith("WARN") and "begins or ends with a space" in line for line in out.splitlines()), out
 
@@ -307,12 +307,12 @@ PEM = [  # tls_cert, tls_key, what is said of each
 
 
 @pytest.mark.parametrize("cert, key, of_cert, of_key", PEM, ids=[f"{row[0]}-{row[1]}" for row in PEM])
-def test_certificates(folder, pem, cert, key, of_cert, of_key):
+def test_pem_file_forms_get_their_message(directory, pem, cert, key, of_cert, of_key):
     text = f'tls_ca = "{pem}/own.pem";\ntls_cert = "{pem}/{cert}";\ntls_key = "{pem}/{key}";\n'
-    expected = [f"CONF:{line}: {name}: DIR/{file} {said.format(f'DIR/{file}')}" for line, name, file, said in
-                ((3, "tls_cert", cert, of_cert), (4, "tls_key", key, of_key)) if said]
-    code, said = check(folder, GOOD + text)
-    assert (code, [line.replace(str(pem), "DIR") for line in said]) == (2 if expected else 0, expected)
+    expected = [f"CONF:{line}: {name}: DIR/{file} {message.format(f'DIR/{file}')}" for line, name, file, message in
+                ((3, "tls_cert", cert, of_cert), (4, "tls_key", key, of_key)) if message]
+    code, message = check(directory, VALID_CONFIG + text)
+    assert (code, [line.replace(str(pem), "DIR") for line in message]) == (2 if expected else 0, expected)
 
 
 ALONE = "-----BEGIN ...----- must stand alone on its line, with nothing before it"
@@ -330,13 +330,13 @@ BUNDLES = {  # what follows a good certificate, and what is said of its first li
 
 
 @pytest.mark.parametrize("form", BUNDLES)
-def test_bundles(folder, pem, form):
-    spoil, said = BUNDLES[form]
+def test_ca_bundle_forms_get_their_message(directory, pem, form):
+    spoil, message = BUNDLES[form]
     own = (pem / "own.pem").read_text()
-    (folder / "ca").write_bytes((own + spoil(own)).encode())
-    expected = (2, [f"CONF:2: tls_ca: DIR/ca is damaged at line {len(own.splitlines()) + 1}: {said}"
-                    ]) if said else (0, [])
-    assert check(folder, GOOD + 'tls_ca = "DIR/ca";\n') == expected
+    (directory / "ca").write_bytes((own + spoil(own)).encode())
+    expected = (2, [f"CONF:2: tls_ca: DIR/ca is damaged at line {len(own.splitlines()) + 1}: {message}"
+                    ]) if message else (0, [])
+    assert check(directory, VALID_CONFIG + 'tls_ca = "DIR/ca";\n') == expected
 
 
 # ---- hooks
@@ -367,25 +367,25 @@ HOOKS = {
 
 
 @pytest.mark.parametrize("form", HOOKS)
-def test_hooks(folder, form):
-    data, said = HOOKS[form]
-    write(folder / "hook", 0o755)
-    (folder / "hook").write_bytes(data)
-    assert check(folder,
-                 good(promote='"DIR/hook"')) == ((2, [f"CONF:1: promote: hook refused: {said}"]) if said else
+def test_hook_file_forms_get_their_message(directory, form):
+    data, message = HOOKS[form]
+    write(directory / "hook", 0o755)
+    (directory / "hook").write_bytes(data)
+    assert check(directory,
+                 config_text(promote='"DIR/hook"')) == ((2, [f"CONF:1: promote: hook refused: {message}"]) if message else
                                                  (0, []))
 
 
-def test_lines_pasted_from_windows_into_a_hook(folder):
-    hooks = mkdir(folder / "h", 0o755)
+def test_hook_with_crlf_lines_is_refused(directory):
+    hooks = mkdir(directory / "h", 0o755)
     write(hooks / "1", 0o755, text="#!/bin/sh\n# stop\r\nexit 0\r\n")
     for hook in '"DIR/h/1"', '"DIR/h"':
-        assert (check(folder, good(demote=hook)) == (0, [
+        assert (check(directory, config_text(demote=hook)) == (0, [
             "CONF:1: warning: demote: line 3 of DIR/h/1 has the line end of Windows, which the shell takes "
             "as a part of the last word: "
             "sed -i 's/\\r$//' DIR/h/1 fixes it"]))
     write(hooks / "2", 0o755, text="")  # the warning hides nothing worse
-    assert check(folder, good(demote='"DIR/h"')) == (2, [
+    assert check(directory, config_text(demote='"DIR/h"')) == (2, [
         "CONF:1: demote: hook refused: DIR/h/2 cannot be started: it is empty"])
 
 
@@ -402,15 +402,15 @@ CONFS = {
 
 
 @pytest.mark.parametrize("form", CONFS)
-def test_configurations_of_hooks(folder, form):
+def test_hook_configuration_is_checked_once(directory, form):
     """The hook is asked once, although it serves as all four hooks. Its folder also has a script without a
     configuration, and a backup."""
-    data, code, said = CONFS[form]
+    data, code, message = CONFS[form]
     if data is not None:
-        (folder / "process.conf").write_bytes(data)
-    hooks = mkdir(folder / "hooks", 0o755)
+        (directory / "process.conf").write_bytes(data)
+    hooks = mkdir(directory / "hooks", 0o755)
     write(hooks / "10-own", 0o755, text="#!/bin/sh\necho must not run\nexit 1\n")
     write(hooks / "20-process", 0o755, text=(ROOT / "hooks/process").read_text())
     every = {name: '"DIR/hooks"' for name in ("promote", "demote", "fence", "check")}
     more = {"state_dir": '"DIR"', "libexec_dir": f'"{BUILD}/sidecar/guardian"'}
-    assert check(folder, good(**every, **more)) == (code, [said] if said else [])
+    assert check(directory, config_text(**every, **more)) == (code, [message] if message else [])

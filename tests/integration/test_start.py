@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from program import BINARY, BUILD, GOOD, run
+from program import BINARY, BUILD, VALID_CONFIG, run
 
 GUARDIAN, LAUNCHER = "galera-lease-guardian", "galera-lease-launch"
 
@@ -22,7 +22,7 @@ def sidecar(tmp_path):
     shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", libexec)
     config = tmp_path / "x.conf"
     config.write_text(
-        GOOD +
+        VALID_CONFIG +
         f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; libexec_dir = '
         f'"{libexec}";\n'
     )
@@ -32,12 +32,12 @@ def sidecar(tmp_path):
 @pytest.fixture
 def small_run_dir(sidecar):
     """Its run_dir, on a file system of 256 KiB."""
-    folder = sidecar[0].parent / "run"
-    folder.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256k,mode=755", "tmpfs", str(folder)], check=True)
-    yield folder
+    directory = sidecar[0].parent / "run"
+    directory.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256k,mode=755", "tmpfs", str(directory)], check=True)
+    yield directory
     # lazy: a failed test may leave a process in it
-    subprocess.run(["umount", "--lazy", str(folder)], check=True)
+    subprocess.run(["umount", "--lazy", str(directory)], check=True)
 
 
 def refused(config):
@@ -54,31 +54,31 @@ def missing(path, error):
 
 
 @pytest.mark.parametrize("name", [GUARDIAN, LAUNCHER])
-def test_helper_that_is_not_there(sidecar, name):
+def test_missing_helper_prevents_the_start(sidecar, name):
     config, libexec = sidecar
     (libexec / name).unlink()
     assert refused(config) == [missing(libexec / name, "No such file or directory")]
     assert not (libexec.parent / "state").exists()
 
 
-def test_libexec_dir_of_another_place(sidecar):
+def test_wrong_libexec_dir_prevents_the_start(sidecar):
     config, libexec = sidecar
     libexec.rename(libexec.parent / "elsewhere")
     assert refused(config) == [
         missing(libexec / name, "No such file or directory") for name in (GUARDIAN, LAUNCHER)]
 
 
-def test_helper_that_may_not_be_run(sidecar):
+def test_non_executable_helper_prevents_the_start(sidecar):
     config, libexec = sidecar
     (libexec / GUARDIAN).chmod(0o644)
     assert refused(config) == [missing(libexec / GUARDIAN, "Permission denied")]
 
 
-@pytest.mark.parametrize("text, says", [
+@pytest.mark.parametrize("text, expected", [
     ("#!/bin/sh\nexit 7\n", 'status="exit 7" msg="The guardian ended'),
     ("#!/bin/sh\nkill -9 $$\n", 'status="signal 9" msg="The guardian ended'),
     ("#!/nonexistent\n", 'error="No such file or directory" msg="Cannot start the guardian')])
-def test_guardian_that_does_not_stay(sidecar, text, says):
+def test_crashing_guardian_does_not_flood_the_log(sidecar, text, expected):
     """It is started ten times a second, and the log stays readable."""
     config, libexec = sidecar
     (libexec / GUARDIAN).write_text(text)
@@ -87,40 +87,40 @@ def test_guardian_that_does_not_stay(sidecar, text, says):
     time.sleep(2)
     process.kill()
     lines = [line for line in process.communicate()[1].splitlines() if "event=guardian" in line]
-    assert len(lines) == 1 and says in lines[0], lines
+    assert len(lines) == 1 and expected in lines[0], lines
 
 
-def test_a_full_run_dir_is_no_hanging_sidecar(sidecar, small_run_dir):
+def test_full_run_dir_is_not_reported_as_a_hang(sidecar, small_run_dir):
     """Controller output can fill run_dir. Log, status and check report that, and do not advise restarting a
     sidecar that may be the leader."""
-    config, folder = sidecar[0], small_run_dir
+    config, directory = sidecar[0], small_run_dir
     config.write_text(config.read_text() + 'ttl = "6s";\n')
     process = subprocess.Popen([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL,
                                stderr=subprocess.PIPE, text=True)
     try:
-        while not (folder / "status.json").exists():
+        while not (directory / "status.json").exists():
             time.sleep(0.01)
-        with open(folder / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
+        with open(directory / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
             while True:
                 log.write(b"x" * 4096)
         time.sleep(5)
-        code, _, said = run("status", "--config", str(config))
-        assert code == 1 and f"run_dir {folder} is full" in said and "hangs" not in said, said
+        code, _, message = run("status", "--config", str(config))
+        assert code == 1 and f"run_dir {directory} is full" in message and "hangs" not in message, message
         checked = run("check", "--json", "--config", str(config))[1]
         assert ("run_dir is full" in checked and "free some space there" in checked
                 and "restart it" not in checked), checked
-        (folder / "controller.log").write_bytes(b"")
+        (directory / "controller.log").write_bytes(b"")
         time.sleep(2)
         assert run("status", "--config", str(config))[0] == 0
     finally:
         process.terminate()
         lines = [line for line in process.communicate(timeout=20)[1].splitlines() if "event=status " in line]
-    assert len(lines) == 1 and "level=warning" in lines[0] and f"path={folder}/status.json" in lines[0], lines
+    assert len(lines) == 1 and "level=warning" in lines[0] and f"path={directory}/status.json" in lines[0], lines
     assert "No space left" in lines[0] and "The lease is not affected" in lines[
         0] and "Free some space in run_dir" in lines[0], lines
 
 
-def test_a_run_dir_that_is_full_at_the_start(sidecar, small_run_dir):
+def test_full_run_dir_does_not_prevent_the_start(sidecar, small_run_dir):
     """The sidecar warns, and still starts."""
     with open(small_run_dir / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
         while True:
@@ -130,11 +130,11 @@ def test_a_run_dir_that_is_full_at_the_start(sidecar, small_run_dir):
     time.sleep(2)
     assert process.poll() is None, process.communicate()[1]
     process.terminate()
-    said = process.communicate(timeout=20)[1]
-    assert f'path={small_run_dir}/owner error="No space left on device"' in said and "event=end" in said, said
+    message = process.communicate(timeout=20)[1]
+    assert f'path={small_run_dir}/owner error="No space left on device"' in message and "event=end" in message, message
 
 
-def test_history_that_no_database_took_is_counted_at_the_end(sidecar):
+def test_unwritten_history_is_counted_at_exit(sidecar):
     """The sidecar exits without waiting for the unreachable database."""
     process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
                                stderr=subprocess.PIPE, text=True)
@@ -151,40 +151,40 @@ def test_history_that_no_database_took_is_counted_at_the_end(sidecar):
         lines[0]), lines
 
 
-def test_a_recording_replaces_nothing_that_is_none(sidecar):
+def test_trace_overwrites_no_other_file(sidecar):
     """A trace also uses FILE.1, so that file is checked too before anything is written."""
-    config, folder = sidecar[0], sidecar[0].parent
-    (folder / "trace.1").write_text("of somebody\n")
-    done = run("run", "--config", str(config), "--trace", str(folder / "trace"))
+    config, directory = sidecar[0], sidecar[0].parent
+    (directory / "trace.1").write_text("of somebody\n")
+    done = run("run", "--config", str(config), "--trace", str(directory / "trace"))
     assert done[0] == 2 and "with .1 after this name there is no trace" in done[2], done
-    assert (folder / "trace.1").read_text() == "of somebody\n" and not (folder / "trace").exists()
+    assert (directory / "trace.1").read_text() == "of somebody\n" and not (directory / "trace").exists()
 
 
-def test_a_disk_that_takes_no_recording_keeps_nobody_from_leading(sidecar):
+def test_full_trace_disk_does_not_prevent_the_start(sidecar):
     """A wrong path is an error, and the sidecar does not start. A full disk does not prevent the start."""
-    config, folder = sidecar[0], sidecar[0].parent / "full"
-    assert run("run", "--config", str(config), "--trace", str(folder / "trace"))[0] == 2
-    folder.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "nr_inodes=1", "tmpfs", str(folder)], check=True)
+    config, directory = sidecar[0], sidecar[0].parent / "full"
+    assert run("run", "--config", str(config), "--trace", str(directory / "trace"))[0] == 2
+    directory.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "nr_inodes=1", "tmpfs", str(directory)], check=True)
     try:
         process = subprocess.Popen(
             [BINARY, "run", "--config",
-             str(config), "--trace", str(folder / "trace")], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE,
+             str(config), "--trace", str(directory / "trace")], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE,
             text=True)
-        said = []
+        message = []
         for line in process.stderr:
-            said.append(line)
+            message.append(line)
             if "to=follower" in line:
                 process.terminate()
-        assert process.wait(20) == 0, said
+        assert process.wait(20) == 0, message
     finally:
-        subprocess.run(["umount", str(folder)], check=True)
-    (trace,) = [line for line in said if "event=trace " in line]
+        subprocess.run(["umount", str(directory)], check=True)
+    (trace,) = [line for line in message if "event=trace " in line]
     assert ('error="No space left on device" msg="Cannot write the trace. The lease is not affected"'
             in trace), trace
 
 
-def test_the_end_runs_no_exit_handlers(sidecar):
+def test_exit_runs_no_exit_handlers(sidecar):
     """A hanging thread is left running, so exit handlers must not free what it uses."""
     environment = os.environ | {
         "LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so"), "ASAN_OPTIONS":
@@ -193,9 +193,9 @@ def test_the_end_runs_no_exit_handlers(sidecar):
     assert "exit handlers run" in done.stderr  # the control: a verb does run exit handlers
     process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
                                stderr=subprocess.PIPE, text=True, env=environment)
-    said = ""
+    message = ""
     for line in process.stderr:
-        said += line
+        message += line
         if "to=follower" in line:
             process.terminate()
-    assert process.wait(20) == 0 and "event=end " in said and "exit handlers run" not in said, said
+    assert process.wait(20) == 0 and "event=end " in message and "exit handlers run" not in message, message

@@ -70,7 +70,7 @@ class Jobs:
                     self.last_ok_ns = max(self.last_ok_ns, int(at))
 
 
-class Judge:
+class Checker:
     def __init__(self, group, observer, order, causal):
         self.group = group
         self.causal = causal
@@ -162,7 +162,7 @@ class Judge:
             self.causal("SELECT epoch, pid, writer, seq FROM chaos.job WHERE lease = %s",
                         (self.group.lease,)))
         for node in self.group.lab.nodes:
-            self.order.harvest(node, running=True)
+            self.order.collect(node, running=True)
         self.jobs.read()
         found = [
             f"S3: a guarded row (epoch {key[0]}, pid {key[1]}, writer {key[2]}, number {key[3]}) is "

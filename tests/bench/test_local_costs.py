@@ -13,8 +13,8 @@ from table import CPU_NOISE, FEWER_RUNS, REST_S, RUNS, aim, row
 def memory():
     """For run_dir, which is below /run on a real host. On a disk each status file would add to what is
     measured."""
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
-        yield pathlib.Path(folder)
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
+        yield pathlib.Path(directory)
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def three(group, memory):
 
 
 @pytest.mark.alone
-def test_step_down(three):
+def test_step_down_time(three):
     gaps = []
     for _ in range(RUNS):
         leader = three.wait_leader(15)
@@ -54,7 +54,7 @@ def fences(member):
 
 
 @pytest.mark.alone
-def test_fence(group):
+def test_fence_time(group):
     waits = []
     for index in (1, 2, 3):
         note_fences(group.add(index))
@@ -76,7 +76,7 @@ def cpu_with_hooks(member):
 
 @pytest.mark.alone
 @pytest.mark.parametrize("recorded", [False, True], ids=["", "recorded"])
-def test_at_rest(group, recorded):
+def test_idle_cpu_and_memory(group, recorded):
     for index in (1, 2, 3):
         member = group.add(index, ttl="10s", check_interval="5s")
         member.derived_times = True

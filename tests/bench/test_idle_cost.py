@@ -61,7 +61,7 @@ def measure_build(lab, directory, root, marks):
 
 
 @pytest.mark.alone
-def test_rest_cost(lab, tmp_path):
+def test_idle_cost_against_release(lab, tmp_path):
     lab.repair()
     old_root, new_root = released.LATEST.tree(), released.installed(BUILD, tmp_path / "root")
     idle, old, new = [], [], []
