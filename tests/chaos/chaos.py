@@ -52,7 +52,7 @@ class Timeline:
     def note(self, text):
         self.lines.append((time.clock_gettime_ns(time.CLOCK_BOOTTIME), "chaos", text))
 
-    def lines(self, world, checker):
+    def render(self, world, checker):
         lines = list(self.lines)
         for log in checker.logs:
             log.read()
@@ -234,7 +234,7 @@ def replay(world):
 
 
 def fail(this, directory, problems, again):
-    lines = this.timeline.lines(this.world, this.checker)
+    lines = this.timeline.render(this.world, this.checker)
     (directory / "timeline").write_text("".join(lines))
     for node in this.world.lab.nodes:
         shutil.copy(node.dir / "error.log", directory / f"{node.name}.error.log")
