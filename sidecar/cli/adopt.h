@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Asks the sidecar to take over a controller that runs without a lease, and reports the outcome. The core
- * decides (R14, core/adopt.c). An adopted controller learns its epoch only at its next start.
+ * decides (R14, core/adoption.c). An adopted controller learns its epoch only at its next start.
  */
 #include "config/config.h"
 #include "cli/cli.h"

@@ -66,114 +66,119 @@ void lease_emit_note(struct lease *l, struct lease_commands *out, enum lease_not
 uint32_t lease_next_id(struct lease *l);
 void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role role,
                     enum lease_reason reason);
+void lease_forget(struct lease *l);
+void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns);
+void lease_kill_hook(struct lease *l, struct lease_commands *out);
 
-/* absorb.c: what an event says goes into the state; nothing is decided. */
-void apply_event(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+/* apply.c */
+void apply_event(struct lease *l, const struct lease_event *e, struct lease_commands *out);
 
-/* identity.c: does another sidecar use our name (R10)? */
-void check_own_name(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+/* peers.c */
+void peers_update(struct lease *l, const struct lease_event *e, struct lease_commands *out);
+bool peers_target_pending(const struct lease *l);
 
-/* send.c: statements, and saves of the state file. */
+/* send.c */
 bool send_allowed(const struct lease *l);
 void send_read(struct lease *l, struct lease_commands *out, bool causal, bool controller_endpoint);
 void send_write(struct lease *l, struct lease_commands *out, enum lease_write kind);
-void send_save(struct lease *l, struct lease_commands *out, bool durable, bool erase);
-bool deadline_shorten_saved(struct lease *l, struct lease_commands *out);
-uint64_t deadline_demote_point(const struct lease *l);
-bool deadline_outlasts_ttl(const struct lease *l);
-
-/* settle.c: what the answers mean for our lease. */
-void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                   enum lease_result answer, const struct lease_row *row);
-void settle_timeout(struct lease *l, struct lease_commands *out);
-void lease_forget(struct lease *l);
-void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save);
-
-/* decide.c */
-void decide(struct lease *l, struct lease_commands *out);
 bool send_renewal_if_due(struct lease *l, struct lease_commands *out);
+void send_save(struct lease *l, struct lease_commands *out, bool durable, bool erase);
+
+/* deadline.c */
+uint64_t deadline_demote_point(const struct lease *l);
 bool deadline_demote_due(const struct lease *l);
+bool deadline_outlasts_ttl(const struct lease *l);
 uint64_t deadline_unguarded_fast_ns(const struct lease *l);
 bool deadline_unguarded(const struct lease *l);
 void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
                   const struct lease_nonce *nonce);
-void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason reason);
+void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until);
+void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save);
 
-/* resume.c: booting, and resuming the lease of the previous sidecar (R7). */
-void resume_decide_boot(struct lease *l, struct lease_commands *out);
-void resume_check(struct lease *l, struct lease_commands *out);
+/* settle.c */
+void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                   enum lease_result result, const struct lease_row *row);
+void settle_timeout(struct lease *l, struct lease_commands *out);
+
+/* resume.c */
 void resume_handover(struct lease *l);
 bool resume_accepts_nonce(struct lease *l, const struct lease_nonce *seen);
+void resume_decide_boot(struct lease *l, struct lease_commands *out);
+void resume_check(struct lease *l, struct lease_commands *out);
 
-/* adopt.c: taking the lease for a controller that already runs (R14). */
-void adoption_begin(struct lease *l, const struct lease_saved_state *memory);
+/* adoption.c */
+void adoption_begin(struct lease *l, const struct lease_saved_state *m);
 bool adoption_decide(struct lease *l, struct lease_commands *out);
 void adoption_lead(struct lease *l, struct lease_commands *out);
 void adoption_check_failed(struct lease *l, struct lease_commands *out);
 
-/* leave.c: stopping the controller, and giving the lease back. */
-void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns);
-void lease_kill_hook(struct lease *l, struct lease_commands *out);
-void stop_begin(struct lease *l, struct lease_commands *out);
-void stop_begin_fence(struct lease *l, struct lease_commands *out);
-void stop_drive(struct lease *l, struct lease_commands *out);
-void stop_record(struct lease *l);
-bool stop_is_fresh(const struct lease *l);
-void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason reason);
-void leave_fence(struct lease *l, struct lease_commands *out, enum lease_reason reason);
-void leave_decide_demoting(struct lease *l, struct lease_commands *out);
-void leave_decide_fenced(struct lease *l, struct lease_commands *out);
-void leave_to_follower(struct lease *l, struct lease_commands *out);
-bool leave_keeps_saved_state(const struct lease *l);
-uint64_t stop_fence_end_fast_ns(const struct lease *l);
-bool leave_may_exit_unconfirmed(const struct lease *l);
-void leave_exit(struct lease *l, struct lease_commands *out);
-
-/* follow.c: watching, ranking, competing. */
-void watch_row(struct lease *l, const struct lease_event *event, const struct lease_row *row);
-void watch_forget_held_ttl(struct lease *l);
-void follow_decide(struct lease *l, struct lease_commands *out);
-uint64_t watch_distrust_ns(const struct lease *l);
-uint64_t watch_trusted_slow_ns(const struct lease *l);
-uint64_t watch_takeable_slow_ns(const struct lease *l);
+/* follow.c */
 uint64_t follow_attempt_slow_ns(const struct lease *l);
-bool stop_recheck_fails(struct lease *l, struct lease_commands *out, bool *ret_runs);
 bool follow_electable(const struct lease *l);
-void acquire_open_claim(struct lease *l, struct lease_commands *out);
 bool follow_may_compete(const struct lease *l);
+void follow_open_claim(struct lease *l, struct lease_commands *out);
+void follow_decide(struct lease *l, struct lease_commands *out);
 
-/* bar.c: a stopped or retired lease (R16). */
+/* watch.c */
 bool watch_barred(const struct lease *l);
 bool watch_only_we_may_claim(const struct lease *l);
-void watch_bar(struct lease *l, const struct lease_row *row);
-uint64_t turn_after_bar_slow_ns(const struct lease *l, unsigned rank);
+uint64_t watch_distrust_ns(const struct lease *l);
+void watch_forget_held_ttl(struct lease *l);
+void watch_row(struct lease *l, const struct lease_event *e, const struct lease_row *row);
+uint64_t watch_trusted_slow_ns(const struct lease *l);
+uint64_t watch_takeable_slow_ns(const struct lease *l);
+void watch_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op);
+uint64_t watch_pulse_expiry_slow_ns(const struct lease *l);
+bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns);
+bool watch_pulse_seen(const struct lease *l);
 
-/* roster.c: probes, and the roster that surveys find (R15). */
-void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
-void roster_apply_probe(struct lease *l, const struct lease_event *event, struct lease_commands *out);
-uint64_t roster_probe_timeout_fast_ns(const struct lease *l);
-void roster_expire_probe(struct lease *l);
-void roster_drive_survey(struct lease *l, struct lease_commands *out);
-uint64_t roster_survey_wait_fast_ns(const struct lease *l);
+/* acquire.c */
+void acquire_decide(struct lease *l, struct lease_commands *out);
+
+/* lead.c */
+void lead_decide_leader(struct lease *l, struct lease_commands *out);
+void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason reason);
+void lead_decide_promoting(struct lease *l, struct lease_commands *out);
+
+/* stop.c */
+void stop_begin(struct lease *l, struct lease_commands *out);
+void stop_begin_fence(struct lease *l, struct lease_commands *out);
+uint64_t stop_fence_end_fast_ns(const struct lease *l);
+void stop_record(struct lease *l);
+void stop_drive(struct lease *l, struct lease_commands *out);
+bool stop_recheck_fails(struct lease *l, struct lease_commands *out, bool *ret_runs);
+bool stop_is_fresh(const struct lease *l);
+
+/* leave.c */
+void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason reason);
+void leave_fence(struct lease *l, struct lease_commands *out, enum lease_reason reason);
+bool leave_keeps_saved_state(const struct lease *l);
+void leave_to_follower(struct lease *l, struct lease_commands *out);
+bool leave_may_exit_unconfirmed(const struct lease *l);
+void leave_exit(struct lease *l, struct lease_commands *out);
+void leave_decide_demoting(struct lease *l, struct lease_commands *out);
+void leave_decide_fenced(struct lease *l, struct lease_commands *out);
+
+/* roster.c */
 bool roster_marks(const struct lease *l);
 void roster_confirmed(struct lease *l, const struct lease_op *op);
 void roster_drop(struct lease *l);
 void roster_denied(struct lease *l);
+void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
+void roster_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out);
+uint64_t roster_probe_timeout_fast_ns(const struct lease *l);
+void roster_expire_probe(struct lease *l);
+void roster_drive_survey(struct lease *l, struct lease_commands *out);
+uint64_t roster_survey_wait_fast_ns(const struct lease *l);
 bool roster_delays_start(struct lease *l, struct lease_commands *out);
 
-/* stall.c: the holder's rounds of pulses (R15). */
-void stall_drive_probes(struct lease *l, struct lease_commands *out);
+/* stall.c */
 uint64_t stall_round_fast_ns(const struct lease *l);
-void stall_apply_round_result(struct lease *l, const struct lease_event *event, struct lease_commands *out);
+void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out);
 void stall_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op);
+void stall_drive_probes(struct lease *l, struct lease_commands *out);
 bool stall_in_grace(const struct lease *l);
 bool stall_suspected(const struct lease *l);
-
-/* pulse.c: a challenger's watch of the pulse (R15). */
-void watch_pulse(struct lease *l, const struct lease_event *event, const struct lease_op *op);
-uint64_t watch_pulse_expiry_slow_ns(const struct lease *l);
-bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns);
-bool watch_pulse_seen(const struct lease *l);
 
 /* invariant.c */
 void invariant_check(const struct lease *l, const struct lease_commands *out);

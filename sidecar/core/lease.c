@@ -1,4 +1,4 @@
-/* The step, the table of legal role changes, and the few things every file of the core needs. */
+/* The step, the legal role changes, the timers, and the helpers that every file of the core needs. */
 #include "core/internal.h"
 
 #define EDGE(to) (1u << (to))
@@ -74,6 +74,86 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
     out->list[out->count - 1].note.from = from;
 }
 
+void lease_forget(struct lease *l)
+{
+    l->holding = false;
+    l->writes.unsettled = false;
+    l->deadline_ns = 0;
+    memset(&l->own, 0, sizeof l->own);
+    memset(&l->resume.next_nonce, 0, sizeof l->resume.next_nonce);
+    l->writes.counter_max = 0;
+    l->writes.epoch_max = 0;
+    l->handover.active = false;
+    l->handover.announced = false;
+    memset(l->handover.target, 0, sizeof l->handover.target);
+    l->hold.until_fast_ns = 0;
+    l->hold.request = 0;
+    l->hold.confirmed = false;
+    l->stall = (struct lease_stall){0};
+    roster_drop(l);
+}
+
+/* ------------------------------------------------------------------ hooks */
+
+void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns)
+{
+    lease_assert(l->hook.id == 0);
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_HOOK);
+
+    l->hook.id = lease_next_id(l);
+    l->hook.kind = hook;
+    l->hook.ended = false;
+    l->hook.until_fast_ns = add_ns(l->now.fast_ns, budget_ns);
+    c->hook.id = l->hook.id;
+    c->hook.hook = hook;
+    c->hook.budget_ns = budget_ns;
+    c->hook.epoch = l->own.epoch != 0 ? l->own.epoch : l->guardian.epoch;
+    c->hook.nonce = l->own.nonce;
+    c->hook.reason = l->reason;
+    memcpy(c->hook.previous, l->claim.previous, sizeof c->hook.previous);
+}
+
+void lease_kill_hook(struct lease *l, struct lease_commands *out)
+{
+    l->hook.ended = false;
+    if (l->hook.id == 0)
+        return;
+    lease_emit(out, LEASE_COMMAND_HOOK_KILL)->hook_kill.id = l->hook.id;
+    l->hook.id = 0;
+}
+
+/* ------------------------------------------------------------------ the step */
+
+/* Each role's function runs in every step, and must do nothing when nothing is due. */
+static void decide(struct lease *l, struct lease_commands *out)
+{
+    enum lease_role before;
+    unsigned rounds = 0;
+
+    if (leave_may_exit_unconfirmed(l)) {
+        leave_exit(l, out);
+        return;
+    }
+    /* A new role acts at once; no path is longer than the number of roles. */
+    do {
+        before = l->role;
+        switch (l->role) {
+        case LEASE_BOOT: resume_decide_boot(l, out); break;
+        case LEASE_FOLLOWER: follow_decide(l, out); break;
+        case LEASE_ACQUIRING: acquire_decide(l, out); break;
+        case LEASE_PROMOTING: lead_decide_promoting(l, out); break;
+        case LEASE_LEADER: lead_decide_leader(l, out); break;
+        case LEASE_DEMOTING: leave_decide_demoting(l, out); break;
+        case LEASE_FENCED: leave_decide_fenced(l, out); break;
+        case LEASE_ROLES: lease_assert(false);
+        }
+        lease_assert(++rounds <= LEASE_ROLES);
+    } while (l->role != before && !l->exited);
+    adoption_check_failed(l, out);
+    if (!l->exited)
+        stall_drive_probes(l, out);
+}
+
 void lease_step(struct lease *l, const struct lease_event *event, struct lease_commands *out)
 {
     out->count = 0;
@@ -91,6 +171,8 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
         decide(l, out);
     invariant_check(l, out);
 }
+
+/* ------------------------------------------------------------------ timers */
 
 /*
  * Ignores times that are already due. The last step handled them, and any remaining work waits for an answer.

@@ -1,141 +1,11 @@
-/* Stopping the controller (R5, R9), and giving the lease back only after that is confirmed (R6, R7). */
+/* The roles DEMOTING and FENCED: the lease is released only after a confirmed stop (R6, R7). */
 #include "core/internal.h"
-
-void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns)
-{
-    lease_assert(l->hook.id == 0);
-    struct lease_command *c = lease_emit(out, LEASE_COMMAND_HOOK);
-
-    l->hook.id = lease_next_id(l);
-    l->hook.kind = hook;
-    l->hook.ended = false;
-    l->hook.until_fast_ns = add_ns(l->now.fast_ns, budget_ns);
-    c->hook.id = l->hook.id;
-    c->hook.hook = hook;
-    c->hook.budget_ns = budget_ns;
-    c->hook.epoch = l->own.epoch != 0 ? l->own.epoch : l->guardian.epoch;
-    c->hook.nonce = l->own.nonce;
-    c->hook.reason = l->reason;
-    memcpy(c->hook.previous, l->claim.previous, sizeof c->hook.previous);
-}
-
-void lease_kill_hook(struct lease *l, struct lease_commands *out)
-{
-    l->hook.ended = false;
-    if (l->hook.id == 0)
-        return;
-    lease_emit(out, LEASE_COMMAND_HOOK_KILL)->hook_kill.id = l->hook.id;
-    l->hook.id = 0;
-}
-
-/*
- * R5: how long the demote hook may take while the database confirms the lease. No other member starts its
- * controller in that time. A planned stop gets stop_timeout. A failed controller may hang, so it gets less. 0
- * means only D, because the lease may end, or another controller may run.
- */
-static uint64_t long_demote_budget_ns(const struct lease *l)
-{
-    bool planned = l->reason == LEASE_REASON_SHUTDOWN || l->reason == LEASE_REASON_STEP_DOWN ||
-                   l->reason == LEASE_REASON_SWITCHOVER;
-
-    if (!l->holding || deadline_demote_due(l) || deadline_unguarded(l) || l->epoch_seen > l->own.epoch)
-        return 0;
-    if (l->stop.phase == LEASE_STOP_CONFIRMED) /* we did not start the controller that runs now (R13) */
-        return 0;
-    if (planned)
-        return l->config.stop_timeout_ns;
-    return l->reason == LEASE_REASON_UNHEALTHY ? min_u64(FAILED_STOP_NS, l->config.stop_timeout_ns) : 0;
-}
-
-/* R9: a demote first kills what a running promote left. */
-void stop_begin(struct lease *l, struct lease_commands *out)
-{
-    const struct lease_timing *t = &l->config.timing;
-
-    lease_kill_hook(l, out);
-    /* D includes the confirming check. */
-    uint64_t budget = t->demote_budget_ns > 2 * t->check_budget_ns ? t->demote_budget_ns - t->check_budget_ns
-                                                                   : t->demote_budget_ns / 2;
-    uint64_t own = long_demote_budget_ns(l);
-
-    if (!l->holding) /* we have no lease that could run out */
-        budget = max_u64(budget, MIN_STOP_NS);
-    l->stop.phase = own > budget ? LEASE_STOP_LONG_DEMOTE : LEASE_STOP_DEMOTE;
-    lease_start_hook(l, out, LEASE_HOOK_DEMOTE, own > budget ? own : budget);
-}
-
-/* Only the guardian fences; it repeats until its check confirms the stop. */
-void stop_begin_fence(struct lease *l, struct lease_commands *out)
-{
-    lease_kill_hook(l, out);
-    if (l->stop.phase != LEASE_STOP_FENCE)
-        l->stop.fence_fast_ns = l->now.fast_ns;
-    l->stop.phase = LEASE_STOP_FENCE;
-    if (l->guardian.fencing)
-        return;
-    if (!l->guardian.armed)
-        l->guardian.epoch = max_u64(l->own.epoch, l->epoch_seen);
-    l->guardian.fencing = true;
-    lease_emit(out, LEASE_COMMAND_FENCE)->guard.epoch = l->guardian.epoch;
-}
-
-/* Notes a confirmed stop. The confirmation is valid for one check interval. */
-void stop_record(struct lease *l)
-{
-    l->controller.stopped = true;
-    l->stop.owed = false;
-    l->controller.check_failures = 0;
-    l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
-}
-
-static void confirm_stop(struct lease *l, struct lease_commands *out)
-{
-    l->stop.phase = LEASE_STOP_CONFIRMED;
-    stop_record(l);
-    lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
-    if (l->guardian.armed) {
-        l->guardian.armed = false;
-        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
-    }
-}
-
-void stop_drive(struct lease *l, struct lease_commands *out)
-{
-    bool ended = l->hook.ended;
-    enum lease_hook_result result = l->hook.result;
-
-    if (l->stop.phase == LEASE_STOP_LONG_DEMOTE && !ended && long_demote_budget_ns(l) == 0) {
-        stop_begin(l, out); /* run the demote hook again, within D */
-        return;
-    }
-    if (l->stop.phase != LEASE_STOP_LONG_DEMOTE && l->stop.phase != LEASE_STOP_DEMOTE &&
-        l->stop.phase != LEASE_STOP_CHECK)
-        return;
-    if (!ended && l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
-        lease_kill_hook(l, out);
-        ended = true;
-        result = LEASE_HOOK_FAILED; /* a hanging check is "not stopped" */
-    }
-    if (!ended)
-        return;
-    l->hook.ended = false;
-    if (l->stop.phase != LEASE_STOP_CHECK) {
-        /* Whatever the hook said, the check decides. */
-        l->stop.phase = LEASE_STOP_CHECK;
-        lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
-    } else if (result == LEASE_HOOK_STOPPED) {
-        confirm_stop(l, out);
-    } else {
-        lease_emit_note(l, out, LEASE_NOTE_UNSTOPPED, l->reason);
-        stop_begin_fence(l, out);
-    }
-}
 
 /*
  * R13: a holder may wait hours for the database or the disk, and a rogue controller may start in that time.
  * False: the stop is no longer confirmed, and a new stop has begun.
  */
-static bool stop_still_confirmed(struct lease *l, struct lease_commands *out)
+static bool still_stopped(struct lease *l, struct lease_commands *out)
 {
     enum lease_reason original_reason = l->reason;
     bool runs;
@@ -152,13 +22,6 @@ static bool stop_still_confirmed(struct lease *l, struct lease_commands *out)
         stop_begin(l, out);
     l->reason = original_reason;
     return false;
-}
-
-/* R6: a release needs a recent confirmation. stop_recheck_fails() checks again as soon as that expires. */
-bool stop_is_fresh(const struct lease *l)
-{
-    return l->hook.id == 0 && l->controller.check_failures == 0 &&
-           l->now.fast_ns < l->controller.check_fast_ns;
 }
 
 /* Give up leading: stop first, release (or start anew) afterwards. */
@@ -292,11 +155,6 @@ static bool give_up_release(struct lease *l, struct lease_commands *out)
     return true;
 }
 
-uint64_t stop_fence_end_fast_ns(const struct lease *l)
-{
-    return add_ns(l->stop.fence_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
-}
-
 /*
  * We shut down, but the check hook does not confirm the stop (for example, it exits with 1 instead of 3). If
  * we started no controller and hold no lease, we exit after the time of one fence. Otherwise we wait (R6).
@@ -328,7 +186,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         send_renewal_if_due(l, out); /* R6: no other member may start meanwhile */
         return;
     }
-    if (!stop_still_confirmed(l, out))
+    if (!still_stopped(l, out))
         return;
     bool in_time = l->holding && l->deadline_ns != 0 && l->now.fast_ns < deadline_demote_point(l);
 
@@ -363,7 +221,7 @@ void leave_decide_fenced(struct lease *l, struct lease_commands *out)
         send_renewal_if_due(l, out);
         return;
     }
-    if (!stop_still_confirmed(l, out))
+    if (!still_stopped(l, out))
         return;
     bool over = l->deadline_ns == 0 || l->now.fast_ns >= l->deadline_ns;
 

@@ -181,14 +181,3 @@ bool roster_delays_start(struct lease *l, struct lease_commands *out)
         send_write(l, out, LEASE_WRITE_RENEW);
     return true;
 }
-
-enum lease_stall_cover lease_stall_cover(const struct lease *l)
-{
-    if (l->config.stall_timeout_ns == 0 || l->config.endpoint_count == 0)
-        return LEASE_COVER_OFF;
-    if (l->roster.endpoints != 0)
-        return LEASE_COVER_READY;
-    if (!l->peers_read_pulse)
-        return LEASE_COVER_MEMBERS;
-    return l->holding ? LEASE_COVER_ROSTER : LEASE_COVER_NOT_HOLDER;
-}

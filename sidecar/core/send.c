@@ -1,20 +1,5 @@
-/*
- * Sends statements on the lease row, and saves the state file.
- *
- * Before a statement shortens the lease, we shorten our own deadline and the deadline on disk (R1, R7).
- */
+/* Sends statements on the lease row, and saves the state file. */
 #include "core/internal.h"
-
-uint64_t deadline_demote_point(const struct lease *l)
-{
-    return sub_ns(l->deadline_ns, lease_timing_demote_lead_ns(&l->config.timing));
-}
-
-/* R12: only a hold lasts longer than a whole ttl from now. */
-bool deadline_outlasts_ttl(const struct lease *l)
-{
-    return l->deadline_ns > add_ns(l->now.fast_ns, l->config.timing.ttl_ns);
-}
 
 bool send_allowed(const struct lease *l)
 {
@@ -97,24 +82,11 @@ static void fill_wanted(struct lease *l, enum lease_write kind, const struct lea
         w->pulse_ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);
 }
 
-static void lower_deadline(struct lease *l, struct lease_commands *out, uint64_t until)
-{
-    if (l->deadline_ns == 0 || until >= l->deadline_ns)
-        return;
-    l->deadline_ns = until;
-    if (l->guardian.armed) {
-        struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
-
-        c->guard.epoch = l->guardian.epoch;
-        c->guard.deadline_ns = until;
-    }
-}
-
 /* R1: the answer may be lost, so a shorter ttl shortens our own deadline before it is sent. */
-static void deadline_shorten(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
+static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
 {
     if (new_ttl_ns < l->writes.ttl_ns)
-        lower_deadline(l, out, add_ns(l->now.fast_ns, lease_timing_valid_ns(new_ttl_ns)));
+        deadline_lower(l, out, add_ns(l->now.fast_ns, lease_timing_valid_ns(new_ttl_ns)));
 }
 
 /*
@@ -122,14 +94,14 @@ static void deadline_shorten(struct lease *l, struct lease_commands *out, uint64
  * Until that save is done, renewals continue as before, and this returns true. The ttl is in ms, so smaller
  * differences are ignored.
  */
-bool deadline_shorten_saved(struct lease *l, struct lease_commands *out)
+static bool shorten_saved_deadline(struct lease *l, struct lease_commands *out)
 {
     uint64_t until = add_ns(l->now.fast_ns, lease_timing_valid_ns(wanted_ttl_ns(l)));
 
     if (l->disk.erased || l->deadline_ns == 0 || l->disk.deadline_ns <= add_ns(until, LEASE_NS_PER_MS))
         return false;
     if (l->save.id == 0) {
-        lower_deadline(l, out, until);
+        deadline_lower(l, out, until);
         send_save(l, out, true, false);
     }
     return true;
@@ -145,7 +117,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
     uint64_t ttl_ns = (uint64_t)wanted.ttl_ms * LEASE_NS_PER_MS;
 
     if (kind != LEASE_WRITE_ACQUIRE && kind != LEASE_WRITE_RELEASE)
-        deadline_shorten(l, out, ttl_ns);
+        shorten_deadline(l, out, ttl_ns);
     if (kind != LEASE_WRITE_RELEASE)
         l->writes.ttl_ns = ttl_ns;
 
@@ -163,6 +135,25 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
     c->write.wanted = wanted;
     if (!claim)
         l->writes.renewed_fast_ns = l->now.fast_ns;
+}
+
+/* Keeps the lease alive: settles unclear writes, and renews when due. True if a statement was sent. */
+bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
+{
+    if (!l->holding || !send_allowed(l))
+        return false;
+    if (l->writes.unsettled) {
+        send_read(l, out, true, false);
+        return true;
+    }
+    bool due = l->now.fast_ns >= add_ns(l->writes.renewed_fast_ns, l->config.timing.renew_ns);
+
+    if (shorten_saved_deadline(l, out) && !due)
+        return false;
+    if (!due && !l->writes.retry && l->deadline_ns != 0 && (!l->handover.active || l->handover.announced))
+        return false;
+    send_write(l, out, LEASE_WRITE_RENEW);
+    return true;
 }
 
 /* State file: what a restart needs to resume, or that there is nothing to resume (R7, R8). */

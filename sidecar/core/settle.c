@@ -12,25 +12,6 @@ static void delay_next_send(struct lease *l)
     l->next_send_fast_ns = add_ns(l->now.fast_ns, max_u64(l->config.timing.ttl_ns / 100, QUICK_POLL_NS));
 }
 
-void lease_forget(struct lease *l)
-{
-    l->holding = false;
-    l->writes.unsettled = false;
-    l->deadline_ns = 0;
-    memset(&l->own, 0, sizeof l->own);
-    memset(&l->resume.next_nonce, 0, sizeof l->resume.next_nonce);
-    l->writes.counter_max = 0;
-    l->writes.epoch_max = 0;
-    l->handover.active = false;
-    l->handover.announced = false;
-    memset(l->handover.target, 0, sizeof l->handover.target);
-    l->hold.until_fast_ns = 0;
-    l->hold.request = 0;
-    l->hold.confirmed = false;
-    l->stall = (struct lease_stall){0};
-    roster_drop(l);
-}
-
 /*
  * R2, R3: if a later read shows version @v, we wrote it. A write with an unknown outcome counts here. A write
  * that changed nothing does not: a live clone of this host writes the same next version, so we would be
@@ -77,29 +58,6 @@ static void accept_version(struct lease *l, const struct lease_version *v)
     l->own = *v;
     memset(&l->resume.next_nonce, 0, sizeof l->resume.next_nonce);
     may_have_landed(l, v);
-}
-
-/*
- * Not every renewal is saved. The stored deadline is then a little early, so a restarted sidecar has a little
- * less time to resume (R7).
- */
-static bool disk_lags(const struct lease *l)
-{
-    return sub_ns(l->deadline_ns, l->disk.deadline_ns) >= lease_timing_heartbeat_ns(&l->config.timing);
-}
-
-/* Gives a new deadline to the guardian and the disk. */
-void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save)
-{
-    if (l->guardian.armed && !l->guardian.fencing) {
-        struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
-
-        c->guard.epoch = l->guardian.epoch;
-        c->guard.deadline_ns = l->deadline_ns;
-    }
-    /* Erased stays erased: a release may be on its way. */
-    if (!l->disk.erased && l->save.id == 0 && (must_save || disk_lags(l)))
-        send_save(l, out, false, false);
 }
 
 static void handle_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)

@@ -54,3 +54,55 @@ enum lease_status lease_status(const struct lease *l)
     }
     return follower_status(l);
 }
+
+bool lease_starting(const struct lease *l)
+{
+    return l->role == LEASE_LEADER && l->startup.active && l->startup.noted;
+}
+
+bool lease_waiting(const struct lease *l, uint64_t *ret_stood_ns, uint64_t *ret_left_ns)
+{
+    uint64_t now = l->now.slow_ns;
+
+    *ret_stood_ns = sub_ns(now, l->watch.since_slow_ns);
+    *ret_left_ns = sub_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), now);
+    return l->role == LEASE_FOLLOWER && l->watch.row_known && l->row.state != LEASE_ROW_FREE &&
+           *ret_stood_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen(l) && !watch_barred(l);
+}
+
+enum lease_stall_cover lease_stall_cover(const struct lease *l)
+{
+    if (l->config.stall_timeout_ns == 0 || l->config.endpoint_count == 0)
+        return LEASE_COVER_OFF;
+    if (l->roster.endpoints != 0)
+        return LEASE_COVER_READY;
+    if (!l->peers_read_pulse)
+        return LEASE_COVER_MEMBERS;
+    return l->holding ? LEASE_COVER_ROSTER : LEASE_COVER_NOT_HOLDER;
+}
+
+uint64_t lease_adoption_watch_ns(const struct lease *l)
+{
+    return l->adoption.until_fast_ns != 0 && l->watch.row_known
+               ? sub_ns(watch_takeable_slow_ns(l), l->now.slow_ns)
+               : 0;
+}
+
+const char *lease_adoption_refusal(const struct lease *l)
+{
+    switch (l->adoption.state) {
+    case LEASE_ADOPTION_CONTESTED: return "another member has the lease, or may take it";
+    case LEASE_ADOPTION_UNREAD: return "the lease cannot be read";
+    case LEASE_ADOPTION_UNCLAIMED: return "the lease could not be claimed";
+    case LEASE_ADOPTION_UNELECTABLE: return "this member may not lead";
+    case LEASE_ADOPTION_NOT_RUNNING: return "its check does not report it as running";
+    case LEASE_ADOPTION_INTERRUPTED: return "the sidecar was told to end";
+    case LEASE_ADOPTION_BARRED: return "the lease is stopped or retired";
+    case LEASE_ADOPTION_NONE:
+    case LEASE_ADOPTION_CHECKING:
+    case LEASE_ADOPTION_WAITING:
+    case LEASE_ADOPTION_CLAIMING:
+    case LEASE_ADOPTION_DONE: break;
+    }
+    return NULL;
+}

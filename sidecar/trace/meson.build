@@ -5,7 +5,7 @@ trace_dep = declare_dependency(link_with: libtrace, include_directories: inc_sid
 
 # The trace of a sidecar's steps: the ring in memory, the file, and replay.
 core_digest_h = custom_target('core_digest.h',
-  input: core_sources + files('../core/lease.h', '../core/message.h', '../core/timing.h', '../core/internal.h'),
+  input: core_sources + core_headers,
   output: 'core_digest.h',
   command: [find_program('python3'), files('digest.py'), '@OUTPUT@', host_machine.cpu_family(), '@INPUT@'])
 libtrace_file = static_library('trace_file', 'format.c', 'ring.c', 'writer.c', 'file.c', 'replay.c', core_digest_h, include_directories: inc_sidecar,

@@ -91,7 +91,7 @@ static bool may_claim(const struct lease *l)
 /* The claim may land although we never hear of it. So the guardian gets its deadline first (R1, R5). */
 static void claim_running(struct lease *l, struct lease_commands *out)
 {
-    acquire_open_claim(l, out);
+    follow_open_claim(l, out);
     l->adoption.state = LEASE_ADOPTION_CLAIMING;
     l->adoption.until_fast_ns = 0;
     l->stop.owed = true;
@@ -141,30 +141,4 @@ void adoption_check_failed(struct lease *l, struct lease_commands *out)
 {
     if (l->adoption.state == LEASE_ADOPTION_CLAIMING && l->role != LEASE_ACQUIRING)
         refuse(l, out, l->shutting_down ? LEASE_ADOPTION_INTERRUPTED : LEASE_ADOPTION_UNCLAIMED);
-}
-
-const char *lease_adoption_refusal(const struct lease *l)
-{
-    switch (l->adoption.state) {
-    case LEASE_ADOPTION_CONTESTED: return "another member has the lease, or may take it";
-    case LEASE_ADOPTION_UNREAD: return "the lease cannot be read";
-    case LEASE_ADOPTION_UNCLAIMED: return "the lease could not be claimed";
-    case LEASE_ADOPTION_UNELECTABLE: return "this member may not lead";
-    case LEASE_ADOPTION_NOT_RUNNING: return "its check does not report it as running";
-    case LEASE_ADOPTION_INTERRUPTED: return "the sidecar was told to end";
-    case LEASE_ADOPTION_BARRED: return "the lease is stopped or retired";
-    case LEASE_ADOPTION_NONE:
-    case LEASE_ADOPTION_CHECKING:
-    case LEASE_ADOPTION_WAITING:
-    case LEASE_ADOPTION_CLAIMING:
-    case LEASE_ADOPTION_DONE: break;
-    }
-    return NULL;
-}
-
-uint64_t lease_adoption_watch_ns(const struct lease *l)
-{
-    return l->adoption.until_fast_ns != 0 && l->watch.row_known
-               ? sub_ns(watch_takeable_slow_ns(l), l->now.slow_ns)
-               : 0;
 }

@@ -1,4 +1,4 @@
-/* What an event says goes into the state. Nothing is decided here. */
+/* Applies an event to the state. Nothing is decided here. */
 #include "core/internal.h"
 
 /* Ignores an epoch above the limit: it comes from a row that was edited by hand. */
@@ -140,71 +140,15 @@ static void apply_saved(struct lease *l, const struct lease_event *e)
         l->disk.erased = true;
 }
 
-static bool event_lists(const struct lease_event *e, const char *name)
-{
-    for (size_t i = 0; i < e->members.count; i++)
-        if (strncmp(e->members.list[i].name, name, sizeof e->members.list[i].name) == 0)
-            return true;
-    return false;
-}
-
-/* If the table is full, reuses the slot of a member that this event does not list. */
-static struct lease_peer *new_peer(struct lease *l, const struct lease_event *e)
-{
-    if (l->peer_count < LEASE_MEMBERS_MAX)
-        return &l->peers[l->peer_count++];
-    for (uint32_t i = 0; i < l->peer_count; i++)
-        if (!event_lists(e, l->peers[i].member.name))
-            return &l->peers[i];
-    return NULL;
-}
-
-static struct lease_peer *find_peer(struct lease *l, const struct lease_event *e,
-                                    const struct lease_member *m)
-{
-    for (uint32_t i = 0; i < l->peer_count; i++)
-        if (strncmp(l->peers[i].member.name, m->name, sizeof m->name) == 0)
-            return &l->peers[i];
-    struct lease_peer *p = new_peer(l, e);
-
-    if (!p)
-        return NULL;
-    memset(p, 0, sizeof *p);
-    p->member = *m;
-    return p;
-}
-
-/* R11: a member is alive if its heartbeat changed recently, on our clock. The first sight is no change. */
-static void apply_members(struct lease *l, const struct lease_event *e)
+static void apply_members(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     for (size_t i = 0; i < e->members.count; i++) {
         const struct lease_member *m = &e->members.list[i];
-        struct lease_peer *p = find_peer(l, e, m);
 
         raise_claim_epoch(l, m->epoch_seen);
         remember_epoch(l, m->epoch_seen);
-        if (strncmp(m->name, l->config.member, sizeof m->name) == 0 &&
-            nonce_equal(&m->incarnation, &l->config.incarnation))
-            l->election.drifted = m->drifted;
-        if (!p)
-            continue;
-        if (p->member.heartbeat != m->heartbeat || !nonce_equal(&p->member.incarnation, &m->incarnation))
-            p->heartbeat_slow_ns = l->now.slow_ns;
-        p->member = *m;
-        p->member.name[LEASE_NAME_MAX] = '\0';
     }
-}
-
-/* R15: a member that cannot take a marked row could not replace us. */
-static bool peers_read_pulse(const struct lease *l, const struct lease_event *e)
-{
-    for (size_t i = 0; i < e->members.count; i++) {
-        const struct lease_member *m = &e->members.list[i];
-
-        if (!m->reads_pulse && strncmp(m->name, l->config.member, sizeof m->name) != 0)
-            return false;
-    }
-    return true;
+    peers_update(l, e, out);
 }
 
 /* R12: the request is sent at once. The hold counts only when the database confirms it. */
@@ -292,11 +236,7 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
         break;
     case LEASE_EVENT_GUARDIAN: apply_guardian(l, e, out); break;
     case LEASE_EVENT_SAVED: apply_saved(l, e); break;
-    case LEASE_EVENT_MEMBERS:
-        l->peers_read_pulse = peers_read_pulse(l, e);
-        apply_members(l, e);
-        check_own_name(l, e, out);
-        break;
+    case LEASE_EVENT_MEMBERS: apply_members(l, e, out); break;
     case LEASE_EVENT_REQUEST: apply_request(l, e); break;
     case LEASE_EVENT_FITNESS: l->election.fit = e->fitness.fit; break;
     case LEASE_EVENT_SETTINGS: apply_settings(l, e); break;

@@ -1,0 +1,136 @@
+/* The role ACQUIRING: from the claim to the promote hook (R3, R8, R9). */
+#include "core/internal.h"
+
+/* R5, R9: the guardian is armed before the hook starts. */
+static void promote(struct lease *l, struct lease_commands *out)
+{
+    if (l->adoption.state == LEASE_ADOPTION_CLAIMING) {
+        adoption_lead(l, out);
+        return;
+    }
+    deadline_arm(l, out, l->own.epoch, &l->own.nonce);
+    l->controller.stopped = false;
+    l->stop.owed = true;
+    l->stop.phase = LEASE_STOP_NONE;
+    lease_set_role(l, out, LEASE_PROMOTING, l->reason);
+    lease_start_hook(l, out, LEASE_HOOK_PROMOTE, l->config.timing.promote_budget_ns);
+}
+
+/* We hold the lease and no controller of ours runs yet: what is missing before the promote hook? */
+static void prepare_start(struct lease *l, struct lease_commands *out)
+{
+    switch (l->start_phase) {
+    case LEASE_START_CLAIM:
+    case LEASE_START_RENEW:
+        if (l->claim.resume)
+            l->start_phase = LEASE_START_CHECK;
+        else /* The epoch is new only if the claim was confirmed in time. A late claim may have hit a row that
+                went back. A resume leaves the epoch of an earlier start (R8, R9). */
+            l->start_phase = l->start_phase == LEASE_START_CLAIM && l->own.epoch == l->claim.epoch
+                                 ? LEASE_START_SAVE
+                                 : LEASE_START_BUMP;
+        break;
+    case LEASE_START_CHECK:
+    case LEASE_START_BUMP:
+    case LEASE_START_SAVE:
+    case LEASE_START_VERIFY:
+    case LEASE_START_READY: break;
+    }
+    if (l->start_phase == LEASE_START_CHECK) {
+        resume_check(l, out);
+        if (l->role != LEASE_ACQUIRING)
+            return;
+    }
+    if (l->start_phase > LEASE_START_BUMP && l->epoch_seen > l->own.epoch)
+        l->start_phase = LEASE_START_BUMP; /* R8: a member remembers a higher epoch */
+    if (l->start_phase == LEASE_START_BUMP && send_allowed(l) && !l->writes.unsettled)
+        send_write(l, out, LEASE_WRITE_BUMP);
+    if (l->start_phase == LEASE_START_SAVE) {
+        if (l->save.id == 0 && l->disk.epoch >= l->own.epoch && !l->disk.erased)
+            l->start_phase = LEASE_START_VERIFY;
+        else if (l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns)
+            send_save(l, out, true, false);
+    }
+    if (l->start_phase == LEASE_START_VERIFY && send_allowed(l) && !l->writes.unsettled)
+        send_read(l, out, true, true);
+    if (l->start_phase == LEASE_START_READY && l->guardian.up && !l->guardian.fencing &&
+        !l->writes.unsettled && !roster_delays_start(l, out))
+        promote(l, out);
+}
+
+/* Handles an unconfirmed claim: settle it, write it again, or give up. */
+static void drive_claim(struct lease *l, struct lease_commands *out)
+{
+    uint64_t give_up_fast_ns = add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
+
+    if (!l->claim.open ||
+        (l->controller.stopped && (l->shutting_down || l->now.fast_ns >= give_up_fast_ns))) {
+        if (l->op.id != 0 && l->op.is_write && l->claim.open)
+            return; /* wait for the claim's answer or time-out */
+        leave_fence(l, out, LEASE_REASON_LOST);
+        return;
+    }
+    if (!l->controller.stopped && (l->shutting_down || deadline_demote_due(l))) {
+        leave_demote(l, out, l->shutting_down ? LEASE_REASON_SHUTDOWN : LEASE_REASON_DEADLINE);
+        return;
+    }
+    if (!send_allowed(l))
+        return;
+    if (l->writes.unsettled)
+        send_read(l, out, true, false);
+    else if (l->claim.resume)
+        send_write(l, out, LEASE_WRITE_RESUME);
+    else if (watch_barred(l) && !l->controller.stopped) /* R16: the adoption has failed */
+        leave_demote(l, out, LEASE_REASON_STEP_DOWN);
+    else if (!watch_barred(l) && l->now.slow_ns >= watch_takeable_slow_ns(l))
+        send_write(l, out, LEASE_WRITE_ACQUIRE);
+    else /* meanwhile the lease was barred (R16), or the database was restarted or lost its quorum (R4) */
+        leave_fence(l, out, LEASE_REASON_LOST);
+}
+
+void acquire_decide(struct lease *l, struct lease_commands *out)
+{
+    if (l->guardian.fencing && !l->controller.stopped) {
+        leave_fence(l, out, LEASE_REASON_GUARDIAN);
+        return;
+    }
+    bool adopts = l->adoption.state == LEASE_ADOPTION_CLAIMING;
+
+    if (adopts && deadline_unguarded(l)) {
+        l->guardian.failures = 0;
+        leave_demote(l, out, LEASE_REASON_GUARDIAN);
+        return;
+    }
+    if (!l->holding) {
+        drive_claim(l, out);
+        return;
+    }
+    if (l->deadline_ns == 0 && l->now.slow_ns < watch_trusted_slow_ns(l)) {
+        leave_fence(l, out, LEASE_REASON_LOST); /* R4: our claim in the row may hide a lost takeover */
+        return;
+    }
+    if (watch_barred(l)) { /* R16: the bar came after our claim, so start nothing */
+        leave_demote(l, out, LEASE_REASON_STEP_DOWN);
+        return;
+    }
+    bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry);
+    bool late = (l->controller.stopped || adopts) &&
+                l->now.fast_ns >= add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
+
+    bool guardian_unstable = l->guardian.failures >= GUARDIAN_DEATHS_MAX;
+
+    if (l->shutting_down || late || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {
+        enum lease_reason reason = l->shutting_down    ? LEASE_REASON_SHUTDOWN
+                                   : guardian_unstable ? LEASE_REASON_GUARDIAN
+                                   : late              ? LEASE_REASON_UNVERIFIED
+                                                       : LEASE_REASON_DEADLINE;
+
+        if (guardian_unstable)
+            l->guardian.failures = 0;
+        leave_demote(l, out, reason);
+        return;
+    }
+    if (send_renewal_if_due(l, out) || unconfirmed)
+        return;
+    prepare_start(l, out);
+}

@@ -1,0 +1,81 @@
+/* The deadline of our lease (R1), and the guardian that enforces it (R5). */
+#include "core/internal.h"
+
+uint64_t deadline_demote_point(const struct lease *l)
+{
+    return sub_ns(l->deadline_ns, lease_timing_demote_lead_ns(&l->config.timing));
+}
+
+bool deadline_demote_due(const struct lease *l)
+{
+    return l->deadline_ns == 0 || l->now.fast_ns >= deadline_demote_point(l);
+}
+
+/* R12: only a hold lasts longer than a whole ttl from now. */
+bool deadline_outlasts_ttl(const struct lease *l)
+{
+    return l->deadline_ns > add_ns(l->now.fast_ns, l->config.timing.ttl_ns);
+}
+
+/*
+ * R5: without a guardian, nothing fences if the sidecar fails. A dead guardian is restarted. We count as
+ * unguarded if the restart takes K+M, or if the guardian dies again.
+ */
+uint64_t deadline_unguarded_fast_ns(const struct lease *l)
+{
+    return add_ns(l->guardian.failed_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
+}
+
+bool deadline_unguarded(const struct lease *l)
+{
+    return l->guardian.failures >= GUARDIAN_DEATHS_MAX ||
+           (!l->guardian.up && l->now.fast_ns >= deadline_unguarded_fast_ns(l));
+}
+
+void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
+                  const struct lease_nonce *nonce)
+{
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_ARM);
+
+    c->guard.epoch = epoch;
+    c->guard.deadline_ns = l->deadline_ns;
+    c->guard.nonce = *nonce;
+    l->guardian.armed = true;
+    l->guardian.epoch = epoch;
+}
+
+void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until)
+{
+    if (l->deadline_ns == 0 || until >= l->deadline_ns)
+        return;
+    l->deadline_ns = until;
+    if (l->guardian.armed) {
+        struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
+
+        c->guard.epoch = l->guardian.epoch;
+        c->guard.deadline_ns = until;
+    }
+}
+
+/*
+ * Not every renewal is saved. The stored deadline is then a little early, so a restarted sidecar has a little
+ * less time to resume (R7).
+ */
+static bool disk_lags(const struct lease *l)
+{
+    return sub_ns(l->deadline_ns, l->disk.deadline_ns) >= lease_timing_heartbeat_ns(&l->config.timing);
+}
+
+/* Gives a new deadline to the guardian and the disk. */
+void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save)
+{
+    if (l->guardian.armed && !l->guardian.fencing) {
+        struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
+
+        c->guard.epoch = l->guardian.epoch;
+        c->guard.deadline_ns = l->deadline_ns;
+    }
+    /* Erased stays erased: a release may be on its way. */
+    if (!l->disk.erased && l->save.id == 0 && (must_save || disk_lags(l)))
+        send_save(l, out, false, false);
+}

@@ -1,0 +1,206 @@
+/* The roles PROMOTING and LEADER: when to hand over, and when the controller has failed (R5, R9). */
+#include "core/internal.h"
+
+static void begin_handover(struct lease *l, enum lease_reason reason)
+{
+    if (l->handover.active)
+        return;
+    l->handover.active = true;
+    l->handover.announced = false;
+    l->handover.reason = reason;
+    l->handover.due_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+}
+
+/* Once the row announces the handover, followers need one poll to notice; then the controller is stopped. */
+static bool handover_due(struct lease *l)
+{
+    if (!l->handover.active)
+        return false;
+    if (l->handover.announced) {
+        uint64_t noticed = add_ns(l->writes.renewed_fast_ns, l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+
+        l->handover.due_fast_ns = min_u64(l->handover.due_fast_ns, noticed);
+    }
+    return l->now.fast_ns >= l->handover.due_fast_ns;
+}
+
+/* Reasons to stop leading or promoting that do not depend on the controller. True if the role changed. */
+static bool must_leave(struct lease *l, struct lease_commands *out)
+{
+    if (l->guardian.fencing) {
+        leave_fence(l, out, LEASE_REASON_GUARDIAN);
+    } else if (deadline_demote_due(l)) {
+        leave_demote(l, out, LEASE_REASON_DEADLINE);
+    } else if (deadline_unguarded(l)) {
+        l->guardian.failures = 0;
+        l->handover.active = true;
+        leave_demote(l, out, LEASE_REASON_GUARDIAN);
+    } else if (l->epoch_seen > l->own.epoch) {
+        l->regression = true;
+        lease_emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_HIGHER_EPOCH);
+        l->restart.wanted = true;
+        leave_demote(l, out, LEASE_REASON_HIGHER_EPOCH);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/* We notice a controller's exit at once. Without a pause, all restarts would be used within a second. */
+static uint64_t restart_pause_ns(uint32_t used)
+{
+    return used == 0 ? 0 : used == 1 ? LEASE_NS_PER_S : 5 * LEASE_NS_PER_S;
+}
+
+static void handle_controller_failure(struct lease *l, struct lease_commands *out)
+{
+    l->restart.wanted = l->restart.used < l->config.restarts;
+    if (l->restart.wanted)
+        l->restart.due_fast_ns = add_ns(l->now.fast_ns, restart_pause_ns(l->restart.used++));
+    else
+        l->handover.active = true; /* no announcement to wait for: nothing runs any more */
+    leave_demote(l, out, LEASE_REASON_UNHEALTHY);
+}
+
+/*
+ * R9: after its promote hook, a controller may need minutes until its API answers. Until the first good
+ * answer, bad answers are counted but tolerated. The answer "stopped" is never tolerated.
+ */
+static bool in_start_grace(const struct lease *l)
+{
+    return l->startup.active && !l->startup.ended &&
+           sub_ns(l->now.fast_ns, l->role_since_fast_ns) <
+               l->config.start_timeout_ns + l->stall.start_pause_ns;
+}
+
+static void track_startup(struct lease *l, struct lease_commands *out)
+{
+    if (!l->startup.active)
+        return;
+    if (l->startup.check_good && (l->startup.health_good || !l->config.has_health_url)) {
+        l->startup.active = false;
+        if (l->startup.noted)
+            lease_emit_note(l, out, LEASE_NOTE_STARTED, l->reason);
+    } else if (!l->startup.noted && l->controller.check_failures + l->controller.health_failures > 0 &&
+               in_start_grace(l)) {
+        l->startup.noted = true;
+        lease_emit_note(l, out, LEASE_NOTE_STARTING, l->reason);
+    }
+}
+
+/* Check hook and health URL have separate counts. A success resets only its own count. */
+static bool failure_limit_reached(const struct lease *l)
+{
+    uint32_t most = l->controller.check_failures > l->controller.health_failures
+                        ? l->controller.check_failures
+                        : l->controller.health_failures;
+
+    return most > 0 && most >= l->config.check_failures;
+}
+
+/* True: the controller is stopped. */
+static bool apply_check_result(struct lease *l, struct lease_commands *out)
+{
+    if (l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
+        lease_kill_hook(l, out);
+        l->hook.ended = true;
+        l->hook.result = LEASE_HOOK_FAILED;
+    }
+    if (!l->hook.ended)
+        return false;
+    l->hook.ended = false;
+    if (l->hook.result == LEASE_HOOK_STOPPED)
+        return true;
+    bool good = l->hook.result == LEASE_HOOK_DONE;
+
+    l->controller.check_failures = good ? 0 : l->controller.check_failures + !stall_in_grace(l);
+    l->startup.check_good = l->startup.active && good;
+    if (good && l->controller.health_failures == 0 && !l->startup.active &&
+        sub_ns(l->now.fast_ns, l->role_since_fast_ns) >= l->config.restart_window_ns) {
+        l->restart.used = 0;
+        l->controller.promote_failures = 0;
+    }
+    return false;
+}
+
+static bool controller_has_failed(struct lease *l, struct lease_commands *out)
+{
+    if (l->controller.dead || apply_check_result(l, out))
+        return true;
+    track_startup(l, out);
+    if (stall_in_grace(l) &&
+        failure_limit_reached(l)) { /* the stall may have caused the last failure (R15) */
+        l->controller.check_failures =
+            (uint32_t)min_u64(l->controller.check_failures, l->config.check_failures - 1);
+        l->controller.health_failures =
+            (uint32_t)min_u64(l->controller.health_failures, l->config.check_failures - 1);
+    }
+    if (!failure_limit_reached(l) || in_start_grace(l) || stall_suspected(l))
+        return false;
+    if (l->startup.active && !l->startup.ended) {
+        lease_emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
+        /* A restart on this host would take just as long, so let another member try. */
+        l->restart.used = l->config.restarts;
+    }
+    return true;
+}
+
+void lead_decide_leader(struct lease *l, struct lease_commands *out)
+{
+    if (must_leave(l, out))
+        return;
+    if (l->shutting_down)
+        begin_handover(l, LEASE_REASON_SHUTDOWN);
+    if (handover_due(l)) {
+        leave_demote(l, out, l->handover.reason);
+        return;
+    }
+    if (controller_has_failed(l, out)) {
+        handle_controller_failure(l, out);
+        return;
+    }
+    if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
+        l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+        lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+    }
+    send_renewal_if_due(l, out);
+}
+
+/* Earlier failed checks do not count against this start. */
+void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason reason)
+{
+    l->controller.check_failures = 0;
+    l->controller.health_failures = 0;
+    l->startup.active = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
+    l->startup.noted = l->startup.ended = l->startup.check_good = l->startup.health_good = false;
+    l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    l->controller.dead = false;
+    l->stall.start_pause_ns = sub_ns(l->stall.grace_fast_ns, l->now.fast_ns);
+    lease_set_role(l, out, LEASE_LEADER, reason);
+}
+
+void lead_decide_promoting(struct lease *l, struct lease_commands *out)
+{
+    if (must_leave(l, out))
+        return;
+    if (l->shutting_down || l->handover.active) {
+        enum lease_reason reason = l->shutting_down ? LEASE_REASON_SHUTDOWN : l->handover.reason;
+
+        l->handover.active = true;
+        leave_demote(l, out, reason);
+        return;
+    }
+    bool hung = l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns && !stall_suspected(l);
+
+    if (hung || (l->hook.ended && l->hook.result != LEASE_HOOK_DONE)) {
+        l->controller.promote_failures++;
+        l->handover.active = true;
+        leave_demote(l, out, LEASE_REASON_PROMOTE_FAILED);
+        return;
+    }
+    if (l->hook.ended) {
+        l->hook.ended = false;
+        lead_begin(l, out, l->reason);
+    }
+    send_renewal_if_due(l, out);
+}

@@ -1,0 +1,190 @@
+/* The member table: which members are alive, our rank among them (R11), and who owns our name (R10). */
+#include "core/internal.h"
+
+/* ------------------------------------------------------------------ our name */
+
+static const struct lease_member *own_row(const struct lease *l, const struct lease_event *e)
+{
+    for (size_t i = 0; i < e->members.count; i++)
+        if (strncmp(e->members.list[i].name, l->config.member, sizeof l->config.member) == 0)
+            return &e->members.list[i];
+    return NULL;
+}
+
+static void accept_name(struct lease *l, bool take)
+{
+    l->name.state = LEASE_NAME_OURS;
+    l->name.overwrite = take;
+    l->name.other_slow_ns = 0;
+}
+
+static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
+{
+    lease_emit_note(l, out, LEASE_NOTE_DUPLICATE, LEASE_REASON_DUPLICATE);
+    if (l->holding) { /* the holder keeps the name; the other sidecar sees this and exits */
+        accept_name(l, true);
+        return;
+    }
+    l->name.state = LEASE_NAME_DUPLICATE;
+    l->name.overwrite = false;
+    l->shutting_down = true;
+}
+
+/*
+ * If two live sidecars have the same name, the newer sidecar exits (R10). Hosts with a cloned configuration
+ * must not look like one member. Names only tell members apart: the nonce decides who holds the lease.
+ *
+ * Our row in the member table carries the incarnation that wrote it. We may take the row if it has no writer,
+ * or if the writer exited cleanly or was the previous sidecar on this host. We may also take it if its
+ * heartbeat has stopped for long enough. If the heartbeat changes, another sidecar is alive.
+ */
+static void check_own_name(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+{
+    const struct lease_member *m = own_row(l, e);
+
+    if (nonce_is_zero(&l->config.incarnation) || l->name.state == LEASE_NAME_DUPLICATE)
+        return;
+    if (!m || nonce_is_zero(&m->incarnation) || nonce_equal(&m->incarnation, &l->name.previous)) {
+        accept_name(l, true);
+    } else if (nonce_equal(&m->incarnation, &l->config.incarnation)) {
+        accept_name(l, false);
+    } else if (l->name.other_slow_ns == 0) {
+        l->name.overwrite = false;
+        l->name.other = m->incarnation;
+        l->name.other_heartbeat = m->heartbeat;
+        l->name.other_slow_ns = l->now.slow_ns;
+    } else if (l->name.other_heartbeat != m->heartbeat || !nonce_equal(&l->name.other, &m->incarnation)) {
+        handle_duplicate_name(l, out);
+    } else if (sub_ns(l->now.slow_ns, l->name.other_slow_ns) >
+               lease_timing_peer_timeout_ns(&l->config.timing)) {
+        accept_name(l, true);
+    }
+}
+
+enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *l)
+{
+    if (nonce_is_zero(&l->config.incarnation))
+        return LEASE_HEARTBEAT_OVERWRITE;
+    if (l->name.state == LEASE_NAME_UNKNOWN)
+        return LEASE_HEARTBEAT_WAIT;
+    return l->name.overwrite ? LEASE_HEARTBEAT_OVERWRITE : LEASE_HEARTBEAT_IF_OURS;
+}
+
+/* ------------------------------------------------------------------ the other members */
+
+static bool event_lists(const struct lease_event *e, const char *name)
+{
+    for (size_t i = 0; i < e->members.count; i++)
+        if (strncmp(e->members.list[i].name, name, sizeof e->members.list[i].name) == 0)
+            return true;
+    return false;
+}
+
+/* If the table is full, reuses the slot of a member that this event does not list. */
+static struct lease_peer *new_peer(struct lease *l, const struct lease_event *e)
+{
+    if (l->peer_count < LEASE_MEMBERS_MAX)
+        return &l->peers[l->peer_count++];
+    for (uint32_t i = 0; i < l->peer_count; i++)
+        if (!event_lists(e, l->peers[i].member.name))
+            return &l->peers[i];
+    return NULL;
+}
+
+static struct lease_peer *find_peer(struct lease *l, const struct lease_event *e,
+                                    const struct lease_member *m)
+{
+    for (uint32_t i = 0; i < l->peer_count; i++)
+        if (strncmp(l->peers[i].member.name, m->name, sizeof m->name) == 0)
+            return &l->peers[i];
+    struct lease_peer *p = new_peer(l, e);
+
+    if (!p)
+        return NULL;
+    memset(p, 0, sizeof *p);
+    p->member = *m;
+    return p;
+}
+
+/* R11: a member is alive if its heartbeat changed recently, on our clock. The first sight is no change. */
+static void update_peers(struct lease *l, const struct lease_event *e)
+{
+    for (size_t i = 0; i < e->members.count; i++) {
+        const struct lease_member *m = &e->members.list[i];
+        struct lease_peer *p = find_peer(l, e, m);
+
+        if (strncmp(m->name, l->config.member, sizeof m->name) == 0 &&
+            nonce_equal(&m->incarnation, &l->config.incarnation))
+            l->election.drifted = m->drifted;
+        if (!p)
+            continue;
+        if (p->member.heartbeat != m->heartbeat || !nonce_equal(&p->member.incarnation, &m->incarnation))
+            p->heartbeat_slow_ns = l->now.slow_ns;
+        p->member = *m;
+        p->member.name[LEASE_NAME_MAX] = '\0';
+    }
+}
+
+/* R15: a member that cannot take a marked row could not replace us. */
+static bool peers_read_pulse(const struct lease *l, const struct lease_event *e)
+{
+    for (size_t i = 0; i < e->members.count; i++) {
+        const struct lease_member *m = &e->members.list[i];
+
+        if (!m->reads_pulse && strncmp(m->name, l->config.member, sizeof m->name) != 0)
+            return false;
+    }
+    return true;
+}
+
+void peers_update(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+{
+    l->peers_read_pulse = peers_read_pulse(l, e);
+    update_peers(l, e);
+    check_own_name(l, e, out);
+}
+
+bool lease_peer_alive(const struct lease *l, const struct lease_peer *p)
+{
+    return p->heartbeat_slow_ns != 0 &&
+           sub_ns(l->now.slow_ns, p->heartbeat_slow_ns) <= lease_timing_peer_timeout_ns(&l->config.timing);
+}
+
+static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
+{
+    if (m->drifted != l->election.drifted)
+        return l->election.drifted;
+    if (m->priority != l->config.priority)
+        return m->priority > l->config.priority;
+    return strcmp(m->name, l->config.member) < 0;
+}
+
+unsigned lease_rank(const struct lease *l)
+{
+    unsigned rank = 0;
+
+    if (l->row.target[0] != '\0' && strcmp(l->row.target, l->config.member) == 0)
+        return 0;
+    for (uint32_t i = 0; i < l->peer_count; i++) {
+        const struct lease_peer *p = &l->peers[i];
+        /* The last holder has failed or wants to leave, unless a stop ended its reign. */
+        bool left = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0;
+        bool other = strcmp(p->member.name, l->config.member) != 0 && !left;
+
+        if (other && p->member.priority != 0 && lease_peer_alive(l, p) && ranks_before_us(l, &p->member))
+            rank++;
+    }
+    return rank;
+}
+
+/* Does the row name another member as its next holder, and may that member be alive? */
+bool peers_target_pending(const struct lease *l)
+{
+    if (l->row.target[0] == '\0' || strcmp(l->row.target, l->config.member) == 0)
+        return false;
+    for (uint32_t i = 0; i < l->peer_count; i++)
+        if (strcmp(l->peers[i].member.name, l->row.target) == 0)
+            /* We may have just started, and not have seen the target's heartbeat change yet. */
+            return l->peers[i].heartbeat_slow_ns == 0 || lease_peer_alive(l, &l->peers[i]);
+    return false;
+}

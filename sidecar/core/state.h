@@ -1,0 +1,328 @@
+#pragma once
+/* The state of the core. The shell may read it, and only the core changes it. lease.h is the contract. */
+#include "core/message.h"
+#include "core/timing.h"
+
+struct lease_config {
+    char member[LEASE_NAME_MAX + 1];
+    struct lease_nonce incarnation; /* id of this sidecar start (R10); zero: no name check */
+    struct lease_timing timing;
+    uint32_t priority; /* 0: never leads */
+    uint32_t restarts; /* on this host, before the lease is released */
+    uint32_t check_failures;
+    bool prechecked;            /* leads only after the shell has reported it fit */
+    bool require_match;         /* does not lead while its files differ from the last leader's */
+    uint64_t restart_window_ns; /* a controller that ran this long resets the restart count */
+    uint64_t start_timeout_ns;  /* time allowed until the first good answer; 0: bad answers count at once */
+    bool has_health_url;        /* both the check hook and the URL must answer well */
+    uint64_t stop_timeout_ns;   /* the demote hook of a planned stop, while the lease is confirmed (R5) */
+    uint64_t stall_timeout_ns;  /* how long pulses may replace renewals (R15); 0: never */
+    uint32_t endpoint_count;    /* that can be probed; at most LEASE_ENDPOINTS_MAX */
+};
+
+struct lease_peer {
+    struct lease_member member;
+    uint64_t heartbeat_slow_ns; /* when its heartbeat last moved, on our slow clock; 0: never seen moving */
+};
+
+/* A statement under way; one at a time. */
+struct lease_op {
+    uint32_t id; /* 0: none */
+    bool is_write;
+    bool causal;
+    bool controller_endpoint;
+    enum lease_write kind;
+    uint64_t sent_fast_ns;
+    uint64_t sent_slow_ns; /* of a read */
+    bool confirms_roster;  /* a write that was sent after the survey's result was known */
+    struct lease_row wanted;
+};
+
+/* One endpoint for each node of a view of the cluster (R15). */
+struct lease_roster {
+    uint32_t endpoints; /* one bit for each index; 0: no roster */
+    uint64_t view;
+    uint64_t instance[LEASE_ENDPOINTS_MAX];
+};
+
+/* A survey or a round under way; one at a time. */
+struct lease_probe {
+    uint32_t id; /* 0: none */
+    bool pulse;
+    uint32_t waiting; /* endpoints that have not answered */
+    uint64_t sent_fast_ns;
+};
+
+struct lease_survey {
+    struct lease_roster partial; /* of the running survey */
+    struct lease_roster result;  /* of the last one, if it was complete */
+    uint64_t sent_fast_ns;       /* 0: the next one is due */
+};
+
+/* The holder's side of a write stall. */
+struct lease_stall {
+    uint64_t confirmed_fast_ns; /* when the last confirmed write was sent */
+    uint64_t next_fast_ns;      /* no round before */
+    uint64_t deadline_ns;       /* fast; what the last good round gave */
+    uint64_t grace_fast_ns;     /* until then the controller may wait for the database */
+    uint64_t since_fast_ns;     /* 0: no stall is reported */
+    uint64_t start_pause_ns;    /* added to start_timeout */
+    bool timeout_noted;
+};
+
+/* A challenger's watch of the pulse, for one version of the row. */
+struct lease_pulse_watch {
+    uint64_t since_slow_ns; /* no pulse since then; 0: the row is not marked */
+    uint64_t sent_slow_ns;  /* when the last answered read was sent */
+    uint64_t seen_slow_ns;  /* when a pulse was last seen; 0: never */
+};
+
+enum lease_stop_phase {
+    LEASE_STOP_NONE,
+    LEASE_STOP_LONG_DEMOTE, /* the demote hook runs, and has longer than D (R5) */
+    LEASE_STOP_DEMOTE,      /* ... and has D */
+    LEASE_STOP_CHECK,
+    LEASE_STOP_FENCE,
+    LEASE_STOP_CONFIRMED
+};
+
+/* Is the member name ours alone (R10)? */
+enum lease_name_state {
+    LEASE_NAME_UNKNOWN,   /* not known yet: send no heartbeats or claims */
+    LEASE_NAME_OURS,      /* no other live sidecar uses the name */
+    LEASE_NAME_DUPLICATE, /* an older sidecar uses the name: this member exits */
+};
+
+enum lease_start_phase {
+    LEASE_START_CLAIM,  /* the claim (acquire or resume) is being written or settled */
+    LEASE_START_RENEW,  /* a read shows our nonce; a renewal must still confirm the lease */
+    LEASE_START_CHECK,  /* resume: does the controller run? */
+    LEASE_START_BUMP,   /* a new epoch is needed */
+    LEASE_START_SAVE,   /* the epoch is being remembered on disk */
+    LEASE_START_VERIFY, /* the epoch must be seen on the controller's node */
+    LEASE_START_READY,  /* the epoch was seen there: promote */
+};
+
+/* Progress and outcome of an adoption (R14). */
+enum lease_adoption_state {
+    LEASE_ADOPTION_NONE,
+    LEASE_ADOPTION_CHECKING, /* BOOT: does the controller run? */
+    LEASE_ADOPTION_WAITING,  /* BOOT: it runs, and the row may not be claimed yet */
+    LEASE_ADOPTION_CLAIMING, /* ACQUIRING */
+    LEASE_ADOPTION_DONE,
+    /* refusals: see lease_adoption_refusal() */
+    LEASE_ADOPTION_CONTESTED,
+    LEASE_ADOPTION_UNREAD,
+    LEASE_ADOPTION_UNCLAIMED,
+    LEASE_ADOPTION_UNELECTABLE,
+    LEASE_ADOPTION_NOT_RUNNING,
+    LEASE_ADOPTION_INTERRUPTED,
+    LEASE_ADOPTION_BARRED,
+};
+
+struct lease_adoption {
+    enum lease_adoption_state state;
+    uint64_t until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
+};
+
+/* What the reads of the row have shown, and since when (R4). */
+struct lease_watch {
+    bool row_known, row_missing;
+    bool may_lag;                 /* the row is below a known epoch, and the read was not causal */
+    bool suspect;                 /* the row is free, but acknowledged commits may be missing */
+    uint64_t ttl_ns;              /* the larger ttl, if it was edited without a counter change */
+    uint64_t held_ttl_ns;         /* ttl of the last held row seen: its holder may act that long */
+    uint64_t read_fast_ns;        /* receipt of the last read */
+    uint64_t since_slow_ns;       /* receipt of the first read that showed this version */
+    uint64_t instance;            /* the server we read from ... */
+    uint64_t instance_ok_slow_ns; /* ... and when it will have been up for a whole watch */
+    uint64_t quorum_ok_slow_ns;   /* non-Primary was seen: no claim before this time */
+    uint64_t unbarred_slow_ns;    /* when we saw a stop or retirement of the free row end (R16); 0: none */
+};
+
+/* Our writes to the lease row (R1, R3). */
+struct lease_writes {
+    uint64_t counter_max, epoch_max; /* the highest values that we may have written */
+    uint64_t ttl_ns;                 /* of the last write sent */
+    uint64_t renewed_fast_ns;        /* when the last renewal was sent */
+    uint64_t retry_limit_ns;         /* fast; the latest deadline for a retry of an unknown write; 0: none */
+    bool retry;                      /* the last write was not confirmed: try again, don't wait for R */
+    bool unsettled;                  /* a causal read must show whether our writes were applied */
+};
+
+/* A claim (acquire or resume). No new nonce is drawn while it is open (R3). */
+struct lease_claim {
+    bool open; /* not settled yet */
+    bool resume;
+    struct lease_version expected;
+    struct lease_nonce nonce;
+    uint64_t epoch;
+    char previous[LEASE_NAME_MAX + 1]; /* the last holder, for the hooks */
+};
+
+/* A lease that we have left with a confirmed stop. We release it if the row still shows it. */
+struct lease_abandoned {
+    struct lease_nonce nonce;          /* zero: none */
+    struct lease_nonce rebooted_nonce; /* left by an earlier boot of this host; zero: none */
+    bool release_sent;                 /* repeat it only if a read still shows the nonce */
+};
+
+/* A hold (R12). */
+struct lease_hold {
+    uint64_t until_fast_ns; /* until then renewals request more than the configured ttl; 0: none */
+    uint64_t request;
+    bool confirmed;
+};
+
+/* The row of our name in the member table (R10). */
+struct lease_name {
+    enum lease_name_state state;
+    bool overwrite;              /* the next heartbeat may replace another incarnation */
+    struct lease_nonce previous; /* the sidecar before us on this host */
+    struct lease_nonce other;    /* a foreign incarnation in our row ... */
+    uint64_t other_heartbeat;    /* ... at this heartbeat ... */
+    uint64_t other_slow_ns;      /* ... which has not changed since; 0: none */
+};
+
+/* The durable save of the state file that is under way. */
+struct lease_save {
+    uint32_t id; /* 0: none */
+    bool erases; /* the deadline */
+    uint64_t epoch;
+    uint64_t deadline_ns;
+};
+
+/* What the state file has (R7, R8). */
+struct lease_disk {
+    uint64_t epoch;
+    uint64_t deadline_ns; /* fast; an upper bound; 0: none */
+    bool erased;          /* it has no deadline: a release may be sent */
+};
+
+/* What the previous sidecar on this host has left (R7). */
+struct lease_resume {
+    bool pending;                  /* BOOT: the state file gave us a nonce */
+    bool unfinished;               /* it ended during a promote */
+    struct lease_nonce next_nonce; /* of its own unanswered resume; zero: none */
+};
+
+struct lease_controller {
+    bool stopped;           /* confirmed, and nothing was started since */
+    bool dead;              /* the driver has reported its death; processes may be left */
+    uint64_t check_fast_ns; /* next interval check */
+    uint32_t check_failures, health_failures, promote_failures; /* consecutive */
+};
+
+/* From the end of the promote hook until the controller's first good result (R9). */
+struct lease_startup {
+    bool active;
+    bool noted;                   /* a failure was tolerated, and that was reported */
+    bool ended;                   /* the controller's processes ended: failures count now */
+    bool check_good, health_good; /* the last result of each */
+};
+
+/* The controller's stop (R5, R6). */
+struct lease_stop {
+    enum lease_stop_phase phase;
+    bool owed;              /* this or the previous sidecar started a controller; stop not confirmed */
+    uint64_t fence_fast_ns; /* when the fence under way was ordered */
+};
+
+/* A restart of the controller on this host. */
+struct lease_restart {
+    bool wanted; /* after this stop */
+    uint32_t used;
+    uint64_t due_fast_ns;
+};
+
+struct lease_handover {
+    bool active;    /* the row announces a release, or soon will */
+    bool announced; /* that write is confirmed */
+    enum lease_reason reason;
+    uint64_t due_fast_ns; /* when to demote: followers poll quickly by then */
+    char target[LEASE_NAME_MAX + 1];
+};
+
+/* The hook under way; one at a time. */
+struct lease_hook_run {
+    uint32_t id; /* 0: none */
+    enum lease_hook kind;
+    uint64_t until_fast_ns;
+    bool ended; /* its result has not been used yet */
+    enum lease_hook_result result;
+};
+
+struct lease_guardian {
+    bool up, armed, fencing;
+    uint32_t failures;
+    uint64_t epoch; /* that it is armed for, or fences */
+    uint64_t failed_fast_ns;
+};
+
+/* Whether and when this member competes (R11). */
+struct lease_election {
+    bool fit;     /* as the shell last reported */
+    bool drifted; /* our own row says that our files differ from the last leader's */
+    uint64_t poll_fast_ns, quick_until_fast_ns;
+    uint64_t backoff_fast_ns;  /* do not compete before */
+    uint64_t released_fast_ns; /* when we gave the lease away; 0: never */
+};
+
+struct lease {
+    struct lease_config config;
+    struct lease_now now;
+    uint8_t entropy[LEASE_NONCE_SIZE];
+    bool started, shutting_down, exited;
+    uint32_t last_id; /* of a statement, probe, hook or save */
+
+    enum lease_role role;
+    enum lease_reason reason;
+    uint64_t role_since_fast_ns;
+
+    /* the database */
+    struct lease_op op;
+    uint64_t next_send_fast_ns; /* send no statement before this time */
+    struct lease_row row;       /* as last read or written */
+    struct lease_watch watch;
+    uint64_t epoch_seen; /* ours and every member's (R8) */
+    bool regression;     /* alarm raised, and no start above all known epochs since */
+
+    /* our own lease */
+    bool holding; /* our nonce is, or may be, in the row */
+    struct lease_version own;
+    uint64_t deadline_ns; /* fast; 0: none confirmed */
+    struct lease_writes writes;
+    struct lease_claim claim;
+    struct lease_hold hold;
+    struct lease_handover handover;
+    struct lease_abandoned abandoned;
+
+    /* this host */
+    struct lease_save save;
+    struct lease_disk disk;
+    struct lease_resume resume;
+    struct lease_adoption adoption;
+    struct lease_guardian guardian;
+    struct lease_hook_run hook;
+
+    /* the controller */
+    struct lease_controller controller;
+    enum lease_start_phase start_phase;
+    struct lease_startup startup;
+    struct lease_stop stop;
+    struct lease_restart restart;
+
+    /* write stalls (R15) */
+    bool peers_read_pulse; /* all other members do */
+    struct lease_survey survey;
+    struct lease_roster roster; /* confirmed by a marked write: rounds use it */
+    struct lease_probe probe;
+    struct lease_stall stall;
+    struct lease_pulse_watch pulse;
+
+    /* the members */
+    struct lease_name name;
+    struct lease_election election;
+    struct lease_peer peers[LEASE_MEMBERS_MAX];
+    uint32_t peer_count;
+};
