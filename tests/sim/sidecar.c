@@ -287,6 +287,19 @@ static void poll_health(struct world *w, struct host *h)
                        h->sidecar.gen, l->own.epoch);
 }
 
+/*
+ * A member whose own database node is down is unfit (R11, db/reach.h). Only L4 relies on that. The other
+ * profiles let such a member win, because the daemon notices a failure some seconds late.
+ */
+static void check_local_node(struct world *w, struct host *h)
+{
+    bool fit = w->db.nodes[h->index % w->db.count].primary;
+    struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = fit}};
+
+    if (w->options.profile->weight[FAULT_LEADER_LOST] != 0 && fit != h->sidecar.lease.election.fit)
+        sidecar_feed(w, h, &e);
+}
+
 void sidecar_on_health(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
@@ -324,6 +337,7 @@ void sidecar_on_timer(struct world *w, struct host *h, enum timer timer)
     } else if (timer == TIMER_GUARDIAN_RESTART) {
         start_guardian(w, h);
     } else if (timer == TIMER_HEARTBEAT) {
+        check_local_node(w, h);
         heartbeat_send(w, h);
         check_failover(w);
         poll_health(w, h);
