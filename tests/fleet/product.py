@@ -40,11 +40,11 @@ def install_from_clone(directory, prefix):
                    cwd=ROOT, check=True)
     git = ["git", "-C", origin, "-c", "user.name=test", "-c", "user.email=test@test.invalid"]
     for args in ([*git, "init", "--quiet"], [*git, "add",
-                                              "."], [*git, "commit", "--quiet", "--message=snapshot"],
-                  ["git", "clone", "--quiet", origin.as_uri(), "src"], [
-                      "meson", "setup", "build", "src", "-Dtests=false", "-Ddebug=false", "-Doptimization=g",
-                      f"--prefix={prefix}"],
-                  ["meson", "install", "-C", "build", "--destdir", directory / "root"]):
+                                             "."], [*git, "commit", "--quiet", "--message=snapshot"],
+                 ["git", "clone", "--quiet", origin.as_uri(), "src"], [
+                     "meson", "setup", "build", "src", "-Dtests=false", "-Ddebug=false", "-Doptimization=g",
+                     f"--prefix={prefix}"],
+                 ["meson", "install", "-C", "build", "--destdir", directory / "root"]):
         subprocess.run(["nice", *args], cwd=directory, check=True, stdout=subprocess.DEVNULL)
     return directory / "root"
 

@@ -38,3 +38,7 @@ def changes_of(machine):
     changed, before = set(), snapshot()
     yield changed
     changed.update(before ^ snapshot())
+
+
+def apt(machine, words):
+    return machine.run(f"cd && apt-get {words} -qy 2>&1").stdout

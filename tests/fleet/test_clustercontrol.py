@@ -20,7 +20,7 @@ PAGE = (product.ROOT / "docs/clustercontrol.md").read_text()
 OWN_UNIT = "etc/systemd/system/cmon.service"
 HAPROXY = "etc/haproxy/haproxy.cfg"
 PAGE_FILES = ("/usr/local/sbin/cmon-files /var/backups/cmon-files /etc/systemd/system/cmon-* "
-                    "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf")
+              "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf")
 HOLD = "while [ -e /run/held ]; do sleep 0.1; done"
 SLOW_SSH = f'#!/bin/sh\n{HOLD}\nexec /usr/bin/ssh "$@"\n'
 numbers = itertools.count(1)

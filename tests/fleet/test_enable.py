@@ -58,7 +58,8 @@ def test_second_lease_gets_its_own_ca(hosts):
     write(machine, "etc/systemd/system/queue.service", "[Service]\nExecStart=sleep infinity\n")
     try:
         output = machine.run(f"{OTHER_CA}; galera-lease enable --unit queue.service --tls-ca /root/other.pem")
-        assert "queue.service does not run here" in output.stderr and "This host will start it" in output.stderr
+        assert ("queue.service does not run here" in output.stderr
+                and "This host will start it" in output.stderr)
         machine.run("openssl verify -CAfile /etc/galera-lease/ca.pem /etc/mysql/tls/server.pem")
         machine.run("grep queue-ca.pem /etc/galera-lease/queue.conf; ! grep -r PRIVATE /etc/galera-lease")
         machine.run("galera-lease disable --lease queue")

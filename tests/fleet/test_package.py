@@ -6,13 +6,9 @@ import activity
 import product
 import pytest
 from conftest import DROP_IN, UNIT, assert_blocked, assert_free, controller
-from steps import switch_over, wait_for, write
+from steps import apt, switch_over, wait_for, write
 
 FIND_LEFTOVERS = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
-
-
-def apt(machine, words):
-    return machine.run(f"cd && apt-get {words} -qy 2>&1").stdout
 
 
 def wait_controller(machine):

@@ -7,8 +7,7 @@ import activity
 import pytest
 import released
 from conftest import Hosts
-from steps import wait_for, write
-from test_package import apt
+from steps import apt, wait_for, write
 
 SERVICE = "sidecar-of-cmon"  # people chose the name themselves
 

@@ -3,8 +3,8 @@ import re
 
 ROLES = {"promoting": "promoting", "leader": "leading", "demoting": "demoting", "fenced": "fenced"}
 EVENTS = ("acquired", "released", "stopped", "lost", "rogue", "regression", "no-row", "unstopped", "double",
-         "hold", "unhold", "fenced", "starting", "started", "start-timeout", "crashed", "not-adopted",
-         "stalled", "stall-ended", "stall-timeout")
+          "hold", "unhold", "fenced", "starting", "started", "start-timeout", "crashed", "not-adopted",
+          "stalled", "stall-ended", "stall-timeout")
 LINE = re.compile(r"^ts=(\S+) level=\w+ event=(\S+) (.*)$")
 
 
@@ -34,8 +34,8 @@ def log_events(member):
 
 def merged_events(group):
     """All logs as one, by their times: "m1 leading free 1"."""
-    lines = [
-        (at, m.name, what, reason, epoch) for m in group.members for at, what, reason, epoch, _ in log_events(m)]
+    lines = [(at, m.name, what, reason, epoch) for m in group.members
+             for at, what, reason, epoch, _ in log_events(m)]
     return [
         f"{name} {what} {reason} {epoch}"
         for _, name, what, reason, epoch in sorted(lines, key=lambda entry: entry[0])]
@@ -67,8 +67,10 @@ def first_missing(sequence, lines):
         who, *expected = part.split()
         for line in rest:
             name, *fields = line.split(" ")
-            member_matches = who == "*" or (names[who] == name if who in names else name not in names.values())
-            if member_matches and len(fields) == len(expected) and all(w in ("*", s) for w, s in zip(expected, fields)):
+            member_matches = who == "*" or (names[who] == name
+                                            if who in names else name not in names.values())
+            if member_matches and len(fields) == len(expected) and all(w in ("*", s)
+                                                                       for w, s in zip(expected, fields)):
                 if who != "*":
                     names[who] = name
                 break
@@ -100,3 +102,8 @@ def contradictions(group):
         if first and None not in first:
             found.append(f"the history of {member} tells {first[0]}; its log does not, or not there")
     return found
+
+
+def event_time(events, member, what, **extra):
+    """The event's time by the member's clock, as sortable text."""
+    return next(e["at"] for e in events if e.items() >= ({"member": member, "what": what} | extra).items())

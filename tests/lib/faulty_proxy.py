@@ -1,5 +1,5 @@
-"""A proxy to a database socket that can turn bad: faulty_proxy.py PORT SOCKET MODE-FILE. The file holds one word,
-looked at before every chunk: pass, silent (accepts, forwards nothing), garbage (noise for the server's
+"""A proxy to a database socket that can turn bad: faulty_proxy.py PORT SOCKET MODE-FILE. The file holds one
+word, looked at before every chunk: pass, silent (accepts, forwards nothing), garbage (noise for the server's
 words), reset (half a reply, then RST)."""
 import os
 import pathlib
@@ -54,5 +54,5 @@ if __name__ == "__main__":
     listener = socket.create_server(("127.0.0.1", int(sys.argv[1])), backlog=64)
     print("ready", flush=True)
     while True:
-        threading.Thread(target=serve_quietly, args=(listener.accept()[0], sys.argv[2], pathlib.Path(sys.argv[3])),
-                         daemon=True).start()
+        threading.Thread(target=serve_quietly, args=(listener.accept()[0], sys.argv[2],
+                                                     pathlib.Path(sys.argv[3])), daemon=True).start()

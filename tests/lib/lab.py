@@ -27,11 +27,11 @@ NO_UUID = "00000000-0000-0000-0000-000000000000"
 TRUSTED_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 START_NICE = 10  # nice value of a node until it is synced
 TUNED_TIMEOUTS = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
-         "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S")
-DEFAULT_TIMEOUTS = ((
+                  "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S")
+DEFAULT_TIMEOUTS = (((
     "evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;evs.install_timeout=PT7.5S;"
     # but evs.inactive_check_period, which is set at a node's start
-    "evs.join_retrans_period=PT1S"))
+    "evs.join_retrans_period=PT1S")))
 
 if pymysql.VERSION < (1,):  # on Debian 11, "with connection" gives a cursor and leaves the connection open
     pymysql.connections.Connection.__enter__ = lambda connection: connection
@@ -72,7 +72,9 @@ class Node:
         return args
 
     def start(self, bootstrap=False, tls=True, position=None, binlog=True):
-        options = f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;{TUNED_TIMEOUTS}"
+        options = (
+            f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;{TUNED_TIMEOUTS}"
+        )
         args = [
             *self._server(binlog), f"--socket={self.socket}", f"--pid-file={self.dir}/pid",
             f"--log-error={self.dir}/error.log", f"--bind-address={self.address}", "--port=3306",
@@ -195,7 +197,7 @@ class Node:
         uuid, seqno = (re.search(rf"^{word}:\s*(\S+)", state, re.M).group(1) for word in ("uuid", "seqno"))
         if int(seqno) < 0:
             output = sh(*self._server(), "--wsrep-recover", "--wsrep-cluster-address=gcomm://",
-                      "--skip-networking", f"--socket={self.dir}/recover.sock", check=False)
+                        "--skip-networking", f"--socket={self.dir}/recover.sock", check=False)
             uuid, seqno = re.search(r"Recovered position:?\s*(\S+):(-?\d+)", output).groups()
         return int(seqno), f"{uuid}:{seqno}"
 
@@ -251,7 +253,8 @@ class Lab:
             node.issue_certificate()
         version = re.search(r"Ver (\S+)", sh("mariadbd", "--no-defaults", "--version")).group(1)
         # specific to this version of lab.py
-        template = self.template = BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"
+        template = self.template = (BUILD
+                                    / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}")
         if not template.exists():
             self._make_template(template)
         for node in self.nodes:

@@ -4,16 +4,10 @@ import os
 import shutil
 import subprocess
 
+from member_steps import hook_script
 from sidecars import LIBEXEC
 
-QUIET_GUARDIAN = "#!/bin/sh\nexec sleep 60\n"
-
-
-def script(member, name, text):
-    path = member.dir / name
-    path.write_text(text if text.startswith("#!") else "#!/bin/sh\n" + text)
-    path.chmod(0o755)
-    return path
+QUIET_GUARDIAN = "exec sleep 60\n"
 
 
 def start_outside_supervisors(member):
@@ -27,7 +21,7 @@ def start_outside_supervisors(member):
             f"while read -r epoch <{orders}; do GALERA_LEASE_EPOCH=$epoch {member.command} & done"],
                          stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                          start_new_session=True)
-    member.hook["promote"] = str(script(member, "order", f'echo "$GALERA_LEASE_EPOCH" >{orders}\n'))
+    member.hook["promote"] = hook_script(member, "order", f'echo "$GALERA_LEASE_EPOCH" >{orders}\n')
 
 
 def stop_does_nothing(member):
@@ -40,8 +34,8 @@ def fence_does_nothing(member):
     """The fence does nothing, but counts as successful. The test keeps its own demote hook."""
     start_outside_supervisors(member)
     member.hook["fence"] = "/bin/true"
-    member.hook["check"] = str(
-        script(member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n'))
+    member.hook["check"] = hook_script(
+        member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n')
 
 
 def guardian_never_fences(member):
@@ -50,7 +44,7 @@ def guardian_never_fences(member):
         libexec.mkdir()
         shutil.copy(LIBEXEC / "galera-lease-launch", libexec)
         shutil.copy(LIBEXEC / "galera-lease-process", libexec)
-        script(member, "libexec/galera-lease-guardian", QUIET_GUARDIAN)
+        hook_script(member, "libexec/galera-lease-guardian", QUIET_GUARDIAN)
     member.options["libexec_dir"] = str(libexec)
 
 
@@ -60,7 +54,7 @@ def guardian_starts_once(member):
     shutil.copy(LIBEXEC / "galera-lease-launch", libexec)
     shutil.copy(LIBEXEC / "galera-lease-process", libexec)
     # Later guardians live just long enough for the test to see them.
-    script(
+    hook_script(
         member, "libexec/galera-lease-guardian",
         f'mkdir {member.dir}/once 2>/dev/null || {{ sleep 0.2; exit 1; }}\nexec '
         f'{LIBEXEC}/galera-lease-guardian "$@"\n'
@@ -70,17 +64,15 @@ def guardian_starts_once(member):
 
 def check_always_agrees(member):
     """The check always reports the expected state, whatever really runs."""
-    member.hook["check"] = str(
-        script(
-            member, "lie",
-            'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; follower) exit 3 ;; esac\n'
-            'exec %s "$@"\n' % member.hook["check"]))
+    member.hook["check"] = hook_script(
+        member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; follower) exit 3 ;; esac\n'
+        'exec %s "$@"\n' % member.hook["check"])
 
 
 def check_hangs_on_error(member):
-    member.hook["check"] = str(
-        script(member, "hangs",
-               '%s "$@"\ncode=$?\n[ $code != 1 ] || exec sleep 60\nexit $code\n' % member.hook["check"]))
+    member.hook["check"] = hook_script(
+        member, "hangs",
+        '%s "$@"\ncode=$?\n[ $code != 1 ] || exec sleep 60\nexit $code\n' % member.hook["check"])
 
 
 def own_node_only(member):
@@ -152,4 +144,4 @@ def separate_state_dir(member):
 
 def sidecar_hangs(member):
     """The sidecar hangs instead of reporting the error."""
-    member.binary = script(member, "waits", "exec sleep 60\n")
+    member.binary = hook_script(member, "waits", "exec sleep 60\n")

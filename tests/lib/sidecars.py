@@ -33,7 +33,8 @@ closest_wait = {"used": 0.0, "what": ""}  # the successful wait of this test tha
 def wait_for(what, condition, timeout, strict=False):
     """Returns condition() once it is true. After `timeout` seconds, raises an error that names `what`. With
     `strict`, the timeout is not extended."""
-    started, limit = time.monotonic(), timeout * (timeout_factor if timeout >= SCALED_FROM_S and not strict else 1)
+    started, limit = time.monotonic(), timeout * (timeout_factor
+                                                  if timeout >= SCALED_FROM_S and not strict else 1)
     while True:
         value = condition()
         took = time.monotonic() - started
@@ -47,7 +48,8 @@ def wait_for(what, condition, timeout, strict=False):
 
 
 # Explicit times, as divisors of the ttl. They give an urgent stop more time than the defaults do.
-TTL_DIVISORS = {"renew": 10, "demote_budget": 4, "kill_budget": 10, "margin": 20, "poll": 40, "check_budget": 10}
+TTL_DIVISORS = {
+    "renew": 10, "demote_budget": 4, "kill_budget": 10, "margin": 20, "poll": 40, "check_budget": 10}
 
 
 class Raw(str):
@@ -160,11 +162,11 @@ class Sidecar:
             return json.loads(done.stdout)
         result = json.loads(done.stdout or "{}")
         # A signal can interrupt a write and leave half a line. All earlier lines were compared.
-        if self.process.returncode in (
-                -signal.SIGKILL, -signal.SIGABRT) and result.get("what") == "the trace is cut off in this line":
+        if self.process.returncode in (-signal.SIGKILL, -signal.SIGABRT
+                                       ) and result.get("what") == "the trace is cut off in this line":
             return result
         report = subprocess.run([str(self.binary), "replay", str(self.trace)], capture_output=True, text=True,
-                               timeout=60)
+                                timeout=60)
         raise AssertionError(f"{self.name}: replay: exit {done.returncode}: {report.stdout}{report.stderr}")
 
     def log_text(self):

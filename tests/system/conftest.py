@@ -7,18 +7,26 @@ import zlib
 
 import pytest
 
-HERE = pathlib.Path(__file__).resolve().parent
-# the benches load this file, too: for them pytest adds another folder
-sys.path[:0] = [str(HERE.parent / "lib"), str(HERE)]
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+pytest.register_assert_rewrite("adoption", "check_report", "db_faults", "disks", "extra_servers",
+                               "member_http", "member_steps", "mixed_versions", "sql_leases", "sql_session",
+                               "stall_steps")
 
-from event_log import merged_events, contradictions, first_missing
-from expected_events import ACCOUNTS, FAULTS
+import role_coverage
 from canary import Canary
+from event_log import contradictions, first_missing, merged_events
+from expected_events import FAULT_MODULES, expected_sequences
 from lab import Lab
 from observer import Observer
-import role_coverage
 from sidecars import Group, closest_wait, wait_for
 
+# Fixtures that several test files use. pytest finds them by their names.
+from adoption import adoptable_controller  # noqa: F401
+from disks import small_disk  # noqa: F401
+from extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
+from mixed_versions import current_tree, mixed_pair, release, released_tree  # noqa: F401
+from scheduler_hook import event_schema  # noqa: F401
+from sql_leases import held_lease, lease, protected  # noqa: F401
 
 STALL_MAX = 0.05  # seconds that one callback may keep a sidecar's loop
 # Above this share of CPU pressure, a delay in the kernel or below it may hit a sidecar and miss the canary.
@@ -83,8 +91,8 @@ def group(lab, tmp_path, request):
     # The lease name must be unique on this machine, or the hooks of another run would take our processes for
     # theirs. The checksum distinguishes test cases whose truncated names are equal.
     name = re.sub("[^A-Za-z0-9_]+", ".", request.node.name)
-    lease = f"{name[:40].strip('.')}.{zlib.crc32(request.node.name.encode()):08x}.{lab.tag}"
-    group = Group(lab, tmp_path, lease)
+    lease_name = f"{name[:40].strip('.')}.{zlib.crc32(request.node.name.encode()):08x}.{lab.tag}"
+    group = Group(lab, tmp_path, lease_name)
     observer = Observer(group)
     group.observer = observer
     group.sabotaged = False
@@ -121,23 +129,22 @@ def group(lab, tmp_path, request):
         request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), canary_s)))
     # A delay that also hit the canary is not the sidecar's fault.
     bound = (CROWDED_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
-    assert all(s <= bound for s in
-               stalls.values()), f"the loop stalled: {stalls} s, others here {canary_s} s, {pressure:.0%} crowded"
+    assert all(s <= bound for s in stalls.values()
+               ), f"the loop stalled: {stalls} s, others here {canary_s} s, {pressure:.0%} crowded"
 
 
 def check_events(group, node, lines):
-    """Log and history must agree. For a fault test they must contain the story from expected_events.py, in order."""
+    """The logs must agree with the history, and show the events that the test expects."""
     if not any(m.process for m in group.members):
         return
     group.lab.repair()
     assert contradictions(group) == [], "\n".join(lines)
-    if node.module.__name__ in FAULTS:
-        assert (node.name in ACCOUNTS
-                or node.originalname in ACCOUNTS), ("a fault without an account: system/expected_events.py")
-    stories = ACCOUNTS.get(node.name, ACCOUNTS.get(node.originalname, ""))
-    for story in (stories,) if isinstance(stories, str) else stories:
-        untold = first_missing(story, lines)
-        assert untold is None, f"the account does not tell {untold} at its place:\n" + "\n".join(lines)
+    sequences = expected_sequences(node)
+    if node.module.__name__ in FAULT_MODULES:
+        assert sequences, "a fault test must name its events with @expect_events"
+    for sequence in sequences or ():
+        missing = first_missing(sequence, lines)
+        assert missing is None, f"{missing} is missing or out of order:\n" + "\n".join(lines)
 
 
 @pytest.fixture
@@ -151,3 +158,28 @@ def three(group):
              lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
     wait_for("the controller", group.observer.spans, 5)  # a moment after its promote hook has ended
     return group
+
+
+@pytest.fixture
+def two_long_ttl(group):
+    """At a ttl of 20 s, a back-off of 10 s cannot be taken for a slow machine. No server is so young that a
+    free lease is watched."""
+    for index in (1, 2):
+        group.add(index, ttl="20s")
+    group.init()
+    for m in group.members:
+        wait_for("a server that was up for a ttl",
+                 lambda m=m: int(m.node.query("SHOW GLOBAL STATUS LIKE 'Uptime'")[0][1]) > 25, 40)
+    return group
+
+
+@pytest.fixture
+def tls_lab(lab):
+    """The lab; every node has a good certificate again afterwards, and speaks TLS."""
+    yield lab
+    for node in lab.nodes:
+        node.issue_certificate()
+        if not node.query("SELECT @@have_ssl = 'YES'")[0][0]:
+            node.stop()
+            node.start()
+            node.wait_synced()

@@ -10,6 +10,7 @@ import tempfile
 import time
 
 import pytest
+
 from sidecars import wait_for
 
 FOREIGN = 2000  # processes of another lease's controller: they have most of our marks

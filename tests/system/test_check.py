@@ -9,18 +9,14 @@ import time
 
 import pymysql
 import pytest
+
+from check_report import CheckReport
+from extra_servers import ExtraServer
+from member_steps import hook_script
 from sidecars import wait_for
-from test_standalone import ExtraServer
 
 OK, WARN, FAIL, UNKNOWN = range(4)
 PROVIDER = "/usr/lib/galera/libgalera_smm.so"
-
-
-def hook_script(member, text):
-    path = member.dir / "hook"
-    path.write_text("#!/bin/sh\n" + text)
-    path.chmod(0o755)
-    return str(path)
 
 
 def use_sockets(member):
@@ -28,24 +24,6 @@ def use_sockets(member):
     nodes = [member.node] + [n for n in member.group.lab.nodes if n is not member.node]
     member.endpoints = [f"unix:{n.socket}" for n in nodes]
     member.write_config()
-
-
-class CheckReport:
-    """What check answered: .code, .first (line), and the findings."""
-
-    def __init__(self, member, *args, timeout=15):
-        done = member.cli("check", "--json", *args, timeout=timeout)
-        assert done.stderr == "", done.stderr
-        answer = json.loads(done.stdout)
-        assert done.returncode == answer["exit"]
-        self.code, self.findings, self.text = done.returncode, answer["findings"], done.stdout
-
-    def has_finding(self, level, topic, text, where="", fix=""):
-        return any(f["level"] == level and f["topic"] == topic and text in f["text"] and where in f["where"]
-                   and fix in f["fix"] for f in self.findings)
-
-    def problems(self):
-        return [f for f in self.findings if f["level"] in ("WARN", "FAIL")]
 
 
 @pytest.fixture
@@ -104,10 +82,10 @@ WRONG_SETTINGS = [[
     ("REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
      "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator", "FAIL", "rights",
      "EXECUTE on hold", "init")],
-         [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times",
-           "leaves no time to retry", "evs.join_retrans_period"),
-          ("SET GLOBAL wsrep_desync = ON", "SET GLOBAL wsrep_desync = OFF", "WARN", "setting",
-           "wsrep_desync is ON", "wsrep_desync = OFF")],]
+                  [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times",
+                    "leaves no time to retry", "evs.join_retrans_period"),
+                   ("SET GLOBAL wsrep_desync = ON", "SET GLOBAL wsrep_desync = OFF", "WARN", "setting",
+                    "wsrep_desync is ON", "wsrep_desync = OFF")],]
 
 
 def test_check_reports_wrong_server_settings(healthy):
@@ -146,7 +124,7 @@ def test_check_reports_wrong_check_hook_result(healthy):
                                  (leader, "echo odd; exit 9", "odd"), (follower, "sleep 60",
                                                                        "no answer within check_budget")):
         # of the file that check reads; the sidecar has read its own
-        member.hook["check"] = hook_script(member, answer + "\n")
+        member.hook["check"] = hook_script(member, "hook", answer + "\n")
         member.write_config()
         use_sockets(member)
         report = CheckReport(member, "--hooks")
@@ -160,14 +138,15 @@ def test_check_reports_hook_config_errors(group):
     group.init()
     use_sockets(member)
     conf = member.state / "process.conf"
-    assert CheckReport(member).has_finding("OK", "config",
-                                "no mistakes") and not CheckReport(member).has_finding("FAIL", "hooks", "")
+    assert CheckReport(member).has_finding(
+        "OK", "config", "no mistakes") and not CheckReport(member).has_finding("FAIL", "hooks", "")
     conf.write_text("COMAND=/usr/sbin/cmon\n")
-    assert CheckReport(member).has_finding("FAIL", "hooks", f"{conf} does not set COMMAND, although line 1 seems to try",
-                                fix="does not start on this host")
+    assert CheckReport(member).has_finding("FAIL", "hooks",
+                                           f"{conf} does not set COMMAND, although line 1 seems to try",
+                                           fix="does not start on this host")
     conf.unlink()
     assert CheckReport(member).has_finding("FAIL", "hooks", f"{conf} cannot be read: No such file",
-                                fix="write that file")
+                                           fix="write that file")
 
 
 @pytest.mark.deep
@@ -190,8 +169,8 @@ def test_check_shows_output_of_exited_controller(group):
 def test_check_reports_hung_or_missing_sidecar(healthy):
     member = next(m for m in healthy.members if m is not healthy.leader())
     member.signal(19)  # SIGSTOP
-    wait_for("the doctor to notice", lambda: CheckReport(member).has_finding("FAIL", "sidecar", "it hangs, is stopped"),
-             10)
+    wait_for("the doctor to notice",
+             lambda: CheckReport(member).has_finding("FAIL", "sidecar", "it hangs, is stopped"), 10)
     member.signal(18)
     member.terminate()
     report = CheckReport(member)
@@ -271,7 +250,7 @@ def test_check_fails_without_quorum(healthy):
     assert report.code == FAIL
     assert all(
         report.has_finding("FAIL", "quorum", "without a quorum no member can lead", where=e,
-                     fix="bring the other nodes back") for e in member.endpoints)
+                           fix="bring the other nodes back") for e in member.endpoints)
     assert report.has_finding("OK", "times", "ttl 6s")  # what can be seen without a quorum is looked at
 
 
@@ -303,7 +282,7 @@ def test_check_reports_two_primary_components(group, lab):
     assert report.code == FAIL, report.text
     for other in member.endpoints[1:]:
         assert report.has_finding("FAIL", "cluster", f"{member.endpoints[0]} in another, of 1 ", where=other,
-                            fix="bootstrapped twice"), report.text
+                                  fix="bootstrapped twice"), report.text
     assert not report.has_finding("OK", "cluster", ""), report.text
 
 
@@ -335,7 +314,7 @@ def test_check_reports_endpoint_of_another_cluster(group, foreign_cluster):
     assert report.code == FAIL
     assert report.has_finding("FAIL", "cluster", "another cluster", where=member.endpoints[1])
     assert report.has_finding("FAIL", "schema", "there is no schema galera_lease", where=member.endpoints[1],
-                        fix="galera-lease init")
+                              fix="galera-lease init")
 
 
 def query(connection, sql):
@@ -367,7 +346,7 @@ def test_check_reports_dropped_schema_objects(group, lab):
         finally:
             group.init()
         assert report.code == FAIL and report.has_finding("FAIL", topic, text,
-                                                     fix="galera-lease init"), (drop, report.text)
+                                                          fix="galera-lease init"), (drop, report.text)
     # No sidecar runs here, so nobody leads.
     assert {f["topic"] for f in CheckReport(member).findings if f["level"] == "FAIL"} == {"members"}
 
@@ -389,7 +368,7 @@ def test_check_reports_unit_that_starts_at_boot(group):
         wanted.symlink_to(unit)
         report = CheckReport(member)
         assert report.code == FAIL and report.has_finding("FAIL", "unit", "it starts at boot",
-                                                     fix=f"systemctl disable {name}")
+                                                          fix=f"systemctl disable {name}")
     finally:
         wanted.unlink(missing_ok=True)
         unit.unlink(missing_ok=True)

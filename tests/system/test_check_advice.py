@@ -1,12 +1,11 @@
 """check names a cause and a remedy. Each test follows that remedy, and check has nothing more to say."""
 import pytest
-from certificates import Authority
-from sidecars import wait_for
-from test_check import CheckReport
-from test_http import fetch
-from test_tls import tls_lab
 
-__all__ = ["tls_lab"]
+from certificates import Authority
+from check_report import CheckReport
+from member_http import fetch
+from sidecars import wait_for
+
 pytestmark = pytest.mark.deep
 
 

@@ -3,12 +3,15 @@ import json
 import time
 
 import pytest
+
+from event_log import event_time
+from expected_events import LEADS, MISSES_DEADLINE, THEN_EXPIRES, UNDISTURBED, expect_events
 from sidecars import boottime_ns, wait_for
-from test_history import event_time
 
 TTL = 6.0
 
 
+@expect_events(UNDISTURBED)
 def test_leader_stays_when_its_node_is_killed(three, lab):
     leader = three.leader()
     leader.node.kill()
@@ -19,6 +22,7 @@ def test_leader_stays_when_its_node_is_killed(three, lab):
 
 @pytest.mark.deep
 @pytest.mark.full
+@expect_events(LEADS + "; L demoting shutdown 1")
 def test_leader_stays_when_another_node_is_killed(three, lab):
     leader = three.leader()
     next(n for n in lab.nodes if n is not leader.node).kill()
@@ -27,6 +31,7 @@ def test_leader_stays_when_another_node_is_killed(three, lab):
     assert len(three.observer.spans()) == 1
 
 
+@expect_events(LEADS + "; L demoting deadline 1" + THEN_EXPIRES)
 def test_lease_fails_over_when_leader_is_cut_off(three, lab):
     leader = three.leader()
     cut = boottime_ns()
@@ -49,10 +54,11 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
             if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"}
         return {"demoting", "stopped"} <= during_cut and events
     events = wait_for("its story", late_events, 20)
-    assert event_time(events, leader.name, "demoting") <= event_time(events, leader.name, "stopped", epoch=1) \
-        <= event_time(events, other.name, "acquired")
+    assert (event_time(events, leader.name, "demoting") <= event_time(events, leader.name, "stopped", epoch=1) \
+        <= event_time(events, other.name, "acquired"))
 
 
+@expect_events(MISSES_DEADLINE + "; * acquired * 2; * leading * *")
 def test_lease_recovers_after_cluster_restart(three, lab):
     wait_for("the watch on its controller", lambda: three.observer.watched, 5)
     for node in lab.nodes:

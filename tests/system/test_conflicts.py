@@ -4,9 +4,9 @@ import time
 
 import pymysql
 import pytest
+
+from db_faults import applier_held, create_brake
 from sidecars import wait_for
-from test_guard import applier_held
-from test_sql import held_lease  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.deep
 
@@ -102,7 +102,7 @@ def survives(lab, sql, write):
 
 
 @pytest.fixture
-def lease_name(held_lease, lab):  # noqa: F811
+def lease_name(held_lease, lab):
     node, name = lab.nodes[0], held_lease.lease
     node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (name,))
     node.query("UPDATE galera_lease.member SET role = 'ended' WHERE lease = %s AND name = 'm3'", (name,))
@@ -149,8 +149,7 @@ def test_procedure_takes_no_shared_lock(lease_name, lab, call):
 def test_replayed_procedures_record_their_change(lease_name, lab):
     """After Galera has replayed a statement, ROW_COUNT() is 0."""
     local, remote = lab.nodes[:2]
-    local.query("CREATE DATABASE IF NOT EXISTS app")
-    local.query("CREATE TABLE IF NOT EXISTS app.brake (id SERIAL PRIMARY KEY)")
+    create_brake(local)
     (alarm,), = local.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
     unrecorded = []
     for call, lock, write, proof in REPLAYED_CALLS:
@@ -199,7 +198,7 @@ def test_verb_retries_procedure_after_conflict(lease_name, lab, group):
     assert done.returncode == 0, done.stderr
 
 
-def test_allow_writer_locks_no_other_lease(held_lease, lab):  # noqa: F811
+def test_allow_writer_locks_no_other_lease(held_lease, lab):
     node, other = lab.nodes[0], "z" + held_lease.lease
     node.query("INSERT INTO galera_lease.lease (name, ttl_ms) VALUES (%s, 1000)", (other,))
     with node.connect() as caller:
@@ -209,9 +208,10 @@ def test_allow_writer_locks_no_other_lease(held_lease, lab):  # noqa: F811
 
 
 def add_requests(node, lease_name, count, asked_days, finished_days="NULL"):
-    node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
-               f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, "
-               f"UTC_TIMESTAMP() - INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}", (lease_name,))
+    node.query(
+        "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
+        f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, "
+        f"UTC_TIMESTAMP() - INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}", (lease_name,))
 
 
 def count_requests(node, lease_name):
@@ -232,7 +232,7 @@ def test_leader_prunes_old_requests(group, lab):
     assert (count_requests(node, group.lease), count_requests(node, other)) == (3, 1)
 
 
-def test_pruning_does_not_block_new_request(held_lease, lab):  # noqa: F811
+def test_pruning_does_not_block_new_request(held_lease, lab):
     node = lab.nodes[0]
     node.query("DELETE FROM galera_lease.request")
     add_requests(node, held_lease.lease, 10, 99, 99)

@@ -4,8 +4,10 @@ import os
 import signal
 
 import pytest
+
+from member_http import add_http_member, metrics
+from member_steps import hook_script
 from sidecars import wait_for
-from test_http import add_http_member, metrics
 
 LOOP = "galera_lease_crash_loop"
 
@@ -30,20 +32,17 @@ def wait_controller(group, epoch):
     def find():
         leader = group.leader()
         if leader and leader.status().get("epoch") == epoch:
-            return next(((leader, pid) for pid, start_epoch, _, _ in leader.starts() if start_epoch == epoch), None)
+            return next(((leader, pid) for pid, start_epoch, _, _ in leader.starts() if start_epoch == epoch),
+                        None)
     return wait_for(f"the controller of epoch {epoch}", find, 20)
-
-
-def script(member, name, body):
-    path = member.dir / name
-    path.write_text(f"#!/bin/sh\n{body}\n")
-    path.chmod(0o755)
-    return str(path)
 
 
 @pytest.mark.deep
 def test_loop_across_hosts_is_reported_and_clears(group):
-    members = [add_http_member(group, 1, restarts=1), add_http_member(group, 2, restarts=1), add_http_member(group, 3, priority=0)]
+    members = [
+        add_http_member(group, 1, restarts=1),
+        add_http_member(group, 2, restarts=1),
+        add_http_member(group, 3, priority=0)]
     group.init().start()
     hosts = []
     for epoch in (1, 2, 3):
@@ -75,7 +74,7 @@ def test_failed_starts_count_as_loop(group):
     for index in (1, 2, 3):
         member = add_http_member(group, index)
         # Only the start with epoch 2 finds its own status in this file.
-        member.hook["promote"] = script(
+        member.hook["promote"] = hook_script(
             member, "promote", r'printf "2 status \"7\"\033\n" >$GALERA_LEASE_RUNDIR/controller.exit; exit 1')
     group.init().start()
     wait_for("the warning", lambda: listed_loop(member), 20)
@@ -89,7 +88,7 @@ def test_failed_starts_count_as_loop(group):
 def test_immediate_exit_is_recorded_with_status(group):
     for index in (1, 2, 3):
         member = group.add(index)
-        member.command = script(member, "controller", "exit 7")
+        member.command = hook_script(member, "controller", "exit 7")
     group.init().start()
     wait_for("the warning", lambda: listed_loop(member), 20)
     assert {reason.partition(": ")[2] for _, reason in crashes(group)} == {"exit status 7"}
@@ -99,7 +98,7 @@ def test_immediate_exit_is_recorded_with_status(group):
 def test_step_down_and_follower_stop_are_not_crashes(group):
     broken = group.dir / "broken"
     first, follower = group.add(1), group.add(2, priority=0)
-    follower.hook["check"] = script(
+    follower.hook["check"] = hook_script(
         follower, "check", f'[ ! -e {broken} ] || exit 1\nexec {follower.hook["check"]} "$@"')
     group.add(3)
     group.init().start()

@@ -1,27 +1,17 @@
 """The page for people on /, and what it shows: /status.json."""
 import base64
 import hashlib
-import json
 import re
 import time
 
 import pytest
+
+from member_http import (add_http_member, fetch, read_dashboard, start_three_with_http, status_code,
+                         wait_dashboard)
 from sidecars import wait_for
-from test_http import TTL, add_http_member, status_code, start_three_with_http, fetch
 
+TTL = 6.0
 HOSTILE_HTML = "<script>alert(1)</script><img src=x onerror=\"alert('x')\">"
-
-
-def read_dashboard(member):
-    reply = fetch(member, "/status.json")
-    assert reply.status == 200 and reply.headers["Content-Type"] == "application/json"
-    return json.loads(reply.body)
-
-
-def wait_dashboard(member):
-    """Waits until the dashboard has also read the history."""
-    return wait_for("the history", lambda: (lambda s: s
-                                            if s["history_read_s"] is not None else None)(read_dashboard(member)), 5)
 
 
 def states(entries):
@@ -56,20 +46,23 @@ def test_all_members_show_the_same_state(group):
     for m in group.members:
         wait_for("the new leader", lambda m=m: (lambda s: (s["state"], s["holder"]) == ("leads", other.name))
                  (read_dashboard(m)), 5)
-        wait_for("all of them", lambda m=m: sorted(states(read_dashboard(m)["members"]).values()) == ["f", "f", "l"], 5)
+        wait_for("all of them",
+                 lambda m=m: sorted(states(read_dashboard(m)["members"]).values()) == ["f", "f", "l"], 5)
         s = wait_for(
-            "the answer", lambda m=m:
-            (lambda s: s
-             if any(e["what"] == "answered: switchover" for e in s["events"]) else None)(wait_dashboard(m)), 5)
+            "the answer", lambda m=m: (lambda s: s
+                                       if any(e["what"] == "answered: switchover"
+                                              for e in s["events"]) else None)(wait_dashboard(m)), 5)
         assert (s["lease"], s["member"], s["epoch"], s["unwell"]) == (group.lease, m.name, 2, "")
         assert s["since"] and s["hold"] is None and s["alarms"] == [] and s["redirect"]
         request_event, = (e for e in s["events"] if e["what"] == "asked: switchover")
-        assert request_event["reason"] == HOSTILE_HTML and request_event["who"] and request_event["member"] == other.name
+        assert request_event["reason"] == HOSTILE_HTML and request_event["who"] and request_event[
+            "member"] == other.name
         assert [e["at"] for e in s["events"]] == sorted((e["at"] for e in s["events"]), reverse=True)
         assert {e["member"] for e in s["events"] if e["what"] == "leading"} == {leader.name, other.name}
         assert {p["page"] for p in s["members"]} == {f"http://{p.node.address}:8008/" for p in group.members}
     assert other.cli("hold", "--for", "10m", "--reason", "new disks").returncode == 0
-    wait_for("the hold", lambda: "new disks" in (read_dashboard(third)["hold"] or {"reason": ""})["reason"], 5)
+    wait_for("the hold", lambda: "new disks" in (read_dashboard(third)["hold"] or {"reason": ""})["reason"],
+             5)
     assert other.cli("unhold").returncode == 0
     wait_for("its end", lambda: read_dashboard(third)["hold"] is None, 5)
     # Database content is untrusted, both member rows and alarms.
@@ -123,9 +116,11 @@ def test_last_known_state_is_shown_without_database(group):
         assert all(e in s["events"] for e in before["events"])
     finally:
         leader.node.heal()
-    wait_for("its return",
-             lambda: read_dashboard(leader)["state"] == "leads" and all(e["stored"] for e in read_dashboard(leader)["events"]),
-             60)
+    wait_for(
+        "its return",
+        lambda: read_dashboard(leader)["state"] == "leads" and all(e["stored"]
+                                                                   for e in read_dashboard(leader)["events"]),
+        60)
 
 
 def test_history_is_read_only_while_viewed(group):

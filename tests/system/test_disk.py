@@ -1,34 +1,16 @@
 """State folders that are full, read-only or damaged, while leading and at start."""
-import os
 import re
 import subprocess
 import time
 
 import pytest
+
+from disks import change_boot_id, fill_disk
+from expected_events import LEADS, SIDECAR_DIES, UNDISTURBED, expect_events, expect_events_by_case, stops
 from observer import spans, wait_stopped, wait_watched
 from sidecars import wait_for
 
 TTL = 6.0
-
-
-def with_checksum(text):
-    """A state file's text, with its sum."""
-    total = 0xcbf29ce484222325
-    for byte in text.encode():
-        total = (total ^ byte) * 0x100000001b3 % 2 ** 64
-    return f"{text}sum {total:016x}\n"
-
-
-@pytest.fixture
-def small_disk(group):
-    """The state folder of the first member on a file system of its own."""
-    m = group.add(1)
-    m.state.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", str(m.state)], check=True)
-    yield m
-    group.end()
-    while os.path.ismount(m.state):
-        subprocess.run(["umount", "-l", str(m.state)], check=True)
 
 
 @pytest.fixture
@@ -51,10 +33,6 @@ def frozen_log(group):
     subprocess.run(["umount", "-l", str(directory)], check=True)
 
 
-def fill_disk(directory):
-    subprocess.run(f"cat /dev/zero > {directory}/fill 2>/dev/null", shell=True, check=False)
-
-
 def make_read_only(directory):
     """Read only, as a kernel makes a file system whose disk fails."""
     subprocess.run(["mount", "--bind", str(directory), str(directory)], check=True)
@@ -67,6 +45,7 @@ def repair_disk(directory):
 
 
 @pytest.mark.parametrize("damage", [fill_disk, pytest.param(make_read_only, marks=pytest.mark.deep)])
+@expect_events(*stops("step-down"))
 def test_release_waits_for_writable_state_dir(group, small_disk, damage):
     """Renewals go on; the lease is not given back before the stored deadline can be erased."""
     group.add(2, priority=50)
@@ -92,6 +71,7 @@ def test_release_waits_for_writable_state_dir(group, small_disk, damage):
 
 
 @pytest.mark.deep
+@expect_events(LEADS + "; L hold hold 1; L demoting step-down 1; L stopped step-down 1")
 def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
     """The shorter lease must be saved first, and that save fails."""
     group.init()
@@ -109,6 +89,10 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
     repair_disk(small_disk.state)
 
 
+# Two sequences, because sidecar and guardian wait for the same disk.
+@expect_events(LEADS + "; L lost twin 1; L fenced twin *; L stopped twin *; * acquired expired 2; "
+               "* promoting expired 2",
+               "L lost twin 1; L fence ordered 1; L stopped twin *")
 def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
     """The guardian is told first. Logging comes after, and may wait for the disk."""
     leader, disk = frozen_log
@@ -125,6 +109,7 @@ def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
     wait_for("the next controller", lambda: len(spans(group)) == 2, 4 * TTL)
 
 
+@expect_events(UNDISTURBED)
 def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk):
     """Without the lock, another sidecar may be running here. So the sidecar exits and says why."""
     group.init()
@@ -142,6 +127,7 @@ def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk):
     assert group.wait_leader(15) is small_disk
 
 
+@expect_events(UNDISTURBED)
 def test_promotion_waits_for_space_in_state_dir(group, small_disk):
     group.init()
     small_disk.write_config()
@@ -157,6 +143,7 @@ def test_promotion_waits_for_space_in_state_dir(group, small_disk):
 
 
 @pytest.mark.deep
+@expect_events(UNDISTURBED)
 def test_promotion_waits_until_epoch_is_saved(group):
     """R8, with a fault that the start check does not see."""
     member = group.add(1)
@@ -174,14 +161,13 @@ def truncate(file):
     file.write_bytes(file.read_bytes()[:-3])
 
 
-def change_boot_id(file):
-    """As after a reboot: its deadline was on a clock that has begun anew."""
-    text = re.sub("boot [0-9a-f-]+", "boot 01234567-89ab-cdef-0123-456789abcdef", file.read_text())
-    file.write_text(with_checksum(text[:text.index("sum ")]))
-
-
 @pytest.mark.parametrize("damage, message", [(truncate, "damaged"), (change_boot_id, "found=other-boot")],
                          ids=["truncated", "another_boot"])
+# L releases the lease of its earlier boot after a watch of its own (R12). That watch may end first.
+@expect_events_by_case({
+    "truncated": SIDECAR_DIES + "; L stopped start *; * acquired expired 2; * promoting expired 2",
+    "another_boot": SIDECAR_DIES + "; L stopped start *; * acquired * 2; * promoting * 2",
+})
 def test_invalid_state_file_is_not_resumed(three, damage, message):
     """The sidecar does not resume from such a state file."""
     leader = three.leader()

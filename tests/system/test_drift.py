@@ -3,6 +3,7 @@ require_match it does not lead."""
 import signal
 
 import pytest
+
 from sidecars import Raw, wait_for
 
 TEXT = "# the same everywhere\nhostname = {}\njobs = 4\n"
@@ -21,7 +22,8 @@ def add_member(group, index, **options):
 
 
 def list_comment(m, subject):
-    line = next((row for row in m.cli("list", "--long").stdout.splitlines() if f" {subject.name} " in row), "")
+    line = next((row for row in m.cli("list", "--long").stdout.splitlines() if f" {subject.name} " in row),
+                "")
     return line
 
 
@@ -49,7 +51,8 @@ def test_drifted_member_is_reported_and_ranked_last(group):
              lambda: list_comment(first, second).endswith("Accepting heartbeats."), 10)
     assert second.status()["drift"] == ""
     # A fresh member makes sure of its name first, and does not compete until then.
-    wait_for("a third that competes", lambda: list_comment(first, third).endswith("Accepting heartbeats."), 10)
+    wait_for("a third that competes", lambda: list_comment(first, third).endswith("Accepting heartbeats."),
+             10)
     second.file.write_text(TEXT.format("m2").replace("4", "5"))
     expected = "Accepting heartbeats. cmon.cnf differs from the leader's."
     wait_for("the list", lambda: list_comment(third, second).endswith(expected), 10)
@@ -67,8 +70,8 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     wait_for("the list", lambda: list_comment(third, second).endswith(expected), 5)
     # A missing file is reported as missing. The drift ends when the files are equal again.
     second.file.unlink()
-    wait_for("missing", lambda: list_comment(third, second).endswith("cmon.cnf is missing; the leader has it."),
-             10)
+    wait_for("missing",
+             lambda: list_comment(third, second).endswith("cmon.cnf is missing; the leader has it."), 10)
     wait_for("its own news", lambda: "is missing" in second.status()["drift"], 10)
     second.file.write_text(TEXT.format("elsewhere"))
     wait_for("a match", lambda: list_comment(third, second).endswith("Accepting heartbeats."), 10)

@@ -3,11 +3,10 @@ others."""
 import shutil
 import time
 
-import pytest
+from db_faults import applier_held, create_brake, global_variable
+from expected_events import LEADS, UNDISTURBED, expect_events, stops
+from member_steps import hook_script
 from sidecars import wait_for
-from test_endpoints import global_variable
-from test_guard import applier_held
-from test_sidecar import hook_script
 
 TTL = 6.0
 
@@ -20,8 +19,8 @@ def wait_member_reads(member, count):
     """Waits until it has read the members that often: it writes its status each time."""
     for _ in range(count):
         before = status_mtime(member)
-        wait_for("another look at the members", lambda before=before: status_mtime(member) not in (None, before),
-                 10)
+        wait_for("another look at the members", lambda before=before: status_mtime(member) not in
+                 (None, before), 10)
 
 
 def heartbeat(node, member):
@@ -31,6 +30,7 @@ def heartbeat(node, member):
     return rows[0] if rows else (None, 0)
 
 
+@expect_events(UNDISTURBED)
 def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     """The member's row changes while the node catches up. These are its own old heartbeats, not another
     sidecar with its name."""
@@ -39,8 +39,7 @@ def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     leader.start()
     group.wait_leader(10)
     member.start()
-    lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
-    lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.brake (id INT PRIMARY KEY AUTO_INCREMENT)")
+    create_brake(lab.nodes[0])
     lagging = lab.nodes[1]
     wait_for("its heartbeat everywhere", lambda: heartbeat(lagging, member)[1] > 0, 10)
     with global_variable(lagging, "wsrep_desync", 1):
@@ -50,7 +49,8 @@ def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
                      lambda: heartbeat(member.node, member)[1] > seen + 3, 20)
             guardian = member.guardian()
             member.kill()
-            wait_for("the end of its guardian", lambda: guardian not in [pid for pid, _ in group.leftovers()], 10)
+            wait_for("the end of its guardian", lambda: guardian not in [pid for pid, _ in group.leftovers()],
+                     10)
             shutil.rmtree(member.run)  # as a reboot leaves it
             member.endpoints = [f"unix:{lagging.socket}"] + [
                 f"{n.address}:3306" for n in lab.nodes if n is not lagging]
@@ -66,6 +66,7 @@ def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
 UNREACHED = "The database node that its controller uses does not answer: "
 
 
+@expect_events(*stops("step-down"))
 def test_member_is_not_elected_without_controller_endpoint(group):
     """Otherwise the member would hold the lease for a ttl and start nothing, while another member could
     act."""
@@ -89,6 +90,7 @@ def test_member_is_not_elected_without_controller_endpoint(group):
     assert first.log_text().count("event=reach ") == 2  # once for each change
 
 
+@expect_events(UNDISTURBED)
 def test_election_waits_for_controller_endpoint(group):
     member = group.add(1)
     socket = group.dir / "own"
@@ -106,6 +108,7 @@ def test_election_waits_for_controller_endpoint(group):
     group.wait_leader(5)
 
 
+@expect_events(UNDISTURBED)
 def test_switchover_to_dead_member_is_refused(three):
     """Otherwise the leader would stop its controller for a target that cannot start one."""
     leader = three.leader()
@@ -121,19 +124,6 @@ def test_switchover_to_dead_member_is_refused(three):
     assert three.leader() is leader and len(three.observer.spans()) == 1
 
 
-@pytest.fixture
-def two_long_ttl(group):
-    """At a ttl of 20 s, a back-off of 10 s cannot be taken for a slow machine. No server is so young that a
-    free lease is watched."""
-    for index in (1, 2):
-        group.add(index, ttl="20s")
-    group.init()
-    for m in group.members:
-        wait_for("a server that was up for a ttl",
-                 lambda m=m: int(m.node.query("SHOW GLOBAL STATUS LIKE 'Uptime'")[0][1]) > 25, 40)
-    return group
-
-
 def start_both(group):
     first, second = group.members
     first.start()
@@ -145,6 +135,8 @@ def start_both(group):
     return first, second
 
 
+@expect_events(LEADS + "; L demoting step-down 1; O acquired free 2; L acquired free 3; "
+               "O acquired free 4; L acquired free 5")
 def test_two_members_hand_over_without_delay(two_long_ttl):
     """Each takes the lease at once, also the one that has just given it away."""
     start_both(two_long_ttl)
@@ -156,6 +148,8 @@ def test_two_members_hand_over_without_delay(two_long_ttl):
     assert two_long_ttl.observer.longest_gap_s() < 4  # 0.2 s where a CPU is free
 
 
+@expect_events(LEADS + "; L demoting step-down 1; O acquired free 2; O demoting promote-failed 2; "
+               "L acquired free 3")
 def test_old_leader_returns_when_successor_fails(two_long_ttl):
     """The successor takes and releases the lease between two reads of the old leader. The old leader need not
     wait any longer."""
@@ -166,4 +160,5 @@ def test_old_leader_returns_when_successor_fails(two_long_ttl):
     first, _ = start_both(two_long_ttl)
     assert first.cli("step-down").returncode == 0
     wait_for("its next controller", lambda: len(two_long_ttl.observer.spans()) == 2, 20)
-    assert [span[2] for span in two_long_ttl.observer.spans()] == [1, 3] and two_long_ttl.observer.longest_gap_s() < 7
+    assert [span[2]
+            for span in two_long_ttl.observer.spans()] == [1, 3] and two_long_ttl.observer.longest_gap_s() < 7

@@ -8,6 +8,10 @@ import time
 
 import pymysql
 import pytest
+
+from db_faults import global_variable, kill_sessions
+from expected_events import LEADS, MISSES_DEADLINE, SIDECAR_DIES, THEN_EXPIRES, UNDISTURBED, expect_events
+from member_steps import assert_exits_within
 from sidecars import boottime_ns, wait_for
 
 TTL = 6.0
@@ -55,14 +59,8 @@ def logged_error(member, endpoint):
     return f"endpoint={endpoint} error=" in member.log_text()
 
 
-def assert_exits_within(member, limit):
-    """Demote and release included; the database is not waited for."""
-    started = time.monotonic()
-    assert member.terminate() == 0
-    assert time.monotonic() - started < limit
-
-
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
+@expect_events(UNDISTURBED)
 def test_leader_switches_away_from_faulty_endpoint(proxied, group, mode):
     proxied.start()
     group.wait_leader(10)
@@ -77,6 +75,7 @@ def test_leader_switches_away_from_faulty_endpoint(proxied, group, mode):
 
 
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
+@expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_follower_takes_over_despite_faulty_endpoint(proxied, group, mode):
     leader = group.add(2).start()
     group.wait_leader(10)
@@ -93,6 +92,7 @@ def test_follower_takes_over_despite_faulty_endpoint(proxied, group, mode):
     assert_exits_within(proxied, 4)
 
 
+@expect_events(LEADS)
 def test_follower_does_not_wait_for_silent_endpoint(proxied, group):
     """It counts the ttl from its first sight of the last renewal, so each second without a read delays a
     failover."""
@@ -110,6 +110,7 @@ def test_follower_does_not_wait_for_silent_endpoint(proxied, group):
 
 
 @pytest.mark.deep
+@expect_events(LEADS)
 def test_leader_fails_back_to_first_endpoint(proxied, group):
     """Not before about three ttl have passed, and without a new epoch."""
     proxied.options["ttl"] = "5s"
@@ -127,25 +128,8 @@ def test_leader_fails_back_to_first_endpoint(proxied, group):
     assert [span[2] for span in group.observer.spans()] == [1]
 
 
-@contextlib.contextmanager
-def global_variable(node, name, bad):
-    good = node.query(f"SELECT @@{name}")[0][0]
-    node.query(f"SET GLOBAL {name} = %s", (bad,))
-    try:
-        yield
-    finally:
-        # with max_connections the last ones may not have ended yet
-        node.query_retry(f"SET GLOBAL {name} = %s", (good,))
-
-
-def kill_sessions(nodes):
-    for node in nodes:
-        for (number,) in node.query("SELECT id FROM information_schema.processlist WHERE user = 'sidecar'"):
-            with contextlib.suppress(pymysql.MySQLError):
-                node.query(f"KILL {number}")
-
-
 @pytest.mark.parametrize("name, bad, error", [("wsrep_reject_queries", "ALL", 1047), ("read_only", 1, 1290)])
+@expect_events(LEADS + "; L demoting shutdown 1")
 def test_leader_stays_when_its_node_refuses_writes(three, name, bad, error):
     leader = three.leader()
     with global_variable(leader.node, name, bad):
@@ -157,6 +141,8 @@ def test_leader_stays_when_its_node_refuses_writes(three, name, bad, error):
         assert_exits_within(leader, 4)
 
 
+@expect_events(LEADS + "; L hold hold 1; L demoting step-down 1; L stopped step-down 1; "
+               "L released step-down 1")
 def test_verbs_write_through_writable_endpoint(group):
     """The first endpoint refuses writes, or may lag without limit. If there is no other endpoint, its error
     is reported."""
@@ -194,6 +180,7 @@ def test_verbs_write_through_writable_endpoint(group):
     assert client.cli(*args, "--no-wait").returncode == 0 and newest_is_from(client.node)
 
 
+@expect_events(UNDISTURBED)
 def test_member_leads_when_first_endpoint_is_full(group, lab):
     member = group.add(1)
     member.endpoints = [f"unix:{member.node.socket}"] + [f"{n.address}:3306" for n in lab.nodes[1:]]
@@ -217,6 +204,7 @@ def test_member_leads_when_first_endpoint_is_full(group, lab):
 
 @pytest.mark.deep
 @pytest.mark.full
+@expect_events(UNDISTURBED)
 def test_leader_stays_when_its_node_is_full(group):
     """The leader's connections to its node are killed. The node accepts no new ones, even when the leader
     tries to return."""
@@ -249,6 +237,7 @@ def passwords(lab):
     set_password(lab, "secret")
 
 
+@expect_events(UNDISTURBED)
 def test_leader_stays_through_password_rotation(three, lab, passwords):
     leader = three.leader()
     (three.dir / "password").write_text("rotated\n")
@@ -262,6 +251,7 @@ def test_leader_stays_through_password_rotation(three, lab, passwords):
 
 
 @pytest.mark.deep
+@expect_events(MISSES_DEADLINE + "; L acquired free 2; L promoting free 2")
 def test_leader_stops_until_password_is_fixed(group, lab, passwords):
     member = group.add(1)
     group.init().start()
@@ -277,6 +267,7 @@ def test_leader_stops_until_password_is_fixed(group, lab, passwords):
     wait_for("a leader again", lambda: member.role() == "leader", TTL + 6)
 
 
+@expect_events("L stopped start 0")
 def test_member_follows_if_password_is_wrong_at_start(group, passwords):
     member = group.add(1)
     group.init()

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 import pytest
+
 from observer import spans, wait_stopped, wait_watched
 from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for
 
@@ -40,8 +41,8 @@ FORMS = {
     "su":
     lambda ticker, ticks, cgroup: f"exec {as_user(without_environment(ticker, ticks))}", "daemon":
     lambda ticker, ticks, cgroup: f"exec {without_environment(ticker, ticks, '--stubborn')}", "login":
-    lambda ticker, ticks, cgroup: f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(without_environment(ticker, ticks))}",
-    "all":
+    lambda ticker, ticks, cgroup:
+    f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(without_environment(ticker, ticks))}", "all":
     lambda ticker, ticks, cgroup:
     f"echo 0 >{cgroup}/cgroup.procs; {as_user(without_environment(ticker, ticks, '--stubborn'))} &",}
 
@@ -101,6 +102,8 @@ def run_failover(group, ticker, form, cgroup, end, options):
     FAULTS[end](group, leader)
     group.wait_leader(20, other_than=leader)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
+
+
     # The fixture checks that the controllers did not overlap, and that no process is left.
 
 

@@ -5,25 +5,12 @@ import subprocess
 import time
 
 import pytest
-from sidecars import ROOT, wait_for
 
-SCHEDULER_HOOK = ROOT / "hooks/event-scheduler"
+from scheduler_hook import SCHEDULER_HOOK, run_scheduler_hook
+from sidecars import wait_for
+
 RUNNING, STOPPED = 0, 3
 GRANTS = "SUPER, SET USER, PROCESS, CONNECTION ADMIN, EVENT"
-
-
-@pytest.fixture
-def event_schema(lab):
-    """A schema in which events note on which node they run."""
-    lab.repair()
-    node = lab.nodes[0]
-    node.query("CREATE DATABASE ev")
-    node.query("CREATE TABLE ev.t (id BIGINT AUTO_INCREMENT PRIMARY KEY, node VARCHAR(63), at DATETIME(3))")
-    yield lab
-    lab.repair()
-    for n in lab.nodes:
-        n.query("SET GLOBAL event_scheduler = OFF")
-    node.query("DROP DATABASE ev")
 
 
 def create_event(node, name="ev.tick", body="INSERT INTO ev.t (node, at) VALUES (@@wsrep_node_name, NOW(3))"):
@@ -38,18 +25,6 @@ def ran_on(node, last="1500000 MICROSECOND"):
 def statuses(node):
     return dict(
         node.query("SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME), STATUS FROM information_schema.EVENTS"))
-
-
-def run_scheduler_hook(node, kind, directory, budget_ms=3000, run_dir=None, **conf):
-    settings = {"SOCKET": str(node.socket)} | conf
-    (directory / "event-scheduler.conf").write_text("".join(f'{k}="{v}"\n' for k, v in settings.items()))
-    environment = {
-        "PATH": os.environ["PATH"], "LANG": "C.UTF-8", "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR":
-        str(directory), "GALERA_LEASE_BUDGET_MS": str(budget_ms)}
-    if run_dir:  # promote stores per-host state there; some tests use one folder for several hosts
-        environment["GALERA_LEASE_RUNDIR"] = str(run_dir)
-    return subprocess.run([str(SCHEDULER_HOOK)], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, timeout=20)
 
 
 def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
@@ -103,7 +78,8 @@ def test_stop_ends_running_events(event_schema, tmp_path, kind, least, most):
              lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
              5)
     node.query("SET GLOBAL event_scheduler = OFF")  # as a person would
-    assert run_scheduler_hook(node, "check", tmp_path).returncode == RUNNING  # not stopped while an event is running
+    assert run_scheduler_hook(node, "check",
+                              tmp_path).returncode == RUNNING  # not stopped while an event is running
     start = time.monotonic()
     done = run_scheduler_hook(node, kind, tmp_path)
     took = time.monotonic() - start
@@ -148,7 +124,8 @@ def test_only_dead_server_counts_as_stopped(event_schema, tmp_path):
     assert run_scheduler_hook(node, "demote", tmp_path).returncode == 0
     refused = run_scheduler_hook(node, "promote", tmp_path)
     assert refused.returncode == 1 and "2002" in refused.stdout
-    assert run_scheduler_hook(event_schema.nodes[0], "check", tmp_path, DEFAULTS_FILE="/nowhere").returncode == 1
+    assert run_scheduler_hook(event_schema.nodes[0], "check", tmp_path,
+                              DEFAULTS_FILE="/nowhere").returncode == 1
 
 
 def test_events_are_stopped_despite_broken_config(event_schema, tmp_path):

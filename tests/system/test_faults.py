@@ -8,14 +8,17 @@ import sys
 import time
 
 import pytest
+
+from db_faults import applier_held, create_brake
+from expected_events import LEADS, MISSES_DEADLINE, SIDECAR_DIES, UNDISTURBED, expect_events
+from member_steps import assert_exits_within
 from observer import spans, wait_stopped, wait_watched
 from sidecars import BUILD, LIBEXEC, boottime_ns, wait_for
-from test_endpoints import assert_exits_within
-from test_guard import applier_held
 
 TTL = 6.0
 
 
+@expect_events(MISSES_DEADLINE + "; * acquired * 2; * promoting * 2")
 def test_controller_stops_without_quorum(three, lab):
     """All nodes are isolated: they answer, but cannot commit. The leader stops in time. Later a member leads
     again without help."""
@@ -30,6 +33,7 @@ def test_controller_stops_without_quorum(three, lab):
     wait_for("the next controller", lambda: len(spans(three)) == 2, 10)
 
 
+@expect_events(UNDISTURBED)
 def test_leader_stays_when_commit_outcome_is_unknown(three, lab):
     """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The
     nonce resolves them."""
@@ -60,14 +64,14 @@ def disable_pulses(group):
     return leader
 
 
+@expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
 def test_controller_stops_in_long_flow_control(three, lab):
     """Flow control stops every write of the cluster, on every endpoint: a clean step-down, and back
     afterwards."""
     leader = disable_pulses(three)
     wait_watched(three)
     other = next(n for n in lab.nodes if n is not leader.node)
-    lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
-    lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.brake (id INT PRIMARY KEY AUTO_INCREMENT)")
+    create_brake(lab.nodes[0])
     with applier_held(lab, other.index):
         # A few dozen write sets fill the queue; from then on nobody commits.
         filler = subprocess.Popen([
@@ -103,6 +107,7 @@ def long_ddl(node, seconds):
 
 @pytest.mark.deep
 @pytest.mark.full
+@expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
 def test_controller_stops_in_long_ddl(three, lab):
     """The controller stops in time, no controllers overlap, and a member leads again without help."""
     leader = disable_pulses(three)
@@ -117,6 +122,7 @@ def test_controller_stops_in_long_ddl(three, lab):
 
 
 @pytest.mark.deep
+@expect_events(UNDISTURBED)
 def test_sidecar_waits_for_quorum_at_start(group, lab):
     """Without a quorum the sidecar waits, reports that, and exits at once on request. It leads when the
     quorum returns."""
@@ -168,6 +174,9 @@ def wrap_guardian(environment, member):
 
 @pytest.mark.deep
 @pytest.mark.full
+# Two sequences, because the clocks of the logs disagree.
+@expect_events(SIDECAR_DIES,
+               "O acquired expired 2; O promoting expired 2")
 def test_wall_clock_jump_does_not_affect_lease(group):
     """The wall clock of every sidecar and guardian jumps, as after a wrong NTP server; the clocks of leases
     do not. At last no two hosts agree on the time, and the leader dies."""

@@ -5,6 +5,7 @@ import signal
 import subprocess
 
 import pytest
+
 from lab import sh
 from sidecars import ROOT, wait_for
 
@@ -173,13 +174,13 @@ def test_leading_zero_is_refused(net):
 
 
 @pytest.mark.parametrize("address, interface, text", [("", "eth0", "not an IPv4 address"),
-                                                       ("fd00::1", "eth0", "not an IPv4 address"),
-                                                       ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
-                                                       ("10.9.8", "eth0", "not an IPv4 address"),
-                                                       ("10.9.8.100", "", "not a valid interface"),
-                                                       ("10.9.8.100", "-all", "not a valid interface"),
-                                                       ("10.9.8.300", "eth0", "10.9.8.300"),
-                                                       ("10.9.8.100", "eth7", "cannot be added to eth7")])
+                                                      ("fd00::1", "eth0", "not an IPv4 address"),
+                                                      ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
+                                                      ("10.9.8", "eth0", "not an IPv4 address"),
+                                                      ("10.9.8.100", "", "not a valid interface"),
+                                                      ("10.9.8.100", "-all", "not a valid interface"),
+                                                      ("10.9.8.300", "eth0", "10.9.8.300"),
+                                                      ("10.9.8.100", "eth7", "cannot be added to eth7")])
 def test_invalid_config_adds_no_address(net, address, interface, text):
     net.a.configure(address, interface)
     done = net.a.hook("promote")

@@ -1,10 +1,9 @@
 """A large statement on a protected table skips most guards. Its receipt must never outlive the guard."""
 import pytest
-import test_guard
-from sidecars import wait_for
-from test_guard import DEADLOCK, NO_PARENT, SIGNAL, Session, applier_held, assert_blocked
 
-lease, protected = test_guard.lease, test_guard.protected
+from db_faults import applier_held
+from sidecars import wait_for
+from sql_session import DEADLOCK, NO_PARENT, SIGNAL, Session, assert_blocked
 
 DUPLICATE = 1062
 FREEZE = "SET timestamp = 1700000000.5"  # all statements now look like one

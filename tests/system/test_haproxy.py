@@ -6,6 +6,7 @@ import threading
 import time
 
 import pytest
+
 from lab import Node, sh
 from sidecars import ROOT, boottime_ns, wait_for
 from webclient import connect_from, read_reply
@@ -91,7 +92,8 @@ def adapt_sample(sample, client_host, members):
     text = sample.read_text().replace(f"127.0.0.1:{FRONT_PORT}", f"{client_host.address}:{FRONT_PORT}")
     for m in members:
         text = text.replace(f"10.0.0.{m.node.index}:", f"{m.node.address}:")
-    assert text.count(client_host.address) == 1 and all(text.count(m.node.address + ":") == 1 for m in members)
+    assert text.count(client_host.address) == 1 and all(
+        text.count(m.node.address + ":") == 1 for m in members)
     return text
 
 

@@ -2,9 +2,10 @@
 import time
 
 import pytest
-from webhook_sink import WebhookSink
+
+from member_http import HTTP_PORT, metrics
 from sidecars import wait_for
-from test_http import HTTP_PORT, metrics
+from webhook_sink import WebhookSink
 
 
 @pytest.fixture
@@ -36,8 +37,8 @@ def epochs(m):
 
 
 @pytest.mark.parametrize("answer, reason", [("500 all is well", "it answered 500"),
-                                         ("200 all is lost", "without the expected text"),
-                                         ("hang", "timed out")])
+                                            ("200 all is lost", "without the expected text"),
+                                            ("hang", "timed out")])
 def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
     first, second = pair.members
     first.start()

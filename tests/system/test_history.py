@@ -5,6 +5,10 @@ import signal
 import time
 
 import pytest
+
+from event_log import event_time
+from expected_events import (FINDS_TWIN, LEADS, MISSES_DEADLINE, THEN_HANDS_OVER, UNDISTURBED, expect_events,
+                             stops)
 from observer import wait_watched
 from sidecars import wait_for
 
@@ -32,11 +36,6 @@ def assert_in_order(events, *sequence):
                             for e in events))
 
 
-def event_time(events, member, what, **extra):
-    """The event's time by the member's clock, as sortable text."""
-    return next(e["at"] for e in events if e.items() >= ({"member": member, "what": what} | extra).items())
-
-
 def edit(group, sql):
     return group.lab.nodes[0].query("UPDATE galera_lease.lease SET " + sql + " WHERE name = %s",
                                     (group.lease,))
@@ -48,6 +47,7 @@ def alarms(group):
             group.lease,))]
 
 
+@expect_events(UNDISTURBED)
 def test_history_is_pruned_after_history_days(group):
     """The leader deletes older events, but keeps unacknowledged alarms."""
     member = group.add(1, history_days=7)
@@ -69,6 +69,7 @@ def test_history_is_pruned_after_history_days(group):
     assert {"young", "old alarm", "acquired"} <= remaining()
 
 
+@expect_events(*stops("step-down"))
 def test_history_records_step_down(three):
     leader = three.leader()
     assert leader.cli("step-down", "--reason", "new disk").returncode == 0
@@ -77,21 +78,26 @@ def test_history_records_step_down(three):
     wait_for("the last events", lambda: last <= {(e["member"], e["what"]) for e in history(leader)}, 5)
     events = history(leader)
     assert_in_order(events, (leader.name, "acquired", "free"), (leader.name, "promoting", "free"),
-         (leader.name, "leading", "free"), ("", "asked: step_down", "new disk"),
-         (leader.name, "demoting", "step-down, asked by sidecar@"),
-         (leader.name, "stopped", "step-down, asked by"), (leader.name, "released", "step-down"))
+                    (leader.name, "leading", "free"), ("", "asked: step_down", "new disk"),
+                    (leader.name, "demoting", "step-down, asked by sidecar@"),
+                    (leader.name, "stopped", "step-down, asked by"), (leader.name, "released", "step-down"))
     assert_in_order(events, (leader.name, "stopped", "step-down, asked by"),
-         (leader.name, "answered: step_down", "done: the controller is stopped"))
+                    (leader.name, "answered: step_down", "done: the controller is stopped"))
     # A fast successor takes the lease before the old leader's release is confirmed.
     assert_in_order(events, (leader.name, "leading", "free"), (other.name, "acquired", "free"),
-         (other.name, "leading", "free"))
-    assert event_time(events, leader.name, "stopped", epoch=1) <= event_time(events, other.name, "acquired", epoch=2)
+                    (other.name, "leading", "free"))
+    assert event_time(events, leader.name, "stopped", epoch=1) <= event_time(events, other.name, "acquired",
+                                                                             epoch=2)
     assert [e["epoch"] for e in events if e["what"] == "leading"] == [1, 2]
     table = leader.cli("history", "--since", "1h").stdout
     assert table.startswith("AT") and "new disk" in table
     assert leader.cli("history", "--since", "soon").returncode == 2
 
 
+@expect_events(*stops("step-down",
+                      then=THEN_HANDS_OVER + "; O lost regression 2; O regression regression 2; "
+                      "O fenced regression *; O stopped regression *; * acquired expired 3; "
+                      "* promoting expired 3"))
 def test_lowered_epoch_raises_lasting_alarm(three):
     """An epoch lowered by hand, as after a restore of an old copy."""
     leader = three.leader()
@@ -121,6 +127,8 @@ def test_lowered_epoch_raises_lasting_alarm(three):
     assert again.returncode == 1 and "there is no open alarm" in again.stdout
 
 
+@expect_events(LEADS + "; L no-row row-missing 1; L lost row-missing 1; L fenced row-missing *; "
+               "L fence ordered 1; L stopped row-missing *; * acquired free 2; * promoting free 2")
 def test_controller_stops_when_row_is_deleted(three):
     leader = three.leader()
     wait_watched(three)
@@ -135,6 +143,7 @@ def test_controller_stops_when_row_is_deleted(three):
     assert three.observer.spans()[-1][2] > 1  # above every remembered epoch
 
 
+@expect_events(UNDISTURBED)
 def test_edited_ttl_is_overwritten(three):
     leader = three.leader()
     edit(three, "ttl_ms = 3600000")
@@ -144,6 +153,7 @@ def test_edited_ttl_is_overwritten(three):
     assert three.leader() is leader and len(three.observer.spans()) == 1
 
 
+@expect_events(FINDS_TWIN + "; * acquired expired 2; * promoting expired 2")
 def test_edited_counter_counts_as_twin(three):
     wait_watched(three)
     edit(three, "counter = counter + 1000")
@@ -152,6 +162,7 @@ def test_edited_counter_counts_as_twin(three):
     wait_for("the alarm", lambda: "lost" in alarms(three), 5)
 
 
+@expect_events(LEADS + "; L hold hold 1" + THEN_HANDS_OVER)
 def test_release_frees_lease_of_dead_host(three):
     """The leader's host dies during a long hold. Only an operator can confirm the stop."""
     leader = three.leader()
@@ -176,6 +187,7 @@ def test_release_frees_lease_of_dead_host(three):
 
 
 @pytest.mark.parametrize("last_role", ["leader", "follower", "demoting"])
+@expect_events(UNDISTURBED)
 def test_release_refuses_leader_without_heartbeat(group, last_role):
     """The member table shows the leader as gone, or in its earlier role. The lease row shows that it is
     alive."""
@@ -203,6 +215,7 @@ def test_release_refuses_leader_without_heartbeat(group, last_role):
     assert leader.role() == "leader" and len(group.observer.spans()) == 1
 
 
+@expect_events(MISSES_DEADLINE)
 def test_history_is_flushed_at_exit_after_outage(group):
     """No node takes writes until the leader has stopped. Then writes work again, and the sidecar is told to
     exit at once. At that moment its unsent events are waiting for a retry."""
@@ -227,5 +240,6 @@ def test_history_is_flushed_at_exit_after_outage(group):
     started = time.monotonic()
     assert leader.terminate() == 0
     assert time.monotonic() - started < 2 + 2  # 2 s extra for a busy machine
-    assert_in_order(history(leader), (leader.name, "demoting", "deadline"), (leader.name, "stopped", "deadline"))
+    assert_in_order(history(leader), (leader.name, "demoting", "deadline"),
+                    (leader.name, "stopped", "deadline"))
     assert "event=history " not in leader.log_text()

@@ -9,7 +9,11 @@ import signal
 import time
 
 import pytest
-from test_disk import change_boot_id
+
+from db_faults import update_trigger
+from disks import change_boot_id
+from expected_events import LEADS, THEN_RESUMES, expect_events
+from lease_row import send_request, wait_outcome
 from sidecars import Sidecar, wait_for
 
 TTL = 6.0
@@ -23,6 +27,7 @@ def row(group, node=None):
 
 @pytest.mark.deep
 @pytest.mark.full
+@expect_events(LEADS + "; L hold hold 1; L unhold hold 1")
 def test_hold_survives_cluster_outage(three):
     """Three times the ttl without any database: the controller is not even restarted."""
     leader = three.leader()
@@ -51,6 +56,7 @@ def test_hold_survives_cluster_outage(three):
     assert refused.returncode == 1 and "there is no hold to end" in refused.stdout
 
 
+@expect_events(LEADS + "; L hold hold 1; L fence sidecar-died 1; L hold hold 1" + THEN_RESUMES)
 def test_hold_survives_sidecar_restart(three):
     leader = three.leader()
     assert leader.cli("hold", "--for", "60s", "--reason", "new sidecar").returncode == 0
@@ -73,6 +79,7 @@ def pair(group):
 
 @pytest.mark.deep
 @pytest.mark.full
+@expect_events(LEADS + "; L hold hold 1; L demoting shutdown 1; L stopped shutdown 1" + THEN_RESUMES)
 def test_hold_resumes_after_shutdown_without_database(pair):
     """As in a reboot of the leader's host: the sidecar exits after one ttl. Its next start resumes the lease
     without waiting for the hold to end."""
@@ -101,6 +108,7 @@ def reset_host(member):
     change_boot_id(member.state / "state")
 
 
+@expect_events(LEADS + "; L hold hold 1; * released start *; * acquired free 2; * promoting free 2")
 def test_lease_is_released_after_host_reset_in_hold(pair):
     """Other hosts cannot know that the controller is dead, and would wait ten minutes. The reset host knows,
     and releases the lease."""
@@ -113,6 +121,7 @@ def test_lease_is_released_after_host_reset_in_hold(pair):
     assert row(pair)[2:4] == (TTL * 1000, 0)
 
 
+@expect_events(LEADS + "; L hold hold 1")
 def test_cloned_disk_does_not_release_held_lease(pair):
     """The original is cut off and keeps leading, as the hold allows. The copy has the same name and state
     file, and sees no renewals. It must not release the lease."""
@@ -137,60 +146,39 @@ def test_cloned_disk_does_not_release_held_lease(pair):
         leader.node.heal()
 
 
-def send_request(group, call, *args):
-    """Sends a request through SQL. Returns its id."""
-    group.lab.nodes[0].query(f"CALL galera_lease.{call}", (group.lease, *args))
-    return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s",
-                                    (group.lease,))[0][0]
-
-
-def wait_outcome(group, request):
-    return wait_for(f"the outcome of request {request}", lambda: group.lab.nodes[0].query(
-        "SELECT outcome FROM galera_lease.request WHERE id = %s", (request,))[0][0], 15)
-
-
 def assert_steps_down(group, leader):
     """A leader with an open request accepts no other request."""
     assert wait_outcome(group, send_request(group, "step_down(%s, %s)", "still heard?")).startswith("done: ")
     group.wait_leader(15, other_than=leader)
 
 
-@contextlib.contextmanager
-def update_trigger(group, table, condition, action):
-    """Adds a trigger that runs before each change of a matching row of this lease, on every node."""
-    group.lab.nodes[0].query(
-        f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} FOR EACH ROW "
-        f"IF {condition} THEN {action}; END IF")
-    try:
-        yield
-    finally:
-        group.lab.nodes[0].query("DROP TRIGGER galera_lease.trouble")
-
-
+@expect_events(LEADS)
 def test_unconfirmed_hold_is_refused(pair):
     """No write with the hold succeeds, and the core does not report the hold's end. The next request must
     still be handled."""
     leader = pair.leader()
     with update_trigger(pair, "lease", f"NEW.name = '{pair.lease}' AND NEW.hold_until IS NOT NULL",
-                 "SIGNAL SQLSTATE '45000'"):
+                        "SIGNAL SQLSTATE '45000'"):
         request = send_request(pair, "hold(%s, %s, %s)", "1", "short")
         assert wait_outcome(pair, request) == "refused: the hold was over before the database confirmed it"
     assert leader.role() == "leader"
     assert_steps_down(pair, leader)
 
 
+@expect_events(LEADS)
 def test_request_gets_outcome_after_claim_timeout(pair):
     """The claim is applied after the sidecar gave up on it. The request is not executed, but still gets an
     outcome."""
     leader = pair.leader()
     with update_trigger(pair, "request", f"NEW.lease = '{pair.lease}' AND OLD.claimed_by = ''",
-                 f"DO SLEEP({0.75 * TTL})"):
+                        f"DO SLEEP({0.75 * TTL})"):
         request = send_request(pair, "hold(%s, %s, %s)", "600", "long")
         assert wait_outcome(pair, request).startswith("refused: the database did not say in time")
     assert row(pair)[3] == 0 and leader.role() == "leader"
     assert_steps_down(pair, leader)
 
 
+@expect_events(LEADS + "; * double double *; L released shutdown 1")
 def test_newcomer_with_duplicate_name_exits(three):
     follower = next(m for m in three.members if m is not three.leader())
     other_node = next(n for n in three.lab.nodes if n is not follower.node)

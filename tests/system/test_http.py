@@ -9,56 +9,19 @@ import subprocess
 import time
 
 import pytest
+
 from freezer import freeze, frozen
+from member_http import HTTP_PORT, add_http_member, fetch, metrics, start_three_with_http, status_code
+from member_steps import hook_script, reload
 from sidecars import BUILD, boottime_ns, wait_for
-from test_reload import reload
-from test_sidecar import hook_script
-from webclient import http_request, connect_from, read_reply
+from webclient import connect_from, http_request, read_reply
 
 TTL = 6.0
-HTTP_PORT = 8008
 PATHS = ("/leader", "/follower", "/health", "/redirect")
-
-
-def add_http_member(group, index, **options):
-    member = group.add(index, controller_port=9500 + index, **options)
-    member.options.setdefault("http_listen", f"{member.node.address}:{HTTP_PORT}")
-    return member
-
-
-def fetch(member, path, **options):
-    return http_request(member.node, (member.node.address, HTTP_PORT), path, **options)
-
-
-def status_code(member, path):
-    try:
-        return fetch(member, path).status
-    except OSError:
-        return 0
 
 
 def status_codes(member):
     return {path: status_code(member, path) for path in PATHS}
-
-
-def metrics(member):
-    """name{labels without the lease's} -> value"""
-    found = {}
-    for line in fetch(member, "/metrics").body.splitlines():
-        if not line.startswith("#"):
-            name, value = line.rsplit(" ", 1)
-            found[re.sub(r'\{lease="[^"]*",?', "{", name).replace("{}", "")] = float(value)
-    return found
-
-
-def start_three_with_http(group):
-    for index in (1, 2, 3):
-        add_http_member(group, index)
-    group.init().start()
-    group.wait_leader(10)
-    wait_for("two followers",
-             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
-    return group
 
 
 def test_status_codes_match_each_role(group):
@@ -256,7 +219,7 @@ def test_busy_port_does_not_affect_lease(group):
     blocker = subprocess.Popen([
         *m.node.inside(), "python3", "-c", "import socket, time\n"
         f"s = socket.create_server(('127.0.0.1', {HTTP_PORT}))\nprint('ready', flush=True)\ntime.sleep(600)"],
-                                stdout=subprocess.PIPE)
+                               stdout=subprocess.PIPE)
     blocker.stdout.readline()
     try:
         group.init().start()
@@ -268,7 +231,8 @@ def test_busy_port_does_not_affect_lease(group):
         blocker.wait()
         blocker.stdout.close()
     wait_for("the next try",
-             lambda: f"event=http lease={group.lease} listen=127.0.0.1:{HTTP_PORT} tls=no" in m.log_text(), 10)
+             lambda: f"event=http lease={group.lease} listen=127.0.0.1:{HTTP_PORT} tls=no" in m.log_text(),
+             10)
     assert http_request(m.node, ("127.0.0.1", HTTP_PORT), "/leader").status == 200
 
 
@@ -290,8 +254,8 @@ def test_reports_follow_a_switchover(group):
     wait_for("the holder", lambda: json.loads(fetch(other, "/status").body)["holder"] == leader.name, 5)
     assert 0 < json.loads(fetch(leader, "/status").body)["time_left_ms"] < TTL * 1000
     # What Prometheus' own tool finds.
-    checked = subprocess.run(["promtool", "check", "metrics"], input=fetch(leader, "/metrics").body, text=True,
-                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    checked = subprocess.run(["promtool", "check", "metrics"], input=fetch(leader, "/metrics").body,
+                             text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert checked.returncode == 0 and checked.stdout == "", checked.stdout
     before = wait_for(
         "a renewal", lambda: (lambda f: f if f["galera_lease_renewal_duration_seconds_count"] > 0 else None)

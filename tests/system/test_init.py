@@ -1,14 +1,13 @@
 """Many runs of init at once, as from a configuration manager. All succeed, and the cluster's other writes
 continue."""
-import contextlib
 import os
 import signal
 import subprocess
-import threading
 import time
 
-import pymysql
 import pytest
+
+from db_faults import DDL_COUNT, LatencyProbe
 from sidecars import BINARY, wait_for
 
 HOSTS = 10
@@ -16,35 +15,6 @@ ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))  # of each kind
 # seconds that an ordinary INSERT may be held: a deadlock never ends, and one DDL on a busy disk can take a
 # second
 BLOCKED_MAX_S = 4.0
-DDL_COUNT = "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(
-    ", ".join(f"'Com_{word}'" for word in ("create_db", "create_table", "create_user", "create_role",
-                                           "create_view", "create_function", "create_procedure",
-                                           "create_trigger", "alter_user", "grant", "grant_role")))
-
-
-class LatencyProbe(threading.Thread):
-    """Inserts rows through one node, one after the other, and keeps what the slowest took."""
-
-    def __init__(self, node):
-        super().__init__(daemon=True)
-        self.node, self.longest, self.rows, self.ended = node, 0.0, 0, threading.Event()
-        self.started = None
-        self.start()
-
-    def run(self):
-        with self.node.connect() as connection, connection.cursor() as cursor:
-            while not self.ended.is_set():
-                self.started = time.monotonic()
-                with contextlib.suppress(pymysql.err.OperationalError):  # a conflict; it was answered
-                    cursor.execute("INSERT INTO app.written VALUES ()")
-                self.longest = max(self.longest, time.monotonic() - self.started)
-                self.rows += 1
-                time.sleep(0.002)
-
-    def end(self):
-        self.ended.set()
-        self.join(5)
-        return max(self.longest, time.monotonic() - self.started if self.is_alive() else 0)
 
 
 @pytest.fixture
@@ -104,7 +74,8 @@ def test_concurrent_inits_all_succeed(hosts, group, lab):
                 assert node.causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((1,),)
         took, blocked_s = (max(values) for values in zip(*seen))
         print(
-            f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, a write was held for {blocked_s:.3f} s at "
+            f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, a write was held for {blocked_s:.3f} "
+            "s at "
             "most: "
             f"{' '.join(f'{h:.3f}' for _, h in seen)}")
         assert blocked_s < BLOCKED_MAX_S, seen

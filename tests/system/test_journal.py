@@ -54,9 +54,9 @@ def test_guardian_entries_have_priority_and_lease(group, tmp_path):
     received = entries(journal)
     member.kill()
     wait_for("the controller's end", lambda: not group.observer.watched, 5)
-    wait_for("the guardian's words",
-             lambda: received.extend(entries(journal)) or [e for e in received if e["GALERA_LEASE_EVENT"] == "fence"],
-             5)
+    wait_for(
+        "the guardian's words", lambda: received.extend(entries(journal)) or [
+            e for e in received if e["GALERA_LEASE_EVENT"] == "fence"], 5)
     by_event = {e["GALERA_LEASE_EVENT"]: e for e in received}
     assert by_event["acquired"]["PRIORITY"] == "6" and by_event["fence"]["PRIORITY"] == "4"
     assert "reason=sidecar-died" in by_event["fence"]["MESSAGE"]

@@ -1,10 +1,9 @@
 """A lease with years of history. Everyday queries must read only the rows that they show."""
 import time
 
+from extra_servers import run_ok
+from member_http import HTTP_PORT, wait_dashboard
 from sidecars import wait_for
-from test_dashboard import wait_dashboard
-from test_http import HTTP_PORT
-from test_server_options import start_cluster, run_ok, initialized_cluster  # noqa: F401: fixtures
 
 EVENTS, REQUESTS = 100_000, 20_000
 FEW = 10_000  # rows; a look that goes through the whole history reads ten times as many
@@ -32,7 +31,7 @@ def reads(server):
     return sum(int(value) for _, value in server.query("SHOW GLOBAL STATUS LIKE 'Handler_read%'"))
 
 
-def test_queries_read_few_rows_of_long_history(initialized_cluster, group):  # noqa: F811 (the fixture)
+def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     server, member = initialized_cluster
     fill_history(server, group.lease)
     member.options["http_listen"] = f"{member.node.address}:{HTTP_PORT}"
@@ -56,9 +55,9 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):  # n
         "UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'of somebody else' AND number = 100")
     cost = {}
     for name, action in (("page", lambda: wait_dashboard(member)["alarms"]),
-                        ("ack", lambda: "1 alarm(s)" in run_ok(member, "alarm ack", "--reason", "seen")),
-                        ("switchover",
-                         lambda: "leads now" in run_ok(member, "switchover", "--to", other.name))):
+                         ("ack", lambda: "1 alarm(s)" in run_ok(member, "alarm ack", "--reason", "seen")),
+                         ("switchover",
+                          lambda: "leads now" in run_ok(member, "switchover", "--to", other.name))):
         before = reads(server)
         assert action(), name
         cost[name] = reads(server) - before
@@ -72,7 +71,7 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):  # n
     assert run_ok(member, "list").count("gone-") == 300
 
 
-def test_old_history_is_pruned_in_batches(initialized_cluster, group):  # noqa: F811 (the fixture)
+def test_old_history_is_pruned_in_batches(initialized_cluster, group):
     """Old history is deleted in several small batches."""
     server, member = initialized_cluster
     server.query(

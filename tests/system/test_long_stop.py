@@ -48,8 +48,8 @@ def test_planned_stop_waits_for_slow_controller(group):
     wait_watched(group)
     started = boottime_ns()
     code, output = run_on_terminal(BINARY, "switchover", "--config", leader.config, "--to", target.name)
-    assert (code == 0
-            and f"{leader.name}: done: the controller is stopped and the lease is given back" in output), output
+    assert (code == 0 and f"{leader.name}: done: the controller is stopped and the lease is given back"
+            in output), output
     shown = re.findall(r"\rstopping the controller on (\w+): (\d+) s of at most (\d+) s", output)
     assert {(name, most) for name, _, most in shown} == {
         (leader.name, "30")} and int(shown[-1][1]) >= STOP_S - 2, output

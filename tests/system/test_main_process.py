@@ -4,6 +4,7 @@ import signal
 import time
 
 import pytest
+
 from observer import spans, wait_watched
 from sidecars import TICKER, boottime_ns, wait_for
 
@@ -46,7 +47,8 @@ def test_death_is_seen_despite_children(group, start, number, text):
 
 @pytest.mark.deep
 def test_several_daemons_have_no_main_process(group):
-    member = start_member(group, "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids")
+    member = start_member(group,
+                          "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids")
     wait_running(group)
     wait_for("no main process", lambda: " promote 0 0 " in (member.run / "process.record").read_text(), 5)
     for pid in (member.dir / "pids").read_text().split():

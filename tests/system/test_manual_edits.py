@@ -3,13 +3,17 @@ import re
 import time
 
 import pytest
+
+from db_faults import kill_sessions
+from expected_events import (LEADS, MISSES_DEADLINE, SIDECAR_DIES, THEN_EXPIRES, THEN_HANDS_OVER, UNDISTURBED,
+                             expect_events, expect_events_by_case)
 from observer import spans, wait_stopped, wait_watched
 from sidecars import boottime_ns, wait_for
-from test_endpoints import kill_sessions
 
 TTL = 6.0
 
 
+@expect_events(MISSES_DEADLINE + "; * acquired free 2; * promoting free 2")
 def test_controller_stops_when_schema_is_dropped(three, lab):
     leader = three.leader()
     wait_watched(three)
@@ -35,6 +39,7 @@ def set_schema_version(lab):
     set_version(1)
 
 
+@expect_events(UNDISTURBED)
 def test_sidecar_exits_on_unknown_schema_version(group, set_schema_version):
     """Waiting cannot fix this, so the sidecar prints one line and exits with the code for a bad
     configuration."""
@@ -54,6 +59,7 @@ def test_sidecar_exits_on_unknown_schema_version(group, set_schema_version):
 
 @pytest.mark.deep
 @pytest.mark.full
+@expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
 def test_controller_stops_on_unknown_schema_version(group, lab, set_schema_version):
     """Open connections keep working. Running sidecars refuse to use new connections, but do not exit."""
     for index in (1, 2):
@@ -105,6 +111,14 @@ EDITS = {  # the edit made while no member leads, the follower's message, and th
 @pytest.mark.deep
 @pytest.mark.full
 @pytest.mark.parametrize("what", EDITS)
+@expect_events_by_case({
+    "row_deleted": SIDECAR_DIES + "; O regression regression *; O acquired free 2; O promoting free 2",
+    "row_edited": SIDECAR_DIES + THEN_EXPIRES,
+    "schema_dropped": SIDECAR_DIES + "; O acquired free 2; O promoting free 2",
+    "epoch_lowered":
+        SIDECAR_DIES + "; O regression regression *; O acquired expired 2; O promoting expired 2",
+    "ttl_absurd": SIDECAR_DIES + THEN_HANDS_OVER,
+})
 def test_follower_takes_over_after_manual_edit(group, lab, what):
     statements, message, repair = EDITS[what]
     for index in (1, 2):

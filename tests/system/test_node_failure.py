@@ -4,6 +4,8 @@ import contextlib
 import time
 
 import pytest
+
+from db_faults import create_brake
 from lab import DEFAULT_TIMEOUTS
 from sidecars import wait_for
 
@@ -30,8 +32,7 @@ def test_leader_stays_when_another_node_dies(group, lab, ttl, timeouts, min_stal
         group.add(index, ttl=ttl, check_interval="5s").derived_times = True
     group.init().start()
     leader = group.wait_leader(20)
-    lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
-    lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.brake (id INT PRIMARY KEY AUTO_INCREMENT)")
+    create_brake(lab.nodes[0])
     spare, third = [n for n in lab.nodes if n is not leader.node]
     with lab.galera_timeouts(timeouts) if timeouts else contextlib.nullcontext():
         time.sleep(2)

@@ -4,13 +4,8 @@ import signal
 import subprocess
 import time
 
+from member_steps import write_script
 from sidecars import wait_for
-
-
-def script(path, text):
-    path.write_text("#!/bin/sh\n" + text)
-    path.chmod(0o755)
-    return str(path)
 
 
 def receiver(member, name="notify"):
@@ -26,7 +21,7 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     log = group.dir / "heard"
     for i in (1, 2):
         m = group.add(i)
-        m.options["notify"] = script(
+        m.options["notify"] = write_script(
             m.dir / "notify", f'echo "$GALERA_LEASE_MEMBER|$GALERA_LEASE_EVENT|$GALERA_LEASE_FROM|'
             f'$GALERA_LEASE_ROLE|$GALERA_LEASE_REASON|$GALERA_LEASE_EPOCH|$GALERA_LEASE_ALARM" >>{log}\n')
     group.init().start()
@@ -46,15 +41,16 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     # The notices of the shutdown are delivered too.
     leader.terminate()
     wait_for(
-        "its end",
-        lambda: any(h[0] == leader.name and h[3] == "follower" and h[4] == "shutdown" for h in read_notices(log)), 5)
+        "its end", lambda: any(h[0] == leader.name and h[3] == "follower" and h[4] == "shutdown"
+                               for h in read_notices(log)), 5)
     group.wait_leader(15, other_than=leader)
 
 
 def test_hung_notify_hook_does_not_affect_lease(group):
     for i in (1, 2):
         m = group.add(i)
-        m.options |= {"notify_budget": "1h", "notify": script(m.dir / "notify", "trap '' TERM; sleep 600\n")}
+        m.options |= {
+            "notify_budget": "1h", "notify": write_script(m.dir / "notify", "trap '' TERM; sleep 600\n")}
     group.init().start()
     leader = group.wait_leader(15)
     time.sleep(8)  # longer than the ttl
@@ -71,8 +67,8 @@ def test_failed_notify_hook_is_counted(group):
     m = group.add(1)
     m.options |= {
         "notify_budget": "300ms", "notify":
-        script(m.dir / "notify", '[ "$GALERA_LEASE_ROLE" = leader ] && exit 9\n'
-               'sleep 600\n')}
+        write_script(m.dir / "notify", '[ "$GALERA_LEASE_ROLE" = leader ] && exit 9\n'
+                     'sleep 600\n')}
     group.init().start()
     group.wait_leader(15)
     wait_for("all given up", lambda: receiver(m).get("failed", 0) == receiver(m).get("put", -1) >= 3, 10)
@@ -85,7 +81,7 @@ def test_failed_precheck_prevents_election(group):
     for i in (1, 2):
         group.add(i)
     first, second = group.members
-    first.options |= {"priority": 500, "precheck": script(
+    first.options |= {"priority": 500, "precheck": write_script(
         first.dir / "precheck", f'[ -e {first.dir}/ready ] || {{ echo "the disk is full"; exit 1; }}\n')}
     group.init()
     first.start()
@@ -111,7 +107,7 @@ def test_failed_precheck_prevents_election(group):
 
 
 def test_hung_precheck_prevents_election(group):
-    first = group.add(1, precheck=script(group.dir / "hang", "sleep 600\n"))
+    first = group.add(1, precheck=write_script(group.dir / "hang", "sleep 600\n"))
     group.init().start()
     wait_for("its no", lambda: "no answer within check_budget" in first.status().get("why_not_leader", ""),
              15)

@@ -5,6 +5,7 @@ import signal
 import subprocess
 
 import pytest
+
 import released
 from observer import spans, wait_stopped, wait_watched
 from sidecars import BINARY, BUILD, LIBEXEC, TICKER, wait_for

@@ -1,84 +1,23 @@
 """Members of an earlier release and of this version share a schema. Each leads in turn, whichever version
 created the schema."""
 import re
-import shutil
 import signal
 import subprocess
 import time
 
 import pytest
+
 import released as releases
 import write_stall
-from sidecars import BUILD, wait_for
-from test_guard import NO_PARENT, APP_SCHEMA, Session
+from member_steps import start_follower, start_leader
+from mixed_versions import TTL_S, install_tree, run_init, run_verb
+from sidecars import wait_for
+from sql_leases import APP_SCHEMA
+from sql_session import NO_PARENT, Session
 
 pytestmark = pytest.mark.deep
 
-PREFIX = "usr/local/libexec/galera-lease"
-TTL_S = 10
 CHECK_FAILED = "error=4025"
-
-
-@pytest.fixture(params=releases.ALL, ids=lambda release: release.commit)
-def release(request):
-    return request.param
-
-
-@pytest.fixture
-def released_tree(release):
-    return release.tree()
-
-
-@pytest.fixture
-def current_tree(tmp_path):
-    return releases.installed(BUILD, tmp_path / "root")
-
-
-def sample_config(member, release):
-    """The configuration that came with the release, with what every user has to change, and one ttl."""
-    text = release.source("packaging/galera-lease.conf.sample")
-    nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
-    values = {
-        "name": f'"{member.group.lease}"', "member": f'"{member.name}"', "address":
-        f'"{member.node.address}"', "endpoints": "(" + ", ".join(f'"unix:{n.socket}"'
-                                                                 for n in nodes) + ")", "user": '"sidecar"',
-        "password_file": f'"{member.group.dir}/password"', "state_dir": f'"{member.state}"', "run_dir":
-        f'"{member.run}"', "libexec_dir": f'"{member.dir}/libexec"', "ttl": f'"{TTL_S}s"'}
-    for name, value in values.items():
-        text, found = re.subn(rf"(?m)^(# )?{name} = .*?;", lambda _: f"{name} = {value};", text, count=1)
-        assert found == 1, name
-    return text.replace("/" + PREFIX, f"{member.dir}/libexec").replace('tls_ca = "', '# tls_ca = "')
-
-
-def install_tree(member, root):
-    """Its sidecar ends; the files are replaced; configuration and state stay."""
-    if member.process and member.process.poll() is None:
-        assert member.terminate(40) == 0
-    shutil.rmtree(member.dir / "libexec", ignore_errors=True)
-    shutil.copytree(root / PREFIX, member.dir / "libexec")
-    member.binary = root / "usr/local/bin/galera-lease"
-
-
-def add_released(group, index, release, root):
-    member = group.add(index)
-    member.trace = None  # only the build that wrote a trace can replay it
-    member.ignore_stalls = True  # its stall times come from two builds
-    member.write_config()  # and what its controller is
-    member.config.write_text(sample_config(member, release))
-    member.write_config = lambda: None
-    install_tree(member, root)
-    return member
-
-
-def run_verb(member, *args):
-    done = subprocess.run([member.binary, *args, "--config", member.config], stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=90)
-    assert done.returncode == 0, done.stdout
-    return done.stdout
-
-
-def run_init(member):
-    return run_verb(member, "init", "--socket", member.node.socket)
 
 
 def hand_over_and_back(group, rounds=1):
@@ -93,14 +32,6 @@ def hand_over_and_back(group, rounds=1):
         run_verb(other, "switchover", "--to", other.name, "--reason", "its turn")
         assert group.wait_leader(30, other_than=leader) is other
         wait_for("its controller", lambda: [key[0] for key in group.observer.watched] == [other.name], 10)
-
-
-def drop_schema(node):
-    node.query_retry("DROP DATABASE IF EXISTS galera_lease")
-    for account in ("USER IF EXISTS galera_lease_owner@localhost",
-                    *(f"ROLE IF EXISTS galera_lease_{role}"
-                      for role in ("reader", "operator", "sidecar", "controller"))):
-        node.query_retry(f"DROP {account}")
 
 
 def marked(group):
@@ -120,17 +51,6 @@ def assert_stays_unmarked(group):
         time.sleep(0.2)
 
 
-def start_leader(member):
-    member.start()
-    assert member.group.wait_leader(30) is member
-    wait_for("its controller", lambda: member.group.observer.watched, 10)
-
-
-def start_follower(member):
-    member.start()
-    wait_for("a follower", lambda: member.role() == "follower", 30)
-
-
 def wait_check_passes(member):
     """Its output, once it passes. A member that has handed over stands back for a while."""
     def passed():
@@ -139,13 +59,6 @@ def wait_check_passes(member):
         print(done.stdout)
         return done.returncode == 0 and done.stdout
     return wait_for("a check that passes", passed, 30)
-
-
-@pytest.fixture
-def mixed_pair(group, lab, release, released_tree, current_tree):
-    """A released member and a new one. Neither runs, and there is no schema."""
-    drop_schema(lab.nodes[0])
-    return add_released(group, 1, release, released_tree), add_released(group, 2, release, current_tree)
 
 
 @pytest.fixture
@@ -297,7 +210,7 @@ def test_protected_table_survives_upgrade(group, mixed_pair):
     run_init(old)
     root, update = Session(new.node), "UPDATE app.job SET v = v + 1"
     take = "UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', nonce = '1', holder = '{}'"
-    assert root(*APP_SCHEMA.strip().splitlines(), "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
+    assert root(*APP_SCHEMA, "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
                 "INSERT INTO app.job SELECT seq, 0 FROM app.seq_1_to_100", take.format("m2"),
                 f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
                 f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')") == ()

@@ -3,20 +3,8 @@ integration/test_reload.py."""
 import os
 import signal
 
+from member_steps import reload
 from sidecars import wait_for
-
-
-def reload(member, **options):
-    member.options |= options
-    member.write_config()
-    known = len(member.log_text())
-    member.signal(signal.SIGHUP)
-    wait_for("the reload",
-             lambda: "taken=" in member.log_text()[known:] or "mistakes=" in member.log_text()[known:], 5)
-    file = member.run / "status.json"
-    # any status written after that log line includes the reload; the next heartbeat writes one
-    seen = file.stat().st_mtime_ns
-    wait_for("the status", lambda: file.stat().st_mtime_ns > seen, 5)
 
 
 def test_reload_keeps_controller_running(three):

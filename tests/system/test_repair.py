@@ -3,6 +3,7 @@ import subprocess
 
 import pymysql
 import pytest
+
 from observer import spans
 from released import LATEST
 from sidecars import wait_for
@@ -15,26 +16,21 @@ RELEASE = "galera-lease release --i-stopped-it"
 
 # The edit, and what release says that it has repaired. Each one keeps all members from leading.
 LOCKS_OUT = {
-    "epoch": (f"{HELD}, epoch = {UINT64_MAX}", "epoch"),
-    "epoch_of_a_free_row": (f"epoch = {2 ** 63 - 1}", "epoch"),
-    "epoch_below_the_last_limit": (f"epoch = {LIMIT + 2 ** 48 - 1}", "epoch"),
-    "counter": (f"{HELD}, counter = {UINT64_MAX}", "counter"),
-    "counter_of_a_free_row": (f"counter = {LIMIT + 1}", "counter"),
-    "state_empty": ("state = 'nonsense'", "state"),
-    "free_with_a_nonce": (f"nonce = REPEAT('x', 16), ttl_ms = {DAY}", "state, ttl_ms"),
-    "held_without_a_nonce": (f"state = 'held', ttl_ms = {DAY}", "state, ttl_ms"),
-    "holder": ("holder = 'm1\\n'", "holder"),
-    "holder_blank": (f"{HELD}, holder = ' '", "holder"),
-    "target": ("target = '-x'", "target"),
-    "ttl_zero": ("ttl_ms = 0", "ttl_ms"),
-    "ttl_of_a_day": (f"{HELD}, ttl_ms = {DAY}", "ttl_ms"),
-    "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY}", "ttl_ms"),
+    "epoch": (f"{HELD}, epoch = {UINT64_MAX}", "epoch"), "epoch_of_a_free_row":
+    (f"epoch = {2 ** 63 - 1}", "epoch"), "epoch_below_the_last_limit":
+    (f"epoch = {LIMIT + 2 ** 48 - 1}", "epoch"), "counter": (f"{HELD}, counter = {UINT64_MAX}", "counter"),
+    "counter_of_a_free_row": (f"counter = {LIMIT + 1}",
+                              "counter"), "state_empty": ("state = 'nonsense'", "state"), "free_with_a_nonce":
+    (f"nonce = REPEAT('x', 16), ttl_ms = {DAY}",
+     "state, ttl_ms"), "held_without_a_nonce": (f"state = 'held', ttl_ms = {DAY}", "state, ttl_ms"), "holder":
+    ("holder = 'm1\\n'", "holder"), "holder_blank": (f"{HELD}, holder = ' '", "holder"), "target":
+    ("target = '-x'", "target"), "ttl_zero": ("ttl_ms = 0", "ttl_ms"), "ttl_of_a_day":
+    (f"{HELD}, ttl_ms = {DAY}", "ttl_ms"), "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY}", "ttl_ms"),
     "hold_for_ever": (f"{HELD}, ttl_ms = {DAY}, hold_until = '9999-12-31', mark = REPEAT('x', 16), "
-                      f"pulse_ttl_ms = {2 ** 32 - 1}", ""),
-    "everything": (f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, nonce = 'x', state = '', holder = '.', target = ' ', "
-                   "ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
-                   "epoch, counter, state, holder, target, ttl_ms, mark"),
-}
+                      f"pulse_ttl_ms = {2 ** 32 - 1}", ""), "everything":
+    (f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, nonce = 'x', state = '', holder = '.', target = ' ', "
+     "ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
+     "epoch, counter, state, holder, target, ttl_ms, mark"),}
 # The members get over these by themselves.
 HARMLESS = {
     "epoch_below_the_limit": f"epoch = {LIMIT - 1}",
@@ -170,7 +166,8 @@ def test_database_refuses_damaging_edits(editable):
     forged = f"epoch = {LIMIT + 2 ** 48 - 1}, counter = {2 ** 48}, renewed_at = NOW()"
     for edit in *high, forged, "name = 'other'":
         with pytest.raises(pymysql.MySQLError, match="too high|cannot be renamed"):
-            editable.node.query(f"UPDATE galera_lease.lease SET {edit} WHERE name = %s", (editable.group.lease,))
+            editable.node.query(f"UPDATE galera_lease.lease SET {edit} WHERE name = %s",
+                                (editable.group.lease,))
     assert editable.release().returncode == 3  # nothing to repair
 
 
@@ -187,8 +184,9 @@ def test_release_fixes_damaged_epoch_table(editable):
 
 def test_release_keeps_stop_and_retirement(editable):
     key = (editable.group.lease,)
-    editable.edit(f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, stopped_at = '0000-00-00', stop_reason = '\\0', "
-               "retired_at = '9999-12-31', retired_by = ' .', reviving = -1")
+    editable.edit(
+        f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, stopped_at = '0000-00-00', stop_reason = '\\0', "
+        "retired_at = '9999-12-31', retired_by = ' .', reviving = -1")
     assert "repaired: epoch, counter" in editable.release().stdout
     assert editable.value("(stopped_at IS NOT NULL) + (retired_at IS NOT NULL)") == 2
     assert editable.node.query("CALL galera_lease.start(%s)", key) == ((1,),)
@@ -201,7 +199,7 @@ def test_init_restores_renamed_lease(editable):
     first = editable.lead_once()
     editable.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
     editable.node.query("UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s",
-                     (editable.group.lease,))
+                        (editable.group.lease,))
     assert "run galera-lease init" in editable.release().stderr
     editable.group.init()
     assert editable.lead() > first
@@ -212,9 +210,11 @@ def test_damage_on_released_schema_needs_init(editable):
     member = editable.member
     editable.node.query("DROP DATABASE galera_lease")
     released = LATEST.tree() / "usr/local/bin/galera-lease"
-    subprocess.run([released, "init", "--config", member.config, "--socket", editable.node.socket], check=True)
-    editable.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
-                     "VALUES (%s, 0, '', 'old', '2000-01-01')", (editable.group.lease,))
+    subprocess.run([released, "init", "--config", member.config, "--socket", editable.node.socket],
+                   check=True)
+    editable.node.query(
+        "INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
+        "VALUES (%s, 0, '', 'old', '2000-01-01')", (editable.group.lease,))
     first = editable.lead()
     wait_for("its cleanup", lambda: editable.value("SUM(what = 'old')", "event") == 0, 10)
     member.terminate()

@@ -2,10 +2,9 @@
 import concurrent.futures
 
 import pytest
-import test_guard
-from sidecars import wait_for
 
-lease = test_guard.lease
+from db_faults import applier_held
+from sidecars import wait_for
 
 REPLAYS = "SHOW GLOBAL STATUS LIKE 'wsrep_local_replays'"
 COMMITS = "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'COMMIT%%'"
@@ -21,7 +20,7 @@ def test_replayed_proof_is_not_taken_for_binlog_filter(lease, group, lab):
     replays = int(second.query(REPLAYS)[0][1])
     try:
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            with test_guard.applier_held(lab, 2):
+            with applier_held(lab, 2):
                 first.query(f"DELETE FROM app.work WHERE lease = '{lease.name}'")
                 init = pool.submit(member.cli, "init", "--socket", str(second.socket))
                 wait_for("the proof's commit", lambda: second.query(COMMITS, ())[0][0], 10)

@@ -4,8 +4,9 @@ import json
 import re
 import signal
 
-import lab as labmodule
 import pytest
+
+import lab as labmodule
 from sidecars import wait_for
 
 TTL = 6
@@ -83,7 +84,8 @@ def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
     for index in (1, 2, 3):
         group.add(index)
     group.init()
-    restart_with({1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"], 3: ["--binlog-do-db=app"]})
+    restart_with({
+        1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"], 3: ["--binlog-do-db=app"]})
     group.start()
     wait_for("a reason in every log",
              lambda: all("binlog_ignore_db or binlog_do_db" in m.log_text() for m in group.members), 3 * TTL)
@@ -153,8 +155,8 @@ def test_new_cluster_must_be_confirmed(three, split):
     assert reason in split.cli("status").stdout
     assert reason in split.cli("list", inside=True).stderr
     checked = split.cli("check", inside=True)
-    assert checked.returncode == 2 and re.search(f"^FAIL  cluster {by_sockets[0]}: .*{reason}", checked.stdout,
-                                                 re.M), checked.stdout
+    assert checked.returncode == 2 and re.search(f"^FAIL  cluster {by_sockets[0]}: .*{reason}",
+                                                 checked.stdout, re.M), checked.stdout
     assert three.leader() is leader and not split.starts()
 
     # The new cluster is to replace the old one, whose controllers have ended.

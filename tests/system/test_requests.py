@@ -7,9 +7,11 @@ import signal
 import subprocess
 
 import pytest
+
+from db_faults import update_trigger
+from lease_row import send_request, wait_outcome
+from member_steps import hook_script
 from sidecars import BINARY, wait_for
-from test_hold import send_request, wait_outcome, update_trigger
-from test_sidecar import hook_script
 
 UNKNOWN = "unknown: the sidecar that had begun it ended; the history tells what came of it"
 FAILED = 1
@@ -74,13 +76,14 @@ def test_outcome_is_unknown_after_sidecar_kill(slow_demote):
     assert request_row(slow_demote, foreign)[:3] == ("claimed", "m3", "")
     # This applies only to requests of the previous run. New requests get their own outcome.
     slow_demote.wait_leader(20)
-    assert wait_outcome(slow_demote, send_request(slow_demote, "step_down(%s, %s)", "still heard?")).startswith("done: ")
+    assert wait_outcome(slow_demote, send_request(slow_demote, "step_down(%s, %s)",
+                                                  "still heard?")).startswith("done: ")
 
 
 def test_outcome_is_unknown_after_failed_write(slow_demote):
     leader, _ = slow_demote.members
     with update_trigger(slow_demote, "request", f"NEW.lease = '{slow_demote.lease}' AND NEW.outcome <> ''",
-                 "SIGNAL SQLSTATE '45000'"):
+                        "SIGNAL SQLSTATE '45000'"):
         request = send_request(slow_demote, "step_down(%s, %s)", "ends before it can say so")
         wait_for("its claim", lambda: claimed_request(slow_demote), 5)
         assert leader.terminate() == 0
@@ -97,10 +100,11 @@ def test_outcome_write_is_retried(slow_demote):
     requests = [insert_claimed_request(slow_demote, leader.name) for _ in range(40)]
     leader.kill()
     with update_trigger(slow_demote, "request", f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'",
-                 "SIGNAL SQLSTATE '45000'"):
+                        "SIGNAL SQLSTATE '45000'"):
         leader.start()
         wait_for("a refusal", lambda: "error=1644" in leader.log_text(), 15)
-    with update_trigger(slow_demote, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'", "DO SLEEP(4)"):
+    with update_trigger(slow_demote, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'",
+                        "DO SLEEP(4)"):
         wait_for("the lost answer", lambda: "no answer in time" in leader.log_text(), 15)
     for request in requests:
         assert wait_outcome(slow_demote, request) == UNKNOWN
@@ -121,7 +125,7 @@ def test_switchover_returns_when_next_controller_runs(slow_demote):
     stopped, leads = done.stdout.splitlines()
     assert stopped == f"{leader.name}: done: the controller is stopped and the lease is given back"
     found = re.fullmatch(rf"{other.name} leads now with epoch 2; no controller acted for about (\d+\.\d) s",
-                        leads)
+                         leads)
     assert found and float(found[1]) >= 1, leads
     # Hand the lease back, without a target and with JSON output.
     done = other.cli("step-down", "--json")
@@ -179,7 +183,8 @@ def test_operator_can_abort_hung_promote(slow_promote, verb):
     # No member led before, so there is no time to report.
     assert done.stdout.splitlines()[1:] == [f"{other.name} leads now with epoch 2"]
     # left alone by m1
-    assert request_row(slow_promote, hold)[:2] in (("open", ""), ("claimed", other.name), ("refused", other.name))
+    assert request_row(slow_promote,
+                       hold)[:2] in (("open", ""), ("claimed", other.name), ("refused", other.name))
     assert slow_promote.wait_leader(15) is other
     assert wait_outcome(slow_promote, hold) == "refused: it was meant for another epoch"
     wait_for("its controller", slow_promote.observer.spans, 5)

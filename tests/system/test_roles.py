@@ -5,10 +5,13 @@ import signal
 import time
 
 import pytest
+
+from expected_events import (FINDS_TWIN, LEADS, SIDECAR_DIES, THEN_EXPIRES, UNDISTURBED, expect_events,
+                             expect_events_by_case, stops)
 from freezer import freeze
+from member_steps import hook_script
 from observer import spans, wait_watched
 from sidecars import boottime_ns, wait_for
-from test_sidecar import hook_script
 
 TTL = 6.0
 
@@ -73,6 +76,15 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
 
 
 @pytest.mark.parametrize("role", ROLES)
+@expect_events_by_case({
+    "boot": "* leading * *",
+    "follower": LEADS + "; O stopped start *; L demoting shutdown 1",
+    "acquiring": ("L acquired free 1; O leading * *", "L acquired free 1; L released shutdown 1"),
+    "promoting": stops("shutdown", started="L acquired free 1; L promoting free 1"),
+    "leader": stops("shutdown"),
+    "demoting": stops("step-down"),
+    "fenced": FINDS_TWIN + THEN_EXPIRES,
+})
 def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
     """The sidecar exits cleanly: none of its processes is left, its row says so, and the other member
     leads."""
@@ -88,6 +100,22 @@ def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
 @pytest.mark.parametrize("later", (False, pytest.param(True, marks=[pytest.mark.deep, pytest.mark.full])),
                          ids=("at_once", "after_ttl"))
 @pytest.mark.parametrize("role", ROLES)
+@expect_events_by_case({
+    "boot-at_once": "* leading * *",
+    "boot-after_ttl": "* leading * *",
+    "follower-at_once": UNDISTURBED,
+    "follower-after_ttl": UNDISTURBED,
+    "acquiring-at_once": "* leading * *",
+    "acquiring-after_ttl": "* leading * *",
+    "promoting-at_once": "L acquired free 1; L promoting free 1; L fence * 1; * promoting * 2",
+    "promoting-after_ttl": "L acquired free 1; L promoting free 1; L fence sidecar-died 1" + THEN_EXPIRES,
+    "leader-at_once": SIDECAR_DIES + "; * promoting * 2",
+    "leader-after_ttl": SIDECAR_DIES + THEN_EXPIRES,
+    "demoting-at_once": LEADS + "; L demoting step-down 1; L fence sidecar-died 1; * promoting * 2",
+    "demoting-after_ttl": LEADS + "; L demoting step-down 1; L fence sidecar-died 1" + THEN_EXPIRES,
+    "fenced-at_once": LEADS + "; L lost twin 1; L fenced twin *; L fence * 1; * promoting * 2",
+    "fenced-after_ttl": LEADS + "; L lost twin 1; L fenced twin *; L fence * 1" + THEN_EXPIRES,
+})
 def test_lease_recovers_from_kill_in_every_role(group, role, later, slow_claims):
     member = enter_role(group, role, slow_claims)
     member.kill()
@@ -139,6 +167,7 @@ def test_first_thawed_process_stops_controller(group, first):
     assert epochs == sorted(set(epochs))
 
 
+@expect_events(UNDISTURBED)
 def test_leader_survives_short_freeze(three):
     """Shorter than the silence that a lease survives: nothing happens."""
     leader = three.leader()

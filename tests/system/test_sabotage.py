@@ -7,6 +7,7 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import time
 
 import pytest
@@ -22,14 +23,13 @@ import test_eligibility
 import test_roles
 import test_sidecar
 import test_history
-from expected_events import ACCOUNTS
+import disks
+from expected_events import FAULT_MODULES
 from mutant import Mutants
 from sidecars import wait_for
-from test_disk import small_disk
 from test_endpoints import proxied, passwords
 from test_manual_edits import set_schema_version
 from test_hold import pair
-from test_eligibility import two_long_ttl
 from test_roles import slow_claims
 
 pytestmark = pytest.mark.deep
@@ -43,8 +43,9 @@ NO_LEADER = "a leader: not within"
 # test parameters.
 ROWS = [
     (test_sidecar.test_simultaneous_start_elects_one_leader, "r4-no-watch", "== 1", {}),
-    (test_sidecar.test_follower_restart_does_not_affect_leader, "restarted r4-no-watch", "a follower: not within",
-     {}), (test_sidecar.test_killed_sidecar_is_fenced_and_resumes, sabotage.guardian_never_fences, NOT_STOPPED, {}),
+    (test_sidecar.test_follower_restart_does_not_affect_leader, "restarted r4-no-watch",
+     "a follower: not within", {}),
+    (test_sidecar.test_killed_sidecar_is_fenced_and_resumes, sabotage.guardian_never_fences, NOT_STOPPED, {}),
     (test_sidecar.test_lease_fails_over_when_sidecar_stays_dead, sabotage.stop_does_nothing, OVERLAP, {}),
     (test_sidecar.test_lease_fails_over_when_sidecar_stays_dead, sabotage.guardian_never_fences, OVERLAP, {}),
     (test_sidecar.test_lease_fails_over_when_sidecar_freezes, sabotage.guardian_never_fences, OVERLAP, {}),
@@ -53,82 +54,86 @@ ROWS = [
     (test_sidecar.test_leader_steps_down_after_guardian_deaths, sabotage.only_the_first_leads, NO_LEADER, {}),
     (test_sidecar.test_dead_controller_is_restarted_then_released, sabotage.check_always_agrees,
      "a controller", {}),
-    (test_sidecar.test_rogue_controller_is_stopped, sabotage.check_always_agrees,
-     "the alarm", {}),
+    (test_sidecar.test_rogue_controller_is_stopped, sabotage.check_always_agrees, "the alarm", {}),
     (test_sidecar.test_controller_ignoring_sigterm_is_killed, sabotage.stop_does_nothing, "expected 1, got 0",
      {}),
-    (test_sidecar.test_controller_is_killed_without_cgroups, sabotage.stop_does_nothing, "expected 1, got 0", {}),
-    (test_sidecar.test_hung_demote_is_fenced_before_release, sabotage.fence_does_nothing, OVERLAP, {}),
+    (test_sidecar.test_controller_is_killed_without_cgroups, sabotage.stop_does_nothing, "expected 1, got 0",
+     {}), (test_sidecar.test_hung_demote_is_fenced_before_release, sabotage.fence_does_nothing, OVERLAP, {}),
     (test_sidecar.test_another_member_leads_after_failed_promote, sabotage.only_the_first_leads, NO_LEADER,
      {"how": "exit 1"}),
     (test_sidecar.test_another_member_leads_after_failed_promote, sabotage.long_promote_budget,
      "the failed start", {"how": "sleep 600"}),
     (test_sidecar.test_sigterm_releases_lease, sabotage.only_the_first_leads, NO_LEADER, {}),
     (test_sidecar.test_twenty_step_downs_all_hand_over, sabotage.only_the_first_leads, NO_LEADER, {}),
-    (test_cluster.test_leader_stays_when_its_node_is_killed, sabotage.own_node_only,
+    (test_cluster.test_leader_stays_when_its_node_is_killed, sabotage.own_node_only, "is <sidecars.Sidecar",
+     {}),
+    (test_cluster.test_leader_stays_when_another_node_is_killed, sabotage.another_node_only,
      "is <sidecars.Sidecar", {}),
-    (test_cluster.test_leader_stays_when_another_node_is_killed,
-     sabotage.another_node_only, "is <sidecars.Sidecar", {}),
     (test_cluster.test_lease_fails_over_when_leader_is_cut_off, sabotage.stop_does_nothing, OVERLAP, {}),
     (test_cluster.test_lease_recovers_after_cluster_restart, sabotage.stop_does_nothing, NOT_STOPPED, {}),
     (test_faults.test_controller_stops_without_quorum, sabotage.stop_does_nothing, NOT_STOPPED, {}),
-    (test_faults.test_leader_stays_when_commit_outcome_is_unknown, sabotage.own_node_only, "is <sidecars.Sidecar", {}),
+    (test_faults.test_leader_stays_when_commit_outcome_is_unknown, sabotage.own_node_only,
+     "is <sidecars.Sidecar", {}),
     (test_faults.test_controller_stops_in_long_flow_control, sabotage.stop_does_nothing, NOT_STOPPED, {}),
     (test_faults.test_controller_stops_in_long_ddl, sabotage.stop_does_nothing, NOT_STOPPED, {}),
-    (test_manual_edits.test_controller_stops_when_schema_is_dropped, sabotage.stop_does_nothing, NOT_STOPPED, {}),
-    (test_manual_edits.test_controller_stops_on_unknown_schema_version, sabotage.stop_does_nothing, NOT_STOPPED, {}),
+    (test_manual_edits.test_controller_stops_when_schema_is_dropped, sabotage.stop_does_nothing, NOT_STOPPED,
+     {}),
+    (test_manual_edits.test_controller_stops_on_unknown_schema_version, sabotage.stop_does_nothing,
+     NOT_STOPPED, {}),
     (test_faults.test_sidecar_waits_for_quorum_at_start, sabotage.no_member_leads, NO_LEADER, {}), *[
-        (test_manual_edits.test_follower_takes_over_after_manual_edit, sabotage.guardian_never_fences, OVERLAP, {
-            "what": what}) for what in test_manual_edits.EDITS],
+        (test_manual_edits.test_follower_takes_over_after_manual_edit, sabotage.guardian_never_fences,
+         OVERLAP, {"what": what}) for what in test_manual_edits.EDITS],
     (test_disk.test_invalid_state_file_is_not_resumed, sabotage.stop_does_nothing, NOT_STOPPED,
      {"damage": test_disk.truncate, "message": "damaged"}),
     (test_disk.test_invalid_state_file_is_not_resumed, "r7-resume-in-another-boot", "a follower: not within",
-     {"damage": test_disk.change_boot_id, "message": "event=state"}),
+     {"damage": disks.change_boot_id, "message": "event=state"}),
     (test_disk.test_release_waits_for_writable_state_dir, sabotage.separate_state_dir, "2 == 1",
-     {"damage": test_disk.fill_disk}),
+     {"damage": disks.fill_disk}),
     (test_disk.test_sidecar_exits_if_state_dir_is_read_only, sabotage.sidecar_hangs, "timed out", {}), *[
-        (test_roles.test_sigterm_ends_sidecar_in_every_role, sabotage.only_the_first_leads, "the other to lead", {
-            "role": role}) for role in ("boot", "acquiring", "promoting", "leader", "demoting", "fenced")], *[
-                (test_roles.test_lease_recovers_from_kill_in_every_role, sabotage.starts_once, "two members at rest", {
-                    "role": role, "later": False})
-                for role in ("boot", "follower", "acquiring", "promoting", "demoting")], *[
-                    (test_roles.test_lease_recovers_from_kill_in_every_role, sabotage.guardian_never_fences, OVERLAP, {
-                        "role": role, "later": True}) for role in ("leader", "fenced")],
+        (test_roles.test_sigterm_ends_sidecar_in_every_role, sabotage.only_the_first_leads,
+         "the other to lead", {"role": role})
+        for role in ("boot", "acquiring", "promoting", "leader", "demoting", "fenced")],
+    *[(test_roles.test_lease_recovers_from_kill_in_every_role, sabotage.starts_once, "two members at rest", {
+        "role": role, "later": False})
+      for role in ("boot", "follower", "acquiring", "promoting", "demoting")], *[
+          (test_roles.test_lease_recovers_from_kill_in_every_role, sabotage.guardian_never_fences, OVERLAP, {
+              "role": role, "later": True}) for role in ("leader", "fenced")],
     (test_roles.test_first_thawed_process_stops_controller, sabotage.stop_does_nothing, "its end",
      {"first": "guardian"}),
-    (test_roles.test_leader_survives_short_freeze, sabotage.short_ttl, "is <sidecars.Sidecar",
-     {}), *[(test_endpoints.test_leader_switches_away_from_faulty_endpoint, sabotage.first_endpoint_only,
-             "another endpoint", {"mode": mode}) for mode in ("silent", "garbage", "reset")], *[
-                 (test_endpoints.test_follower_takes_over_despite_faulty_endpoint, sabotage.first_endpoint_only, "a follower", {
-                     "mode": mode}) for mode in ("silent", "garbage", "reset")],
-    (test_endpoints.test_leader_stays_when_its_node_refuses_writes, sabotage.own_node_only, "another endpoint",
-     {"name": "read_only", "bad": 1, "error": 1290}),
-    (test_endpoints.test_leader_stays_when_its_node_refuses_writes, sabotage.own_node_only, "another endpoint",
-     {"name": "wsrep_reject_queries", "bad": "ALL", "error": 1047}),
-    (test_endpoints.test_member_leads_when_first_endpoint_is_full, sabotage.first_endpoint_only, NO_LEADER, {}),
+    (test_roles.test_leader_survives_short_freeze, sabotage.short_ttl, "is <sidecars.Sidecar", {}), *[
+        (test_endpoints.test_leader_switches_away_from_faulty_endpoint, sabotage.first_endpoint_only,
+         "another endpoint", {"mode": mode}) for mode in ("silent", "garbage", "reset")], *[
+             (test_endpoints.test_follower_takes_over_despite_faulty_endpoint, sabotage.first_endpoint_only,
+              "a follower", {"mode": mode}) for mode in ("silent", "garbage", "reset")],
+    (test_endpoints.test_leader_stays_when_its_node_refuses_writes, sabotage.own_node_only,
+     "another endpoint", {"name": "read_only", "bad": 1, "error": 1290}),
+    (test_endpoints.test_leader_stays_when_its_node_refuses_writes, sabotage.own_node_only,
+     "another endpoint", {"name": "wsrep_reject_queries", "bad": "ALL", "error": 1047}),
+    (test_endpoints.test_member_leads_when_first_endpoint_is_full, sabotage.first_endpoint_only, NO_LEADER,
+     {}),
     (test_endpoints.test_leader_stays_when_its_node_is_full, sabotage.own_node_only, "another endpoint", {}),
-    (test_endpoints.test_leader_stays_through_password_rotation, sabotage.keeps_old_password, "is <sidecars.Sidecar",
-     {}),
-    (test_endpoints.test_member_follows_if_password_is_wrong_at_start, sabotage.uses_new_password, "its complaint",
-     {}),
+    (test_endpoints.test_leader_stays_through_password_rotation, sabotage.keeps_old_password,
+     "is <sidecars.Sidecar", {}),
+    (test_endpoints.test_member_follows_if_password_is_wrong_at_start, sabotage.uses_new_password,
+     "its complaint", {}),
     (test_endpoints.test_leader_stops_until_password_is_fixed, sabotage.stop_does_nothing, "no controller",
      {}), (test_history.test_lowered_epoch_raises_lasting_alarm, sabotage.stop_does_nothing, NOT_STOPPED, {}),
     (test_history.test_controller_stops_when_row_is_deleted, sabotage.stop_does_nothing, NOT_STOPPED, {}),
-    (test_disk.test_promotion_waits_for_space_in_state_dir, "r11-a-full-state-dir-does-not-count", "is full", {}),
-    (test_disk.test_promotion_waits_until_epoch_is_saved, "r8-promote-before-it-is-remembered", "is None)", {}),
-    (test_history.test_edited_counter_counts_as_twin, "r2-twin-counts-as-ours", NOT_STOPPED, {}),
-    (test_sidecar.test_step_down_reports_lost_lease, "r2-another-nonce-is-waited-out", "event=lost",
+    (test_disk.test_promotion_waits_for_space_in_state_dir, "r11-a-full-state-dir-does-not-count", "is full",
      {}),
-    (test_hold.test_hold_survives_sidecar_restart, "r12-a-hold-ends-with-its-sidecar", "> 40000",
-     {}), (test_hold.test_newcomer_with_duplicate_name_exits, "r10-newer-duplicate-keeps-running", "timed out", {}),
-    (test_hold.test_lease_is_released_after_host_reset_in_hold, "r7-a-reset-during-a-hold-is-waited-out", NO_LEADER, {}),
+    (test_disk.test_promotion_waits_until_epoch_is_saved, "r8-promote-before-it-is-remembered", "is None)",
+     {}), (test_history.test_edited_counter_counts_as_twin, "r2-twin-counts-as-ours", NOT_STOPPED, {}),
+    (test_sidecar.test_step_down_reports_lost_lease, "r2-another-nonce-is-waited-out", "event=lost", {}),
+    (test_hold.test_hold_survives_sidecar_restart, "r12-a-hold-ends-with-its-sidecar", "> 40000", {}),
+    (test_hold.test_newcomer_with_duplicate_name_exits, "r10-newer-duplicate-keeps-running", "timed out", {}),
+    (test_hold.test_lease_is_released_after_host_reset_in_hold, "r7-a-reset-during-a-hold-is-waited-out",
+     NO_LEADER, {}),
     (test_hold.test_cloned_disk_does_not_release_held_lease, "r7-machine-id-is-ignored", OVERLAP, {}),
     (test_eligibility.test_two_members_hand_over_without_delay, sabotage.only_the_first_leads,
      "a follower that may lead", {}),
-    (test_sidecar.test_check_exit_1_does_not_confirm_stop, "term-waits-for-failing-check",
-     "timed out", {}),
-    (test_sidecar.test_guardian_exits_on_sigterm_if_check_fails,
-     sabotage.check_hangs_on_error, "The guardian ends", {}),]
+    (test_sidecar.test_check_exit_1_does_not_confirm_stop, "term-waits-for-failing-check", "timed out", {}),
+    (test_sidecar.test_guardian_exits_on_sigterm_if_check_fails, sabotage.check_hangs_on_error,
+     "The guardian ends", {}),]
 
 
 # The tests in those files that are not fault tests: verbs, stories, and recovery.
@@ -210,11 +215,16 @@ def test_fails_under_sabotage(request, group, mutants, monkeypatch, row):
     assert expected in message
 
 
+def marker_names(test):
+    return [marker.name for marker in getattr(test, "pytestmark", ())]
+
+
 def test_every_fault_has_a_sabotage():
-    faults = {name.partition("[")[0] for name in ACCOUNTS}
+    faults = {name for module in FAULT_MODULES for name, test in vars(sys.modules[module]).items()
+              if name.startswith("test_") and "expect_events" in marker_names(test)}
     drivers = "".join(patch.read_text() for patch in (sidecars.ROOT / "tests/mutants").glob("*.patch"))
     sabotaged = {row[0].__name__
-               for row in ROWS} | set(re.findall(r"^Driver: system .*::(test_\w+)", drivers, re.M))
+                 for row in ROWS} | set(re.findall(r"^Driver: system .*::(test_\w+)", drivers, re.M))
     assert faults - sabotaged == WITHOUT_SABOTAGE
 
 

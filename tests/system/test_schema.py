@@ -6,9 +6,10 @@ import subprocess
 import time
 
 import pytest
+
+from db_faults import DDL_COUNT, LatencyProbe
 from sidecars import wait_for
-from test_init import DDL_COUNT, LatencyProbe
-from test_sql import execute, login
+from sql_session import execute, login
 
 DAMAGE = {  # what happened to the schema, and how init names what it mends
     "DROP TABLE galera_lease.event": "added TABLE event",
@@ -102,7 +103,7 @@ def test_init_keeps_objects_of_later_revision(initialized, lab):
         assert init(initialized) == ["added VIEW requests"]
         assert execute(root, "SELECT lease FROM galera_lease.alarms") == (("later",),)
         assert execute(root,
-                      "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'") == ((999,),)
+                       "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'") == ((999,),)
     finally:
         execute(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
 
@@ -118,7 +119,8 @@ def test_init_restores_rights_on_protected_tables(initialized, group, lab):
         assert not isinstance(execute(root, sql), int), sql
     try:
         assert isinstance(execute(root, "INSERT INTO `it's ``app`.`a table` VALUES (2)"), int)
-        assert "granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost" in init(initialized)
+        assert "granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost" in init(
+            initialized)
         for node in lab.nodes:  # a new connection: rights are read when it begins
             node.query(f"INSERT INTO `it's ``app`.`a table` VALUES ({10 + node.index})")
         assert init(initialized) == []
@@ -187,6 +189,57 @@ def test_init_changes_nothing_without_privileges(initialized, group, lab):
     execute(root, "DROP TABLE galera_lease.writer")
     execute(root, "DROP USER dba3@localhost")
     assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(initialized))
+
+
+BODIES = ((
+    "SELECT 'procedure', routine_name, definer FROM information_schema.routines WHERE routine_schema = "
+    "'galera_lease' "
+    "UNION SELECT 'trigger', trigger_name, definer FROM information_schema.triggers WHERE trigger_schema = "
+    "'galera_lease' "
+    "UNION SELECT 'view', table_name, definer FROM information_schema.views WHERE table_schema = "
+    "'galera_lease'"
+))
+
+
+def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
+    """A half-made or older schema: the version row is written last, so without it init goes through
+    everything again."""
+    owned = execute(held_lease.root, BODIES)
+    assert len(owned) > 15 and {row[2] for row in owned} == {"galera_lease_owner@localhost"}
+    execute(held_lease.root, "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 'old'")
+    execute(held_lease.root, "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 'old'")
+    execute(held_lease.root, "DROP TRIGGER galera_lease.lease_moves_epoch")
+    execute(held_lease.root, "DELETE FROM galera_lease.schema_version")
+    request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
+    for _ in range(2):
+        held_lease.init()
+    assert sorted(execute(held_lease.root, BODIES)) == sorted(owned)
+    assert execute(
+        held_lease.root,
+        f"SELECT epoch, holder, ttl_ms FROM galera_lease.lease WHERE name = '{held_lease.lease}'") == ((
+            7, "m1", 6000),)
+    assert execute(held_lease.root,
+                   f"SELECT COUNT(*) FROM galera_lease.request WHERE id = {request}") == ((1,),)
+    assert execute(held_lease.root, "SELECT version FROM galera_lease.schema_version") == ((1,),)
+    execute(held_lease.root,
+            f"UPDATE galera_lease.lease SET epoch = 8, counter = 9 WHERE name = '{held_lease.lease}'")
+    assert execute(held_lease.root,
+                   f"SELECT epoch FROM galera_lease.epoch WHERE name = '{held_lease.lease}'") == ((8,),)
+
+
+def test_init_reaches_all_nodes_under_rsu(group, lab):
+    member = group.add(1)
+    member.write_config()
+    root = lab.nodes[0].connect()
+    execute(root, "DROP DATABASE IF EXISTS galera_lease")
+    execute(root, "SET GLOBAL wsrep_OSU_method = 'RSU'")
+    try:
+        group.init()
+    finally:
+        execute(root, "SET GLOBAL wsrep_OSU_method = 'TOI'")
+    lab.wait_complete()
+    assert lab.nodes[1].causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name = %s",
+                               group.lease) == ((1,),)
 
 
 # ---- a member that is gone for good

@@ -3,21 +3,15 @@ on, or every verb names the option.
 
 Each row is a my.cnf: a cluster of one node, with these options from its start and without our schema."""
 import pathlib
-import shutil
 import subprocess
 import tempfile
 
-import pymysql
 import pytest
-from sidecars import wait_for
-from test_standalone import ExtraServer
 
-GALERA = ("--wsrep-on=ON", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", "--wsrep-new-cluster",
-          "--wsrep-cluster-address=gcomm://", "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2",
-          "--wsrep-node-address=127.0.0.1",
-          "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681")
+from extra_servers import GALERA, PASSWORD, SingleNodeCluster, add_member_on, run_ok
+from sidecars import wait_for
+
 pytestmark = pytest.mark.deep
-PASSWORD = "Gl-0a1b2c3d4e5f"  # has every character class that password plugins require
 PASSWORD_PLUGINS = ("--plugin-load-add=simple_password_check", "--plugin-load-add=password_reuse_check")
 
 SUPPORTED = {
@@ -46,55 +40,7 @@ SUPPORTED = {
     "passwords": [*PASSWORD_PLUGINS, "--default-password-lifetime=1", "--disconnect-on-expired-password=ON"],
     "init_connect": [
         "--init-connect=SET NAMES latin1, autocommit=0, sql_mode='ANSI_QUOTES', completion_type=2; SET "
-        "SESSION TRANSACTION READ ONLY"
-    ],}
-
-
-class SingleNodeCluster(ExtraServer):
-    def query(self, sql, args=None, **options):
-        """As root, in a session that any client could have; the options are the server's own."""
-        with pymysql.connect(**{"unix_socket": str(self.socket), "user": "root", "autocommit": True}
-                             | options) as c, c.cursor() as cursor:
-            cursor.execute(sql, args)
-            return cursor.fetchall()
-
-    def ready(self):
-        return self.query("SHOW STATUS LIKE 'wsrep_ready'")[0][1] == "ON"
-
-
-@pytest.fixture
-def start_cluster(lab):
-    """Uses a separate folder, because anything left in the test's folder would be blamed on the sidecars."""
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="gl-server-"))
-    directory.chmod(0o755)
-    server = SingleNodeCluster(lab, directory / "server")
-
-    def start(*options):
-        server.start(*GALERA, *(o for o in options if o.startswith("--")))
-        wait_for("its quorum", server.ready, 20)
-        for statement in (o for o in options if not o.startswith("--")):
-            server.query(statement)
-        return server
-
-    yield start
-    if server.process.poll() is None:
-        server.stop(9)
-    shutil.rmtree(directory)
-
-
-def add_member_on(group, server, password=PASSWORD):
-    (group.dir / "password").write_text(password + "\n")
-    member = group.add(1, ttl="10s")
-    member.derived_times = True  # as a user's configuration: Galera has its default times here
-    member.endpoints = [f"unix:{server.socket}"]
-    member.write_config()
-    return member
-
-
-def run_ok(member, *args):
-    answer = member.cli(*args)
-    assert answer.returncode == 0, f"{args}: {answer.returncode}: {answer.stdout}{answer.stderr}"
-    return answer.stdout
+        "SESSION TRANSACTION READ ONLY"],}
 
 
 @pytest.mark.parametrize("name", SUPPORTED)
@@ -115,15 +61,6 @@ def test_lease_works_with_server_options(start_cluster, group, name):
     checked = member.cli("check")
     assert " 0 failed" in checked.stdout, checked.stdout
     assert "event=role" in member.log_text() and " level=warning " not in member.log_text(), member.log_text()
-
-
-@pytest.fixture
-def initialized_cluster(start_cluster, group):
-    """A cluster with a lease, and a member that is not started yet."""
-    server = start_cluster()
-    member = add_member_on(group, server)
-    run_ok(member, "init", "--socket", str(server.socket))
-    return server, member
 
 
 RENEWED = (
@@ -156,9 +93,9 @@ def assert_same_cause(member, reason, action):
     wait_for("its reason", lambda: reason in member.status().get("why_not_leader", ""), 10)
     status, listed, checked = (member.cli(verb) for verb in ("status", "list", "check"))
     for verb, output in ("status", status.stdout), ("list", listed.stdout + listed.stderr), ("check",
-                                                                                           checked.stdout):
+                                                                                             checked.stdout):
         assert reason in output and any("do:" in line and action in line
-                                      for line in output.splitlines()), f"{verb}: {output}"
+                                        for line in output.splitlines()), f"{verb}: {output}"
     assert listed.returncode in (1, 3, 4) and checked.returncode == 2, checked.stdout
     assert " 0 failed" not in checked.stdout
 
@@ -267,7 +204,8 @@ def test_init_lists_missing_privileges(start_cluster, group):
 
     def refused(lacks):
         output = member.cli(*as_dba)
-        assert output.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in output.stderr, output.stderr
+        assert (output.returncode == 1
+                and f"it lacks {lacks}. Nothing was changed" in output.stderr), output.stderr
     refused("SUPER, UPDATE ON mysql.*")
     assert server.query(
         "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'") == ((0,),)
@@ -299,7 +237,8 @@ def test_all_verbs_report_server_out_of_space(lab, group):
         run_ok(member, "init", "--socket", str(server.socket))
         member.start()
         group.wait_leader(20)
-        subprocess.run(f"cat /dev/zero > {directory}/fill", shell=True, check=False, stderr=subprocess.DEVNULL)
+        subprocess.run(f"cat /dev/zero > {directory}/fill", shell=True, check=False,
+                       stderr=subprocess.DEVNULL)
         wait_for("its end", lambda: member.role() == "follower", 60)
         assert_same_cause(member, "answer", "full disk")
     finally:

@@ -4,6 +4,7 @@ import subprocess
 
 import pymysql
 import pytest
+
 from sidecars import BINARY, BUILD
 
 pytestmark = pytest.mark.deep

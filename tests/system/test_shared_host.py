@@ -2,13 +2,13 @@
 import os
 
 import pytest
+
+from member_steps import hook_script
 from sidecars import Group, wait_for
-from test_sidecar import hook_script
-from test_standalone import plain_server  # noqa: F401 (a fixture)
 
 
 @pytest.fixture
-def neighbour(group, lab, plain_server, tmp_path):  # noqa: F811 (it is the fixture)
+def neighbour(group, lab, plain_server, tmp_path):
     """A sidecar on the same host, for a lease and a member of the same names, in another database."""
     (tmp_path / "neighbour").mkdir()
     other = Group(lab, tmp_path / "neighbour", group.lease)

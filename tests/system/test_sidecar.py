@@ -7,6 +7,10 @@ import signal
 import time
 
 import pytest
+
+from expected_events import (FORCED, LEADS, SIDECAR_DIES, THEN_EXPIRES, THEN_RESUMES, UNDISTURBED,
+                             expect_events, stops)
+from member_steps import hook_script
 from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for
 
 TTL = 6.0
@@ -16,6 +20,7 @@ def epochs(group):
     return [span[2] for span in group.observer.spans()]
 
 
+@expect_events(UNDISTURBED)
 def test_simultaneous_start_elects_one_leader(group):
     for index in (1, 2, 3):
         group.add(index)
@@ -41,6 +46,7 @@ def keeps_role(member, role):
     return True
 
 
+@expect_events(UNDISTURBED)
 def test_follower_restart_does_not_affect_leader(three):
     leader = three.leader()
     follower = next(m for m in three.members if m is not leader)
@@ -52,6 +58,7 @@ def test_follower_restart_does_not_affect_leader(three):
     assert len(three.observer.spans()) == 1
 
 
+@expect_events(SIDECAR_DIES + "; L fenced sidecar-died 1" + THEN_RESUMES)
 def test_killed_sidecar_is_fenced_and_resumes(three):
     leader = three.leader()
     wait_for("the watch on its controller", lambda: three.observer.watched, 5)
@@ -73,9 +80,11 @@ def test_killed_sidecar_is_fenced_and_resumes(three):
     )
     wait_for(
         "the fence in the history", lambda:
-        ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(history_sql, (three.lease, leader.name)), 5)
+        ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(history_sql,
+                                                                   (three.lease, leader.name)), 5)
 
 
+@expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_lease_fails_over_when_sidecar_stays_dead(three):
     leader = three.leader()
     killed = boottime_ns()
@@ -85,6 +94,8 @@ def test_lease_fails_over_when_sidecar_stays_dead(three):
     assert (start - killed) / 1e9 < TTL * 1.01 + 0.15 + 2.0
 
 
+@expect_events(LEADS + "; L fence deadline 1; O acquired expired 2; O promoting expired 2; "
+               "L fenced guardian 1; L lost lost 1")
 def test_lease_fails_over_when_sidecar_freezes(three):
     leader = three.leader()
     leader.signal(signal.SIGSTOP)
@@ -107,6 +118,7 @@ def guardians(member):
     return found
 
 
+@expect_events(UNDISTURBED)
 def test_killed_guardian_is_restarted(three):
     leader = three.leader()
     old = leader.guardian()
@@ -119,6 +131,7 @@ def test_killed_guardian_is_restarted(three):
     assert epochs(three) == [1]
 
 
+@expect_events(*stops("guardian"))
 def test_leader_steps_down_after_guardian_deaths(three):
     leader = three.leader()
     for _ in range(2):
@@ -129,6 +142,11 @@ def test_leader_steps_down_after_guardian_deaths(three):
     assert "reason=guardian" in leader.log_text()
 
 
+@expect_events(LEADS + "; L demoting unhealthy 1; L stopped unhealthy 1; L promoting unhealthy 2; "
+               "L leading unhealthy 2; L demoting unhealthy 2; L promoting unhealthy 3; "
+               "L leading unhealthy 3; L demoting unhealthy 3; L stopped unhealthy 3; O acquired free 4; "
+               "O promoting free 4",
+               "L stopped unhealthy 3; L released unhealthy 3")
 def test_dead_controller_is_restarted_then_released(group):
     for index in (1, 2, 3):
         group.add(index, restarts=2)
@@ -146,6 +164,7 @@ def test_dead_controller_is_restarted_then_released(group):
     wait_for("its controller", lambda: epochs(group) == [1, 2, 3, 4], 5)
 
 
+@expect_events(LEADS + "; O rogue rogue *; O demoting rogue *; O stopped rogue *")
 def test_rogue_controller_is_stopped(three):
     follower = next(m for m in three.members if m is not three.leader())
     rogue, ticks = follower.dir / "rogue", follower.dir / "rogue-ticks"
@@ -166,6 +185,8 @@ def test_rogue_controller_is_stopped(three):
     assert epochs(three) == [1]
 
 
+# The demote hook stops it, or a fence if the hook is too slow.
+@expect_events(*stops("step-down"))
 def test_controller_ignoring_sigterm_is_killed(group):
     for index in (1, 2):
         group.add(index).command += " --stubborn"
@@ -178,6 +199,7 @@ def test_controller_ignoring_sigterm_is_killed(group):
     assert key[0] == leader.name
 
 
+@expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_controller_is_killed_without_cgroups(group):
     for index in (1, 2):
         group.add(index, cgroup="off").command += " --stubborn"
@@ -190,13 +212,7 @@ def test_controller_is_killed_without_cgroups(group):
     assert key[0] == leader.name
 
 
-def hook_script(member, name, text):
-    path = member.dir / name
-    path.write_text("#!/bin/sh\n" + text)
-    path.chmod(0o755)
-    return str(path)
-
-
+@expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_hung_fence_script_does_not_block_others(group):
     """The hanging script comes first. Without a budget per script, the script that stops the controller would
     never run."""
@@ -215,6 +231,7 @@ def test_hung_fence_script_does_not_block_others(group):
     assert key[0] == leader.name
 
 
+@expect_events(*stops("step-down", forced=FORCED))
 def test_hung_demote_is_fenced_before_release(group):
     for index in (1, 2):
         m = group.add(index)
@@ -231,6 +248,8 @@ def test_hung_demote_is_fenced_before_release(group):
     assert re.search('event=hook-kill .* hook=demote .* why="its budget is used up"', log), log
 
 
+@expect_events(LEADS + "; L demoting step-down 1; L lost lost 1; L fenced lost *; L fence ordered 1; "
+               "L stopped lost *")
 def test_step_down_reports_lost_lease(group):
     """Another member takes the row before the stop is confirmed. The outcome must not say that the lease was
     released."""
@@ -253,6 +272,7 @@ def test_step_down_reports_lost_lease(group):
     assert 'event=lost ' in leader.log_text() and 'another member may lead' in leader.log_text()
 
 
+@expect_events("* unstopped start *")
 def test_check_exit_1_does_not_confirm_stop(group):
     """As `pidof` does. No controller is ever started; status says what is expected, and the sidecar ends when
     told."""
@@ -260,15 +280,18 @@ def test_check_exit_1_does_not_confirm_stop(group):
     m.hook["check"] = hook_script(m, "check", "exit 1\n")
     group.init().start()
     wait_for("the fence", lambda: "event=unstopped" in m.log_text(), 10)
-    reason = wait_for("what is expected", lambda: (lambda w: w if "exit code 1" in w else "")
-                   (m.status().get("why_not_leader", "")), 10)
+    reason = wait_for(
+        "what is expected", lambda: (lambda w: w
+                                     if "exit code 1" in w else "")(m.status().get("why_not_leader", "")), 10)
     assert "3: nothing of it is left" in reason
     assert m.terminate() == 1
     assert "It has started no controller" in m.log_text() and m.starts() == []
     wait_for("the guardian's end",
-             lambda: not [cmdline for _, cmdline in group.leftovers() if "galera-lease-guardian" in cmdline], 5)
+             lambda: not [cmdline for _, cmdline in group.leftovers() if "galera-lease-guardian" in cmdline],
+             5)
 
 
+@expect_events("* leading * *")
 def test_guardian_exits_on_sigterm_if_check_fails(group):
     """Its sidecar was killed, and the check hook answers 1 for ever. The configuration names a better one by
     now."""
@@ -290,6 +313,7 @@ def test_guardian_exits_on_sigterm_if_check_fails(group):
 
 
 @pytest.mark.parametrize("how", ["exit 1", "sleep 600"])
+@expect_events(*stops("promote-failed", started="L acquired free 1; L promoting free 1"))
 def test_another_member_leads_after_failed_promote(group, how):
     for index in (1, 2):
         m = group.add(index, promote_budget="2s", priority=200 if index == 1 else 100)
@@ -310,6 +334,7 @@ def is_alive(pid):
 
 
 @pytest.mark.parametrize("cgroup", ("auto", "off"))
+@expect_events("L acquired free 1; L promoting free 1" + THEN_RESUMES)
 def test_interrupted_promote_is_not_resumed(group, cgroup):
     """The processes of the unfinished script die with the sidecar and guardian. Earlier scripts leave a
     half-started controller. The next sidecar does not resume with it, but stops it first (R9)."""
@@ -341,6 +366,7 @@ def test_interrupted_promote_is_not_resumed(group, cgroup):
     assert not (m.run / "promoting").exists()
 
 
+@expect_events(*stops("shutdown"))
 def test_sigterm_releases_lease(three):
     leader = three.leader()
     assert leader.terminate() == 0
@@ -355,6 +381,7 @@ def test_sigterm_releases_lease(three):
         wait_for("its cgroup folders to go", lambda: not os.path.exists(directory), 5)
 
 
+@expect_events(*stops("shutdown", then=""))
 def test_second_sigterm_changes_nothing(group):
     for index in (1, 2):
         m = group.add(index)
@@ -368,6 +395,7 @@ def test_second_sigterm_changes_nothing(group):
     assert "event=released" in leader.log_text()
 
 
+@expect_events(*stops("step-down", then="; * stopped step-down 20; * acquired free 21; * promoting free 21"))
 def test_twenty_step_downs_all_hand_over(three):
     for _ in range(20):
         leader = three.wait_leader(15)

@@ -5,48 +5,21 @@ import time
 
 import pymysql
 import pytest
+
 import write_stall
-from webhook_sink import WebhookSink
 from lab import TUNED_TIMEOUTS
-from lease_row import alarms, is_marked, pulse, wait_marked, wait_renewals
+from lease_row import is_marked, pulse, wait_marked, wait_renewals
+from member_steps import reload
 from observer import Observer, spans, wait_stopped
 from sidecars import Group, wait_for
-from test_reload import reload
+from stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
+from webhook_sink import WebhookSink
 
-TTL = 6
 STALL_S = 2.5 * TTL
 
 
 def slow(test):
     return pytest.mark.deep(pytest.mark.full(test))
-
-
-def start_members(group, **options):
-    """Starts three members, unless the test has added some. The first one leads."""
-    first, *others = group.members or [group.add(index, **options) for index in (1, 2, 3)]
-    group.init()
-    first.start()
-    group.wait_leader(15)
-    for member in others:
-        member.start()
-    wait_for("the followers", lambda: all(member.role() == "follower" for member in others), 10)
-    wait_for("the controller", lambda: group.observer.watched, 5)
-    return first
-
-
-def assert_undisturbed(group, starts=1):
-    """Call it after the stall. A claim that had queued up would win during these renewals."""
-    assert group.observer.watched, "the controller has stopped"
-    wait_renewals(group)
-    assert group.observer.watched and len(spans(group)) == starts, spans(group)
-    assert group.leader().status()["epoch"] == spans(group)[-1][2]
-    assert alarms(group) == ()
-    assert not any("event=regression" in member.log_text() for member in group.members)
-
-
-def assert_recovers(group):
-    wait_for("the next controller", lambda: len(spans(group)) > 1 and group.observer.watched, 3 * TTL)
-    group.wait_leader(10)
 
 
 def assert_stops_in_a_stall(group):

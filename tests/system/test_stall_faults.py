@@ -5,12 +5,13 @@ import signal
 import time
 
 import pytest
+
 import write_stall
 from lab import NO_UUID, sh
 from lease_row import wait_marked, wait_renewals
 from observer import spans, wait_stopped
 from sidecars import wait_for
-from test_stall import TTL, assert_recovers, assert_undisturbed, start_members
+from stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
 
 pytestmark = pytest.mark.deep
 

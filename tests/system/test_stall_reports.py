@@ -6,6 +6,7 @@ import time
 
 import pymysql
 import pytest
+
 import webclient
 import write_stall
 from sidecars import wait_for

@@ -3,22 +3,18 @@ import os
 import signal
 
 import pytest
+
 import write_stall
-from webhook_sink import WebhookSink
 from lease_row import wait_marked
+from member_steps import write_script
 from observer import spans
 from sidecars import wait_for
-from test_stall import TTL, assert_undisturbed, start_members
+from stall_steps import TTL, assert_undisturbed, start_members
+from webhook_sink import WebhookSink
 
 pytestmark = pytest.mark.deep
 BUDGET_S = 6
 MIGRATION_S = 9
-
-
-def script(path, text):
-    path.write_text("#!/bin/sh\n" + text)
-    path.chmod(0o755)
-    return str(path)
 
 
 @pytest.fixture
@@ -32,13 +28,13 @@ def migrating(group, lab):
     member.upgrade, member.steps = member.dir / "upgrade", member.dir / "steps"
     member.steps.touch()
     clients = [f"mariadb --no-defaults --skip-ssl -uroot --socket={node.socket}" for node in lab.nodes[1:]]
-    migrate = script(member.dir / "migrate",
-                     f"[ -e {member.upgrade} ] || exit 0\necho begin >>{member.steps}\n"
-                     f"{write_stall.migration(*clients, MIGRATION_S)}echo end >>{member.steps}\n")
-    member.hook["promote"] = script(member.dir / "promote",
-                                    f"echo 503 >{answer}\n{migrate} && exec {member.hook['promote']}\n")
-    member.command = script(member.dir / "controller",
-                            f"({migrate} && echo 200 >{answer}) &\nexec {member.command}\n")
+    migrate = write_script(
+        member.dir / "migrate", f"[ -e {member.upgrade} ] || exit 0\necho begin >>{member.steps}\n"
+        f"{write_stall.migration(*clients, MIGRATION_S)}echo end >>{member.steps}\n")
+    member.hook["promote"] = write_script(
+        member.dir / "promote", f"echo 503 >{answer}\n{migrate} && exec {member.hook['promote']}\n")
+    member.command = write_script(member.dir / "controller",
+                                  f"({migrate} && echo 200 >{answer}) &\nexec {member.command}\n")
     yield member
     server.end()
 
@@ -102,7 +98,8 @@ def test_migration_completes_on_new_leader(group, migrating, cause):
 @pytest.mark.full
 def test_promote_budget_resumes_after_stall(group, migrating):
     migrating.upgrade.touch()
-    script(migrating.dir / "promote", f"{migrating.dir}/migrate\nrm {migrating.upgrade}\nexec sleep 600\n")
+    write_script(migrating.dir / "promote",
+                 f"{migrating.dir}/migrate\nrm {migrating.upgrade}\nexec sleep 600\n")
     group.init().start()
     wait_for("the promote", lambda: migrating.role() == "promoting", 10)
     pause_s = MIGRATION_S + 1 + TTL  # the last round covers a ttl

@@ -3,14 +3,13 @@ import json
 import time
 
 import pytest
+
+from member_steps import hook_script, start_follower, start_leader
+from mixed_versions import TTL_S, run_init, run_verb
 from observer import wait_stopped, wait_watched
 from sidecars import wait_for
-from test_adoption import adoptable_controller
-from test_releases import TTL_S, current_tree, run_init, mixed_pair, release, released_tree, start_follower, start_leader, run_verb
-from test_sidecar import hook_script
 
 pytestmark = pytest.mark.deep
-__all__ = ["current_tree", "adoptable_controller", "mixed_pair", "release", "released_tree"]
 
 REASON_ARGS = ("--reason", "vendor's upgrade")
 
@@ -23,7 +22,8 @@ def stop(member):
 
 def call(group, procedure, *arguments):
     places = ", ".join(["%s"] * (1 + len(arguments)))
-    return group.lab.nodes[0].query_retry(f"CALL galera_lease.{procedure}({places})", (group.lease, *arguments))
+    return group.lab.nodes[0].query_retry(f"CALL galera_lease.{procedure}({places})",
+                                          (group.lease, *arguments))
 
 
 def wait_barred(members, reason):
@@ -58,7 +58,8 @@ def test_controller_stays_stopped_until_start(group):
     assert listed.returncode == 3 and "Nobody leads" not in listed.stdout
     assert "by sidecar@localhost: vendor's upgrade\n      do: when the controller may" in listed.stdout
     shown = json.loads(second.cli("list", "--json").stdout)
-    assert shown["stopped"]["reason"] == REASON_ARGS[1] and shown["stopped"]["confirmed"] and not shown["retired"]
+    assert shown["stopped"]["reason"] == REASON_ARGS[1] and shown["stopped"][
+        "confirmed"] and not shown["retired"]
     wait_for("their rows", lambda: second.cli("list").stdout.count("The lease is stopped.") == 2, 10)
     assert "galera-lease start" in second.cli("status").stdout
     assert "WARN  members: the lease is stopped" in second.cli("check").stdout

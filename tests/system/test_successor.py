@@ -2,11 +2,10 @@
 import time
 
 import pytest
-from sidecars import wait_for
-from test_eligibility import two_long_ttl
-from test_unstartable import use_controller_command, published_priority
 
-__all__ = ["two_long_ttl"]
+from member_steps import published_priority, use_controller_command
+from sidecars import wait_for
+
 pytestmark = pytest.mark.deep
 
 
@@ -53,7 +52,8 @@ def test_step_down_finds_new_standby(two_long_ttl):
     leader.options["priority"] = 200
     start_leader(leader)
     standby.start()
-    wait_for("its heartbeat", lambda: published_priority(standby)[0] > 0 and leader.node.causal("SELECT 1"), 10)
+    wait_for("its heartbeat", lambda: published_priority(standby)[0] > 0 and leader.node.causal("SELECT 1"),
+             10)
     done = leader.cli("step-down")
     assert "m2 leads now" in done.stdout and done.stderr == "", done
 
@@ -67,7 +67,8 @@ def test_immediate_switchover_back_succeeds(group):
     time.sleep(7)
     assert first.cli("switchover", "--to", "m2", "--no-wait").returncode == 0
     reasons = set()
-    wait_for("the second leader", lambda: reasons.add(published_priority(first)[1]) or second.role() == "leader", 10)
+    wait_for("the second leader",
+             lambda: reasons.add(published_priority(first)[1]) or second.role() == "leader", 10)
     assert not any("database has not answered" in reason for reason in reasons), reasons
     done = first.cli("switchover", "--to", "m1")
     assert done.returncode == 0 and "m1 leads now" in done.stdout, done

@@ -3,20 +3,9 @@ meanwhile."""
 import re
 
 import pytest
+
 from certificates import Authority
 from sidecars import BUILD, wait_for
-
-
-@pytest.fixture
-def tls_lab(lab):
-    """The lab; every node has a good certificate again afterwards, and speaks TLS."""
-    yield lab
-    for node in lab.nodes:
-        node.issue_certificate()
-        if not node.query("SELECT @@have_ssl = 'YES'")[0][0]:
-            node.stop()
-            node.start()
-            node.wait_synced()
 
 
 def add_remote_member(group, **options):
@@ -81,8 +70,8 @@ def disable_tls(group, node):
 
 
 @pytest.mark.parametrize("damage, expected", [(use_expired_certificate, "expired"), (use_wrong_host, "host"),
-                                          (use_unknown_authority, "issuer"),
-                                          (disable_tls, "the server does not support it")],
+                                              (use_unknown_authority, "issuer"),
+                                              (disable_tls, "the server does not support it")],
                          ids=["expired", "wrong_host", "unknown_authority", "without_tls"])
 def test_bad_tls_endpoint_is_skipped(tls_lab, group, damage, expected):
     bad, good = tls_lab.nodes[1:]

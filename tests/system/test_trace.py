@@ -8,6 +8,7 @@ import subprocess
 import time
 
 import pytest
+
 from mutant import copy_sources
 from sidecars import BINARY, BUILD, wait_for
 

@@ -1,37 +1,21 @@
 """R11: a member whose controller cannot start is not elected, says why, and returns by itself."""
-import pathlib
-import shutil
 import subprocess
 import time
 
 import pytest
-from sidecars import TICKER, wait_for
-from test_disk import fill_disk, small_disk
 
-__all__ = ["small_disk"]
+from disks import fill_disk
+from member_steps import published_priority, use_controller_command
+from sidecars import wait_for
+
 pytestmark = pytest.mark.deep
 
 CANNOT = "Its controller cannot start: "
 HELD = "Another member holds the lease."
 
 
-def published_priority(member):
-    sql = "SELECT priority, why_not FROM galera_lease.member WHERE lease = %s AND name = %s"
-    return next(iter(member.node.causal(sql, (member.group.lease, member.name))), (0, ""))
-
-
 def promotions(member):
     return member.log_text().count("to=promoting")
-
-
-def use_controller_command(member):
-    """Uses controller_command, with a program of its own. Returns that program."""
-    program = pathlib.Path(shutil.copy(TICKER, member.dir))
-    member.options["controller_command"] = f"{program} {member.ticks}"
-    member.write_config()
-    (member.state / "process.conf").unlink()
-    member.write_config = lambda: None
-    return program
 
 
 def test_standby_without_disk_space_is_skipped(group, small_disk):

@@ -5,10 +5,11 @@ import subprocess
 import unicodedata
 
 import pytest
+
+from member_http import add_http_member, fetch, status_code
+from member_steps import hook_script
+from scheduler_hook import run_scheduler_hook
 from sidecars import wait_for
-from test_event_scheduler import event_schema, run_scheduler_hook  # noqa: F401 (a fixture)
-from test_http import add_http_member, status_code, fetch
-from test_sidecar import hook_script
 
 pytestmark = pytest.mark.deep
 # Terminal commands in 7 and 8 bits, a change of direction, a forged line, and the syntax of each reader.
@@ -68,7 +69,8 @@ def test_every_output_escapes_database_text(group):
         shown = json.loads(fetch(m, "/status.json").body)
         assert len(shown["alarms"]) == 5
         assert [e["page"] for e in shown["members"] if e["name"] == "m9"] == [""]
-        subprocess.run(["promtool", "check", "metrics"], input=fetch(m, "/metrics").body, text=True, check=True)
+        subprocess.run(["promtool", "check", "metrics"], input=fetch(m, "/metrics").body, text=True,
+                       check=True)
         notified = (m.dir / "told").read_bytes().decode()
         assert_text("the notify hook", notified)
         assert "$(id)" in notified
@@ -78,7 +80,7 @@ def test_every_output_escapes_database_text(group):
         m.node.query("DELETE FROM galera_lease.event WHERE lease = %s AND epoch = 99", (group.lease,))
 
 
-def test_event_name_cannot_inject_sql(event_schema, tmp_path):  # noqa: F811
+def test_event_name_cannot_inject_sql(event_schema, tmp_path):
     """In GBK, the last byte of this name's first character in UTF-8 would swallow a backtick."""
     first, second, _ = event_schema.nodes
     name = "中` ENABLE; CREATE TABLE ev.injected (a INT); SELECT 1 `"

@@ -7,9 +7,11 @@ import subprocess
 import time
 
 import pytest
+
+from db_faults import applier_held
+from member_steps import hook_script
 from sidecars import BINARY, wait_for
-from test_guard import APP_SCHEMA, applier_held
-from test_sidecar import hook_script
+from sql_leases import APP_SCHEMA
 
 OK, FAILED, USAGE, NO_LEADER, UNREACHABLE, TIMEOUT = range(6)
 CHECK_FAIL = 2
@@ -53,8 +55,8 @@ def call(member, verb, *extra):
     """(exit code, answer as JSON or None, stderr, seconds)"""
     started = time.monotonic()
     if VERBS[verb] is None:
-        done = subprocess.run([BINARY, verb, "--json", *extra], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                              text=True, timeout=60)
+        done = subprocess.run([BINARY, verb, "--json", *extra], stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE, text=True, timeout=60)
     else:
         done = member.cli(verb, "--json", *VERBS[verb], *extra, timeout=60)
     took = time.monotonic() - started
@@ -119,9 +121,9 @@ def test_every_verb_fails_quickly_without_quorum(group):
         wait_for("the loss of quorum", lambda: not any(n.synced() for n in group.lab.nodes), 30)
         for verb in database_verbs():
             extra = ["--socket", str(member.node.socket)] if verb == "init" else []
-            assert_fails_quickly(member, verb, 5, UNREACHABLE,
-                         "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "",
-                         *extra)
+            assert_fails_quickly(
+                member, verb, 5, UNREACHABLE,
+                "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "", *extra)
     finally:
         for node in group.lab.nodes:
             node.heal()
@@ -233,7 +235,7 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
     other.endpoints = [f"unix:{other.node.socket}"]
     group.init()
     other.write_config()
-    for sql in APP_SCHEMA.strip().splitlines():
+    for sql in APP_SCHEMA:
         lab.nodes[0].query(sql.replace("%", "%%"), ())
     leader.start()
     group.wait_leader(15)
@@ -300,12 +302,14 @@ def test_status_gives_reason_for_not_leading(group):
     assert asked(one, "leader")["why_not_leader"] == ""
     other = group.members[1].start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
-    wait_for("its sentence", lambda: asked(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"], 5)
+    wait_for("its sentence",
+             lambda: asked(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"], 5)
     line = re.search(r"^not leader: +(.+)$", other.cli("status").stdout, re.M)
     assert line and line[1] == NOT_LEADER_REASONS["follower"]
     slow.touch()
     one.cli("step-down", "--no-wait")
-    assert wait_for("demoting", lambda: asked(one, "demoting"), 5)["why_not_leader"] == NOT_LEADER_REASONS["demoting"]
+    assert wait_for("demoting", lambda: asked(one, "demoting"),
+                    5)["why_not_leader"] == NOT_LEADER_REASONS["demoting"]
     slow.unlink()
     # also where that took longer than the hook may: then the guardian stops it
     group.wait_leader(30, other_than=one)

@@ -8,9 +8,10 @@ import subprocess
 import time
 
 import pytest
+
 from certificates import Authority
-from webhook_sink import WebhookSink
 from sidecars import Raw, wait_for
+from webhook_sink import WebhookSink
 
 
 @pytest.fixture
@@ -115,8 +116,8 @@ def test_only_temporary_failures_are_retried(group, sinks):
     m.options["webhooks"] = webhooks(
         hook(sink.url("/flaky/503/2"), **one_event), hook(sink.url("/flaky/429/1"), **one_event),
         hook(sink.url("/status/410"), **one_event), hook("http://127.0.0.1:1/", tries=2, **one_event),
-        hook(sink.url("/redirect"), **one_event), hook(tls_sink.url("/ok"), ca_file=str(authority.certificate),
-                                                  **one_event),
+        hook(sink.url("/redirect"), **one_event),
+        hook(tls_sink.url("/ok"), ca_file=str(authority.certificate), **one_event),
         hook(tls_sink.url("/ok/stranger"), ca_file=str(other_ca.certificate), tries=1, **one_event),
         hook(sink.url("/hang"), timeout="60s"))
     group.init().start()

@@ -62,7 +62,7 @@ def _fetch():
     shutil.rmtree(new, ignore_errors=True)
     new.mkdir(parents=True)
     output = subprocess.run(["apt-cache", "depends", "linux-image-amd64"], check=True, capture_output=True,
-                          text=True).stdout
+                            text=True).stdout
     package = re.search(r"Depends: (linux-image-\S+)", output).group(1)
     subprocess.run(["apt-get", "download", "-q", package], check=True, cwd=new, capture_output=True)
     deb = next(new.glob("*.deb"))
@@ -83,8 +83,8 @@ def libraries(program):
 def pack_initrd(directory):
     """What is in @folder as the guest's root. Not compressed: the guest would need seconds to unpack it."""
     names = subprocess.run(["find", ".", "-print0"], cwd=directory, check=True, capture_output=True).stdout
-    return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=directory, input=names,
-                          check=True, capture_output=True).stdout
+    return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=directory,
+                          input=names, check=True, capture_output=True).stdout
 
 
 def wdat_table() -> bytes:
@@ -181,7 +181,8 @@ class Guest:
             for line in lines:
                 output = json.loads(line)
                 if "event" in output:  # by QEMU's own time stamp: this thread may be late
-                    age = time.time() - output["timestamp"]["seconds"] - output["timestamp"]["microseconds"] / 1e6
+                    age = time.time(
+                    ) - output["timestamp"]["seconds"] - output["timestamp"]["microseconds"] / 1e6
                     self.events.setdefault(output["event"], time.monotonic() - age)
 
     def type(self, command):

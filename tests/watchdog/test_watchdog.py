@@ -23,13 +23,15 @@ def test_orderly_exit_never_resets(member, guest):
         (0, first["guardian_pid"]))
     guest.run(f"cp /conf {member.dir}/conf")
     member.cli("hold --for 10m --reason test")
-    member.wait_status("a long time-out", lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S)
+    member.wait_status("a long time-out",
+                       lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S)
     guest.run(
         f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; ip route del "
         f"{guest.node.address}",
         30)
     member.cli("unhold")
-    member.wait_status("a short time-out", lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S)
+    member.wait_status("a short time-out",
+                       lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S)
     assert member.wait_leader()["epoch"] == first["epoch"] and device(guest) == "active"
 
     # An upgrade: the files are replaced, then the service is restarted.

@@ -1,0 +1,44 @@
+"""A controller that runs without a lease, and asks to be adopted."""
+import os
+import pathlib
+import subprocess
+
+import pytest
+
+from sidecars import ROOT, TICKER, boottime_ns, wait_for
+
+BOOT_ID = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+ADOPTION_HOOK = """#!/bin/sh
+# The controller that runs without a lease holds the lock.
+if ! flock -n -s {lock} true; then
+    case $GALERA_LEASE_HOOK in
+    check) exit 0 ;;
+    demote | fence) kill {pid} && flock -s {lock} true ;;
+    esac
+fi
+exec {process}
+"""
+
+
+@pytest.fixture
+def adoptable_controller(group):
+    """Starts a controller on a member's host, and requests its adoption."""
+    started = []
+
+    def start(member, boot=BOOT_ID, age_s=0, observed=True):
+        lock, hook = member.dir / "running", member.dir / "hook"
+        ticks = member.ticks if observed else member.dir / "unobserved"
+        environment = os.environ | {"GALERA_LEASE_EPOCH": "0"}
+        started.append(subprocess.Popen(["flock", "-F", lock, TICKER, ticks], env=environment))
+        wait_for("the controller", ticks.exists, 5)
+        hook.write_text(ADOPTION_HOOK.format(lock=lock, pid=started[-1].pid, process=ROOT / "hooks/process"))
+        hook.chmod(0o755)
+        member.hook = dict.fromkeys(member.hook, str(hook))
+        member.run.mkdir()
+        (member.run / "adopt").write_text(f"{boot} {boottime_ns() - age_s * 10**9}")
+        return started[-1]
+
+    yield start
+    for process in started:
+        process.kill()
+        process.wait()

@@ -1,0 +1,97 @@
+"""Faults inside the database, and a probe for their effect on other writers."""
+import contextlib
+import threading
+import time
+
+import pymysql
+
+from sidecars import wait_for
+from sql_session import Session
+
+CREATE_BRAKE = ("CREATE DATABASE IF NOT EXISTS app",
+                "CREATE TABLE IF NOT EXISTS app.brake (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB")
+DDL_COUNT = "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(
+    ", ".join(f"'Com_{word}'" for word in ("create_db", "create_table", "create_user", "create_role",
+                                           "create_view", "create_function", "create_procedure",
+                                           "create_trigger", "alter_user", "grant", "grant_role")))
+
+
+def create_brake(node):
+    """Creates the table that applier_held() locks."""
+    for sql in CREATE_BRAKE:
+        node.query(sql)
+
+
+@contextlib.contextmanager
+def applier_held(lab, index):
+    """The only applier of this node waits for a table lock: what other nodes commit meanwhile is ordered, and
+    not applied there."""
+    node, other, brake = lab.nodes[index - 1], lab.nodes[index % 3], Session(lab.nodes[index - 1])
+    waiting = ("SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "
+               "info LIKE 'INSERT INTO app.brake%%' AND state LIKE 'Waiting%%'")
+    # Apply the pending write sets first: DDL in the applier would break the lock.
+    assert brake("SET wsrep_sync_wait = 1", "SELECT COUNT(*) FROM app.brake", "SET wsrep_sync_wait = 0",
+                 "LOCK TABLES app.brake WRITE") == ()
+    try:
+        other.query("INSERT INTO app.brake VALUES ()")
+        wait_for("the applier held", lambda: node.query(waiting, ())[0][0] == 1, 5)
+        yield
+        assert node.query(waiting,
+                          ())[0][0] == 1, "the applier was not held all the time: this test has shown nothing"
+    finally:
+        brake.connection.close()
+
+
+@contextlib.contextmanager
+def global_variable(node, name, bad):
+    good = node.query(f"SELECT @@{name}")[0][0]
+    node.query(f"SET GLOBAL {name} = %s", (bad,))
+    try:
+        yield
+    finally:
+        # with max_connections the last ones may not have ended yet
+        node.query_retry(f"SET GLOBAL {name} = %s", (good,))
+
+
+def kill_sessions(nodes):
+    for node in nodes:
+        for (number,) in node.query("SELECT id FROM information_schema.processlist WHERE user = 'sidecar'"):
+            with contextlib.suppress(pymysql.MySQLError):
+                node.query(f"KILL {number}")
+
+
+@contextlib.contextmanager
+def update_trigger(group, table, condition, action):
+    """Adds a trigger that runs before each change of a matching row of this lease, on every node."""
+    group.lab.nodes[0].query(
+        f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} FOR EACH ROW "
+        f"IF {condition} THEN {action}; END IF")
+    try:
+        yield
+    finally:
+        group.lab.nodes[0].query("DROP TRIGGER galera_lease.trouble")
+
+
+class LatencyProbe(threading.Thread):
+    """Inserts rows through one node, one after the other, and keeps what the slowest took."""
+
+    def __init__(self, node):
+        super().__init__(daemon=True)
+        self.node, self.longest, self.rows, self.ended = node, 0.0, 0, threading.Event()
+        self.started = None
+        self.start()
+
+    def run(self):
+        with self.node.connect() as connection, connection.cursor() as cursor:
+            while not self.ended.is_set():
+                self.started = time.monotonic()
+                with contextlib.suppress(pymysql.err.OperationalError):  # a conflict; it was answered
+                    cursor.execute("INSERT INTO app.written VALUES ()")
+                self.longest = max(self.longest, time.monotonic() - self.started)
+                self.rows += 1
+                time.sleep(0.002)
+
+    def end(self):
+        self.ended.set()
+        self.join(5)
+        return max(self.longest, time.monotonic() - self.started if self.is_alive() else 0)

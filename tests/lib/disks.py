@@ -1,0 +1,36 @@
+"""Full disks, and edited state files."""
+import os
+import re
+import subprocess
+
+import pytest
+
+
+@pytest.fixture
+def small_disk(group):
+    """The state folder of the first member on a file system of its own."""
+    m = group.add(1)
+    m.state.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", str(m.state)], check=True)
+    yield m
+    group.end()
+    while os.path.ismount(m.state):
+        subprocess.run(["umount", "-l", str(m.state)], check=True)
+
+
+def fill_disk(directory):
+    subprocess.run(f"cat /dev/zero > {directory}/fill 2>/dev/null", shell=True, check=False)
+
+
+def with_checksum(text):
+    """A state file's text, with its sum."""
+    total = 0xcbf29ce484222325
+    for byte in text.encode():
+        total = (total ^ byte) * 0x100000001b3 % 2 ** 64
+    return f"{text}sum {total:016x}\n"
+
+
+def change_boot_id(file):
+    """As after a reboot: its deadline was on a clock that has begun anew."""
+    text = re.sub("boot [0-9a-f-]+", "boot 01234567-89ab-cdef-0123-456789abcdef", file.read_text())
+    file.write_text(with_checksum(text[:text.index("sum ")]))

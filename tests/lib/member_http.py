@@ -1,0 +1,58 @@
+"""Members that serve HTTP, and requests to them."""
+import json
+import re
+
+from sidecars import wait_for
+from webclient import http_request
+
+HTTP_PORT = 8008
+
+
+def add_http_member(group, index, **options):
+    member = group.add(index, controller_port=9500 + index, **options)
+    member.options.setdefault("http_listen", f"{member.node.address}:{HTTP_PORT}")
+    return member
+
+
+def start_three_with_http(group):
+    for index in (1, 2, 3):
+        add_http_member(group, index)
+    group.init().start()
+    group.wait_leader(10)
+    wait_for("two followers",
+             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
+    return group
+
+
+def fetch(member, path, **options):
+    return http_request(member.node, (member.node.address, HTTP_PORT), path, **options)
+
+
+def status_code(member, path):
+    try:
+        return fetch(member, path).status
+    except OSError:
+        return 0
+
+
+def metrics(member):
+    """name{labels without the lease's} -> value"""
+    found = {}
+    for line in fetch(member, "/metrics").body.splitlines():
+        if not line.startswith("#"):
+            name, value = line.rsplit(" ", 1)
+            found[re.sub(r'\{lease="[^"]*",?', "{", name).replace("{}", "")] = float(value)
+    return found
+
+
+def read_dashboard(member):
+    reply = fetch(member, "/status.json")
+    assert reply.status == 200 and reply.headers["Content-Type"] == "application/json"
+    return json.loads(reply.body)
+
+
+def wait_dashboard(member):
+    """Waits until the dashboard has also read the history."""
+    return wait_for(
+        "the history", lambda: (lambda s: s
+                                if s["history_read_s"] is not None else None)(read_dashboard(member)), 5)

@@ -1,0 +1,62 @@
+"""Database sessions whose statements return their rows or their error number."""
+import threading
+import time
+
+import pymysql
+import pytest
+
+DEADLOCK, NO_PARENT, LOCK_WAIT, SIGNAL, CHANGED, READ_ONLY = 1213, 1452, 1205, 1644, 1020, 1792
+
+
+class Session:
+    """A connection whose statements answer with their rows or with their error's number."""
+
+    def __init__(self, node, user="root"):
+        self.connection = pymysql.connect(unix_socket=str(node.socket), user=user, autocommit=True,
+                                          read_timeout=60)
+
+    def __call__(self, *statements):
+        for sql in statements:
+            with self.connection.cursor() as cursor:
+                try:
+                    cursor.execute(sql)
+                    rows = tuple(cursor.fetchall())
+                except pymysql.MySQLError as error:
+                    return error.args[0]
+        return rows
+
+    def in_background(self, *statements):
+        """Runs them in a thread; .result once it has ended."""
+        def run():
+            thread.result = self(*statements)
+        thread = threading.Thread(target=run)
+        thread.start()
+        return thread
+
+
+def assert_blocked(thread):
+    """The statement was sent, and waits behind the write sets that are not applied yet."""
+    time.sleep(0.3)
+    assert thread.is_alive()
+
+
+def login(node, user):
+    return pymysql.connect(unix_socket=str(node.socket), user=user, password="secret", autocommit=True,
+                           read_timeout=20)
+
+
+def execute(connection, sql):
+    """Rows of the last statement, or the error number."""
+    with connection.cursor() as cursor:
+        try:
+            cursor.execute(sql)
+            return tuple(cursor.fetchall())
+        except pymysql.MySQLError as error:
+            return error.args[0]
+
+
+def signal_text(connection, sql):
+    with connection.cursor() as cursor, pytest.raises(pymysql.MySQLError) as caught:
+        cursor.execute(sql)
+    assert caught.value.args[0] == SIGNAL, caught.value
+    return caught.value.args[1]

@@ -1,0 +1,113 @@
+"""init creates narrow accounts, and leaves the accounts and passwords of others alone."""
+from sql_session import execute
+
+
+def test_init_limits_account_hosts_to_endpoints(group, lab):
+    member = group.add(1)
+    member.write_config()
+    hosts = "SELECT host FROM mysql.user WHERE user = 'narrow' ORDER BY host"
+
+    def init(endpoints, *args):
+        lab.nodes[0].query(
+            "DROP USER IF EXISTS narrow@'%', narrow@localhost, narrow@'10.77.%'".replace("%", "%%"), ())
+        text = member.config.read_text().splitlines()
+        member.config.write_text("\n".join([t for t in text if not t.startswith(("endpoints", "user"))] +
+                                           [f"endpoints = ({endpoints});", 'user = "narrow";']) + "\n")
+        done = member.cli("init", "--socket", str(member.node.socket), *args)
+        assert done.returncode == 0, done.stderr
+        return done.stdout, [row[0] for row in lab.nodes[0].query(hosts)]
+    socket, tcp = f'"unix:{member.node.socket}"', f'"{member.node.address}:3306"'
+    assert init(socket) == (f"lease {group.lease} is ready; account narrow@localhost\n", ["localhost"])
+    expected, made = init(f"{socket}, {tcp}")
+    assert made == ["%"] and "--account-host restricts" in expected
+    assert init(f"{socket}, {tcp}", "--account-host", "10.77.%")[1] == ["10.77.%", "localhost"]
+    assert init(tcp, "--account-host", "10.77.%")[1] == ["10.77.%"]
+
+
+def test_init_leaves_foreign_account_unchanged(group, lab):
+    member, root = group.add(1), lab.nodes[0].connect()
+    member.write_config()
+    execute(root, "CREATE OR REPLACE USER other@localhost IDENTIFIED BY 'its own'")
+    execute(root, "CREATE DATABASE IF NOT EXISTS app")
+    text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
+
+    def init(grant=None):
+        if grant:
+            execute(root, grant)
+        before = execute(root, "SHOW CREATE USER other@localhost")
+        done = member.cli("init", "--socket", str(member.node.socket))
+        return done, before == execute(root, "SHOW CREATE USER other@localhost")
+
+    member.config.write_text(
+        "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n")
+    done, same = init("GRANT SELECT ON app.* TO other@localhost")
+    assert done.returncode == 1 and same and "account 'other'@'localhost' already exists" in done.stderr
+    # made for us, by hand: with another password
+    done, same = init("REVOKE SELECT ON app.* FROM other@localhost")
+    assert done.returncode == 1 and same and "does not log in with" in done.stderr
+    execute(root, "ALTER USER other@localhost IDENTIFIED BY 'secret'")
+    done, same = init()
+    assert done.returncode == 0 and same, done.stderr
+    done, same = init("GRANT SELECT ON app.* TO other@localhost")  # ours, with something more
+    assert done.returncode == 0 and same
+    execute(root, "DROP USER other@localhost")
+
+
+def test_init_changes_password_only_on_request(group, lab):
+    """Another lease's sidecars may use the account: they would find out at their next connect."""
+    member, root = group.add(1), lab.nodes[0].connect()
+    member.write_config()
+    text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
+    member.config.write_text(
+        "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "shared";']) + "\n")
+
+    def login():
+        return execute(
+            root,
+            "SELECT JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv WHERE User = 'shared'")
+
+    def init(*args):
+        before = login()
+        done = member.cli("init", "--socket", str(member.node.socket), *args)
+        return done, before == login()
+    execute(root, "DROP USER IF EXISTS shared@localhost")
+    done, _ = init()
+    assert done.returncode == 0, done.stderr
+    done, same = init()
+    assert done.returncode == 0 and same, done.stderr
+    (group.dir / "password").write_text("another's\n")
+    done, same = init()
+    assert done.returncode == 1 and same, done.stderr
+    assert "account 'shared'@'localhost' already exists, and does not log in with" in done.stderr, done.stderr
+    assert "Nothing was changed" in done.stderr and "--change-password" in done.stderr
+    done, same = init("--change-password")
+    assert done.returncode == 0 and not same, done.stderr
+    done, same = init()
+    assert done.returncode == 0 and same, done.stderr
+    member.config.write_text("\n".join(
+        t for t in member.config.read_text().splitlines() if not t.startswith("password_file")) + "\n")
+    done, same = init()
+    assert done.returncode == 1 and same and "does not log in with unix_socket" in done.stderr, done.stderr
+    execute(root, "DROP USER shared@localhost")
+
+
+def test_second_administrator_needs_admin_option(group, lab):
+    member = group.add(1)
+    group.init()
+    (group.dir / "dba").write_text("secret\n")
+    (group.dir / "dba").chmod(0o600)
+    root = lab.nodes[0].connect()
+    execute(root, "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'")
+    execute(root, "GRANT ALL ON *.* TO dba2@localhost WITH GRANT OPTION")
+    arguments = ("init", "--socket", str(member.node.socket), "--user", "dba2", "--password-file",
+                 str(group.dir / "dba"))
+    done = member.cli(*arguments)
+    assert done.returncode == 0, done.stderr  # nothing is left to give
+    execute(root, "SET DEFAULT ROLE NONE FOR sidecar@'%'")
+    execute(root, "REVOKE galera_lease_sidecar FROM sidecar@'%'")
+    done = member.cli(*arguments)
+    assert (done.returncode == 1
+            and "GRANT galera_lease_sidecar TO 'dba2'@'HOST' WITH ADMIN OPTION" in done.stderr)
+    execute(root, "GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION")
+    done = member.cli(*arguments)
+    assert done.returncode == 0, done.stderr

@@ -1,0 +1,118 @@
+"""Each SQL role may do what it needs, and nothing else."""
+import pymysql
+import pytest
+
+from sql_leases import ROLES
+from sql_session import execute, login
+
+# Each row has a statement and the roles that may run it. All other roles must get one of the listed errors.
+NO_TABLE, NO_COLUMN, NO_PROCEDURE = 1142, 1143, 1370
+MATRIX = [
+    *[(f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
+      for view in ("controllers", "leader", "history", "requests", "alarms", "lease", "lease_and_epoch",
+                   "member", "request", "event", "writer", "schema_version", "schema_code", "cluster",
+                   "flaws", "stops")],
+    *[(f"SELECT * FROM galera_lease.{table}", "", NO_TABLE) for table in ("epoch", "guard")],
+    *[(f"DELETE FROM galera_lease.{table}", "", NO_TABLE)
+      for table in ("lease", "epoch", "guard", "writer", "member", "request", "schema_version", "cluster",
+                    "leader", "controllers")],
+    ("DELETE FROM galera_lease.event", "sidecar", NO_TABLE),
+    ("UPDATE galera_lease.epoch SET epoch = 9", "", NO_TABLE),
+    ("UPDATE galera_lease.writer SET epoch = 9", "", NO_TABLE),
+    ("UPDATE galera_lease.event SET what = ''", "", NO_TABLE),
+    ("UPDATE galera_lease.lease SET counter = counter + 1", "sidecar", NO_TABLE),
+    # moves the epoch row with the owner's right
+    ("UPDATE galera_lease.lease SET epoch = epoch + 1", "sidecar", NO_TABLE),
+    ("UPDATE galera_lease.lease SET name = 'x'", "", (NO_TABLE, NO_COLUMN)),
+    ("UPDATE galera_lease.lease SET created_at = NOW()", "", (NO_TABLE, NO_COLUMN)),
+    ("UPDATE galera_lease.lease_and_epoch SET counter = 1", "", NO_TABLE),
+    ("UPDATE galera_lease.leader SET state = 'free'", "", NO_TABLE),
+    ("UPDATE galera_lease.member SET heartbeat = 0", "sidecar", NO_TABLE),
+    ("UPDATE galera_lease.request SET claimed_by = 'x'", "sidecar", NO_TABLE),
+    ("UPDATE galera_lease.request SET who = 'x'", "", (NO_TABLE, NO_COLUMN)),
+    ("INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)", "", NO_TABLE),
+    ("INSERT INTO galera_lease.epoch VALUES ('x', 1)", "", NO_TABLE),
+    ("INSERT INTO galera_lease.guard VALUES ('1', 'x', 1)", "", NO_TABLE),
+    ("INSERT INTO galera_lease.writer VALUES ('x', 'x', 'x', 1)", "", NO_TABLE),
+    ("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) VALUES ('x', 'ack', 1, 'x', "
+     "NOW())",
+     "", NO_TABLE),
+    ("INSERT INTO galera_lease.event (lease, epoch, member, what, at) VALUES ('x', 1, 'x', 'x', NOW())",
+     "sidecar", NO_TABLE),
+    ("CALL galera_lease.step_down('{lease}', '')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.switchover('{lease}', 'm2', '')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.hold('{lease}', 60, 'disks')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.unhold('{lease}')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.alarm_ack('{lease}', 'seen')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.release_stopped('{lease}', 7, 'its host is off')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.request_outcome({request})", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.forget_member('{lease}', 'm3', '')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.stop('{lease}', 'upgrade')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.start('{lease}')", "operator sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.retire('{lease}', 'm1')", "sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.revive('{lease}', 'm1')", "sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.record_bar('{lease}', 'x', NULL, NULL)", "", NO_PROCEDURE),
+    *[(f"UPDATE galera_lease.lease SET {column} = DEFAULT", "", (NO_TABLE, NO_COLUMN))
+      for column in ("stopped_at", "stopped_by", "stop_reason", "retired_at", "retired_by", "reviving")],
+    ("CALL galera_lease.ask('step_down', '{lease}', NULL, NULL, '')", "", NO_PROCEDURE),
+    ("CALL galera_lease.guard('{lease}', 7)", "controller", NO_PROCEDURE),
+    ("CALL galera_lease.guard_row('{lease}', 7)", "", NO_PROCEDURE),
+    ("CALL galera_lease.refuse_writes()", "", NO_PROCEDURE),
+    ("CALL galera_lease.guard_writer('{lease}')", "", NO_PROCEDURE),
+    ("CALL galera_lease.guard_account('{lease}')", "", NO_PROCEDURE),
+    ("CALL galera_lease.write_receipt('{lease}')", "", NO_PROCEDURE),
+    ("CALL galera_lease.prune_receipts()", "sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.prune_requests('{lease}', 90)", "sidecar", NO_PROCEDURE),
+    ("CALL galera_lease.repair_version('{lease}')", "", NO_PROCEDURE),
+    ("CALL galera_lease.allow_writer('x', '{lease}', 'm1')", "", NO_PROCEDURE),
+    ("CALL galera_lease.exempt_writer('x', '{lease}')", "", NO_PROCEDURE),
+    ("CALL galera_lease.forget_writer('x', '{lease}')", "", NO_PROCEDURE),
+    ("CALL galera_lease.protect_table('x', 'x', '{lease}')", "", NO_PROCEDURE),
+    ("CALL galera_lease.unprotect_table('x', 'x')", "", NO_PROCEDURE),
+    ("SELECT galera_lease.schema_objects()", "reader operator sidecar", NO_PROCEDURE),
+    ("SELECT galera_lease.file_drift('?', '/a:1')", "reader operator sidecar", NO_PROCEDURE),
+    ("CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", "", NO_TABLE),
+    ("DROP TABLE galera_lease.guard", "", NO_TABLE),
+    ("TRUNCATE TABLE galera_lease.event", "", NO_TABLE),
+    ("DROP TRIGGER galera_lease.lease_moves_epoch", "", (NO_TABLE, 1419)),
+    ("CREATE USER x", "", 1227),]
+
+
+@pytest.mark.deep
+def test_roles_have_exactly_their_privileges(held_lease, lab):
+    wrong = []
+    request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
+    for role in ROLES:
+        # Nodes apply accounts as they apply rows: this one is the node where they were made.
+        connection = login(lab.nodes[0], f"sql_{role}")
+        for sql, allowed, errors in MATRIX:
+            execute(connection, "START TRANSACTION")
+            got = execute(connection, sql.format(lease=held_lease.lease, request=request))
+            execute(connection, "ROLLBACK")
+            refused = got if isinstance(got, int) else 0
+            expected = (0,) if role in allowed.split() else errors if isinstance(errors, tuple) else (errors,)
+            if refused not in expected:
+                wrong.append(f"{role}: {sql}: {refused}, not {expected}")
+        connection.close()
+    assert wrong == []
+    assert execute(held_lease.root,
+                   f"SELECT epoch FROM galera_lease.lease WHERE name = '{held_lease.lease}'") == ((7,),)
+
+
+def test_verbs_work_with_operator_role(held_lease):
+    """The verbs for people work with the operator's role, and the history says who asked."""
+    member = held_lease.members[0]
+    member.options["user"] = "sql_operator"
+    member.write_config()
+    for args in (("list --long",), ("history",), ("hold --no-wait", "--for", "1m", "--reason", "disks")):
+        done = member.cli(*args)
+        assert done.returncode == 0, (args, done.stderr)
+    assert "sql_operator@localhost" in member.cli("history").stdout
+
+
+def test_owner_account_cannot_log_in(held_lease, lab):
+    for password in ("", "invalid"):
+        with pytest.raises(pymysql.MySQLError) as caught:
+            pymysql.connect(unix_socket=str(lab.nodes[0].socket), user="galera_lease_owner",
+                            password=password)
+        assert caught.value.args[0] in (1045, 1698, 4151)
