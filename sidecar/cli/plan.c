@@ -2,19 +2,14 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 
 #include "cli/output.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
-#include "util/wordlist.h"
-
-#define COMMAND_SIZE  8192 /* enough for all units of a set */
-#define COMMAND_WORDS 128
+#include "util/subprocess.h"
 
 struct plan_step {
     enum { STEP_CALL, STEP_CALL_WITH_PATH, STEP_COMMAND, STEP_WRITE, STEP_REMOVE } kind;
@@ -192,22 +187,10 @@ static int remove_now(const char *path)
 
 int plan_command_now(const char *line)
 {
-    char words[COMMAND_SIZE], *argv[COMMAND_WORDS + 1] = {0}, *rest = NULL;
-    int status = -1, error = E2BIG;
-    pid_t pid;
+    int status = subprocess_run(line);
 
-    if (snprintf(words, sizeof words, "%s", line) < (int)sizeof words &&
-        wordlist_count(line) <= COMMAND_WORDS) {
-        char **next = argv;
-
-        for (char *word = strtok_r(words, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
-            *next++ = word;
-        error = posix_spawnp(&pid, words, NULL, NULL, argv, environ);
-    }
-    if (error != 0)
-        return output_fail(CLI_FAILED, "%s cannot be run: %s", line, strerror(error));
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
+    if (status < 0)
+        return output_fail(CLI_FAILED, "%s cannot be run: %s", line, strerror(-status));
     if (status == 0)
         return CLI_OK;
     return output_fail(CLI_FAILED, "%s has failed. The earlier steps stay; a second run does the rest", line);

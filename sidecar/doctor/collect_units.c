@@ -1,9 +1,5 @@
 /* The controller's units, from systemd. Where it does not run, systemctl can still read the unit files. */
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/wait.h>
 
@@ -13,76 +9,41 @@
 #include "systemd/inspect.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/subprocess.h"
 #include "util/wordlist.h"
 
 #define UNIT_LIMIT_MS 3000
+#define OUTPUT_SIZE   512
 
-/* Reads the output; false: it did not end within the time limit. */
-static bool read_with_timeout(int fd, char *buf, size_t size)
+/* Returns the last line of the output, or NULL if systemctl does not answer. */
+static const char *query_systemctl(const char *verb, const char *unit, char output[OUTPUT_SIZE])
 {
-    struct pollfd p = {.fd = fd, .events = POLLIN};
-    size_t length = 0;
-    ssize_t n = 1;
+    char line[UNIT_NAME_SIZE + 64];
 
-    while (length + 1 < size && n > 0) {
-        if (poll(&p, 1, UNIT_LIMIT_MS) <= 0)
-            return false;
-        n = read(fd, buf + length, size - 1 - length);
-        length += n > 0 ? (size_t)n : 0;
-        buf[length] = '\0';
-    }
-    return true;
-}
+    snprintf(line, sizeof line, "systemctl %s --no-pager --no-legend -- %s", verb, unit);
+    int status = subprocess_read(line, UNIT_LIMIT_MS, output, OUTPUT_SIZE);
 
-/* Runs systemctl in the C locale, because its error messages are parsed. */
-static bool run_systemctl(const char *unit, char *buf, size_t size)
-{
-    char *const argv[] = {(char *)"systemctl", (char *)"is-enabled", (char *)"--no-pager",
-                          (char *)"--",        (char *)unit,         NULL};
-    char *const environment[] = {(char *)"PATH=/usr/sbin:/usr/bin:/sbin:/bin", (char *)"LC_ALL=C", NULL};
-    posix_spawn_file_actions_t actions;
-    int fds[2];
-    pid_t pid;
-
-    buf[0] = '\0';
-    if (pipe2(fds, O_CLOEXEC) < 0)
-        return false;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, fds[1], STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, fds[1], STDERR_FILENO);
-    bool ok = posix_spawnp(&pid, "systemctl", &actions, NULL, argv, environment) == 0;
-
-    posix_spawn_file_actions_destroy(&actions);
-    close(fds[1]);
-    if (ok) {
-        ok = read_with_timeout(fds[0], buf, size);
-        if (!ok)
-            kill(pid, SIGKILL);
-        while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-            ;
-    }
-    close(fds[0]);
-    return ok;
-}
-
-/*
- * A single word is a state. The only other useful answer is "there is no such unit". The state is on the last
- * line: for a unit made from an init script, systemctl first prints that it asks another program.
- */
-static void read_file_state(const char *unit, char *state, size_t size)
-{
-    char output[512];
-
-    if (!run_systemctl(unit, output, sizeof output))
-        return;
+    if (status < 0 || !WIFEXITED(status) || WEXITSTATUS(status) == 127) /* 127: it could not be loaded */
+        return NULL;
     for (size_t end = strlen(output); end > 0 && output[end - 1] == '\n'; end--)
         output[end - 1] = '\0';
-    const char *line = strrchr(output, '\n'), *word = line ? line + 1 : output;
+    const char *newline = strrchr(output, '\n');
 
-    if (strstr(word, "No such file"))
-        word = "not-found";
+    return newline ? newline + 1 : output;
+}
+
+/* Before systemd 253, is-enabled prints no state for a missing unit. An unreadable one is still listed. */
+static void read_file_state(const char *unit, char *state, size_t size)
+{
+    char output[OUTPUT_SIZE];
+    const char *word = query_systemctl("is-enabled", unit, output);
+
+    if (!word)
+        return;
     if (word[0] && word[strspn(word, "abcdefghijklmnopqrstuvwxyz-")] == '\0')
         snprintf(state, size, "%s", word);
+    else if (!word[0] && query_systemctl("list-unit-files", unit, output) && !output[0])
+        snprintf(state, size, "not-found");
 }
 
 static void copy_members(const struct config *c, struct manager *m, const struct unit_set *set,
