@@ -49,10 +49,10 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
         if (l->save.id == 0 && l->disk.epoch >= l->own.epoch && !l->disk.erased)
             l->start_phase = LEASE_START_VERIFY;
         else if (l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns)
-            send_save(l, out, true, false);
+            send_save(l, out, SAVE_DURABLE);
     }
     if (l->start_phase == LEASE_START_VERIFY && send_allowed(l) && !l->writes.unsettled)
-        send_read(l, out, true, true);
+        send_read(l, out, READ_ON_CONTROLLER_NODE);
     if (l->start_phase == LEASE_START_READY && l->guardian.up && !l->guardian.fencing &&
         !l->writes.unsettled && !roster_delays_start(l, out))
         promote(l, out);
@@ -65,7 +65,7 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
 
     if (!l->claim.open ||
         (l->controller.stopped && (l->shutting_down || l->now.fast_ns >= give_up_fast_ns))) {
-        if (l->op.id != 0 && l->op.is_write && l->claim.open)
+        if (claim_under_way(l))
             return; /* wait for the claim's answer or time-out */
         leave_fence(l, out, LEASE_REASON_LOST);
         return;
@@ -77,7 +77,7 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
     if (!send_allowed(l))
         return;
     if (l->writes.unsettled)
-        send_read(l, out, true, false);
+        send_read(l, out, READ_CAUSAL);
     else if (l->claim.resume)
         send_write(l, out, LEASE_WRITE_RESUME);
     else if (watch_barred(l) && !l->controller.stopped) /* R16: the adoption has failed */

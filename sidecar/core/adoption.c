@@ -19,7 +19,7 @@ void adoption_begin(struct lease *l, const struct lease_saved_state *m)
     if (!m->adopt || l->stop.owed || m->unfinished)
         return;
     l->adoption.state = LEASE_ADOPTION_CHECKING;
-    l->adoption.until_fast_ns = add_ns(l->now.fast_ns, lease_adoption_wait_ns(&l->config.timing));
+    l->adoption.until_fast_ns = from_now(l, lease_adoption_wait_ns(&l->config.timing));
 }
 
 static void refuse(struct lease *l, struct lease_commands *out, enum lease_adoption_state refusal)
@@ -35,7 +35,7 @@ static bool other_member_alive(const struct lease *l)
         const struct lease_peer *p = &l->peers[i];
         bool ended = nonce_is_zero(&p->member.incarnation);
 
-        if (strcmp(p->member.name, l->config.member) != 0 && !ended && lease_peer_alive(l, p))
+        if (!is_our_name(l, p->member.name) && !ended && lease_peer_alive(l, p))
             return true;
     }
     return false;
@@ -77,7 +77,7 @@ static bool drive_check(struct lease *l, struct lease_commands *out)
         if (result == LEASE_HOOK_STOPPED || ++l->controller.check_failures >= l->config.check_failures)
             return false;
     }
-    lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+    lease_start_check(l, out);
     return true;
 }
 
@@ -95,7 +95,7 @@ static void claim_running(struct lease *l, struct lease_commands *out)
     l->adoption.state = LEASE_ADOPTION_CLAIMING;
     l->adoption.until_fast_ns = 0;
     l->stop.owed = true;
-    l->deadline_ns = add_ns(l->now.fast_ns, lease_timing_valid_ns(l->config.timing.ttl_ns));
+    l->deadline_ns = from_now(l, lease_timing_valid_ns(l->config.timing.ttl_ns));
     deadline_arm(l, out, l->claim.epoch, &l->claim.nonce);
     lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_ADOPT);
     send_write(l, out, LEASE_WRITE_ACQUIRE);
@@ -120,8 +120,8 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
     if (may_claim(l) && l->watch.read_fast_ns == l->now.fast_ns) { /* R4: only on a fresh read */
         claim_running(l, out);
     } else if (may_claim(l) || l->now.fast_ns >= l->election.poll_fast_ns) {
-        l->election.poll_fast_ns = add_ns(l->now.fast_ns, l->config.timing.poll_ns);
-        send_read(l, out, true, false); /* causal: a lagging node would hide a holder */
+        l->election.poll_fast_ns = from_now(l, l->config.timing.poll_ns);
+        send_read(l, out, READ_CAUSAL); /* causal: a lagging node would hide a holder */
     }
     return true;
 }

@@ -23,7 +23,7 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     remember_epoch(l, m->epoch_seen);
     remember_epoch(l, m->epoch); /* the file has both epochs, and we may not have written it */
     l->disk.epoch = l->epoch_seen;
-    l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->election.poll_fast_ns = l->now.fast_ns;
     l->guardian.failed_fast_ns = l->now.fast_ns; /* no guardian runs yet */
     l->stop.owed = !m->rebooted && !nonce_is_zero(&m->nonce);
@@ -41,7 +41,7 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     l->own.epoch = m->epoch;
     l->own.nonce = m->nonce;
     l->resume.next_nonce = m->next;
-    l->deadline_ns = add_ns(l->now.fast_ns, min_u64(m->remaining_ns, LEASE_HOLD_MAX_NS));
+    l->deadline_ns = from_now(l, min_u64(m->remaining_ns, LEASE_HOLD_MAX_NS));
     l->disk.deadline_ns = l->deadline_ns;
     deadline_arm(l, out, m->epoch, &m->nonce);
 }
@@ -129,7 +129,7 @@ static void apply_saved(struct lease *l, const struct lease_event *e)
         return;
     l->save.id = 0;
     if (!e->saved.ok) {
-        l->next_send_fast_ns = add_ns(l->now.fast_ns, l->config.timing.ttl_ns / 20);
+        l->next_send_fast_ns = from_now(l, l->config.timing.ttl_ns / 20);
         if (l->role == LEASE_FENCED) /* we cannot release, so check whether the lease is gone */
             l->writes.unsettled = true;
         return;
@@ -156,7 +156,7 @@ static void apply_hold(struct lease *l, const struct lease_event *e)
 {
     bool hold = e->request.kind == LEASE_REQUEST_HOLD;
 
-    l->hold.until_fast_ns = hold ? add_ns(l->now.fast_ns, min_u64(e->request.hold_ns, LEASE_HOLD_MAX_NS)) : 0;
+    l->hold.until_fast_ns = hold ? from_now(l, min_u64(e->request.hold_ns, LEASE_HOLD_MAX_NS)) : 0;
     l->hold.request = hold ? e->request.id : 0;
     if (hold)
         l->hold.confirmed = false;
@@ -178,7 +178,7 @@ static void apply_request(struct lease *l, const struct lease_event *e)
     l->handover.reason = e->request.reason;
     memcpy(l->handover.target, e->request.target, sizeof l->handover.target);
     l->handover.target[LEASE_NAME_MAX] = '\0';
-    l->handover.due_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+    l->handover.due_fast_ns = from_now(l, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
 /* New settings apply from the next decision. Failure and restart counts are kept. */

@@ -14,7 +14,7 @@ bool deadline_demote_due(const struct lease *l)
 /* R12: only a hold lasts longer than a whole ttl from now. */
 bool deadline_outlasts_ttl(const struct lease *l)
 {
-    return l->deadline_ns > add_ns(l->now.fast_ns, l->config.timing.ttl_ns);
+    return l->deadline_ns > from_now(l, l->config.timing.ttl_ns);
 }
 
 /*
@@ -77,5 +77,5 @@ void deadline_publish(struct lease *l, struct lease_commands *out, bool must_sav
     }
     /* Erased stays erased: a release may be on its way. */
     if (!l->disk.erased && l->save.id == 0 && (must_save || disk_lags(l)))
-        send_save(l, out, false, false);
+        send_save(l, out, SAVE_LAZY);
 }

@@ -110,7 +110,7 @@ static bool is_next(const struct lease *l)
 static uint64_t quick_poll_ns(const struct lease *l)
 {
     uint64_t window = add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing));
-    uint64_t elapsed = sub_ns(add_ns(l->now.fast_ns, window), l->election.quick_until_fast_ns);
+    uint64_t elapsed = sub_ns(from_now(l, window), l->election.quick_until_fast_ns);
     bool release_due = elapsed < l->config.timing.poll_ns + 2 * ANNOUNCE_SLACK_NS;
 
     return l->row.state == LEASE_ROW_HANDOVER && release_due ? RELEASE_POLL_NS : QUICK_POLL_NS;
@@ -124,14 +124,14 @@ static void poll_row(struct lease *l, struct lease_commands *out)
     bool quick = l->watch.row_known && l->row.state != LEASE_ROW_HELD && !l->watch.suspect &&
                  follow_may_compete(l) && l->now.fast_ns < l->election.quick_until_fast_ns && is_next(l);
 
-    l->election.poll_fast_ns = add_ns(l->now.fast_ns, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
+    l->election.poll_fast_ns = from_now(l, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
     /* A plain read can show the release before its commit is complete. Galera would then refuse our claim. */
     bool release_due = quick && quick_poll_ns(l) == RELEASE_POLL_NS;
     /* R8: only a causal read tells a row that went back from a node that lags. */
     bool behind = l->watch.row_known && l->row.version.epoch < l->epoch_seen &&
                   l->now.slow_ns >= follow_attempt_slow_ns(l);
 
-    send_read(l, out, release_due || behind, false);
+    send_read(l, out, release_due || behind ? READ_CAUSAL : READ_PLAIN);
 }
 
 /*
@@ -171,13 +171,13 @@ static bool abandoned_lease_in_row(const struct lease *l)
 
 void follow_decide(struct lease *l, struct lease_commands *out)
 {
-    bool writing = l->op.id != 0 && l->op.is_write;
+    bool writing = write_under_way(l);
     bool runs;
 
     if (l->guardian.failures >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
         l->guardian.failures = 0;
         l->election.backoff_fast_ns =
-            max_u64(l->election.backoff_fast_ns, add_ns(l->now.fast_ns, l->config.timing.ttl_ns));
+            max_u64(l->election.backoff_fast_ns, from_now(l, l->config.timing.ttl_ns));
     }
     if (l->shutting_down && !writing && l->save.id == 0 && !l->guardian.fencing &&
         !abandoned_lease_in_row(l)) {
@@ -186,7 +186,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
     }
     if (!l->disk.erased && l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns &&
         !leave_keeps_saved_state(l))
-        send_save(l, out, true, true);
+        send_save(l, out, SAVE_ERASE);
     if (!l->guardian.fencing && stop_recheck_fails(l, out, &runs)) {
         if (runs)
             lease_emit_note(l, out, LEASE_NOTE_ROGUE, LEASE_REASON_ROGUE);
@@ -203,7 +203,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
         l->writes.unsettled = true;
         cancel_check(l, out);
         lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_FREE);
-        send_read(l, out, true, false);
+        send_read(l, out, READ_CAUSAL);
         return;
     }
     if (send_allowed(l) && abandoned_lease_in_row(l) && stop_is_fresh(l)) {

@@ -14,11 +14,11 @@
 #define ANNOUNCE_SLACK_NS   (50 * LEASE_NS_PER_MS)
 #define GUARDIAN_DEATHS_MAX 2
 
+#define NO_NONCE ((struct lease_nonce){{0}})
+
 static inline bool nonce_is_zero(const struct lease_nonce *n)
 {
-    static const struct lease_nonce zero;
-
-    return memcmp(n, &zero, sizeof zero) == 0;
+    return memcmp(n, &NO_NONCE, sizeof *n) == 0;
 }
 
 static inline bool nonce_equal(const struct lease_nonce *a, const struct lease_nonce *b)
@@ -53,10 +53,31 @@ static inline uint64_t sub_ns(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
+/* On the fast clock. */
+static inline uint64_t from_now(const struct lease *l, uint64_t duration_ns)
+{
+    return add_ns(l->now.fast_ns, duration_ns);
+}
+
+static inline bool is_our_name(const struct lease *l, const char *name)
+{
+    return strncmp(name, l->config.member, sizeof l->config.member) == 0;
+}
+
+static inline bool is_claim(enum lease_write kind)
+{
+    return kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_RESUME;
+}
+
+static inline bool write_under_way(const struct lease *l)
+{
+    return l->op.id != 0 && l->op.is_write;
+}
+
 /* A claim was sent, and is neither answered nor out of time. */
 static inline bool claim_under_way(const struct lease *l)
 {
-    return l->op.id != 0 && l->op.is_write && l->claim.open;
+    return write_under_way(l) && l->claim.open;
 }
 
 /* lease.c */
@@ -68,6 +89,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
                     enum lease_reason reason);
 void lease_forget(struct lease *l);
 void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns);
+void lease_start_check(struct lease *l, struct lease_commands *out);
 void lease_kill_hook(struct lease *l, struct lease_commands *out);
 
 /* apply.c */
@@ -78,11 +100,13 @@ void peers_update(struct lease *l, const struct lease_event *e, struct lease_com
 bool peers_target_pending(const struct lease *l);
 
 /* send.c */
+enum read_kind { READ_PLAIN, READ_CAUSAL, READ_ON_CONTROLLER_NODE /* and causal */ };
+enum save_kind { SAVE_LAZY, SAVE_DURABLE, SAVE_ERASE /* the deadline, durably */ };
 bool send_allowed(const struct lease *l);
-void send_read(struct lease *l, struct lease_commands *out, bool causal, bool controller_endpoint);
+void send_read(struct lease *l, struct lease_commands *out, enum read_kind kind);
 void send_write(struct lease *l, struct lease_commands *out, enum lease_write kind);
 bool send_renewal_if_due(struct lease *l, struct lease_commands *out);
-void send_save(struct lease *l, struct lease_commands *out, bool durable, bool erase);
+void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind);
 
 /* deadline.c */
 uint64_t deadline_demote_point(const struct lease *l);

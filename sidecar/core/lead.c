@@ -8,7 +8,7 @@ static void begin_handover(struct lease *l, enum lease_reason reason)
     l->handover.active = true;
     l->handover.announced = false;
     l->handover.reason = reason;
-    l->handover.due_fast_ns = add_ns(l->now.fast_ns, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+    l->handover.due_fast_ns = from_now(l, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
 /* Once the row announces the handover, followers need one poll to notice; then the controller is stopped. */
@@ -56,7 +56,7 @@ static void handle_controller_failure(struct lease *l, struct lease_commands *ou
 {
     l->restart.wanted = l->restart.used < l->config.restarts;
     if (l->restart.wanted)
-        l->restart.due_fast_ns = add_ns(l->now.fast_ns, restart_pause_ns(l->restart.used++));
+        l->restart.due_fast_ns = from_now(l, restart_pause_ns(l->restart.used++));
     else
         l->handover.active = true; /* no announcement to wait for: nothing runs any more */
     leave_demote(l, out, LEASE_REASON_UNHEALTHY);
@@ -160,8 +160,8 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         return;
     }
     if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
-        l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
-        lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+        l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
+        lease_start_check(l, out);
     }
     send_renewal_if_due(l, out);
 }
@@ -173,7 +173,7 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
     l->controller.health_failures = 0;
     l->startup.active = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
     l->startup.noted = l->startup.ended = l->startup.check_good = l->startup.health_good = false;
-    l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->controller.dead = false;
     l->stall.start_pause_ns = sub_ns(l->stall.grace_fast_ns, l->now.fast_ns);
     lease_set_role(l, out, LEASE_LEADER, reason);

@@ -80,7 +80,7 @@ void lease_forget(struct lease *l)
     l->writes.unsettled = false;
     l->deadline_ns = 0;
     memset(&l->own, 0, sizeof l->own);
-    memset(&l->resume.next_nonce, 0, sizeof l->resume.next_nonce);
+    l->resume.next_nonce = NO_NONCE;
     l->writes.counter_max = 0;
     l->writes.epoch_max = 0;
     l->handover.active = false;
@@ -103,7 +103,7 @@ void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_ho
     l->hook.id = lease_next_id(l);
     l->hook.kind = hook;
     l->hook.ended = false;
-    l->hook.until_fast_ns = add_ns(l->now.fast_ns, budget_ns);
+    l->hook.until_fast_ns = from_now(l, budget_ns);
     c->hook.id = l->hook.id;
     c->hook.hook = hook;
     c->hook.budget_ns = budget_ns;
@@ -111,6 +111,11 @@ void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_ho
     c->hook.nonce = l->own.nonce;
     c->hook.reason = l->reason;
     memcpy(c->hook.previous, l->claim.previous, sizeof c->hook.previous);
+}
+
+void lease_start_check(struct lease *l, struct lease_commands *out)
+{
+    lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
 }
 
 void lease_kill_hook(struct lease *l, struct lease_commands *out)

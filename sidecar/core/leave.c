@@ -75,7 +75,7 @@ void leave_to_follower(struct lease *l, struct lease_commands *out)
     if (l->role != LEASE_FOLLOWER)
         lease_set_role(l, out, LEASE_FOLLOWER, l->reason);
     if (!l->disk.erased && l->save.id == 0 && !leave_keeps_saved_state(l))
-        send_save(l, out, true, true);
+        send_save(l, out, SAVE_ERASE);
 }
 
 /*
@@ -90,9 +90,9 @@ static void release(struct lease *l, struct lease_commands *out)
     if (!l->disk.erased && deadline_outlasts_ttl(l) && l->watch.read_fast_ns != l->now.fast_ns)
         l->writes.unsettled = true;
     if (l->writes.unsettled)
-        send_read(l, out, true, false);
+        send_read(l, out, READ_CAUSAL);
     else if (!l->disk.erased)
-        send_save(l, out, true, true);
+        send_save(l, out, SAVE_ERASE);
     else if (stop_is_fresh(l))
         send_write(l, out, LEASE_WRITE_RELEASE);
 }
@@ -130,7 +130,7 @@ static void back_off(struct lease *l)
     case LEASE_REASONS: break;
     }
     if (wait != 0)
-        l->election.backoff_fast_ns = add_ns(l->now.fast_ns, wait);
+        l->election.backoff_fast_ns = from_now(l, wait);
 }
 
 /*
@@ -140,14 +140,14 @@ static void back_off(struct lease *l)
  */
 static bool give_up_release(struct lease *l, struct lease_commands *out)
 {
-    bool writing = l->op.id != 0 && l->op.is_write;
+    bool writing = write_under_way(l);
     bool answered = l->watch.read_fast_ns == l->now.fast_ns;
 
     if (!l->shutting_down || l->disk.erased || l->save.id != 0 || l->guardian.fencing || writing ||
         answered || !deadline_outlasts_ttl(l) ||
         l->now.fast_ns < add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns))
         return false;
-    send_save(l, out, false, false);
+    send_save(l, out, SAVE_LAZY);
     lease_forget(l);
     l->stop.phase = LEASE_STOP_NONE;
     l->restart.wanted = false;
@@ -162,8 +162,7 @@ static bool give_up_release(struct lease *l, struct lease_commands *out)
 bool leave_may_exit_unconfirmed(const struct lease *l)
 {
     return l->shutting_down && !l->stop.owed && !l->holding && l->stop.phase == LEASE_STOP_FENCE &&
-           l->save.id == 0 && !(l->op.id != 0 && l->op.is_write) &&
-           l->now.fast_ns >= stop_fence_end_fast_ns(l);
+           l->save.id == 0 && !write_under_way(l) && l->now.fast_ns >= stop_fence_end_fast_ns(l);
 }
 
 void leave_exit(struct lease *l, struct lease_commands *out)

@@ -6,7 +6,7 @@
 static const struct lease_member *own_row(const struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++)
-        if (strncmp(e->members.list[i].name, l->config.member, sizeof l->config.member) == 0)
+        if (is_our_name(l, e->members.list[i].name))
             return &e->members.list[i];
     return NULL;
 }
@@ -113,8 +113,7 @@ static void update_peers(struct lease *l, const struct lease_event *e)
         const struct lease_member *m = &e->members.list[i];
         struct lease_peer *p = find_peer(l, e, m);
 
-        if (strncmp(m->name, l->config.member, sizeof m->name) == 0 &&
-            nonce_equal(&m->incarnation, &l->config.incarnation))
+        if (is_our_name(l, m->name) && nonce_equal(&m->incarnation, &l->config.incarnation))
             l->election.drifted = m->drifted;
         if (!p)
             continue;
@@ -131,7 +130,7 @@ static bool peers_read_pulse(const struct lease *l, const struct lease_event *e)
     for (size_t i = 0; i < e->members.count; i++) {
         const struct lease_member *m = &e->members.list[i];
 
-        if (!m->reads_pulse && strncmp(m->name, l->config.member, sizeof m->name) != 0)
+        if (!m->reads_pulse && !is_our_name(l, m->name))
             return false;
     }
     return true;
@@ -163,13 +162,13 @@ unsigned lease_rank(const struct lease *l)
 {
     unsigned rank = 0;
 
-    if (l->row.target[0] != '\0' && strcmp(l->row.target, l->config.member) == 0)
+    if (l->row.target[0] != '\0' && is_our_name(l, l->row.target))
         return 0;
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
         /* The last holder has failed or wants to leave, unless a stop ended its reign. */
         bool left = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0;
-        bool other = strcmp(p->member.name, l->config.member) != 0 && !left;
+        bool other = !is_our_name(l, p->member.name) && !left;
 
         if (other && p->member.priority != 0 && lease_peer_alive(l, p) && ranks_before_us(l, &p->member))
             rank++;
@@ -180,7 +179,7 @@ unsigned lease_rank(const struct lease *l)
 /* Does the row name another member as its next holder, and may that member be alive? */
 bool peers_target_pending(const struct lease *l)
 {
-    if (l->row.target[0] == '\0' || strcmp(l->row.target, l->config.member) == 0)
+    if (l->row.target[0] == '\0' || is_our_name(l, l->row.target))
         return false;
     for (uint32_t i = 0; i < l->peer_count; i++)
         if (strcmp(l->peers[i].member.name, l->row.target) == 0)

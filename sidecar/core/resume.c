@@ -30,8 +30,8 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
         return;
     if (send_allowed(l) && l->now.fast_ns >= l->election.poll_fast_ns &&
         (!l->resume.pending || !l->watch.row_known)) {
-        l->election.poll_fast_ns = add_ns(l->now.fast_ns, l->config.timing.poll_ns);
-        send_read(l, out, l->resume.pending, false);
+        l->election.poll_fast_ns = from_now(l, l->config.timing.poll_ns);
+        send_read(l, out, l->resume.pending ? READ_CAUSAL : READ_PLAIN);
     }
     if (l->resume.pending) {
         bool ours = l->watch.row_known && resume_accepts_nonce(l, &l->row.version.nonce);
@@ -47,13 +47,12 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
             memcpy(l->claim.nonce.bytes, l->entropy, sizeof l->claim.nonce.bytes);
             l->writes.ttl_ns = (uint64_t)l->row.ttl_ms * LEASE_NS_PER_MS;
             if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* a hold outlives its sidecar (R12) */
-                l->hold.until_fast_ns =
-                    add_ns(l->now.fast_ns, lease_timing_ttl_for_ns(l->deadline_ns - l->now.fast_ns));
+                l->hold.until_fast_ns = from_now(l, lease_timing_ttl_for_ns(l->deadline_ns - l->now.fast_ns));
             resume_handover(l);
             memcpy(l->claim.previous, l->row.holder, sizeof l->claim.previous);
             l->start_phase = LEASE_START_CLAIM;
             lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_RESUME);
-            send_save(l, out, false, false); /* not waited for: a resume must not depend on a disk */
+            send_save(l, out, SAVE_LAZY); /* not waited for: a resume must not depend on a disk */
             send_write(l, out, LEASE_WRITE_RESUME);
             return;
         }
@@ -85,7 +84,7 @@ void resume_check(struct lease *l, struct lease_commands *out)
     }
     if (!l->hook.ended) {
         if (l->hook.id == 0)
-            lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+            lease_start_check(l, out);
         return;
     }
     l->hook.ended = false;

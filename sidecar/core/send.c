@@ -6,8 +6,9 @@ bool send_allowed(const struct lease *l)
     return l->op.id == 0 && l->now.fast_ns >= l->next_send_fast_ns;
 }
 
-void send_read(struct lease *l, struct lease_commands *out, bool causal, bool controller_endpoint)
+void send_read(struct lease *l, struct lease_commands *out, enum read_kind kind)
 {
+    bool causal = kind != READ_PLAIN, controller_endpoint = kind == READ_ON_CONTROLLER_NODE;
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_READ);
 
     l->op = (struct lease_op){.id = lease_next_id(l),
@@ -70,7 +71,7 @@ static void fill_wanted(struct lease *l, enum lease_write kind, const struct lea
     case LEASE_WRITE_RENEW: break;
     case LEASE_WRITE_BUMP: w->version.epoch = fresh_epoch(l); break;
     case LEASE_WRITE_RELEASE:
-        memset(&w->version.nonce, 0, sizeof w->version.nonce);
+        w->version.nonce = NO_NONCE;
         w->state = LEASE_ROW_FREE;
         w->ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);
         w->hold_ms = 0;
@@ -86,7 +87,7 @@ static void fill_wanted(struct lease *l, enum lease_write kind, const struct lea
 static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
 {
     if (new_ttl_ns < l->writes.ttl_ns)
-        deadline_lower(l, out, add_ns(l->now.fast_ns, lease_timing_valid_ns(new_ttl_ns)));
+        deadline_lower(l, out, from_now(l, lease_timing_valid_ns(new_ttl_ns)));
 }
 
 /*
@@ -96,20 +97,20 @@ static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64
  */
 static bool shorten_saved_deadline(struct lease *l, struct lease_commands *out)
 {
-    uint64_t until = add_ns(l->now.fast_ns, lease_timing_valid_ns(wanted_ttl_ns(l)));
+    uint64_t until = from_now(l, lease_timing_valid_ns(wanted_ttl_ns(l)));
 
     if (l->disk.erased || l->deadline_ns == 0 || l->disk.deadline_ns <= add_ns(until, LEASE_NS_PER_MS))
         return false;
     if (l->save.id == 0) {
         deadline_lower(l, out, until);
-        send_save(l, out, true, false);
+        send_save(l, out, SAVE_DURABLE);
     }
     return true;
 }
 
 void send_write(struct lease *l, struct lease_commands *out, enum lease_write kind)
 {
-    bool claim = kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_RESUME;
+    bool claim = is_claim(kind);
     struct lease_version expected = claim ? l->claim.expected : l->own;
     struct lease_row wanted = {0};
 
@@ -143,7 +144,7 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
     if (!l->holding || !send_allowed(l))
         return false;
     if (l->writes.unsettled) {
-        send_read(l, out, true, false);
+        send_read(l, out, READ_CAUSAL);
         return true;
     }
     bool due = l->now.fast_ns >= add_ns(l->writes.renewed_fast_ns, l->config.timing.renew_ns);
@@ -157,8 +158,9 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
 }
 
 /* State file: what a restart needs to resume, or that there is nothing to resume (R7, R8). */
-void send_save(struct lease *l, struct lease_commands *out, bool durable, bool erase)
+void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind)
 {
+    bool durable = kind != SAVE_LAZY, erase = kind == SAVE_ERASE;
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_SAVE);
 
     c->save.id = lease_next_id(l);

@@ -9,7 +9,7 @@
 static void delay_next_send(struct lease *l)
 {
     /* Try the next endpoint soon. The short pause avoids a busy loop if the database refuses at once. */
-    l->next_send_fast_ns = add_ns(l->now.fast_ns, max_u64(l->config.timing.ttl_ns / 100, QUICK_POLL_NS));
+    l->next_send_fast_ns = from_now(l, max_u64(l->config.timing.ttl_ns / 100, QUICK_POLL_NS));
 }
 
 /*
@@ -56,13 +56,13 @@ static void accept_version(struct lease *l, const struct lease_version *v)
     l->holding = true;
     l->writes.unsettled = false;
     l->own = *v;
-    memset(&l->resume.next_nonce, 0, sizeof l->resume.next_nonce);
+    l->resume.next_nonce = NO_NONCE;
     may_have_landed(l, v);
 }
 
 static void handle_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)
 {
-    bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
+    bool claim = is_claim(op->kind);
     uint64_t limit_ns = l->writes.retry_limit_ns;
 
     if (op->wanted.version.epoch > l->own.epoch)
@@ -71,7 +71,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
         l->claim.open = false;
         l->writes.counter_max = 0;
         l->writes.epoch_max = 0;
-        memset(&l->abandoned.nonce, 0, sizeof l->abandoned.nonce);
+        l->abandoned.nonce = NO_NONCE;
     }
     accept_version(l, &op->wanted.version);
     l->writes.retry = false;
@@ -108,7 +108,7 @@ static void handle_release(struct lease *l, struct lease_commands *out)
 {
     lease_emit_note(l, out, LEASE_NOTE_RELEASED, l->reason);
     l->election.released_fast_ns = l->now.fast_ns;
-    memset(&l->abandoned.nonce, 0, sizeof l->abandoned.nonce);
+    l->abandoned.nonce = NO_NONCE;
     lease_forget(l);
     watch_forget_held_ttl(l);
 }
@@ -128,7 +128,7 @@ static bool release_landed(const struct lease *l, const struct lease_row *row)
 static void settle_write(struct lease *l, struct lease_commands *out, const struct lease_op *op,
                          enum lease_result result)
 {
-    bool claim = op->kind == LEASE_WRITE_ACQUIRE || op->kind == LEASE_WRITE_RESUME;
+    bool claim = is_claim(op->kind);
 
     if (result == LEASE_RESULT_UNKNOWN)
         limit_retry(l, op);
@@ -195,7 +195,7 @@ static void settle_lease(struct lease *l, struct lease_commands *out, const stru
     if (lost == LEASE_REASON_REGRESSION)
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, lost);
     if (lost == LEASE_REASON_REGRESSION || lost == LEASE_REASON_TWIN)
-        l->abandoned.nonce = (struct lease_nonce){{0}};
+        l->abandoned.nonce = NO_NONCE;
     lease_forget(l);
     leave_fence(l, out, lost);
 }

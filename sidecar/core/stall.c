@@ -31,7 +31,7 @@ uint64_t stall_round_fast_ns(const struct lease *l)
 static void pause_budgets(struct lease *l)
 {
     uint64_t length_ns = l->now.fast_ns - l->stall.confirmed_fast_ns;
-    uint64_t until_ns = min_u64(add_ns(l->now.fast_ns, length_ns), l->stall.deadline_ns);
+    uint64_t until_ns = min_u64(from_now(l, length_ns), l->stall.deadline_ns);
     uint64_t pause_ns = sub_ns(until_ns, max_u64(l->stall.grace_fast_ns, l->now.fast_ns));
 
     l->stall.grace_fast_ns = max_u64(l->stall.grace_fast_ns, until_ns);
@@ -93,7 +93,7 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
     if (!may_pulse(l) || l->now.fast_ns < overdue_fast_ns(l)) {
         roster_drive_survey(l, out);
     } else if (!l->probe.pulse && l->now.fast_ns >= stall_round_fast_ns(l)) {
-        l->stall.next_fast_ns = add_ns(l->now.fast_ns, l->config.timing.renew_ns);
+        l->stall.next_fast_ns = from_now(l, l->config.timing.renew_ns);
         roster_send_probe(l, out, l->roster.endpoints, true);
     }
 }

@@ -63,7 +63,7 @@ void stop_record(struct lease *l)
     l->controller.stopped = true;
     l->stop.owed = false;
     l->controller.check_failures = 0;
-    l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
+    l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
 }
 
 static void confirm_stop(struct lease *l, struct lease_commands *out)
@@ -100,7 +100,7 @@ void stop_drive(struct lease *l, struct lease_commands *out)
     if (l->stop.phase != LEASE_STOP_CHECK) {
         /* Whatever the hook said, the check decides. */
         l->stop.phase = LEASE_STOP_CHECK;
-        lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+        lease_start_check(l, out);
     } else if (result == LEASE_HOOK_STOPPED) {
         confirm_stop(l, out);
     } else {
@@ -117,7 +117,7 @@ static void extend_confirmation(struct lease *l)
 {
     l->controller.check_failures = 0;
     l->controller.check_fast_ns =
-        max_u64(l->controller.check_fast_ns, add_ns(l->now.fast_ns, l->config.timing.check_interval_ns / 2));
+        max_u64(l->controller.check_fast_ns, from_now(l, l->config.timing.check_interval_ns / 2));
 }
 
 /*
@@ -143,8 +143,8 @@ bool stop_recheck_fails(struct lease *l, struct lease_commands *out, bool *ret_r
             return true;
     }
     if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
-        l->controller.check_fast_ns = add_ns(l->now.fast_ns, l->config.timing.check_interval_ns);
-        lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+        l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
+        lease_start_check(l, out);
     }
     return false;
 }

@@ -5,7 +5,7 @@
 
 static bool revives(const struct lease *l, const struct lease_row *row)
 {
-    return row->reviving && strncmp(row->retired_by, l->config.member, sizeof row->retired_by) == 0;
+    return row->reviving && is_our_name(l, row->retired_by);
 }
 
 /*
@@ -100,8 +100,7 @@ static bool stepped_down(const struct lease *l)
  */
 static bool other_member_led(const struct lease *l, const struct lease_row *row)
 {
-    return row->holder[0] != '\0' && strcmp(row->holder, l->config.member) != 0 &&
-           row->version.epoch >= l->epoch_seen;
+    return row->holder[0] != '\0' && !is_our_name(l, row->holder) && row->version.epoch >= l->epoch_seen;
 }
 
 /*
@@ -120,7 +119,7 @@ void watch_forget_held_ttl(struct lease *l)
 /* The lease of our "earlier boot" is still being renewed. So our state file is a copy: erase its lease. */
 static void discard_copied_state(struct lease *l)
 {
-    l->abandoned.rebooted_nonce = l->abandoned.nonce = (struct lease_nonce){{0}};
+    l->abandoned.rebooted_nonce = l->abandoned.nonce = NO_NONCE;
     l->disk.erased = false;
 }
 
@@ -137,17 +136,15 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
     if (!l->watch.row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
         row->state != l->row.state) {
         if (row->state != LEASE_ROW_HELD) {
-            l->election.quick_until_fast_ns =
-                add_ns(l->now.fast_ns,
-                       add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
+            l->election.quick_until_fast_ns = from_now(
+                l, add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
             /* The handover may end before the next planned read. */
-            l->election.poll_fast_ns =
-                min_u64(l->election.poll_fast_ns, add_ns(l->now.fast_ns, QUICK_POLL_NS));
+            l->election.poll_fast_ns = min_u64(l->election.poll_fast_ns, from_now(l, QUICK_POLL_NS));
         }
     }
     if (stepped_down(l) && other_member_led(l, row))
         l->election.backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
-    if (stepped_down(l) && row->version.epoch >= l->epoch_seen && strcmp(row->target, l->config.member) == 0)
+    if (stepped_down(l) && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
         l->election.backoff_fast_ns =
             0; /* R11: we have named ourselves, because no other member could lead */
     if (l->watch.row_known && !nonce_is_zero(&l->abandoned.rebooted_nonce) &&
@@ -180,7 +177,7 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
     l->watch.row_missing = false;
     /* The row has another nonce now. Even if the row goes back, we must not release it. */
     if (!nonce_equal(&row->version.nonce, &l->abandoned.nonce))
-        l->abandoned.nonce = (struct lease_nonce){{0}};
+        l->abandoned.nonce = NO_NONCE;
     l->abandoned.release_sent = false;
     l->watch.read_fast_ns = l->now.fast_ns;
     l->watch.suspect = row->state == LEASE_ROW_FREE && !never_held(l) &&
