@@ -1,7 +1,9 @@
 #pragma once
-/* Turns facts into verdicts, each with a reason and a fix. Pure: no clock, no file, no database. */
+/* Turns facts into findings, each with a reason and a fix. Pure: no clock, no file, no database. */
 #include "doctor/facts.h"
 #include "doctor/findings.h"
+
+#define DOCTOR_INIT_ADVICE "run galera-lease init with this configuration"
 
 /* A member whose only node gives or gets a state transfer can be silent for long. */
 #define DOCTOR_FORGET_AFTER_MS (UINT64_C(3600) * 1000)

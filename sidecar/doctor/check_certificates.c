@@ -44,8 +44,7 @@ static void check_expiry(const struct doctor_certificate *c, int64_t now, struct
 
 void doctor_check_certificates(const struct doctor_facts *facts, struct findings *f)
 {
-    for (size_t i = 0; i < facts->node_count; i++) {
-        const struct doctor_node *n = &facts->nodes[i];
+    DOCTOR_FOREACH_NODE (n, facts) {
         struct doctor_certificate server = {.use = CERTIFICATE_SERVER, .path = n->endpoint};
         struct tm tm = {0};
 

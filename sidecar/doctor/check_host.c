@@ -84,16 +84,10 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
                      reason_reported ? "" : ". Why it does not lead: ", reason_reported ? "" : h->reason);
 }
 
-static bool is_leader(const struct doctor_host *h)
-{
-    return h->sidecar_running && h->responsive && strcmp(h->role, "leader") == 0;
-}
-
 /* Is the sidecar between leader and follower? Then the controller may or may not run. */
 static bool in_transition(const struct doctor_host *h)
 {
-    return h->sidecar_running && h->responsive && strcmp(h->role, "leader") != 0 &&
-           strcmp(h->role, "follower") != 0;
+    return doctor_sidecar_responds(h) && strcmp(h->role, "leader") != 0 && strcmp(h->role, "follower") != 0;
 }
 
 /* Does the result of the check hook match the sidecar's role? */
@@ -102,7 +96,6 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
     const struct doctor_host *h = &facts->host;
     const char *hook = facts->config->check;
     bool changing = in_transition(h);
-    char took[32], budget[32];
 
     if (h->sidecar_running && !h->responsive &&
         (h->check == DOCTOR_HOOK_RUNNING || h->check == DOCTOR_HOOK_STOPPED)) {
@@ -125,7 +118,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
             findings_add(f, FINDING_WARN, "hooks", hook,
                          "note that the sidecar will stop this controller when the sidecar starts",
                          "the check hook says that a controller runs here, but no sidecar runs");
-        else if (!is_leader(h))
+        else if (!doctor_sidecar_leads(h))
             findings_add(f, FINDING_FAIL, "hooks", hook, "stop that controller; if none runs, fix the hook",
                          "the check hook says that the controller runs, but this member is %s", h->role);
         else
@@ -135,7 +128,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
     case DOCTOR_HOOK_STOPPED:
         if (changing)
             break;
-        if (is_leader(h))
+        if (doctor_sidecar_leads(h))
             findings_add(f, FINDING_FAIL, "hooks", hook,
                          "check the controller's own log; if the controller does run, fix the hook",
                          "the check hook says that nothing runs, but this member leads");
@@ -148,12 +141,11 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member is %s right now: the check hook's result is not compared with its role",
                      h->role);
-    if (2 * h->check_elapsed_ns > facts->config->timing.check_budget_ns) {
-        format_duration(h->check_elapsed_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS, took, sizeof took);
-        format_duration(facts->config->timing.check_budget_ns, budget, sizeof budget);
+    if (2 * h->check_elapsed_ns > facts->config->timing.check_budget_ns)
         findings_add(f, FINDING_WARN, "hooks", hook, "make the check hook faster, or raise check_budget",
-                     "the check hook took %s of its check_budget of %s", took, budget);
-    }
+                     "the check hook took %s of its check_budget of %s",
+                     FORMAT_DURATION(h->check_elapsed_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS),
+                     FORMAT_DURATION(facts->config->timing.check_budget_ns));
 }
 
 static void check_health(const struct doctor_facts *facts, struct findings *f)
@@ -163,7 +155,7 @@ static void check_health(const struct doctor_facts *facts, struct findings *f)
     if (h->unhealthy[0] && facts->database.freshness.evidence == EVIDENCE_PULSE)
         findings_add(f, FINDING_SKIP, "health_url", facts->config->health_url, NULL,
                      "its failure does not count while writes are stalled: %s", h->unhealthy);
-    else if (h->sidecar_running && h->responsive && h->unhealthy[0])
+    else if (doctor_sidecar_responds(h) && h->unhealthy[0])
         findings_add(f, h->starting ? FINDING_WARN : FINDING_FAIL, "health_url", facts->config->health_url,
                      "check the controller's own log; if the controller is healthy, fix health_url, "
                      "health_text or health_ca",

@@ -10,16 +10,15 @@
 
 static char member_state(const struct doctor_facts *facts, const struct rows_member *m)
 {
-    const struct member_context member_context = {.row = &facts->database.row,
-                                                  .ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS,
-                                                  .freshness = facts->database.freshness};
+    const struct member_context member_context = {
+        .row = &facts->database.row, .ttl_ms = doctor_ttl_ms(facts), .freshness = facts->database.freshness};
 
     return member_status_sign(&member_context, m);
 }
 
 static bool is_alive(const struct doctor_facts *facts, const struct rows_member *m)
 {
-    return !rows_member_silent(m, facts->config->timing.ttl_ns / LEASE_NS_PER_MS, &facts->database.row);
+    return !rows_member_silent(m, doctor_ttl_ms(facts), &facts->database.row);
 }
 
 /* Two live sidecars with the same name share one row. A foreign address in the row shows the duplicate. */
@@ -44,9 +43,7 @@ static void check_own_name(const struct doctor_facts *facts, const struct rows_m
 
 static bool may_be_gone(const struct doctor_facts *facts, const struct rows_member *m)
 {
-    for (size_t i = 0; i < facts->node_count; i++) {
-        const struct doctor_node *n = &facts->nodes[i];
-
+    DOCTOR_FOREACH_NODE (n, facts) {
         if (n->freshness.stale_ms > 0 || (n->server.galera && !n->server.synced))
             return false;
     }
@@ -118,7 +115,7 @@ static void report_no_leader(const struct doctor_facts *facts, size_t live, stru
 {
     const struct doctor_database *d = &facts->database;
     const struct doctor_host *h = &facts->host;
-    bool own = h->sidecar_running && h->responsive && h->reason[0];
+    bool own = doctor_sidecar_responds(h) && h->reason[0];
     char fix[sizeof h->log + 64];
 
     findings_add(f, needs_operator(facts, live) ? FINDING_FAIL : FINDING_WARN, "members", NULL,
@@ -167,8 +164,7 @@ static bool leads_here(const struct doctor_facts *facts, const struct rows_membe
 {
     const struct doctor_host *h = &facts->host;
 
-    return h->sidecar_running && h->responsive && strcmp(h->role, "leader") == 0 &&
-           strcmp(m->member.name, facts->config->member) == 0;
+    return doctor_sidecar_leads(h) && strcmp(m->member.name, facts->config->member) == 0;
 }
 
 void doctor_check_members(const struct doctor_facts *facts, struct findings *f)

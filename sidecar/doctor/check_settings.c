@@ -141,8 +141,7 @@ static void check_clock_rate(const struct doctor_node *n, struct findings *f)
 
 void doctor_check_clocks(const struct doctor_facts *facts, struct findings *f)
 {
-    for (size_t i = 0; i < facts->node_count; i++) {
-        const struct doctor_node *n = &facts->nodes[i];
+    DOCTOR_FOREACH_NODE (n, facts) {
         const struct doctor_sample *s = &n->samples[0];
 
         if (!n->reached || n->sample_count == 0)

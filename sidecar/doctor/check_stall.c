@@ -5,20 +5,11 @@
 #include "db/member_status.h"
 #include "doctor/check.h"
 
-static bool leads_here(const struct doctor_facts *facts)
-{
-    const struct doctor_host *h = &facts->host;
-
-    return h->sidecar_running && h->responsive && strcmp(h->role, "leader") == 0 &&
-           facts->database.row.state == LEASE_ROW_HELD &&
-           strcmp(facts->database.row.holder, facts->config->member) == 0;
-}
-
 static void check_mark(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     const struct member_context member_context = {
-        .row = &d->row, .ttl_ms = facts->config->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = d->freshness};
+        .row = &d->row, .ttl_ms = doctor_ttl_ms(facts), .freshness = d->freshness};
 
     if (member_status_mark_blocks(&member_context, d->members, d->member_count))
         findings_add(f, FINDING_FAIL, "stall", NULL, MEMBER_STATUS_MARK_ADVICE, MEMBER_STATUS_MARK_TEXT);
@@ -31,18 +22,19 @@ static void check_mark(const struct doctor_facts *facts, struct findings *f)
 
 void doctor_check_stall(const struct doctor_facts *facts, struct findings *f)
 {
+    const struct lease_row *row = &facts->database.row;
     struct freshness freshness = facts->database.freshness;
     char text[FRESHNESS_TEXT_SIZE];
 
     check_mark(facts, f);
-    if (freshness_leader_unknown(&freshness) && leads_here(facts))
+    if (freshness_leader_unknown(&freshness) && doctor_sidecar_leads(&facts->host) &&
+        row->state == LEASE_ROW_HELD && strcmp(row->holder, facts->config->member) == 0)
         freshness.evidence = EVIDENCE_LOCAL;
     if (freshness.stale_ms > 0) {
         /* Without pulses the controller stops when the lease runs out. */
         findings_add(f, freshness.evidence == EVIDENCE_PULSE ? FINDING_WARN : FINDING_FAIL, "stall", NULL,
                      FRESHNESS_ADVICE, "%s (last write %" PRIu64 " s ago)",
-                     freshness_describe(&freshness, &facts->database.row, text, sizeof text),
-                     freshness.stale_ms / 1000);
+                     freshness_describe(&freshness, row, text, sizeof text), freshness.stale_ms / 1000);
         return;
     }
     for (size_t i = 0; i < facts->node_count; i++)

@@ -8,17 +8,16 @@
 #include <string.h>
 
 #include "doctor/check.h"
-
-#define INIT "run galera-lease init with this configuration"
+#include "util/format.h"
+#include "util/macro.h"
 
 /* Returns 1, for counting. */
 static size_t warn(struct findings *f, const char *where, const char *cause, const char *remedy)
 {
-    char fix[FINDINGS_TEXT_MAX];
+    const char *fix = FORMAT(
+        FINDINGS_TEXT_MAX,
+        "%s. Until then, before each long schema change: galera-lease hold --for TIME --reason TEXT", remedy);
 
-    snprintf(fix, sizeof fix,
-             "%s. Until then, before each long schema change: galera-lease hold --for TIME --reason TEXT",
-             remedy);
     findings_add(f, FINDING_NOTICE, "stall", where, fix, "a long write stall stops the controller: %s",
                  cause);
     return 1;
@@ -63,7 +62,8 @@ static size_t check_pulse(const struct doctor_node *n, struct findings *f)
                    n->pulse_error == ER_BAD_FIELD_ERROR;
 
     return warn(f, n->endpoint, cause,
-                missing ? INIT : "wait for the end of its backup or state transfer, or fix that error");
+                missing ? DOCTOR_INIT_ADVICE
+                        : "wait for the end of its backup or state transfer, or fix that error");
 }
 
 static bool in_cluster(const struct doctor_node *n)
@@ -88,14 +88,14 @@ static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
                                     facts->nodes[j].server.instance == n->server.instance);
         reachable++;
         nodes += !repeated;
-        size = n->view.size > size ? n->view.size : size;
+        size = max_u64(n->view.size, size);
     }
     if (nodes >= size)
         return 0;
     snprintf(cause, sizeof cause, "this host reaches %zu of the cluster's %" PRIu64 " nodes", nodes, size);
     if (reachable < facts->node_count && facts->node_count - reachable + nodes >= size)
         return warn(f, NULL, cause, "make all endpoints reachable from this host");
-    if (facts->node_count == 1 && strncmp(facts->nodes[0].endpoint, "unix:", 5) == 0)
+    if (facts->node_count == 1 && starts_with(facts->nodes[0].endpoint, "unix:"))
         return warn(f, NULL, cause,
                     "the local socket is not enough: list every node in endpoints, set tls_ca, run "
                     "galera-lease init with --account-host, and restart the sidecar");
@@ -118,9 +118,10 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
     size_t count = facts->config->priority > 0 ? check_roster(facts, f) : 0;
 
     if (d->schema.behind || !d->schema.known)
-        return count + warn(f, NULL, "the schema is from an earlier version", INIT);
+        return count + warn(f, NULL, "the schema is from an earlier version", DOCTOR_INIT_ADVICE);
     if (!d->pulse_readable)
-        return count + warn(f, NULL, "the pulse table of this lease is missing or unreadable", INIT);
+        return count +
+               warn(f, NULL, "the pulse table of this lease is missing or unreadable", DOCTOR_INIT_ADVICE);
     for (size_t i = 0; i < facts->node_count; i++)
         count += check_pulse(&facts->nodes[i], f);
     return count + check_members(d, f);

@@ -85,24 +85,19 @@ bool doctor_evs_needed(uint64_t silent_ns, char *buf, size_t size)
 
 static void check_retransmission(const struct doctor_node *n, const struct evs *e, struct findings *f)
 {
-    char install[32], retrans[32], suspect[32];
-
-    format_duration(e->ns[INSTALL], install, sizeof install);
-    format_duration(e->ns[RETRANS], retrans, sizeof retrans);
-    format_duration(e->ns[SUSPECT], suspect, sizeof suspect);
     if (e->ns[INSTALL] < 3 * e->ns[RETRANS])
         findings_add(f, FINDING_FAIL, TOPIC, n->endpoint,
                      "set evs.join_retrans_period to at most a third of evs.install_timeout, better a tenth, "
                      "on every node",
                      "evs.install_timeout %s leaves no time to retry after evs.join_retrans_period %s: when "
                      "one node dies the whole cluster can lose its quorum",
-                     install, retrans);
+                     FORMAT_DURATION(e->ns[INSTALL]), FORMAT_DURATION(e->ns[RETRANS]));
     else if (2 * e->ns[RETRANS] > e->ns[SUSPECT])
         findings_add(f, FINDING_WARN, TOPIC, n->endpoint,
                      "set evs.join_retrans_period to at most half of evs.suspect_timeout, on every node",
                      "evs.join_retrans_period %s is too long for evs.suspect_timeout %s: a message that is "
                      "lost during a membership change is resent late",
-                     retrans, suspect);
+                     FORMAT_DURATION(e->ns[RETRANS]), FORMAT_DURATION(e->ns[SUSPECT]));
 }
 
 static void check_proportions(const struct doctor_node *n, const struct evs *e, struct findings *f)
@@ -116,17 +111,15 @@ static void check_proportions(const struct doctor_node *n, const struct evs *e, 
         {INACTIVE_CHECK, SUSPECT, 1, "a silent node is noticed late"},
         {SUSPECT, INACTIVE, 1, "a silent node is evicted before it is suspected"},
     };
-    char less[32], more[32];
 
     for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
         if (e->ns[rules[i].less] * rules[i].times <= e->ns[rules[i].more])
             continue;
-        format_duration(e->ns[rules[i].less], less, sizeof less);
-        format_duration(e->ns[rules[i].more], more, sizeof more);
         findings_add(f, FINDING_WARN, TOPIC, n->endpoint,
                      "keep the evs.* times in the same proportions as Galera's defaults",
-                     "%s %s does not fit %s %s: %s", keys[rules[i].less], less, keys[rules[i].more], more,
-                     rules[i].effect);
+                     "%s %s does not fit %s %s: %s", keys[rules[i].less],
+                     FORMAT_DURATION(e->ns[rules[i].less]), keys[rules[i].more],
+                     FORMAT_DURATION(e->ns[rules[i].more]), rules[i].effect);
     }
 }
 
@@ -136,9 +129,8 @@ static void format_ttl_advice(const struct config *c, uint64_t stall_ns, uint64_
                               size_t size)
 {
     uint64_t ttl_s = doctor_ttl_needed_s(c, stall_ns);
-    char evs[400], ttl[32];
+    char evs[400];
 
-    format_duration(c->timing.ttl_ns, ttl, sizeof ttl);
     if (ttl_s > 0)
         snprintf(buf, size, "set ttl = \"%" PRIu64 "s\" or more on every host", ttl_s);
     else
@@ -148,9 +140,9 @@ static void format_ttl_advice(const struct config *c, uint64_t stall_ns, uint64_
             buf, size,
             "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
             "restart the nodes one by one (evs.inactive_check_period changes only when a node starts)",
-            ttl, evs);
+            FORMAT_DURATION(c->timing.ttl_ns), evs);
     else
-        strbuf_append(buf, size, "; no evs.* times are safe for ttl %s", ttl);
+        strbuf_append(buf, size, "; no evs.* times are safe for ttl %s", FORMAT_DURATION(c->timing.ttl_ns));
 }
 
 static void check_ttl_survives_stall(const struct config *c, const char *endpoint, const struct evs *e,
@@ -158,69 +150,59 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
 {
     const struct lease_timing *t = &c->timing;
     uint64_t stall_length_ns = stall_duration(e), silent = lease_timing_silent_ns(t);
-    char sum[192], ns[6][32], fix[FINDINGS_TEXT_MAX];
+    char sum[192], fix[FINDINGS_TEXT_MAX];
 
-    format_duration(stall_length_ns, ns[0], sizeof ns[0]);
-    format_duration(e->ns[SUSPECT], ns[1], sizeof ns[1]);
-    format_duration(e->ns[INACTIVE_CHECK], ns[2], sizeof ns[2]);
-    format_duration(e->ns[RETRANS], ns[3], sizeof ns[3]);
-    format_duration(silent, ns[4], sizeof ns[4]);
-    format_duration(t->ttl_ns, ns[5], sizeof ns[5]);
     snprintf(
         sum, sizeof sum,
         "a node that dies stops all writes for up to %s (evs.suspect_timeout %s + inactive_check_period %s + "
         "join_retrans_period %s)",
-        ns[0], ns[1], ns[2], ns[3]);
+        FORMAT_DURATION(stall_length_ns), FORMAT_DURATION(e->ns[SUSPECT]),
+        FORMAT_DURATION(e->ns[INACTIVE_CHECK]), FORMAT_DURATION(e->ns[RETRANS]));
     if (silent < stall_length_ns) {
         format_ttl_advice(c, stall_length_ns, silent, fix, sizeof fix);
         findings_add(f, FINDING_FAIL, TOPIC, endpoint, fix,
                      "%s, but ttl %s tolerates a silence of only %s: the controller is stopped each time",
-                     sum, ns[5], ns[4]);
+                     sum, FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent));
         return;
     }
     uint64_t ttl_s = doctor_ttl_needed_s(c, stall_length_ns);
 
     findings_add(f, FINDING_OK, TOPIC, endpoint, NULL,
                  "%s, and ttl %s tolerates a silence of %s; these values allow a ttl of %" PRIu64 "s", sum,
-                 ns[5], ns[4], ttl_s);
+                 FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent), ttl_s);
 }
 
 static void check_peer_and_causal_timeouts(const struct config *c, const char *endpoint, const struct evs *e,
                                            struct findings *f)
 {
     uint64_t silent = lease_timing_silent_ns(&c->timing);
-    char given[32], wanted[32];
 
-    format_duration(silent, wanted, sizeof wanted);
     /* Galera's default of 3s must pass with a ttl of 6s, so the allowance for clock drift is added back. */
     if (e->ns[PEER] > silent + c->timing.ttl_ns / LEASE_EPSILON_DIVISOR) {
-        format_duration(e->ns[PEER], given, sizeof given);
         findings_add(f, FINDING_WARN, TOPIC, endpoint,
                      "lower gmcast.peer_timeout on every node, or raise ttl",
                      "gmcast.peer_timeout %s is longer than the %s that the database may be silent: two "
                      "nodes that lose contact with each other stop writes for longer",
-                     given, wanted);
+                     FORMAT_DURATION(e->ns[PEER]), FORMAT_DURATION(silent));
     }
     if (e->ns[CAUSAL] < LEASE_NS_PER_S) {
-        format_duration(e->ns[CAUSAL], given, sizeof given);
         findings_add(
             f, FINDING_WARN, TOPIC, endpoint, "set repl.causal_read_timeout=PT30S, Galera's default",
             "repl.causal_read_timeout %s: a read that must be up to date fails on a node that lags a little",
-            given);
+            FORMAT_DURATION(e->ns[CAUSAL]));
     }
 }
 
 static void check_nodes_agree(const struct doctor_node *a, const struct evs *ea, const struct doctor_node *b,
                               const struct evs *eb, struct findings *f)
 {
-    char text[400] = "", one[32], other[32];
+    char text[400] = "";
 
     for (size_t i = 0; i < KEYS; i++) {
         if (ea->ns[i] == eb->ns[i])
             continue;
-        format_duration(ea->ns[i], one, sizeof one);
-        format_duration(eb->ns[i], other, sizeof other);
-        strbuf_append(text, sizeof text, "%s%s %s, there %s", text[0] ? "; " : "", keys[i], other, one);
+        strbuf_append(text, sizeof text, "%s%s %s, there %s", text[0] ? "; " : "", keys[i],
+                      FORMAT_DURATION(eb->ns[i]), FORMAT_DURATION(ea->ns[i]));
     }
     if (text[0])
         findings_add(
@@ -234,9 +216,7 @@ void doctor_check_times(const struct doctor_facts *facts, struct findings *f)
     const struct doctor_node *first = NULL, *slowest = NULL;
     struct evs e, of_first, of_slowest;
 
-    for (size_t i = 0; i < facts->node_count; i++) {
-        const struct doctor_node *n = &facts->nodes[i];
-
+    DOCTOR_FOREACH_NODE (n, facts) {
         if (!n->reached || !n->server.galera)
             continue;
         if (!read_evs(n->provider, &e)) {

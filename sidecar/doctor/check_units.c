@@ -1,8 +1,8 @@
 /* The controller's units: can anything but the lease start them, and can we prove their stop? */
-#include <stdio.h>
 #include <string.h>
 
 #include "doctor/check.h"
+#include "util/format.h"
 #include "util/wordlist.h"
 
 #define FIX_SIZE (UNIT_NAME_SIZE + 128)
@@ -10,23 +10,20 @@
 /* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
 static void check_active(const struct doctor_host *h, const struct doctor_unit *u, struct findings *f)
 {
-    char fix[FIX_SIZE];
-
     if (!wordlist_has("active activating reloading", u->active) ||
-        (h->sidecar_running && h->responsive && strcmp(h->role, "follower") != 0))
+        (doctor_sidecar_responds(h) && strcmp(h->role, "follower") != 0))
         return;
-    snprintf(fix, sizeof fix, "systemctl stop %s", u->name);
-    findings_add(f, FINDING_FAIL, "unit", u->name, fix,
+    findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(FIX_SIZE, "systemctl stop %s", u->name),
                  "the controller's unit is %s, and this member does not lead", u->active);
 }
 
 /* With the drop-in of `galera-lease enable`, systemd starts the unit only for the lease. */
 static void check_gate(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
-    char fix[FIX_SIZE];
+    const char *fix =
+        FORMAT(FIX_SIZE, "%sgalera-lease enable --lease %s",
+               facts->host.old_build ? "restart the sidecar, and then: " : "", facts->config->name);
 
-    snprintf(fix, sizeof fix, "%sgalera-lease enable --lease %s",
-             facts->host.old_build ? "restart the sidecar, and then: " : "", facts->config->name);
     if (u->needs_reload)
         findings_add(f, FINDING_FAIL, "unit", u->name, "systemctl daemon-reload",
                      "systemd has not read the newest files of the controller's unit: the unit might start "
@@ -63,9 +60,6 @@ static void check_obstacle(const struct doctor_facts *facts, const struct doctor
 /* systemd starts an enabled unit at boot, even without the lease. */
 static void check_start(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
-    char fix[FIX_SIZE];
-
-    snprintf(fix, sizeof fix, "systemctl disable %s", u->name);
     if (u->state[0] == '\0')
         findings_add(f, FINDING_SKIP, "unit", u->name, NULL, "cannot query systemctl: not checked");
     else if (u->gated)
@@ -78,7 +72,7 @@ static void check_start(const struct doctor_facts *facts, const struct doctor_un
                      "its drop-in is missing: systemd may start the controller's unit on a member that does "
                      "not lead, and this member cannot start it");
     else if (wordlist_has("enabled enabled-runtime alias generated", u->state))
-        findings_add(f, FINDING_FAIL, "unit", u->name, fix,
+        findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(FIX_SIZE, "systemctl disable %s", u->name),
                      "the controller's unit is %s: it starts at boot, even if another member leads",
                      u->state);
     else
@@ -89,7 +83,6 @@ static void check_start(const struct doctor_facts *facts, const struct doctor_un
 static void check_shape(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
-    char fix[FIX_SIZE];
 
     for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
         if (p->acceptable && facts->config->controller_accept_risk)
@@ -98,13 +91,12 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
             findings_add(f, h->old_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy, "it %s",
                          p->reason);
     }
-    snprintf(fix, sizeof fix, "systemctl start %s", h->stopped_requirement);
     if (h->stopped_requirement[0])
         findings_add(
-            f, FINDING_WARN, "unit", h->stopped_requirement, fix,
+            f, FINDING_WARN, "unit", h->stopped_requirement,
+            FORMAT(FIX_SIZE, "systemctl start %s", h->stopped_requirement),
             "the controller requires this service, which was stopped here: this member cannot start the "
             "controller");
-    snprintf(fix, sizeof fix, "systemctl restart galera-lease@%s", facts->config->name);
     if (h->former_member[0])
         findings_add(f, FINDING_WARN, "unit", h->former_member,
                      "add it to controller_unit, or remove its zz-galera-lease.conf",
@@ -112,7 +104,8 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
                      "nothing stops it");
     if (h->other_units)
         findings_add(
-            f, FINDING_FAIL, "unit", NULL, fix,
+            f, FINDING_FAIL, "unit", NULL,
+            FORMAT(FIX_SIZE, "systemctl restart galera-lease@%s", facts->config->name),
             "controller_unit has changed since the sidecar started: it would not stop the new units");
 }
 

@@ -18,7 +18,7 @@ void doctor_check_watchdog(const struct doctor_facts *facts, struct findings *f)
     const struct doctor_host *h = &facts->host;
     const struct config_watchdog *now = &h->watchdog, *next = &h->next_watchdog;
 
-    if (!h->sidecar_running || !h->responsive) {
+    if (!doctor_sidecar_responds(h)) {
         if (next->fault[0])
             report(facts->config, next, "", f);
     } else if (next->advice[0]) {

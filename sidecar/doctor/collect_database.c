@@ -15,9 +15,7 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 {
     const struct doctor_node *stale = NULL;
 
-    for (size_t i = 0; i < facts->node_count; i++) {
-        const struct doctor_node *n = &facts->nodes[i];
-
+    DOCTOR_FOREACH_NODE (n, facts) {
         if (!doctor_node_usable(facts, n))
             continue;
         if (n->freshness.stale_ms == 0)

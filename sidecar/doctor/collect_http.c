@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "doctor/collect.h"
+#include "util/macro.h"
 #include "hook/hook.h"
 #include "util/clocks.h"
 
@@ -78,7 +79,7 @@ void doctor_collect_http(struct doctor_facts *facts)
     const char *listen = facts->config->http_listen;
 
     /* If this member listens only on loopback, assume that the others do too. */
-    if (listen[0] == '\0' || strncmp(listen, "127.", 4) == 0 || strncmp(listen, "[::1]", 5) == 0)
+    if (listen[0] == '\0' || starts_with(listen, "127.") || starts_with(listen, "[::1]"))
         return;
     struct pollfd *fds = calloc(d->member_count + 1, sizeof *fds);
 

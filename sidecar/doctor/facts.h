@@ -1,8 +1,5 @@
 #pragma once
-/*
- * What the doctor looks at, as plain values: filled in by look_*(), judged by judge_*(). Everything from the
- * database is sanitised when it is filled in.
- */
+/* What the doctor collects (collect.h) and checks (check.h). Text from the database is sanitised. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -176,8 +173,12 @@ struct doctor_facts {
     struct doctor_certificate certificates[DOCTOR_CERTIFICATES_MAX];
 };
 
-/* "" when the server did not say. */
+#define DOCTOR_FOREACH_NODE(n, facts)                                                                        \
+    for (const struct doctor_node *n = (facts)->nodes; (n) < (facts)->nodes + (facts)->node_count; (n)++)
+
+/* A variable or status value of the server; "" if it is unknown. */
 const char *doctor_value(const struct doctor_node *node, const char *name);
+bool doctor_value_is(const struct doctor_node *node, const char *name, const char *text);
 
 /*
  * Can a sidecar use the node? It must be reached, Primary, synced and writable, accept statements, and have a
@@ -187,3 +188,7 @@ bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_no
 
 /* A finding about one endpoint is a failure only when no endpoint is left. */
 bool doctor_any_usable(const struct doctor_facts *facts);
+
+uint64_t doctor_ttl_ms(const struct doctor_facts *facts);
+bool doctor_sidecar_responds(const struct doctor_host *host);
+bool doctor_sidecar_leads(const struct doctor_host *host);

@@ -1,11 +1,12 @@
 #include "util/format.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "util/clocks.h"
 
-void format_duration(uint64_t ns, char *buf, size_t size)
+const char *format_duration(uint64_t ns, char *buf, size_t size)
 {
     uint64_t s = ns / NS_PER_S;
 
@@ -19,6 +20,17 @@ void format_duration(uint64_t ns, char *buf, size_t size)
         snprintf(buf, size, "%" PRIu64 "m", s / 60);
     else
         snprintf(buf, size, "%" PRIu64 "h", s / 3600);
+    return buf;
+}
+
+const char *format_text(char *buf, size_t size, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(buf, size, format, args);
+    va_end(args);
+    return buf;
 }
 
 static void encode_hex(const char *digits, const uint8_t *bytes, size_t count, char *buf)

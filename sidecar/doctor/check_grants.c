@@ -1,0 +1,218 @@
+/* Does the account have the rights that a sidecar needs, and no more? */
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "db/action.h"
+#include "db/advice.h"
+#include "doctor/check.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+
+/* The rights of the role galera_lease_sidecar in sql/004_roles.sql. */
+static const struct need {
+    const char *right, *object, *column; /* column NULL: of the whole object */
+} needed[] = {
+    {"SELECT", "lease_and_epoch", NULL},
+    {"SELECT", "member", NULL},
+    {"SELECT", "request", NULL},
+    {"SELECT", "event", NULL},
+    {"SELECT", "schema_version", NULL},
+    {"SELECT", "history", NULL},
+    {"SELECT", "alarms", NULL},
+    {"SELECT", "leader", NULL},
+    {"UPDATE", "lease", "epoch"},
+    {"UPDATE", "lease", "counter"},
+    {"UPDATE", "lease", "nonce"},
+    {"UPDATE", "lease", "holder"},
+    {"UPDATE", "lease", "ttl_ms"},
+    {"UPDATE", "lease", "state"},
+    {"UPDATE", "lease", "target"},
+    {"UPDATE", "lease", "hold_until"},
+    {"UPDATE", "lease", "hold_reason"},
+    {"UPDATE", "lease", "acquired_at"},
+    {"UPDATE", "lease", "renewed_at"},
+    {"INSERT", "member", NULL},
+    {"UPDATE", "member", NULL},
+    {"UPDATE", "request", "claimed_by"},
+    {"UPDATE", "request", "claimed_at"},
+    {"UPDATE", "request", "outcome"},
+    {"UPDATE", "request", "finished_at"},
+    {"INSERT", "event", NULL},
+    {"DELETE", "event", NULL},
+    {"EXECUTE", "request_outcome", NULL},
+    {"EXECUTE", "file_drift", NULL},
+};
+
+enum scope { SCOPE_NONE, SCOPE_OBJECT, SCOPE_SCHEMA, SCOPE_ALL };
+
+/* The scope of "GRANT ... ON `galera_lease`.`x` TO ...". @object gets the name of the object. */
+static enum scope grant_scope(const char *grant, char *object, size_t size)
+{
+    const char *on = strstr(grant, " ON ");
+
+    object[0] = '\0';
+    if (!on)
+        return SCOPE_NONE; /* a role */
+    on += 4;
+    if (starts_with(on, "PROCEDURE "))
+        on += 10;
+    else if (starts_with(on, "FUNCTION "))
+        on += 9;
+    if (starts_with(on, "*.*"))
+        return SCOPE_ALL;
+    if (!starts_with(on, "`galera_lease`.") && !starts_with(on, "`galera\\_lease`."))
+        return SCOPE_NONE;
+    on = strstr(on, "`.") + 2;
+    if (*on == '*')
+        return SCOPE_SCHEMA;
+    snprintf(object, size, "%.*s", (int)strcspn(on + 1, "`"), on + 1);
+    return SCOPE_OBJECT;
+}
+
+/* Does the list before ON grant @right for @column or for all columns? "UPDATE (`a`, `b`), INSERT" */
+static bool grant_includes(const char *grant, const char *right, const char *column)
+{
+    const char *end = strstr(grant, " ON ");
+    char quoted[72];
+
+    if (!end)
+        return false;
+    for (const char *at = grant; (at = strstr(at, right)) && at < end; at += strlen(right)) {
+        const char *rest = at + strlen(right);
+
+        if (*rest == ',' || rest == end)
+            return true;
+        snprintf(quoted, sizeof quoted, "`%s`", column ? column : "");
+        const char *close = starts_with(rest, " (") ? strchr(rest, ')') : NULL, *found = strstr(rest, quoted);
+
+        if (column && close && found && found < close)
+            return true;
+    }
+    return false;
+}
+
+static bool is_granted(const struct doctor_database *d, const struct need *need)
+{
+    char object[72];
+
+    for (size_t i = 0; i < d->grant_count; i++) {
+        enum scope scope = grant_scope(d->grants[i], object, sizeof object);
+
+        if (scope == SCOPE_NONE || (scope == SCOPE_OBJECT && strcmp(object, need->object) != 0))
+            continue;
+        if (scope != SCOPE_OBJECT && starts_with(d->grants[i], "GRANT ALL PRIVILEGES "))
+            return true;
+        if (grant_includes(d->grants[i], need->right, need->column))
+            return true;
+    }
+    return false;
+}
+
+static bool has_role(const struct doctor_database *d)
+{
+    for (size_t i = 0; i < d->grant_count; i++)
+        if (starts_with(d->grants[i], "GRANT `galera_lease_sidecar` TO "))
+            return true;
+    return false;
+}
+
+static size_t check_missing_grants(const struct doctor_database *d, struct findings *f)
+{
+    char missing[500] = "";
+    size_t count = 0, listed = ARRAY_SIZE(needed);
+
+    for (size_t i = 0; i < listed + ACTION_COUNT; i++) {
+        struct need need =
+            i < listed ? needed[i] : (struct need){"EXECUTE", action_specs[i - listed].procedure, NULL};
+
+        if (is_granted(d, &need))
+            continue;
+        count++;
+        strbuf_append(missing, sizeof missing, "%s%s on %s%s%s%s", missing[0] ? ", " : "", need.right,
+                      need.object, need.column ? " (" : "", need.column ? need.column : "",
+                      need.column ? ")" : "");
+    }
+    if (count > 0)
+        findings_add(f, FINDING_FAIL, "rights", NULL,
+                     DOCTOR_INIT_ADVICE
+                     ": it grants the role galera_lease_sidecar, and adds the role's missing rights",
+                     "the account lacks %zu right(s): %s", count, missing);
+    return count;
+}
+
+static size_t check_excess_grants(const struct doctor_database *d, struct findings *f)
+{
+    char object[72];
+    size_t count = 0;
+
+    for (size_t i = 0; i < d->grant_count; i++) {
+        enum scope scope = grant_scope(d->grants[i], object, sizeof object);
+        const char *what = NULL;
+
+        if (starts_with(d->grants[i], "GRANT USAGE ON "))
+            continue;
+        if (scope == SCOPE_ALL)
+            what = "rights on all databases";
+        else if (scope == SCOPE_SCHEMA)
+            what = "rights on the whole schema, epoch and guard included";
+        else if (scope == SCOPE_OBJECT && strcmp(object, "epoch") == 0)
+            what = "rights on epoch";
+        else if (scope == SCOPE_OBJECT && strcmp(object, "guard") == 0 &&
+                 strstr(d->grants[i], " ON PROCEDURE ") == NULL)
+            what = "rights on guard";
+        else if (scope == SCOPE_OBJECT && strcmp(object, "writer") == 0 &&
+                 (grant_includes(d->grants[i], "INSERT", NULL) ||
+                  grant_includes(d->grants[i], "UPDATE", NULL) ||
+                  grant_includes(d->grants[i], "DELETE", NULL)))
+            what = "rights to write to writer";
+        if (!what)
+            continue;
+        count++;
+        findings_add(f, FINDING_WARN, "rights", NULL, "REVOKE them; the role galera_lease_sidecar is enough",
+                     "the account has %s: its password is enough to let a stale controller commit", what);
+    }
+    return count;
+}
+
+/* "... WITH MAX_UPDATES_PER_HOUR 100": a sidecar writes several times a second. */
+static void check_limits(const struct doctor_database *d, struct findings *f)
+{
+    static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_UPDATES_PER_HOUR ",
+                                         "MAX_CONNECTIONS_PER_HOUR "};
+
+    for (size_t i = 0; i < d->grant_count; i++)
+        for (size_t l = 0; l < ARRAY_SIZE(limits); l++) {
+            const char *at = strstr(d->grants[i], " ON *.* TO ") ? strstr(d->grants[i], limits[l]) : NULL;
+
+            if (at)
+                findings_add(f, FINDING_FAIL, "rights", NULL, advice_for(ER_USER_LIMIT_REACHED),
+                             "the account has a limit, %.*s: once it is used up, no member leads for the "
+                             "rest of the hour",
+                             (int)(strlen(limits[l]) + strspn(at + strlen(limits[l]), "0123456789")), at);
+        }
+}
+
+void doctor_check_grants(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+
+    if (!d->connected)
+        return;
+    if (d->grant_count == 0) {
+        findings_add(f, FINDING_SKIP, "rights", NULL, NULL,
+                     "SHOW GRANTS answered nothing: the rights are not looked at");
+        return;
+    }
+    check_limits(d, f);
+    if (has_role(d) && d->role[0] == '\0') {
+        findings_add(f, FINDING_FAIL, "rights", NULL,
+                     DOCTOR_INIT_ADVICE ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account",
+                     "the account has the role galera_lease_sidecar, but not as its default: the role's "
+                     "rights do not apply");
+        return;
+    }
+    if (check_missing_grants(d, f) + check_excess_grants(d, f) == 0)
+        findings_add(f, FINDING_OK, "rights", NULL, NULL,
+                     "the account has the rights that a sidecar needs, and no more");
+}

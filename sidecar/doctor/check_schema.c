@@ -1,0 +1,158 @@
+/* Checks the schema, its tables and the lease row. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "db/advice.h"
+#include "db/schema.h"
+#include "doctor/check.h"
+#include "util/macro.h"
+
+static void check_version(const struct doctor_node *n, struct findings *f)
+{
+    if (n->server.schema == SCHEMA_VERSION)
+        return;
+    if (n->server.schema == WORKER_SCHEMA_NONE)
+        findings_add(f, FINDING_FAIL, "schema", n->endpoint, DOCTOR_INIT_ADVICE,
+                     "there is no schema galera_lease, or the account may not see it");
+    else
+        findings_add(
+            f, FINDING_FAIL, "schema", n->endpoint, "run the same version of galera-lease on every host",
+            "the schema has version %u, this program knows %u", n->server.schema, (unsigned)SCHEMA_VERSION);
+}
+
+/*
+ * Fallback if the schema cannot report its parts: checks the tables that the account may see. The lease query
+ * finds a missing view, and the check of the rights finds a missing procedure.
+ */
+static size_t check_tables_exist(const struct doctor_database *d, struct findings *f)
+{
+    static const char *const names[] = {"lease", "member", "request", "event", "writer", "schema_version"};
+    size_t missing = 0;
+
+    if (!d->tables_read) {
+        findings_add(f, FINDING_SKIP, "schema", NULL, NULL, "the query for the tables timed out");
+        return 1;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        bool exists = false;
+
+        for (size_t j = 0; j < d->table_count; j++)
+            exists = exists || strcmp(d->tables[j].name, names[i]) == 0;
+        if (exists)
+            continue;
+        missing++;
+        findings_add(f, FINDING_FAIL, "schema", names[i], DOCTOR_INIT_ADVICE,
+                     "the table is missing, or the account may not see it");
+    }
+    return missing;
+}
+
+/* The lease works with SQL code of an earlier version. A missing part may be needed at the next takeover. */
+static size_t check_schema_objects(const struct schema_report *r, struct findings *f)
+{
+    if (!r->known)
+        findings_add(f, FINDING_NOTICE, "schema", NULL, DOCTOR_INIT_ADVICE,
+                     "the schema is from an earlier version of galera-lease, or parts of it are missing");
+    if (r->missing_count > 0)
+        findings_add(f, FINDING_FAIL, "schema", NULL, DOCTOR_INIT_ADVICE, "%u part(s) are missing: %s",
+                     r->missing_count, r->missing);
+    if (r->outdated_count > 0)
+        findings_add(f, r->behind ? FINDING_NOTICE : FINDING_WARN, "schema", NULL, DOCTOR_INIT_ADVICE,
+                     "%u part(s) are from an earlier version of galera-lease: %s", r->outdated_count,
+                     r->outdated);
+    return !r->known + r->missing_count + r->outdated_count;
+}
+
+/* No warning: a schema of an earlier version has no such row, and all works. */
+static void check_cluster_recorded(const struct doctor_facts *facts, struct findings *f)
+{
+    if (!facts->database.cluster_recorded && !facts->config->standalone)
+        findings_add(
+            f, FINDING_SKIP, "cluster", NULL, NULL,
+            "the database does not say which cluster the lease belongs to (or the account may not read "
+            "it), so a member could lead on a restored copy: galera-lease init adds it");
+}
+
+static void check_tables(const struct doctor_database *d, struct findings *f)
+{
+    size_t good = 0, wrong = check_schema_objects(&d->schema, f);
+
+    if (!d->tables_read || !d->schema.known || d->schema.behind)
+        wrong += check_tables_exist(d, f);
+    for (size_t i = 0; i < d->table_count; i++) {
+        if (strcasecmp(d->tables[i].engine, "InnoDB") != 0)
+            findings_add(f, FINDING_FAIL, "schema", d->tables[i].name, "ALTER TABLE ... ENGINE = InnoDB",
+                         "the table's engine is %s: Galera replicates InnoDB only", d->tables[i].engine);
+        else if (!d->tables[i].primary_key)
+            findings_add(f, FINDING_FAIL, "schema", d->tables[i].name,
+                         "ALTER TABLE ... ADD PRIMARY KEY, as galera-lease init --print-sql shows it; do not "
+                         "drop the table: it contains the lease",
+                         "the table has no primary key: Galera certifies by primary key");
+        else
+            good++;
+    }
+    if (wrong == 0 && good == d->table_count)
+        findings_add(f, FINDING_OK, "schema", NULL, NULL,
+                     "version %u; the %zu tables that the account may see are InnoDB and have primary keys "
+                     "(epoch and guard are not checked: the account must not see them)",
+                     (unsigned)SCHEMA_VERSION, good);
+}
+
+static void check_lease(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+    uint64_t ttl_ms = doctor_ttl_ms(facts);
+
+    if (d->lease_error) {
+        const char *dropped = DOCTOR_INIT_ADVICE " if a part of the schema was dropped (a view, or its owner "
+                                                 "galera_lease_owner@localhost): init creates it again";
+
+        findings_add(f, FINDING_FAIL, "lease", NULL,
+                     d->lease_error == WORKER_ERROR_MALFORMED ? advice_for(d->lease_error) : dropped,
+                     "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
+        return;
+    }
+    if (!d->lease_found) {
+        findings_add(f, FINDING_FAIL, "lease", NULL, DOCTOR_INIT_ADVICE, "there is no row for the lease %s",
+                     facts->config->name);
+        return;
+    }
+    if (d->row.epoch_table != d->row.version.epoch)
+        findings_add(
+            f, FINDING_FAIL, "lease", NULL,
+            "find out who edited it, or which restore set it back; the next start uses an epoch above both",
+            "the lease row has epoch %" PRIu64 ", the epoch table %" PRIu64
+            ": guarded work is refused until the next start",
+            d->row.version.epoch, d->row.epoch_table);
+    if (d->row.state != LEASE_ROW_FREE && !d->on_hold && d->row.ttl_ms != ttl_ms)
+        findings_add(f, FINDING_WARN, "lease", NULL, "set the same ttl on every host",
+                     "the leader's ttl is %" PRIu32 " ms, this configuration's %" PRIu64 " ms", d->row.ttl_ms,
+                     ttl_ms);
+    if (crash_loop_active(&d->crash_loop)) {
+        char text[CRASH_LOOP_TEXT_SIZE];
+
+        crash_loop_describe(&d->crash_loop, text, sizeof text);
+        findings_add(f, FINDING_WARN, "lease", NULL, CRASH_LOOP_ADVICE, "%s", text);
+    }
+    if (d->open_alarms > 0)
+        findings_add(
+            f, FINDING_WARN, "lease", NULL,
+            "read them with galera-lease list, then run galera-lease alarm ack --lease NAME --reason TEXT",
+            "%" PRIu64 " alarm(s) are not acknowledged", d->open_alarms);
+}
+
+void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
+{
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (facts->nodes[i].reached && (!facts->nodes[i].server.galera || facts->nodes[i].server.primary))
+            check_version(&facts->nodes[i], f);
+    if (!facts->database.connected) {
+        findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
+                     "no endpoint is usable: tables, lease, rights and members are not checked");
+        return;
+    }
+    check_tables(&facts->database, f);
+    check_cluster_recorded(facts, f);
+    check_lease(facts, f);
+}

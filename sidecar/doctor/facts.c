@@ -1,0 +1,54 @@
+#include "doctor/facts.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "db/schema.h"
+
+const char *doctor_value(const struct doctor_node *n, const char *name)
+{
+    for (size_t i = 0; i < n->value_count; i++)
+        if (strcasecmp(n->values[i].name, name) == 0) /* the case of some status names varies */
+            return n->values[i].text;
+    return "";
+}
+
+bool doctor_value_is(const struct doctor_node *n, const char *name, const char *text)
+{
+    return strcmp(doctor_value(n, name), text) == 0;
+}
+
+bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_node *n)
+{
+    if (!n->reached || n->server.schema != SCHEMA_VERSION || !n->server.writable ||
+        n->unusable_error == WORKER_ERROR_OTHER_CLUSTER)
+        return false;
+    if (!n->server.galera)
+        return facts->config->standalone;
+    return n->server.primary && n->server.synced && !doctor_value_is(n, "wsrep_ready", "OFF") &&
+           (doctor_value_is(n, "wsrep_reject_queries", "NONE") ||
+            doctor_value_is(n, "wsrep_reject_queries", ""));
+}
+
+bool doctor_any_usable(const struct doctor_facts *facts)
+{
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (doctor_node_usable(facts, &facts->nodes[i]))
+            return true;
+    return false;
+}
+
+uint64_t doctor_ttl_ms(const struct doctor_facts *facts)
+{
+    return facts->config->timing.ttl_ns / LEASE_NS_PER_MS;
+}
+
+bool doctor_sidecar_responds(const struct doctor_host *h)
+{
+    return h->sidecar_running && h->responsive;
+}
+
+bool doctor_sidecar_leads(const struct doctor_host *h)
+{
+    return doctor_sidecar_responds(h) && strcmp(h->role, "leader") == 0;
+}
