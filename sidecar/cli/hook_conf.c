@@ -45,12 +45,9 @@ static void add_problem(struct config_errors *e, const char *text)
 {
     size_t length = strlen(text);
     bool missing = length > strlen(MISSING) && strcmp(text + length - strlen(MISSING), MISSING) == 0;
-    size_t *count = missing ? &e->warning_count : &e->nonfatal_count;
-    char(*list)[sizeof e->nonfatal[0]] = missing ? e->warnings : e->nonfatal;
 
-    if (*count == CONFIG_WARNINGS_MAX)
-        return;
-    snprintf(list[(*count)++], sizeof list[0], "%s%s", missing ? "warning: " : "", text);
+    config_errors_add(e, missing ? CONFIG_WARNING : CONFIG_NONFATAL, "%s%s", missing ? "warning: " : "",
+                      text);
 }
 
 static void run_hook(struct hook_check *a, const char *path)

@@ -71,18 +71,10 @@ const struct times_rule times_rules[] = {
 };
 const size_t times_rule_count = ARRAY_SIZE(times_rules);
 
-static uint64_t timing_value(const struct lease_timing *t, const struct option_row *o)
-{
-    uint64_t ns;
-
-    memcpy(&ns, (const char *)t + (o->offset - offsetof(struct config, timing)), sizeof ns);
-    return ns;
-}
-
 bool times_are_summable(const struct lease_timing *t)
 {
     for (size_t i = 0; i < option_row_count; i++)
-        if ((option_rows[i].flags & OPTION_TIMING) && timing_value(t, &option_rows[i]) > ABSURD_NS)
+        if ((option_rows[i].flags & OPTION_TIMING) && *option_time(t, &option_rows[i]) > ABSURD_NS)
             return false;
     return true;
 }
@@ -92,7 +84,7 @@ static bool find_value(const char *word, const struct lease_timing *t, uint64_t 
     const struct option_row *o = option_find(word);
 
     if (o && (o->flags & OPTION_TIMING)) {
-        *ret_ns = timing_value(t, o);
+        *ret_ns = *option_time(t, o);
         return true;
     }
     for (size_t i = 0; i < times_row_count; i++)

@@ -49,11 +49,12 @@ static void check_host(const struct config *c, struct config_errors *errors)
     size_t nonfatal = errors->nonfatal_count, warnings = errors->warning_count;
 
     hook_conf_check(c, errors);
-    if (sandbox_is_outdated(c) && errors->warning_count < CONFIG_WARNINGS_MAX)
-        snprintf(errors->warnings[errors->warning_count++], sizeof errors->warnings[0],
-                 "%s: warning: a hook, command or folder does not fit the sandbox of the sidecar's unit, so "
-                 "the sidecar may not start. Run galera-lease enable again before you restart it",
-                 c->file);
+    if (sandbox_is_outdated(c))
+        config_errors_add(
+            errors, CONFIG_WARNING,
+            "%s: warning: a hook, command or folder does not fit the sandbox of the sidecar's unit, so "
+            "the sidecar may not start. Run galera-lease enable again before you restart it",
+            c->file);
     config_watchdog_check(c, errors);
     for (size_t i = nonfatal; i < errors->nonfatal_count; i++)
         fprintf(stderr, "%s\n", errors->nonfatal[i]);

@@ -27,6 +27,7 @@
 #define CONFIG_WARNINGS_MAX  16
 #define CONFIG_OPTIONS_MAX   96
 #define CONFIG_ADVICE_MAX    448
+#define CONFIG_MESSAGE_SIZE  768
 
 /* Where an option's value was read. */
 struct config_origin {
@@ -94,15 +95,22 @@ struct config {
     struct config_origin origins[CONFIG_OPTIONS_MAX]; /* in the order of the table */
 };
 
+/* Each message is "file:line: text", or "file: text" when something is missing. */
 struct config_errors {
     size_t count;
-    char list[CONFIG_ERRORS_MAX][768]; /* "file:line: what is wrong"; "file: …" when something is missing */
-    bool timing_invalid;               /* a duration is invalid, so derived times are meaningless */
+    char list[CONFIG_ERRORS_MAX][CONFIG_MESSAGE_SIZE];
+    bool timing_invalid; /* a duration is invalid, so derived times are meaningless */
     size_t nonfatal_count, warning_count;
-    /* Mistakes that do not keep a sidecar from leading. Earlier versions did not check for them. */
-    char nonfatal[CONFIG_WARNINGS_MAX][768];
-    char warnings[CONFIG_WARNINGS_MAX][768]; /* suspicious, but may be intended */
+    /* Errors that do not keep a sidecar from leading. Earlier versions did not check for them. */
+    char nonfatal[CONFIG_WARNINGS_MAX][CONFIG_MESSAGE_SIZE];
+    char warnings[CONFIG_WARNINGS_MAX][CONFIG_MESSAGE_SIZE]; /* suspicious, but may be intended */
 };
+
+enum config_severity { CONFIG_ERROR, CONFIG_NONFATAL, CONFIG_WARNING };
+
+/* Adds a message to the list for @severity, unless that is full. */
+__attribute__((format(printf, 3, 4))) void
+config_errors_add(struct config_errors *errors, enum config_severity severity, const char *format, ...);
 
 /*
  * Checks a hook path. Returns enum hook_verdict, with a reason unless it is 0. This is a callback, so that
@@ -111,9 +119,9 @@ struct config_errors {
 typedef int (*config_verify_fn)(const char *path, char *ret_reason, unsigned size);
 
 /*
- * Returns 0 and fills in @ret; there may be flaws and warnings. Returns 1 on errors: then only the configured
- * times in @ret are valid, and only if errors->timing_invalid is false. With @verify, it also checks hooks
- * and password file, so call it as the sidecar's user. With NULL it only reads.
+ * Returns 0 and fills in @ret; there may be non-fatal errors and warnings. Returns 1 on errors: then only the
+ * configured times in @ret are valid, and only if errors->timing_invalid is false. With @verify, it also
+ * checks hooks and password file, so call it as the sidecar's user. With NULL it only reads.
  */
 int config_load(const char *path, config_verify_fn verify, struct config *ret, struct config_errors *errors);
 

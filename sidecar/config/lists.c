@@ -1,4 +1,4 @@
-/* Lists of texts: the controller's units, the compared files, and the lines in them that do not count. */
+/* Lists of strings: endpoints, units, events, the compared files, and the lines in them that do not count. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -7,44 +7,99 @@
 #include "systemd/unit_info.h"
 #include "util/wordlist.h"
 
-static bool printable(const char *text)
-{
-    for (; *text; text++)
-        if (*text < ' ' || *text > '~')
-            return false;
-    return true;
-}
+/* One string of a list. */
+struct entry {
+    const struct option_row *option;
+    const config_setting_t *setting;
+    char text[CONFIG_TEXT_MAX + 1]; /* a truncated text is still too long for its field */
+};
 
-static bool list_contains(const struct config_list *list, const char *text)
+#define reject(r, e, ...) config_error(r, (e)->setting, (e)->option->name, __VA_ARGS__)
+
+bool config_has_endpoint(const struct config *c, const char *text)
 {
-    for (size_t i = 0; i < list->count; i++)
-        if (strcmp(list->text[i], text) == 0)
+    for (size_t i = 0; i < c->endpoint_count; i++)
+        if (strcmp(c->endpoints[i], text) == 0)
             return true;
     return false;
 }
 
-/* What is wrong with one entry; NULL: nothing. */
-static const char *path_error(const char *text)
+static void add_endpoint(struct config_reader *r, const struct entry *e)
 {
-    if (text[0] != '/')
-        return "must be an absolute path";
-    return strpbrk(text, ",:") ? "must not contain ',' or ':'" : NULL;
+    struct config *c = r->config;
+    struct access_endpoint parsed;
+
+    if (access_endpoint_parse(e->text, &parsed) != ACCESS_OK) {
+        reject(r, e, "\"%s\" %s", e->text, access_result_text(ACCESS_MALFORMED));
+    } else if (config_has_endpoint(c, e->text)) {
+        reject(r, e, "\"%s\" is given twice", e->text);
+    } else {
+        strcpy(c->endpoints[c->endpoint_count++], e->text);
+        config_warn_about_host(r, e->option, e->text, e->setting);
+    }
 }
 
-static const char *entry_error(const struct config_list *list, enum option_type type, const char *text,
-                               char *reason, size_t size)
+static void add_unit(struct config_reader *r, const struct entry *e)
 {
-    if (text[0] == '\0')
+    char *units = config_field(r->base, e->option), name[UNIT_NAME_SIZE];
+
+    if (!unit_name_complete(e->text, name))
+        reject(r, e, "\"%.200s\" is not a valid unit name", e->text);
+    else if (wordlist_has(units, name))
+        reject(r, e, "\"%.200s\" is given twice", e->text);
+    else if (!wordlist_add(units, e->option->size, name))
+        reject(r, e, "the names have more than %zu characters", e->option->size - 1);
+}
+
+static void add_event(struct config_reader *r, const struct entry *e)
+{
+    struct config_events *events = config_field(r->base, e->option);
+    enum lease_note note = LEASE_NOTE_ROLE;
+
+    while (note <= LEASE_NOTE_LAST && strcmp(lease_note_name(note), e->text) != 0)
+        note++;
+    if (strcmp(e->text, "alarm") == 0)
+        events->alarms = true;
+    else if (note <= LEASE_NOTE_LAST)
+        events->notes |= 1u << note;
+    else
+        reject(r, e,
+               "there is no event \"%s\": \"role\", \"alarm\" (any of them), or one of acquired, released, "
+               "lost, stopped, unstopped, hold, unhold, rogue, regression, no-row, double",
+               e->text);
+}
+
+/* What is wrong with a path or a pattern as an entry of @list; NULL: nothing. */
+static const char *text_error(const struct config_list *list, const struct entry *e)
+{
+    if (e->text[0] == '\0')
         return "is empty";
-    if (!printable(text))
+    if (!config_is_printable(e->text))
         return "contains characters that are not printable ASCII";
-    if (strlen(text) >= CONFIG_TEXT_MAX)
+    if (strlen(e->text) >= CONFIG_TEXT_MAX)
         return "is too long";
-    if (list_contains(list, text))
-        return "is given twice";
-    if (type == OPTION_PATHS)
-        return path_error(text);
-    return drift_pattern_check(text, reason, size) != 0 ? reason : NULL;
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->text[i], e->text) == 0)
+            return "is given twice";
+    if (e->option->type != OPTION_PATHS)
+        return NULL;
+    if (e->text[0] != '/')
+        return "must be an absolute path";
+    return strpbrk(e->text, ",:") ? "must not contain ',' or ':'" : NULL;
+}
+
+static void add_text(struct config_reader *r, const struct entry *e)
+{
+    struct config_list *list = config_field(r->base, e->option);
+    const char *problem = text_error(list, e);
+    char reason[128];
+
+    if (problem)
+        reject(r, e, "\"%.200s\" %s", e->text, problem);
+    else if (e->option->type == OPTION_PATTERNS && drift_pattern_check(e->text, reason, sizeof reason) != 0)
+        reject(r, e, "\"%.200s\" is not a regular expression: %s", e->text, reason);
+    else
+        strcpy(list->text[list->count++], e->text);
 }
 
 /* libconfig joins adjacent strings, which is useful for long values. Were these meant as two entries? */
@@ -65,84 +120,73 @@ static bool are_two_entries(const struct option_row *o, const char *first, const
     return true;
 }
 
-const char *config_list_entry(struct config_reader *r, const struct option_row *o,
-                              const config_setting_t *list, int index, char *buf, size_t size)
+/* Copies @marked without its join marks to e->text, and reports the commas that are missing there. */
+static void join_strings(struct config_reader *r, struct entry *e, const char *marked)
 {
-    const config_setting_t *entry = config_setting_get_elem(list, (unsigned)index);
-    const char *text = config_setting_get_string(entry), *mark;
     size_t length = 0;
 
-    if (!text) {
-        config_error(r, entry, "%s: entry %d is not a string in quotes", o->name, index + 1);
-        return NULL;
-    }
-    for (const char *at = text; *at && length + 1 < size; at++)
+    for (const char *at = marked; *at && length + 1 < sizeof e->text; at++)
         if (*at != CONFIG_JOIN_MARK)
-            buf[length++] = *at;
-    buf[length] = '\0'; /* if truncated, the caller reports it as too long */
-    for (const char *from = text; (mark = strchr(from, CONFIG_JOIN_MARK)); from = mark + 1) {
+            e->text[length++] = *at;
+    e->text[length] = '\0';
+    for (const char *from = marked, *mark; (mark = strchr(from, CONFIG_JOIN_MARK)); from = mark + 1) {
+        const char *end = strchrnul(mark + 1, CONFIG_JOIN_MARK);
         char first[CONFIG_TEXT_MAX], second[CONFIG_TEXT_MAX];
 
         snprintf(first, sizeof first, "%.*s", (int)(mark - from), from);
-        snprintf(second, sizeof second, "%.*s", (int)strcspn(mark + 1, (char[]){CONFIG_JOIN_MARK, '\0'}),
-                 mark + 1);
-        if (are_two_entries(o, first, second, buf))
-            config_error_nonfatal(r, entry, "%s: a \",\" is missing between \"%.100s\" and \"%.100s\"",
-                                  o->name, first, second);
+        snprintf(second, sizeof second, "%.*s", (int)(end - mark - 1), mark + 1);
+        if (are_two_entries(e->option, first, second, e->text))
+            config_error_nonfatal(r, e->setting, e->option->name,
+                                  "a \",\" is missing between \"%.100s\" and \"%.100s\"", first, second);
     }
-    return buf;
+}
+
+static void add_entries(struct config_reader *r, const struct option_row *o, const config_setting_t *list,
+                        void (*add)(struct config_reader *r, const struct entry *e))
+{
+    for (int i = 0; i < config_setting_length(list); i++) {
+        struct entry e = {.option = o, .setting = config_setting_get_elem(list, (unsigned)i)};
+        const char *marked = config_setting_get_string(e.setting);
+
+        if (!marked) {
+            reject(r, &e, "entry %d is not a string in quotes", i + 1);
+            continue;
+        }
+        join_strings(r, &e, marked);
+        add(r, &e);
+    }
 }
 
 void config_store_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
 {
-    struct config_list *list = config_field(r->base, o);
-    int count = config_setting_is_aggregate(s) && !config_setting_is_group(s) ? config_setting_length(s) : -1;
-    char reason[128];
+    unsigned count = (unsigned)config_setting_length(s); /* 0 for a single value */
+    bool is_list = config_setting_is_list(s) || config_setting_is_array(s);
 
-    if (count < 0 || (unsigned)count > o->max) {
-        config_error(r, s, "%s: must be a list of at most %u strings in quotes, like (\"%s\")", o->name,
-                     o->max, o->type == OPTION_PATHS ? "/etc/cmon.cnf" : "^#");
-        return;
-    }
-    for (int i = 0; i < count; i++) {
-        const config_setting_t *entry = config_setting_get_elem(s, (unsigned)i);
-        char buf[CONFIG_TEXT_MAX + 1];
-        const char *text = config_list_entry(r, o, s, i, buf, sizeof buf);
-        const char *problem = text ? entry_error(list, o->type, text, reason, sizeof reason) : NULL;
-
-        if (!text)
-            continue;
-        if (problem)
-            config_error(r, entry, "%s: \"%.200s\" %s%s", o->name, text,
-                         problem == reason ? "is not a regular expression: " : "", problem);
+    if (o->type == OPTION_ENDPOINTS) {
+        if (count >= 1 && count <= CONFIG_ENDPOINTS_MAX)
+            add_entries(r, o, s, add_endpoint);
         else
-            strcpy(list->text[list->count++], text);
-    }
-}
-
-void config_store_units(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
-{
-    char *units = config_field(r->base, o), buf[CONFIG_TEXT_MAX + 1], name[UNIT_NAME_SIZE];
-
-    if (!config_setting_is_aggregate(s) || config_setting_is_group(s) ||
-        config_setting_length(s) > CONFIG_UNITS_MAX) {
-        config_error(
-            r, s,
-            "%s: must be a string in quotes, or a list of at most %d, like (\"a.timer\", \"a.service\")",
-            o->name, CONFIG_UNITS_MAX);
-        return;
-    }
-    for (int i = 0; i < config_setting_length(s); i++) {
-        const config_setting_t *entry = config_setting_get_elem(s, (unsigned)i);
-        const char *text = config_list_entry(r, o, s, i, buf, sizeof buf);
-
-        if (!text)
-            continue;
-        if (!unit_name_complete(text, name))
-            config_error(r, entry, "%s: \"%.200s\" is not a valid unit name", o->name, text);
-        else if (wordlist_has(units, name))
-            config_error(r, entry, "%s: \"%.200s\" is given twice", o->name, text);
-        else if (!wordlist_add(units, o->size, name))
-            config_error(r, entry, "%s: the names have more than %zu characters", o->name, o->size - 1);
+            config_error(r, s, o->name,
+                         "must be a list of 1 to %d endpoints, like (\"unix:/run/mysqld/mysqld.sock\", "
+                         "\"10.0.0.2:3306\")",
+                         CONFIG_ENDPOINTS_MAX);
+    } else if (o->type == OPTION_EVENTS) {
+        if (count >= 1)
+            add_entries(r, o, s, add_event);
+        else
+            config_error(r, s, o->name, "must be a list, like (\"role\", \"alarm\")");
+    } else if (o->type == OPTION_UNITS) {
+        if (is_list && count <= CONFIG_UNITS_MAX)
+            add_entries(r, o, s, add_unit);
+        else
+            config_error(
+                r, s, o->name,
+                "must be a string in quotes, or a list of at most %d, like (\"a.timer\", \"a.service\")",
+                CONFIG_UNITS_MAX);
+    } else if (is_list && count <= o->max) {
+        add_entries(r, o, s, add_text);
+    } else {
+        config_error(r, s, o->name, "must be a list of at most %u strings in quotes, like (\"%s\")", o->max,
+                     o->type == OPTION_PATHS ? "/etc/cmon.cnf" : "^#");
     }
 }

@@ -146,3 +146,8 @@ const struct option_row *option_find(const char *name)
             return &option_rows[i];
     return NULL;
 }
+
+uint64_t *option_time(const struct lease_timing *t, const struct option_row *o)
+{
+    return (uint64_t *)((const char *)t + (o->offset - offsetof(struct config, timing)));
+}

@@ -1,6 +1,7 @@
 #pragma once
 /* The one table of options: the only truth for the parser, the sample configuration and the manual. */
 #include <stddef.h>
+#include <stdint.h>
 
 enum option_type {
     OPTION_NAME,      /* lease or member name */
@@ -20,7 +21,7 @@ enum option_type {
 
 enum {
     OPTION_REQUIRED = 1, /* must be given, and not empty */
-    OPTION_TIMING = 2,   /* part of struct lease_timing: judged as a whole by lease_timing_check() */
+    OPTION_TIMING = 2,   /* part of struct lease_timing: checked as a whole by lease_timing_check() */
     OPTION_HOOK = 4,     /* verified as a hook before the sidecar runs */
     OPTION_ADVISED = 8,  /* optional, but not commented out in the sample */
     OPTION_READ = 16,    /* a file that must be readable before the sidecar runs */
@@ -34,7 +35,7 @@ struct option_row {
     unsigned flags;
     size_t offset, size;      /* of the field in struct config */
     const char *default_text; /* as text; NULL: computed (timing from the ttl), or empty */
-    unsigned min, max;        /* OPTION_COUNT; OPTION_DURATION in milliseconds, both 0: judged as a whole */
+    unsigned min, max;        /* OPTION_COUNT; OPTION_DURATION in milliseconds, both 0: checked as a whole */
     const char *help;
     const char *derived_from; /* for the help: what a computed default derives from */
 };
@@ -43,6 +44,10 @@ extern const struct option_row option_rows[];
 extern const size_t option_row_count;
 
 const struct option_row *option_find(const char *name);
+
+/* The field of an option with OPTION_TIMING. As with strchr(), write to it only if @timing is not const. */
+struct lease_timing;
+uint64_t *option_time(const struct lease_timing *timing, const struct option_row *o);
 
 /* One group of `webhooks`; offsets are those of struct config_webhook. */
 extern const struct option_row option_webhook_rows[];

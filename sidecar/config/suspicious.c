@@ -18,12 +18,12 @@ void config_warn_about_host(struct config_reader *r, const struct option_row *o,
     if (!host[0] || host[strspn(host, "0123456789.")] || address_parse(host, &exact))
         return;
     if (inet_aton(host, &v4) && inet_ntop(AF_INET, &v4, parsed, sizeof parsed))
-        config_warn(r, where, "%s: %s is read as %s: write four numbers without leading zeros", o->name, host,
+        config_warn(r, where, o->name, "%s is read as %s: write four numbers without leading zeros", host,
                     parsed);
     else
-        config_error_nonfatal(r, where,
-                              "%s: %s is no IP address: write four numbers up to 255 without leading zeros",
-                              o->name, host);
+        config_error_nonfatal(r, where, o->name,
+                              "%s is no IP address: write four numbers up to 255 without leading zeros",
+                              host);
 }
 
 static void warn_about_address(struct config_reader *r, const struct option_row *o, const char *text,
@@ -36,7 +36,7 @@ static void warn_about_address(struct config_reader *r, const struct option_row 
     if (strstr(text, "//") || address_parse_network(text, &network, &bits)) /* a URL has its own message */
         return;
     if (strpbrk(text, ",; /"))
-        config_warn(r, where, "%s: \"%s\" is neither one host nor one network", o->name, text);
+        config_warn(r, where, o->name, "\"%s\" is neither one host nor one network", text);
     else if (!v6)
         config_warn_about_host(r, o, text, where);
 }
@@ -50,8 +50,8 @@ void config_warn_about_text(struct config_reader *r, const struct option_row *o,
     if (!text[0] || free_text)
         return;
     if (text[0] == ' ' || text[strlen(text) - 1] == ' ')
-        config_warn(r, where, "%s: \"%s\" begins or ends with a blank: it is taken as a part of the value",
-                    o->name, text);
+        config_warn(r, where, o->name,
+                    "\"%s\" begins or ends with a blank: it is taken as a part of the value", text);
     else if (strcmp(o->name, "address") == 0)
         warn_about_address(r, o, text, where);
     else if (o->type == OPTION_URL && scheme_end)

@@ -1,6 +1,6 @@
 /*
  * Explains a syntax error. libconfig says only "syntax error", often one line too late. So this file parses
- * the text again, up to the first mistake that a person would see.
+ * the text again, up to the first error that a person would see.
  */
 #include <regex.h>
 #include <stdarg.h>
@@ -42,7 +42,7 @@ __attribute__((format(printf, 2, 3))) static void report(struct parser *p, const
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    config_error_at(p->r, at.file, at.line, "%s", text);
+    config_report(p->r, CONFIG_ERROR, at, "%s", text);
     p->done = true;
 }
 
@@ -216,5 +216,5 @@ void config_explain_syntax_error(struct config_reader *r, int line)
 
     check_settings(&p, '\0');
     if (r->errors->count == 0)
-        config_error_at(r, at.file, at.line, "syntax error");
+        config_report(r, CONFIG_ERROR, at, "syntax error");
 }

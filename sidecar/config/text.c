@@ -24,7 +24,12 @@ struct source {
     bool after_text; /* the last token was a string */
 };
 
-static bool add_line(struct config_text *t, const char *file, int line)
+static struct config_line location(const struct source *s)
+{
+    return (struct config_line){s->name, s->line};
+}
+
+static bool add_line(struct config_text *t, struct config_line line)
 {
     if (t->line_count == t->line_capacity) {
         size_t capacity = t->line_capacity ? 2 * t->line_capacity : 256;
@@ -35,7 +40,7 @@ static bool add_line(struct config_text *t, const char *file, int line)
         t->lines = more;
         t->line_capacity = capacity;
     }
-    t->lines[t->line_count++] = (struct config_line){file, line};
+    t->lines[t->line_count++] = line;
     return true;
 }
 
@@ -58,7 +63,7 @@ static bool append(struct config_text *t, const char *text, size_t length)
 
 static bool new_line(struct config_text *t, const struct source *s)
 {
-    return append(t, "\n", 1) && add_line(t, s->name, s->line);
+    return append(t, "\n", 1) && add_line(t, location(s));
 }
 
 /* Skips to @end, and copies only the line ends. */
@@ -136,8 +141,8 @@ static void find_include(struct config_reader *r, const struct source *s, const 
     snprintf(ret, size, "%.*s%s", name[0] != '/' && slash ? (int)(slash - s->name) + 1 : 0, s->name, name);
     if (strcmp(ret, name) == 0 || access(ret, F_OK) == 0 || access(name, F_OK) < 0)
         return;
-    config_warn_at(
-        r, s->name, s->line,
+    config_report(
+        r, CONFIG_WARNING, location(s),
         "@include \"%s\": there is no %s, so the one in the working folder is read: write its full path",
         name, ret);
     snprintf(ret, size, "%s", name);
@@ -157,7 +162,7 @@ static int include(struct config_reader *r, struct config_text *t, struct source
     else
         in.text = load(path, &problem);
     if (problem) {
-        config_error_at(r, s->name, s->line, "@include: %s %s", path, problem);
+        config_report(r, CONFIG_ERROR, location(s), "@include: %s %s", path, problem);
         return 1;
     }
     in.name = store_name(t, path);
@@ -244,13 +249,14 @@ static int append_file(struct config_reader *r, struct config_text *t, struct so
         struct token token = token_next(s->at), next;
 
         if (token.comment && skip_to(t, s, token.comment))
-            config_warn_at(r, s->name, s->line, "a comment is not closed: nothing after its \"/*\" is read");
+            config_report(r, CONFIG_WARNING, location(s),
+                          "a comment is not closed: nothing after its \"/*\" is read");
         if (!skip_to(t, s, token.at))
             return -ENOMEM;
         if (token.kind == TOKEN_END)
             return 0;
         if (token.kind == TOKEN_UNCLOSED) {
-            config_error_at(r, s->name, s->line, "a quote is opened and not closed on this line");
+            config_report(r, CONFIG_ERROR, location(s), "a quote is opened and not closed on this line");
             return 1;
         }
         next = token_next(token.at + token.length);
@@ -276,14 +282,14 @@ int config_text_read(struct config_reader *r, const char *path, struct config_te
     *ret = (struct config_text){0};
     s.text = load(path, &problem);
     if (problem) {
-        config_error_at(r, path, 0, "%s", problem);
+        config_report(r, CONFIG_ERROR, (struct config_line){path}, "%s", problem);
         return 1;
     }
     s.name = store_name(ret, path);
     result = s.name ? append_file(r, ret, &s) : -ENOMEM;
     free(s.text);
     if (result < 0)
-        config_error_at(r, path, 0, "cannot be read: %s", strerror(-result));
+        config_report(r, CONFIG_ERROR, (struct config_line){path}, "cannot be read: %s", strerror(-result));
     return result != 0;
 }
 

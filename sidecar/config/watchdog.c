@@ -105,14 +105,10 @@ void config_watchdog_check(const struct config *c, struct config_errors *e)
 
     config_watchdog_probe(c, &w);
     bool needed = config_needs_watchdog(c), is_error = needed && w.advice[0];
-    size_t *count = is_error ? &e->nonfatal_count : &e->warning_count;
-    char(*list)[sizeof e->nonfatal[0]] = is_error ? e->nonfatal : e->warnings;
 
-    if (!w.fault[0] || *count == CONFIG_WARNINGS_MAX)
-        return;
-    snprintf(list[(*count)++], sizeof list[0], "%s: %swatchdog: %s cannot be used: %s. %s%s%s", c->file,
-             is_error ? "" : "warning: ", c->watchdog_device, w.fault,
-             needed ? "A sidecar that starts now does not lead"
-                    : "A sidecar that starts now leads without it",
-             w.advice[0] ? ". " : "", w.advice);
+    if (w.fault[0])
+        config_errors_add(e, is_error ? CONFIG_NONFATAL : CONFIG_WARNING,
+                          "%s: %swatchdog: %s cannot be used: %s. A sidecar that starts now %s%s%s", c->file,
+                          is_error ? "" : "warning: ", c->watchdog_device, w.fault,
+                          needed ? "does not lead" : "leads without it", w.advice[0] ? ". " : "", w.advice);
 }

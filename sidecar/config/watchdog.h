@@ -11,7 +11,7 @@ struct config_watchdog {
 /* Reads sysfs, and does not open the device. Ignores faults that depend on the calling user. */
 void config_watchdog_probe(const struct config *config, struct config_watchdog *ret);
 
-/* For --check-config. A required device that does not fit is a flaw. Every other fault is a warning. */
+/* For --check-config. Adds a non-fatal error if a required device does not fit, else a warning. */
 void config_watchdog_check(const struct config *config, struct config_errors *errors);
 
 /* The rest is pure. */

@@ -3,44 +3,6 @@
 
 #include "config/reader.h"
 
-static bool note_by_name(const char *name, enum lease_note *ret)
-{
-    for (enum lease_note note = LEASE_NOTE_ROLE; note <= LEASE_NOTE_LAST; note++)
-        if (strcmp(lease_note_name(note), name) == 0) {
-            *ret = note;
-            return true;
-        }
-    return false;
-}
-
-void config_store_events(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
-{
-    struct config_events *events = config_field(r->base, o);
-    int count = config_setting_is_aggregate(s) ? config_setting_length(s) : 0;
-    enum lease_note note;
-
-    if (count < 1)
-        config_error(r, s, "%s: must be a list, like (\"role\", \"alarm\")", o->name);
-    for (int i = 0; i < count; i++) {
-        const config_setting_t *entry = config_setting_get_elem(s, (unsigned)i);
-        char buf[CONFIG_TEXT_MAX];
-        const char *text = config_list_entry(r, o, s, i, buf, sizeof buf);
-
-        if (!text)
-            continue;
-        if (strcmp(text, "alarm") == 0)
-            events->alarms = true;
-        else if (note_by_name(text, &note))
-            events->notes |= 1u << note;
-        else
-            config_error(
-                r, entry,
-                "%s: there is no event \"%s\": \"role\", \"alarm\" (any of them), or one of acquired, "
-                "released, lost, stopped, unstopped, hold, unhold, rogue, regression, no-row, double",
-                o->name, text);
-    }
-}
-
 static const struct option_row *find_option(const char *name)
 {
     for (size_t i = 0; i < option_webhook_row_count; i++)
@@ -61,15 +23,15 @@ static void store_webhook(struct config_reader *r, const config_setting_t *group
         if (o)
             config_store_value(r, o, s);
         else
-            config_error(r, s, "%s: there is no such webhook option", config_setting_name(s));
+            config_error(r, s, config_setting_name(s), "there is no such webhook option");
     }
     for (size_t i = 0; i < option_webhook_row_count; i++) {
         const struct option_row *o = &option_webhook_rows[i];
         const config_setting_t *given = config_setting_get_member(group, o->name);
 
         if ((o->flags & OPTION_REQUIRED) && !given)
-            config_error(r, group, "%s: is missing (%s)", o->name, o->help);
-        config_check_flags(r, o, given);
+            config_error(r, group, o->name, "is missing (%s)", o->help);
+        config_check_path(r, o, given);
     }
     if (!config_setting_get_member(group, "events"))
         w->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};
@@ -81,9 +43,9 @@ void config_store_webhooks(struct config_reader *r, const config_setting_t *s)
     int count = config_setting_is_list(s) ? config_setting_length(s) : -1;
 
     if (count < 0 || count > CONFIG_WEBHOOKS_MAX) {
-        config_error(
-            r, s, "webhooks: must be a list of at most %d groups, like ( { url = \"https://host/path\"; } )",
-            CONFIG_WEBHOOKS_MAX);
+        config_error(r, s, "webhooks",
+                     "must be a list of at most %d groups, like ( { url = \"https://host/path\"; } )",
+                     CONFIG_WEBHOOKS_MAX);
         return;
     }
     r->within = "webhooks: ";
@@ -93,7 +55,8 @@ void config_store_webhooks(struct config_reader *r, const config_setting_t *s)
         if (config_setting_is_group(group))
             store_webhook(r, group, &all->list[all->count++]);
         else
-            config_error(r, group, "entry %d is not a group, like { url = \"https://host/path\"; }", i + 1);
+            config_report(r, CONFIG_ERROR, config_location(r, group),
+                          "entry %d is not a group, like { url = \"https://host/path\"; }", i + 1);
     }
     r->within = NULL;
     r->base = r->config;

@@ -1,0 +1,111 @@
+/* Checks the files that a configuration names, as they are on this host. */
+#include <errno.h>
+#include <glob.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "config/pem.h"
+#include "config/reader.h"
+#include "hook/hook.h"
+
+static void check_secret(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
+{
+    char secret[ACCESS_PASSWORD_MAX + 1];
+    const char *path = config_field(r->base, o);
+    const char *warning;
+    int result = access_password_check(path, secret, &warning);
+
+    explicit_bzero(secret, sizeof secret);
+    if (result != ACCESS_OK)
+        config_error(r, given, o->name, "%s %s", path, access_result_text(result));
+    else if (warning)
+        config_warn(r, given, o->name, "%s %s", path, warning);
+}
+
+/* Certificates and keys are read by libraries that name neither the file nor what is wrong with it. */
+static void check_pem(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
+{
+    const char *path = config_field(r->base, o);
+    char reason[400];
+
+    if (access(path, R_OK) < 0)
+        config_error(r, given, o->name, "%s cannot be read: %s", path, strerror(errno));
+    else if (pem_check(path, strstr(o->name, "key") != NULL, reason, sizeof reason) != 0)
+        config_error_nonfatal(r, given, o->name, "%s %s", path, reason);
+}
+
+static void check_hook(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
+{
+    char reason[400];
+    int result = r->verify(config_field(r->base, o), reason, sizeof reason);
+
+    if (result == HOOK_HAS_BACKUP)
+        config_error_nonfatal(r, given, o->name, "%s", reason);
+    else if (result == HOOK_SUSPICIOUS)
+        config_warn(r, given, o->name, "%s", reason);
+    else if (result == HOOK_NO_PROGRAM && strcmp(o->name, "notify") == 0) /* nothing waits for it */
+        config_error_nonfatal(r, given, o->name, "hook refused: %s", reason);
+    else if (result != 0)
+        config_error(r, given, o->name, "hook refused: %s", reason);
+}
+
+void config_check_path(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
+{
+    const unsigned files = OPTION_HOOK | OPTION_READ | OPTION_SECRET;
+    const char *path = config_field(r->base, o);
+
+    /* A path that was already refused is empty. */
+    if (!(o->flags & files) || !r->verify || path[0] == '\0')
+        return;
+    if (o->flags & OPTION_HOOK)
+        check_hook(r, o, given);
+    if (o->flags & OPTION_READ)
+        check_pem(r, o, given);
+    if (o->flags & OPTION_SECRET)
+        check_secret(r, o, given);
+}
+
+/* A missing file may be created later, or exist only on other hosts. */
+static void check_file(struct config_reader *r, const config_setting_t *given, const char *path)
+{
+    glob_t found = {0};
+    bool exists =
+        access(path, F_OK) == 0 || (drift_is_pattern(path) && glob(path, GLOB_NOSORT, NULL, &found) == 0);
+
+    globfree(&found);
+    if (exists)
+        return;
+    if (path[strlen(path) - 1] == ' ')
+        config_error_nonfatal(r, given, "files", "\"%s\" ends with a space: there is no such file", path);
+    else
+        config_warn(r, given, "files", "%s \"%s\" on this host",
+                    drift_is_pattern(path) ? "nothing matches" : "there is no", path);
+}
+
+void config_check_compared_files(struct config_reader *r)
+{
+    for (size_t i = 0; r->verify && i < r->config->files.count; i++)
+        check_file(r, config_given(r, "files"), r->config->files.text[i]);
+}
+
+/* A socket path may contain almost any character, so it can hide a second endpoint. */
+void config_check_sockets(struct config_reader *r)
+{
+    const struct config *c = r->config;
+    struct access_endpoint endpoint;
+
+    for (size_t i = 0; i < c->endpoint_count && r->verify; i++)
+        if (access_endpoint_parse(c->endpoints[i], &endpoint) == ACCESS_OK &&
+            strpbrk(endpoint.socket, ",; ") && access(endpoint.socket, F_OK) < 0)
+            config_error_nonfatal(
+                r, config_given(r, "endpoints"), "endpoints",
+                "\"%s\" seems to be more than one: put each in its own quotes, with commas between them",
+                c->endpoints[i]);
+}
+
+/* A valid certificate and a valid key may not match, for example if only one was renewed. */
+void config_check_key(struct config_reader *r, const char *name, const char *cert, const char *key)
+{
+    if (r->verify && cert[0] && key[0] && !pem_key_matches(cert, key))
+        config_error_nonfatal(r, config_given(r, name), name, "%s is not the key of %s", key, cert);
+}

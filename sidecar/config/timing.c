@@ -1,0 +1,137 @@
+/* The default times, and the checks that the times fit together and leave room for a watchdog. */
+#include <stdio.h>
+#include <string.h>
+
+#include "config/reader.h"
+#include "config/watchdog.h"
+#include "util/format.h"
+
+#define WATCHDOG_MIN_S 1 /* the shortest time-out of most devices */
+
+/* Is it one of the times whose default derives from the ttl? */
+static bool derives_from_ttl(const struct option_row *o)
+{
+    return (o->flags & OPTION_TIMING) && strcmp(o->name, "ttl") != 0;
+}
+
+void config_default_times(const struct config_reader *r, uint64_t ttl_ns, struct lease_timing *ret)
+{
+    const char *watchdog = "off";
+    uint64_t margin_ns = feed_margin_ns(WATCHDOG_MIN_S, 1);
+
+    lease_timing_defaults(ttl_ns, ret);
+    config_lookup_string(&r->file, "watchdog", &watchdog);
+    if (strcmp(watchdog, "off") != 0 && ret->margin_ns < margin_ns)
+        ret->margin_ns = margin_ns;
+}
+
+void config_timing_with_ttl(const struct config *c, uint64_t ttl_ns, struct lease_timing *ret)
+{
+    lease_timing_defaults(ttl_ns, ret);
+    for (size_t i = 0; i < option_row_count; i++)
+        if (derives_from_ttl(&option_rows[i]) && c->origins[i].line != 0)
+            *option_time(ret, &option_rows[i]) = *option_time(&c->timing, &option_rows[i]);
+}
+
+/* Shows the calculation for times that were refused. */
+static void timing_text(const struct lease_timing *t, char *buf, size_t size)
+{
+    const uint64_t ns[] = {t->ttl_ns,    t->demote_budget_ns, t->kill_budget_ns,
+                           t->margin_ns, t->renew_ns,         lease_timing_silent_ns(t)};
+    char text[6][32];
+
+    for (size_t i = 0; i < 6; i++)
+        format_duration(ns[i], text[i], sizeof text[i]);
+    snprintf(buf, size,
+             "ttl %s - ttl/100 - (demote_budget %s + kill_budget %s + margin %s) - renew %s leaves %s",
+             text[0], text[1], text[2], text[3], text[4], text[5]);
+}
+
+/*
+ * Finds the configured time that causes @problem, and resets it to its default. A time is the cause if it
+ * gives the problem alone, or if the problem goes away without it. NULL: the ttl itself is too short or long.
+ */
+static const struct option_row *timing_culprit(struct config_reader *r, enum lease_timing_problem problem)
+{
+    struct lease_timing *t = &r->config->timing, normal;
+
+    config_default_times(r, t->ttl_ns, &normal);
+    for (size_t i = 0; i < option_row_count && problem != LEASE_TIMING_TTL_RANGE; i++) {
+        const struct option_row *o = &option_rows[i];
+        struct lease_timing alone = normal, without = *t;
+
+        if (!derives_from_ttl(o) || !config_given(r, o->name))
+            continue;
+        *option_time(&alone, o) = *option_time(t, o);
+        *option_time(&without, o) = *option_time(&normal, o);
+        if (lease_timing_check(&alone) == problem || lease_timing_check(&without) != problem) {
+            *t = without;
+            return o;
+        }
+    }
+    return NULL;
+}
+
+/* Reports all timing errors. This needs a loop: the validator names one broken rule at a time. */
+static void check_rules(struct config_reader *r)
+{
+    const struct lease_timing configured = r->config->timing;
+    enum lease_timing_problem problem;
+    char sum[256];
+
+    while ((problem = lease_timing_check(&r->config->timing)) != LEASE_TIMING_OK) {
+        timing_text(&r->config->timing, sum, sizeof sum);
+        const struct option_row *o = timing_culprit(r, problem);
+        const char *name = o ? o->name : "ttl";
+
+        config_reject(r, name, "%s (%s)", lease_timing_problem_text(problem), sum);
+        if (!o)
+            break;
+    }
+    r->config->timing = configured;
+}
+
+static void check_watchdog_ttl(struct config_reader *r)
+{
+    const struct lease_timing *t = &r->config->timing;
+    uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
+    const struct feed_lease lease = config_watchdog_lease(t);
+    char left[32], early[32];
+
+    /* A renew that is longer than the lease has its own message. */
+    if (valid_ns <= t->renew_ns || feed_min_timeout_limit_s(&lease, 1) > 0)
+        return;
+    format_duration(valid_ns - t->renew_ns, left, sizeof left);
+    format_duration(FEED_EARLY_NS, early, sizeof early);
+    config_reject(r, "ttl",
+                  "too short for a watchdog: ttl - ttl/100 - renew is %s, and it needs twice its shortest "
+                  "timeout (%ds) and %s",
+                  left, WATCHDOG_MIN_S, early);
+}
+
+/* The watchdog must reset the host after the fence has had its time, but before the deadline. */
+static void check_watchdog(struct config_reader *r)
+{
+    const struct config *c = r->config;
+    uint64_t needed_ns = feed_margin_ns(WATCHDOG_MIN_S, 1);
+    char margin[32], needed[32], early[32];
+
+    if (c->timing.margin_ns >= needed_ns) {
+        check_watchdog_ttl(r);
+        return;
+    }
+    format_duration(c->timing.margin_ns, margin, sizeof margin);
+    format_duration(needed_ns, needed, sizeof needed);
+    format_duration(FEED_EARLY_NS, early, sizeof early);
+    config_reject(
+        r, "margin",
+        "%s is too short for a watchdog: its shortest timeout (%ds) and %s before the deadline add up to %s",
+        margin, WATCHDOG_MIN_S, early, needed);
+}
+
+void config_check_timing(struct config_reader *r)
+{
+    check_rules(r);
+    if (config_wants_watchdog(r->config))
+        check_watchdog(r);
+}

@@ -1,0 +1,150 @@
+/* Checks and stores the value of one option. */
+#include <stdio.h>
+#include <string.h>
+
+#include "config/reader.h"
+#include "http/client.h"
+#include "util/format.h"
+#include "util/parse.h"
+
+bool config_is_printable(const char *text)
+{
+    for (; *text; text++)
+        if (*text < ' ' || *text > '~')
+            return false;
+    return true;
+}
+
+static void store_line(struct config_reader *r, const struct option_row *o, const char *text,
+                       const config_setting_t *where)
+{
+    if (text[0] == '\0' && (o->flags & OPTION_REQUIRED))
+        config_error(r, where, o->name, "must not be empty (%s)", o->help);
+    else if (!config_is_printable(text))
+        config_error(r, where, o->name, "\"%s\" contains characters that are not printable ASCII", text);
+    else if (strlen(text) >= o->size)
+        config_error(r, where, o->name, "longer than %zu characters", o->size - 1);
+    else if (o->type == OPTION_PATH && text[0] != '\0' && text[0] != '/')
+        config_error(r, where, o->name, "\"%s\" must be an absolute path", text);
+    else {
+        strcpy(config_field(r->base, o), text);
+        config_warn_about_text(r, o, text, where);
+    }
+}
+
+static void store_url(struct config_reader *r, const struct option_row *o, const char *text,
+                      const config_setting_t *where)
+{
+    char reason[128];
+
+    if (config_is_printable(text) && text[0] != '\0' &&
+        http_client_url_check(text, reason, sizeof reason) != 0)
+        config_error(r, where, o->name, "\"%.200s\" %s", text, reason);
+    else
+        store_line(r, o, text, where);
+}
+
+static void store_name(struct config_reader *r, const struct option_row *o, const char *text,
+                       const config_setting_t *where)
+{
+    if (parse_name_valid(text))
+        strcpy(config_field(r->base, o), text);
+    else
+        config_error(r, where, o->name,
+                     "\"%s\" is not a valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning "
+                     "with '.' or '-'",
+                     text);
+}
+
+/* Where 0 turns something off, it needs neither a unit nor quotes. */
+static bool may_be_zero(const struct option_row *o)
+{
+    return o->type == OPTION_DURATION && o->min == 0 && o->max != 0;
+}
+
+static void store_duration(struct config_reader *r, const struct option_row *o, const char *text,
+                           const config_setting_t *where)
+{
+    char min[64], max[32];
+    uint64_t ns;
+
+    if (may_be_zero(o) && strcmp(text, "0") == 0)
+        text = "0s";
+    if (parse_duration_ns(text, &ns) < 0) {
+        const char *advice = parse_duration_advice(text, min, sizeof min);
+
+        config_error(r, where, o->name, "\"%s\" is not a duration: write %s", text,
+                     advice ? advice : "whole numbers with ms, s, m, h or d, like \"20s\" or \"1m30s\"");
+        r->errors->timing_invalid = r->errors->timing_invalid || (o->flags & OPTION_TIMING);
+    } else if (o->max != 0 && (ns < o->min * LEASE_NS_PER_MS || ns > o->max * LEASE_NS_PER_MS)) {
+        format_duration(o->min * LEASE_NS_PER_MS, min, sizeof min);
+        format_duration(o->max * LEASE_NS_PER_MS, max, sizeof max);
+        config_error(r, where, o->name, "%s is not between %s and %s", text, min, max);
+    } else {
+        memcpy(config_field(r->base, o), &ns, sizeof ns);
+    }
+}
+
+static void store_count(struct config_reader *r, const struct option_row *o, const char *text,
+                        const config_setting_t *where)
+{
+    uint64_t value;
+
+    if (parse_u64(text, &value) < 0 || value < o->min || value > o->max)
+        config_error(r, where, o->name, "%s is not between %u and %u", text, o->min, o->max);
+    else
+        memcpy(config_field(r->base, o), &value, sizeof value);
+}
+
+/* The text of any option but a list, from the file or (@where NULL) from the table. */
+static void store_text(struct config_reader *r, const struct option_row *o, const char *text,
+                       const config_setting_t *where)
+{
+    switch (o->type) {
+    case OPTION_NAME: store_name(r, o, text, where); break;
+    case OPTION_PATH:
+    case OPTION_UNITS:
+    case OPTION_TEXT: store_line(r, o, text, where); break;
+    case OPTION_DURATION: store_duration(r, o, text, where); break;
+    case OPTION_COUNT: store_count(r, o, text, where); break;
+    case OPTION_SWITCH: *(bool *)config_field(r->base, o) = strcmp(text, "true") == 0; break;
+    case OPTION_URL: store_url(r, o, text, where); break;
+    case OPTION_ENDPOINTS:
+    case OPTION_EVENTS:
+    case OPTION_PATHS:
+    case OPTION_PATTERNS:
+    case OPTION_WEBHOOKS: break;
+    }
+}
+
+void config_store_value(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
+{
+    int type = config_setting_type(s);
+    char number[24];
+
+    if (o->type == OPTION_ENDPOINTS || o->type == OPTION_PATHS || o->type == OPTION_PATTERNS ||
+        o->type == OPTION_EVENTS || (o->type == OPTION_UNITS && type != CONFIG_TYPE_STRING)) {
+        config_store_list(r, o, s);
+    } else if (o->type == OPTION_COUNT && type != CONFIG_TYPE_INT && type != CONFIG_TYPE_INT64) {
+        config_error(r, s, o->name, "must be a whole number without quotes");
+    } else if (o->type == OPTION_COUNT || (may_be_zero(o) && type == CONFIG_TYPE_INT)) {
+        snprintf(number, sizeof number, "%lld", config_setting_get_int64(s));
+        store_text(r, o, number, s);
+    } else if (o->type == OPTION_SWITCH && type != CONFIG_TYPE_BOOL) {
+        config_error(r, s, o->name, "must be true or false, without quotes");
+    } else if (o->type == OPTION_SWITCH) {
+        store_text(r, o, config_setting_get_bool(s) ? "true" : "false", s);
+    } else if (type != CONFIG_TYPE_STRING) {
+        config_error(r, s, o->name, "must be a string in quotes%s",
+                     o->type == OPTION_DURATION ? " with its unit, like \"20s\"" : "");
+        r->errors->timing_invalid = r->errors->timing_invalid || (o->flags & OPTION_TIMING);
+    } else {
+        store_text(r, o, config_setting_get_string(s), s);
+    }
+}
+
+void config_store_default(struct config_reader *r, const struct option_row *o)
+{
+    if (o->default_text)
+        store_text(r, o, o->default_text, NULL);
+}
