@@ -7,7 +7,7 @@
 #include "cli/ca_file.h"
 #include "cli/setup.h"
 #include "db/cluster.h"
-#include "db/login.h"
+#include "schema/login.h"
 #include "util/address.h"
 #include "util/wordlist.h"
 

@@ -8,7 +8,7 @@
 #include "cli/admin.h"
 #include "cli/setup.h"
 #include "db/cluster.h"
-#include "db/login.h"
+#include "schema/login.h"
 #include "doctor/check.h"
 #include "util/address.h"
 #include "util/cleanup.h"

@@ -10,7 +10,7 @@
 #include "cli/service.h"
 #include "cli/units.h"
 #include "controller/unit.h"
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "util/cleanup.h"
 #include "util/wordlist.h"
 

@@ -7,7 +7,7 @@
 #include "cli/cli.h"
 #include "db/advice.h"
 #include "db/cluster.h"
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "db/version.h"
 #include "util/cleanup.h"
 

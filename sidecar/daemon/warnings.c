@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "daemon/node.h"
-#include "db/schema.h"
 #include "db/version.h"
 #include "util/log.h"
 

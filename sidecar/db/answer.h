@@ -66,6 +66,11 @@ bool answer_disconnected(unsigned error);
 /* After this error the connection must not be used again. */
 bool answer_closes(unsigned error);
 
+static inline bool answer_no_table(unsigned error)
+{
+    return error == ER_BAD_DB_ERROR || error == ER_NO_SUCH_TABLE;
+}
+
 /* The statement names a column that the schema lacks, or that the account may not use. */
 static inline bool answer_no_column(unsigned error)
 {

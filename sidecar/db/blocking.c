@@ -209,6 +209,20 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
     return r;
 }
 
+struct table *blocking_select(struct blocking *db, const char *format, ...)
+{
+    struct blocking_error error;
+    struct table *table = NULL;
+    char sql[WORKER_SQL_MAX];
+    va_list args;
+
+    va_start(args, format);
+    if (statement_vformat(sql, sizeof sql, format, args) > 0)
+        blocking_query(db, false, sql, &table, &error);
+    va_end(args);
+    return table;
+}
+
 int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
                   struct blocking_error *ret_error)
 {

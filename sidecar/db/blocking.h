@@ -70,6 +70,10 @@ const char *blocking_endpoint(const struct blocking *db);
 int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
                    struct blocking_error *ret_error);
 
+/* A plain read whose error is of no interest. NULL: it failed. The caller frees the table. */
+struct table *blocking_select(struct blocking *db, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
 /* A procedure that writes, and answers with a row that begins with a number. */
 int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
                   struct blocking_error *ret_error);

@@ -7,7 +7,6 @@
 
 #include "db/cluster.h"
 #include "db/replication.h"
-#include "db/schema.h"
 #include "db/version.h"
 #include "util/hash.h"
 #include "util/macro.h"
@@ -92,8 +91,7 @@ static bool read_schema_version(struct link *link, struct worker_result *result)
     uint64_t version = WORKER_SCHEMA_NONE;
     char text[96];
 
-    if (link_run(link, ANSWER_STAGE_CONNECT, "SELECT MAX(version) FROM galera_lease.schema_version", result,
-                 &table))
+    if (link_run(link, ANSWER_STAGE_CONNECT, SCHEMA_VERSION_READ, result, &table))
         table_u64(table, 0, 0, &version);
     else if (link->config->lease_rules || answer_closes(result->error))
         return false;
@@ -122,7 +120,8 @@ static bool read_revision(struct link *link, struct worker_result *result)
     uint64_t revision = 0;
 
     link->facts.revision = 0;
-    if (link_run(link, ANSWER_STAGE_CONNECT, SCHEMA_REVISION_READ, &query, &table)) {
+    if (link_run(link, ANSWER_STAGE_CONNECT,
+                 "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'", &query, &table)) {
         table_u64(table, 0, 0, &revision);
         link->facts.revision = revision > UINT32_MAX ? UINT32_MAX : (uint32_t)revision;
         table_free(table);

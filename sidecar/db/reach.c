@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "db/route_stall.h"
+#include "db/version.h"
 
 #define HEALTHY_NS   (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
 #define COMMITTED_NS (4 * LEASE_NS_PER_S)  /* the same for committed_ns, which may be one tick early */
@@ -51,8 +52,7 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
     if (own->worker && reach->answers && route->now_ns - own->since_ns < HEALTHY_NS)
         return;
     own->endpoint = route->config->controller;
-    route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true,
-                 "SELECT MAX(version) FROM galera_lease.schema_version");
+    route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true, SCHEMA_VERSION_READ);
 }
 
 void reach_on_result(struct reach *reach, const struct worker_result *result)

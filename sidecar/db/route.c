@@ -8,6 +8,7 @@
 #include "db/admission.h"
 #include "db/advice.h"
 #include "db/route_stall.h"
+#include "db/version.h"
 
 #define PING_NS                (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
 #define LEASE_IO_TIMEOUT_S     86400 /* route_switch() may keep a connection through a whole stall */
@@ -154,7 +155,7 @@ static void exchange(struct route *route, enum client_connection_role a, enum cl
 /* Not SELECT 1: a node without quorum answers that. */
 static void ping(struct route *route, enum client_connection_role role)
 {
-    route_submit(route, role, 0, WORKER_READ, false, "SELECT MAX(version) FROM galera_lease.schema_version");
+    route_submit(route, role, 0, WORKER_READ, false, SCHEMA_VERSION_READ);
 }
 
 /*

@@ -43,6 +43,24 @@ int statement_end(const struct strbuf *statement)
     return statement->overflow ? -E2BIG : (int)statement->length;
 }
 
+int statement_vformat(char *buffer, size_t size, const char *format, va_list args)
+{
+    int n = vsnprintf(buffer, size, format, args);
+
+    return n < 0 || (size_t)n >= size ? -E2BIG : n;
+}
+
+int statement_format(char *buffer, size_t size, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    int r = statement_vformat(buffer, size, format, args);
+
+    va_end(args);
+    return r;
+}
+
 #define LEASE_COLUMNS "epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table"
 #define MARK          "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
 #define BAR           "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"

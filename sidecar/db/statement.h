@@ -25,6 +25,12 @@ void statement_quote(struct strbuf *statement, const char *text, size_t max);
 void statement_nonce(struct strbuf *statement, const struct lease_nonce *nonce);
 int statement_end(const struct strbuf *statement);
 
+/* Builds a whole statement. */
+int statement_vformat(char *buffer, size_t size, const char *format, va_list args)
+    __attribute__((format(printf, 3, 0)));
+int statement_format(char *buffer, size_t size, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 /* The lease row, for rows_lease_decode(). @current: the schema is known to have the columns of R15 and R16.
  */
 int statement_read(char *buffer, size_t size, const char *lease, bool current);

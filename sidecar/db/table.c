@@ -1,6 +1,7 @@
 #include "db/table.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 const struct table_cell *table_cell(const struct table *table, size_t row, size_t column)
 {
@@ -14,6 +15,11 @@ const char *table_text(const struct table *table, size_t row, size_t column)
 {
     const struct table_cell *cell = table_cell(table, row, column);
     return cell ? cell->data : "";
+}
+
+bool table_equals(const struct table *table, size_t row, size_t column, const char *text)
+{
+    return strcmp(table_text(table, row, column), text) == 0;
 }
 
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value)

@@ -25,11 +25,13 @@ struct table {
     size_t store_size;
 };
 
-/* The cell, or NULL when out of range or SQL NULL. */
+/* A NULL @table counts as empty. The cell, or NULL when out of range or SQL NULL. */
 const struct table_cell *table_cell(const struct table *table, size_t row, size_t column);
 
 /* Text of a cell; "" when there is none. Not sanitised. */
 const char *table_text(const struct table *table, size_t row, size_t column);
+
+bool table_equals(const struct table *table, size_t row, size_t column, const char *text);
 
 /* false: not there, or not a plain decimal number that fits. */
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value);

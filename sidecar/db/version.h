@@ -1,5 +1,14 @@
 #pragma once
-/* What a server's version means for a lease. Thread: any. */
+/* The versions of the schema and of the server. Thread: any. */
+
+/*
+ * The version of the table layout. Every released sidecar refuses any other number. So it never changes, and
+ * tables only gain columns that have defaults.
+ */
+#define SCHEMA_VERSION 1
+/* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
+#define SCHEMA_REVISION     7
+#define SCHEMA_VERSION_READ "SELECT MAX(version) FROM galera_lease.schema_version"
 
 #define VERSION_OLDEST "10.5.28" /* the first floor */
 

@@ -4,7 +4,7 @@
 
 #include "db/advice.h"
 #include "db/cluster.h"
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "db/version.h"
 #include "doctor/check.h"
 #include "util/format.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "db/advice.h"
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "doctor/check.h"
 #include "util/macro.h"
 

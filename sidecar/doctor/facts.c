@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "db/schema.h"
+#include "schema/schema.h"
 
 const char *doctor_value(const struct doctor_node *n, const char *name)
 {

@@ -11,7 +11,7 @@
 #include "db/crash_loop.h"
 #include "db/freshness.h"
 #include "db/rows.h"
-#include "db/schema_survey.h"
+#include "schema/survey.h"
 #include "db/worker.h"
 
 #define DOCTOR_VALUES_MAX   48

@@ -2,7 +2,7 @@
 test_db_live = executable('test_db_live',
   'db_live/main.c', 'db_live/fixture.c', 'db_live/schema.c', 'db_live/rows.c', 'db_live/pulse.c',
   'db_live/replication.c', 'db_live/session.c', 'db_live/connection.c',
-  dependencies: [db_dep, dep_cmocka])
+  dependencies: [schema_dep, dep_cmocka])
 test('db_live', test_db_live, suite: 'integration', timeout: 120, is_parallel: false, priority: last)
 
 test('hook_process', executable('test_hook_process', 'test_hook_process.c',
@@ -28,6 +28,7 @@ foreach name : need_new_tools + slowest + [
   'boot',
   'completion',
   'config_text',
+  'embed',
   'expiry',
   'fake_server',
   'http_process',

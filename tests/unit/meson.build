@@ -45,7 +45,7 @@ unit_tests = {
   'plan': {'deps': [cli_dep]},
   'poller': {'deps': [monitor_dep]},
   'sandbox': {'deps': [cli_dep]},
-  'schema': {'deps': [db_dep]},
+  'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},
   'setup': {'deps': [cli_dep]},
   'shipped': {'deps': [hook_dep],

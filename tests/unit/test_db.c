@@ -19,7 +19,6 @@
 #include "db/client.h"
 #include "db/facts.h"
 #include "db/rows.h"
-#include "db/schema.h"
 #include "db/statement.h"
 #include "db/table.h"
 #include "db/version.h"
@@ -472,28 +471,6 @@ static void test_refusing_endpoints_cause_no_retry_loop(void **state)
     free(status);
 }
 
-static void test_printed_sql_hides_the_password(void **state)
-{
-    struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000, .sidecar = {"gl", "10.0.0.%", "it's"}};
-    char *text = NULL;
-    size_t size = 0;
-    (void)state;
-
-    FILE *file = open_memstream(&text, &size);
-    assert_int_equal(schema_print(&plan, true, file), 0);
-    fclose(file);
-    assert_non_null(strstr(text, "CREATE TABLE IF NOT EXISTS galera_lease.lease"));
-    /* Pasted unchanged, the statement fails. A quoted placeholder would become the password. */
-    assert_non_null(strstr(text, "\n-- <password>: replace it with the password from password_file, in "
-                                 "quotes\nSET @galera_lease_password = <password>;"));
-    assert_non_null(strstr(text, "CREATE USER IF NOT EXISTS ''gl''@''10.0.0.%''', @galera_lease_login"));
-    assert_null(strstr(text, "ALTER USER")); /* run again it changes nobody's password */
-    assert_null(strstr(text, "it\\'s"));
-    free(text);
-    plan.sidecar.host = "x' OR '";
-    assert_int_equal(schema_print(&plan, true, stdout), SCHEMA_BAD_PLAN);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -507,7 +484,6 @@ int main(void)
         cmocka_unit_test(test_write_needs_a_valid_successor),
         cmocka_unit_test(test_malformed_endpoints_are_rejected),
         cmocka_unit_test(test_password_needs_a_private_text_file),
-        cmocka_unit_test(test_printed_sql_hides_the_password),
         cmocka_unit_test(test_refusing_endpoints_cause_no_retry_loop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

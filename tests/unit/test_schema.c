@@ -1,12 +1,14 @@
-/* What init takes for missing or outdated: the statements of sql/ against what a database may show. */
+/* Which parts of the schema init counts as missing or outdated, and the SQL that it prints. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
 
-#include "db/schema.h"
-#include "db/schema_survey.h"
+#include "schema/grants.h"
+#include "schema/schema.h"
+#include "schema/survey.h"
 
 /* A result of up to four columns, with the cells in order. */
 #define TABLE(columns_, ...)                                                                                 \
@@ -23,75 +25,22 @@
         (text), sizeof(text) - 1                                                                             \
     }
 
-static int read_one(void *context, const char *step, const char *sql)
-{
-    unsigned *kinds = context;
-    struct schema_part part;
-
-    if (!schema_part_read(sql, &part))
-        fail_msg("%s is no statement that init knows: %s", step, sql);
-    kinds[part.kind]++;
-    return 0;
-}
-
-static void test_every_statement_is_known(void **state)
+static void test_parts_are_ordered_and_fit_a_worker(void **state)
 {
     unsigned kinds[SCHEMA_PART_ROWS + 1] = {0};
+    enum schema_file file = SCHEMA_FILE_LOCK;
     (void)state;
 
-    for (unsigned i = 0; schema_file(i, NULL); i++)
-        assert_int_equal(schema_file_each(i, read_one, kinds), 0);
+    for (const struct schema_part *part = schema_parts; part->sql; part++) {
+        assert_in_range(part->file, file, file + 1);
+        assert_in_range(strlen(part->sql), 1, WORKER_SQL_MAX);
+        file = part->file;
+        kinds[part->kind]++;
+    }
     for (size_t i = 0; i <= SCHEMA_PART_ROWS; i++)
         assert_true(kinds[i] > 0);
     assert_true(kinds[SCHEMA_PART_CODE] > 25);
-    assert_null(schema_file(SCHEMA_FILE_LOG + 1, NULL));
-}
-
-static void test_names(void **state)
-{
-    static const struct {
-        const char *sql, *name;
-    } cases[] = {
-        {"CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW "
-         "galera_lease.leader AS\nSELECT 1",
-         "VIEW leader"},
-        {"CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.hold(IN a TEXT)\n",
-         "PROCEDURE hold"},
-        {"CREATE OR REPLACE DEFINER = galera_lease_owner@localhost TRIGGER galera_lease.moves AFTER UPDATE "
-         "ON "
-         "galera_lease.lease",
-         "TRIGGER moves"},
-        {"GRANT UPDATE (a, b)\n    ON galera_lease.lease TO x", "UPDATE ON galera_lease.lease TO x"},
-        {"CREATE USER IF NOT EXISTS galera_lease_owner@localhost\n    IDENTIFIED",
-         "USER galera_lease_owner@localhost"},
-    };
-    struct schema_part part;
-    (void)state;
-
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_true(schema_part_read(cases[i].sql, &part));
-        assert_string_equal(part.name, cases[i].name);
-    }
-    assert_false(schema_part_read("DROP TABLE galera_lease.lease", &part));
-}
-
-static void test_columns(void **state)
-{
-    const char *at =
-                   "CREATE TABLE IF NOT EXISTS galera_lease.x (\n    a INT NOT NULL COMMENT 'one, two',\n"
-                   "    b  TEXT,\n    PRIMARY KEY (a),\n    CONSTRAINT c FOREIGN KEY (a)\n        references "
-                   "y\n) ENGINE = InnoDB",
-               *text;
-    char name[8];
-    size_t length;
-    (void)state;
-
-    assert_true(schema_part_column(&at, name, sizeof name, &text, &length));
-    assert_string_equal(name, "a");
-    assert_int_equal(length, strlen("a INT NOT NULL COMMENT 'one, two'"));
-    assert_true(schema_part_column(&at, name, sizeof name, &text, &length));
-    assert_string_equal(name, "b");
-    assert_false(schema_part_column(&at, name, sizeof name, &text, &length));
+    assert_int_equal(file, SCHEMA_FILE_LOG);
 }
 
 static void test_grant_is_found_in_show_grants(void **state)
@@ -157,14 +106,11 @@ static void test_privilege_is_found_through_roles_and_patterns(void **state)
 /* Code is replaced if its text differs or was edited, but never if a later revision wrote it. */
 static void test_differing_code_is_replaced_unless_newer(void **state)
 {
-    static const char sql[] =
-        "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost VIEW galera_lease.v AS "
-        "SELECT 1";
-    char source[SCHEMA_DIGEST_MAX], now[16], later[16];
-    struct schema_part part;
+    static const char source[] = "digest";
+    const struct schema_part part = {.kind = SCHEMA_PART_CODE, .name = "VIEW v", .digest = source};
+    char now[16], later[16];
     (void)state;
 
-    assert_true(schema_part_digest(sql, source) && schema_part_read(sql, &part));
     snprintf(now, sizeof now, "%u", (unsigned)SCHEMA_REVISION);
     snprintf(later, sizeof later, "%u", (unsigned)SCHEMA_REVISION + 1);
     const struct {
@@ -184,22 +130,43 @@ static void test_differing_code_is_replaced_unless_newer(void **state)
                                                            {cases[i].source, strlen(cases[i].source)},
                                                            {cases[i].shown, strlen(cases[i].shown)})};
 
-        if (schema_survey_need(&survey, &part, sql) != cases[i].need)
+        if (schema_survey_need(&survey, &part) != cases[i].need)
             fail_msg("case %zu", i);
     }
     const struct schema_survey old = {.known = true, .objects = TABLE(2, CELL("VIEW v"), CELL("s"))},
                                none = {0};
 
-    assert_int_equal(schema_survey_need(&old, &part, sql), SCHEMA_DIFFERS);
-    assert_int_equal(schema_survey_need(&none, &part, sql), SCHEMA_MISSING);
+    assert_int_equal(schema_survey_need(&old, &part), SCHEMA_DIFFERS);
+    assert_int_equal(schema_survey_need(&none, &part), SCHEMA_MISSING);
+}
+
+static void test_printed_sql_hides_the_password(void **state)
+{
+    struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000, .sidecar = {"gl", "10.0.0.%", "it's"}};
+    char *text = NULL;
+    size_t size = 0;
+    (void)state;
+
+    FILE *file = open_memstream(&text, &size);
+    assert_int_equal(schema_print(&plan, true, file), 0);
+    fclose(file);
+    assert_non_null(strstr(text, "CREATE TABLE IF NOT EXISTS galera_lease.lease"));
+    /* Pasted unchanged, the statement fails. A quoted placeholder would become the password. */
+    assert_non_null(strstr(text, "\n-- <password>: replace it with the password from password_file, in "
+                                 "quotes\nSET @galera_lease_password = <password>;"));
+    assert_non_null(strstr(text, "CREATE USER IF NOT EXISTS ''gl''@''10.0.0.%''', @galera_lease_login"));
+    assert_null(strstr(text, "ALTER USER")); /* run again it changes nobody's password */
+    assert_null(strstr(text, "it\\'s"));
+    free(text);
+    plan.sidecar.host = "x' OR '";
+    assert_int_equal(schema_print(&plan, true, stdout), SCHEMA_BAD_PLAN);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_statement_is_known),
-        cmocka_unit_test(test_names),
-        cmocka_unit_test(test_columns),
+        cmocka_unit_test(test_parts_are_ordered_and_fit_a_worker),
+        cmocka_unit_test(test_printed_sql_hides_the_password),
         cmocka_unit_test(test_grant_is_found_in_show_grants),
         cmocka_unit_test(test_privilege_is_found_through_roles_and_patterns),
         cmocka_unit_test(test_differing_code_is_replaced_unless_newer),

@@ -1,7 +1,7 @@
 /* The SQL of R15: pulse, mark and survey. */
 #include "db/pulse.h"
 
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "fixture.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "db/cluster.h"
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "fixture.h"
 
 /* A claim must change nothing; says why. */

@@ -1,7 +1,7 @@
 /*
  * Tests `init`: it creates a schema that it recognizes later, and users with only the rights that they need.
  */
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "fixture.h"
 
 static void test_init_is_repeatable(void **state)

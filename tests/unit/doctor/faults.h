@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "config/options.h"
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "fixture.h"
 
 /* Takes out the grants that hold @text. */

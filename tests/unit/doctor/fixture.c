@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/schema.h"
+#include "schema/schema.h"
 #include "fixture.h"
 
 #define PROVIDER                                                                                             \

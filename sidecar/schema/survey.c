@@ -1,9 +1,11 @@
-#include "db/schema_survey.h"
+#include "schema/survey.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "db/schema.h"
+#include "db/statement.h"
+#include "schema/grants.h"
+#include "schema/schema.h"
 #include "util/cleanup.h"
 
 /*
@@ -64,7 +66,7 @@ static int survey_unguarded(struct blocking *db, struct schema_survey *ret, stru
     _cleanup_(table_freep) struct table *writers = NULL;
     int r = blocking_query(db, false, WRITERS, &writers, error);
 
-    if (r == BLOCKING_FAILED && (error->error == ER_NO_SUCH_TABLE || error->error == ER_BAD_DB_ERROR))
+    if (r == BLOCKING_FAILED && answer_no_table(error->error))
         return BLOCKING_OK;
     return r == BLOCKING_OK && writers->rows > 0
                ? blocking_query(db, false, UNGUARDED, &ret->unguarded, error)
@@ -81,7 +83,7 @@ int schema_survey(struct blocking *db, struct schema_survey *ret, struct blockin
     if (r == BLOCKING_OK)
         r = blocking_query(db, false, "SELECT object, revision, source, shown FROM galera_lease.schema_code",
                            &ret->code, error);
-    if (r == BLOCKING_FAILED && (error->error == ER_NO_SUCH_TABLE || error->error == ER_BAD_DB_ERROR))
+    if (r == BLOCKING_FAILED && answer_no_table(error->error))
         r = BLOCKING_OK;
     if (r == BLOCKING_OK)
         r = survey_grants(db, ret, error);
@@ -122,62 +124,52 @@ bool schema_survey_has(const struct schema_survey *s, const char *object)
     return has(s->objects, object);
 }
 
-bool schema_survey_has_column(const struct schema_survey *s, const char *table, const char *column)
+bool schema_survey_has_column(const struct schema_survey *s, const struct schema_part *table,
+                              const char *definition, char ret_name[static SCHEMA_NAME_SIZE])
 {
-    char name[SCHEMA_PART_MAX];
-
-    snprintf(name, sizeof name, "%s.%s", table, column);
-    return has(s->columns, name);
+    snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
+             (int)strcspn(definition, " "), definition);
+    return has(s->columns, ret_name);
 }
 
-static enum schema_need need_columns(const struct schema_survey *s, const struct schema_part *part,
-                                     const char *sql)
+static bool has_all_columns(const struct schema_survey *s, const struct schema_part *table)
 {
-    const char *at = sql, *text;
-    char column[SCHEMA_PART_MAX];
-    size_t length;
+    char name[SCHEMA_NAME_SIZE];
 
-    while (schema_part_column(&at, column, sizeof column, &text, &length))
-        if (!schema_survey_has_column(s, part->name + strlen("TABLE "), column))
-            return SCHEMA_MISSING;
-    return schema_survey_has(s, part->name) ? SCHEMA_PRESENT : SCHEMA_MISSING;
+    for (const char *const *column = table->columns; *column; column++)
+        if (!schema_survey_has_column(s, table, *column, name))
+            return false;
+    return true;
 }
 
 /* True if the object differs from our text, according to schema_code, and is not from a later revision. */
-static bool outdated(const struct table *code, const char *object, const char *sql, const char *shown)
+static bool outdated(const struct table *code, const struct schema_part *part, const char *shown)
 {
-    size_t row = find(code, object);
-    char source[SCHEMA_DIGEST_MAX];
+    size_t row = find(code, part->name);
     uint64_t revision;
 
-    if (!code || row == code->rows || !table_u64(code, row, 1, &revision))
+    if (!table_u64(code, row, 1, &revision))
         return true;
     return revision <= SCHEMA_REVISION &&
-           ((shown && strcmp(table_text(code, row, 3), shown) != 0) ||
-            (schema_part_digest(sql, source) && strcmp(table_text(code, row, 2), source) != 0));
+           ((shown && !table_equals(code, row, 3, shown)) || !table_equals(code, row, 2, part->digest));
 }
 
-static enum schema_need need_code(const struct schema_survey *s, const struct schema_part *part,
-                                  const char *sql)
+enum schema_need schema_survey_need(const struct schema_survey *s, const struct schema_part *part)
 {
-    if (!schema_survey_has(s, part->name))
-        return SCHEMA_MISSING;
-    return outdated(s->code, part->name, sql, table_text(s->objects, find(s->objects, part->name), 1))
-               ? SCHEMA_DIFFERS
-               : SCHEMA_PRESENT;
-}
+    bool exists = has(s->objects, part->name);
+    const char *shown = table_text(s->objects, find(s->objects, part->name), 1);
 
-enum schema_need schema_survey_need(const struct schema_survey *s, const struct schema_part *part,
-                                    const char *sql)
-{
     switch (part->kind) {
-    case SCHEMA_PART_TABLE: return need_columns(s, part, sql);
-    case SCHEMA_PART_CODE: return need_code(s, part, sql);
+    case SCHEMA_PART_TABLE: return exists && has_all_columns(s, part) ? SCHEMA_PRESENT : SCHEMA_MISSING;
+    case SCHEMA_PART_CODE:
+        if (!exists)
+            return SCHEMA_MISSING;
+        return outdated(s->code, part, shown) ? SCHEMA_DIFFERS : SCHEMA_PRESENT;
     case SCHEMA_PART_INDEX:
-    case SCHEMA_PART_ACCOUNT: return schema_survey_has(s, part->name) ? SCHEMA_PRESENT : SCHEMA_MISSING;
+    case SCHEMA_PART_ACCOUNT: return exists ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_GRANT:
         for (size_t i = 0; i < SCHEMA_ACCOUNTS; i++)
-            if (schema_grants_include(sql, s->grants[i]))
+            if (schema_grants_include(part->sql, s->grants[i]))
                 return SCHEMA_PRESENT;
         return SCHEMA_MISSING;
     case SCHEMA_PART_COLUMNS:
@@ -188,122 +180,89 @@ enum schema_need schema_survey_need(const struct schema_survey *s, const struct 
     return SCHEMA_PRESENT;
 }
 
-static uint64_t revision_of(const struct table *code)
+uint64_t schema_survey_revision(const struct schema_survey *s)
 {
     uint64_t revision = 0;
 
-    if (has(code, "SCHEMA"))
-        table_u64(code, find(code, "SCHEMA"), 1, &revision);
+    table_u64(s->code, find(s->code, "SCHEMA"), 1, &revision);
     return revision;
 }
 
-uint64_t schema_survey_revision(const struct schema_survey *s)
+void schema_set_add(struct schema_set *set, const struct schema_part *part)
 {
-    return revision_of(s->code);
+    set->count += !set->has[part - schema_parts];
+    set->has[part - schema_parts] = true;
 }
 
-struct claiming {
-    const struct schema_survey *survey;
-    struct strbuf statement;
-    unsigned count;
-};
-
-static int claim_one(void *context, const char *step, const char *sql)
+struct schema_set schema_survey_pending_code(const struct schema_survey *s, enum schema_file from,
+                                             enum schema_file to)
 {
-    struct claiming *g = context;
-    struct schema_part part;
-    (void)step;
+    struct schema_set code = {0};
 
-    if (!schema_part_read(sql, &part) || part.kind != SCHEMA_PART_CODE ||
-        (g->survey && schema_survey_need(g->survey, &part, sql) == SCHEMA_PRESENT))
-        return 0;
-    strbuf_add(&g->statement, "%s('%s', %u)", g->count++ > 0 ? ", " : "", part.name,
-               (unsigned)SCHEMA_REVISION);
-    return 0;
+    for (const struct schema_part *part = schema_parts; part->sql; part++)
+        if (part->kind == SCHEMA_PART_CODE && part->file >= from && part->file <= to &&
+            (!s || schema_survey_need(s, part) != SCHEMA_PRESENT))
+            schema_set_add(&code, part);
+    return code;
 }
 
-int schema_note_claim(const struct schema_survey *survey, unsigned file, char *sql, size_t size)
+int schema_survey_claim_sql(char *sql, size_t size, const struct schema_set *code)
 {
-    struct claiming g = {.survey = survey};
+    unsigned added = 0;
+    struct strbuf s;
 
-    strbuf_init(&g.statement, sql, size);
-    strbuf_add(&g.statement, "REPLACE INTO galera_lease.schema_code (object, revision) VALUES ");
-    schema_file_each(file, claim_one, &g);
-    return g.count > 0 ? statement_end(&g.statement) : 0;
+    strbuf_init(&s, sql, size);
+    strbuf_add(&s, "REPLACE INTO galera_lease.schema_code (object, revision) VALUES ");
+    for (size_t i = 0; schema_parts[i].sql; i++)
+        if (code->has[i])
+            strbuf_add(&s, "%s('%s', %d)", added++ > 0 ? ", " : "", schema_parts[i].name, SCHEMA_REVISION);
+    return added > 0 ? statement_end(&s) : 0;
 }
 
-void schema_note_begin(struct strbuf *s)
+int schema_survey_record_sql(char *sql, size_t size, const struct schema_set *code, bool shown)
 {
-    strbuf_add(s,
+    struct strbuf s;
+
+    strbuf_init(&s, sql, size);
+    strbuf_add(&s,
                "REPLACE INTO galera_lease.schema_code (object, revision, source, shown) SELECT w.object, "
                "w.revision, w.source, COALESCE(s.shown, '') FROM (SELECT 'SCHEMA' AS object, "
-               "GREATEST(%u, COALESCE(MAX(revision), 0)) AS revision, '' AS source FROM "
+               "GREATEST(%d, COALESCE(MAX(revision), 0)) AS revision, '' AS source FROM "
                "galera_lease.schema_code WHERE object = 'SCHEMA'",
-               (unsigned)SCHEMA_REVISION);
-}
-
-void schema_note_add(struct strbuf *s, const struct schema_part *part, const char *sql)
-{
-    char source[SCHEMA_DIGEST_MAX] = "";
-
-    schema_part_digest(sql, source); /* if it fails, the next init replaces the object again */
-    strbuf_add(s, "\n UNION ALL SELECT '%s', %u, '%s'", part->name, (unsigned)SCHEMA_REVISION, source);
-}
-
-void schema_note_end(struct strbuf *s, bool shown)
-{
-    strbuf_add(s, ") w\n LEFT JOIN (%s) s ON s.object = w.object",
+               SCHEMA_REVISION);
+    for (size_t i = 0; schema_parts[i].sql; i++)
+        if (code->has[i])
+            strbuf_add(&s, "\n UNION ALL SELECT '%s', %d, '%s'", schema_parts[i].name, SCHEMA_REVISION,
+                       schema_parts[i].digest);
+    strbuf_add(&s, ") w\n LEFT JOIN (%s) s ON s.object = w.object",
                shown ? SHOWN : "SELECT '' AS object, '' AS shown");
-}
-
-struct reporting {
-    struct schema_report *report;
-    const char *objects; /* ",TABLE lease,VIEW leader,...," */
-    const struct table *code;
-};
-
-static void list(unsigned *count, char *text, size_t size, const char *name)
-{
-    ++*count;
-    size_t used = strlen(text);
-
-    snprintf(text + used, size - used, "%s%s", used > 0 ? ", " : "", name);
-}
-
-static int report_one(void *context, const char *step, const char *sql)
-{
-    struct reporting *g = context;
-    struct schema_part part;
-    char wanted[SCHEMA_PART_MAX + 2];
-    (void)step;
-
-    if (!schema_part_read(sql, &part) || (part.kind != SCHEMA_PART_TABLE && part.kind != SCHEMA_PART_CODE))
-        return 0;
-    snprintf(wanted, sizeof wanted, ",%s,", part.name);
-    bool there = strstr(g->objects, wanted);
-
-    if (!there && !g->report->behind)
-        list(&g->report->missing_count, g->report->missing, sizeof g->report->missing, part.name);
-    else if (!there || (part.kind == SCHEMA_PART_CODE && outdated(g->code, part.name, sql, NULL)))
-        list(&g->report->outdated_count, g->report->outdated, sizeof g->report->outdated, part.name);
-    return 0;
+    return statement_end(&s);
 }
 
 void schema_report(struct blocking *db, struct schema_report *ret)
 {
-    _cleanup_(table_freep) struct table *objects = NULL, *code = NULL;
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *objects =
+        blocking_select(db, "SELECT CONCAT(',', galera_lease.schema_objects(), ',')");
+    _cleanup_(table_freep) struct table *code =
+        objects ? blocking_select(db, "SELECT object, revision, source FROM galera_lease.schema_code") : NULL;
+    char wanted[SCHEMA_NAME_SIZE];
 
-    *ret = (struct schema_report){0};
-    if (blocking_query(db, false, "SELECT CONCAT(',', galera_lease.schema_objects(), ',')", &objects,
-                       &error) != BLOCKING_OK ||
-        blocking_query(db, false, "SELECT object, revision, source FROM galera_lease.schema_code", &code,
-                       &error) != BLOCKING_OK)
+    *ret = (struct schema_report){.known = code != NULL};
+    if (!ret->known)
         return;
-    ret->known = true;
-    ret->behind = revision_of(code) < SCHEMA_REVISION;
-    struct reporting g = {.report = ret, .objects = table_text(objects, 0, 0), .code = code};
+    ret->behind = schema_survey_revision(&(struct schema_survey){.code = code}) < SCHEMA_REVISION;
+    for (const struct schema_part *part = schema_parts; part->sql; part++) {
+        if (part->file == SCHEMA_FILE_LOG ||
+            (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
+            continue;
+        snprintf(wanted, sizeof wanted, ",%s,", part->name);
+        bool exists = strstr(table_text(objects, 0, 0), wanted);
 
-    for (unsigned i = 0; i < SCHEMA_FILE_LOG; i++) /* the last file is optional */
-        schema_file_each(i, report_one, &g);
+        if (!exists && !ret->behind)
+            strbuf_append(ret->missing, sizeof ret->missing, "%s%s", ret->missing_count++ ? ", " : "",
+                          part->name);
+        else if (!exists || (part->kind == SCHEMA_PART_CODE && outdated(code, part, NULL)))
+            strbuf_append(ret->outdated, sizeof ret->outdated, "%s%s", ret->outdated_count++ ? ", " : "",
+                          part->name);
+    }
 }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "db/cluster.h"
-#include "db/schema_work.h"
+#include "schema/work.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
@@ -15,50 +15,45 @@ static int read_version(struct sink *sink, uint64_t *ret_version)
     _cleanup_(table_freep) struct table *t = NULL;
 
     *ret_version = WORKER_SCHEMA_NONE;
-    int r = blocking_query(sink->db, false, "SELECT MAX(version) FROM galera_lease.schema_version", &t,
-                           sink->error);
+    int r = blocking_query(sink->db, false, SCHEMA_VERSION_READ, &t, sink->error);
     if (r == BLOCKING_OK)
         table_u64(t, 0, 0, ret_version);
-    else if (r == BLOCKING_FAILED && (schema_not_there(sink->error) || schema_denied(sink->error)))
+    else if (r == BLOCKING_FAILED && (answer_no_table(sink->error->error) || sink_denied(sink)))
         return 0;
-    return r <= 0 ? r : SCHEMA_FAILED;
+    return sink_result(r);
 }
 
 /* Reads values that change while an older init, which takes no lock, creates the schema. */
 static void read_progress(struct sink *sink, char ret[static 128])
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *t = blocking_select(
+        sink->db, "SELECT CONCAT_WS(' ', "
+                  "(SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'), "
+                  "(SELECT COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'galera_lease'), "
+                  "(SELECT CONCAT(COUNT(*), ' ', MAX(modified)) FROM mysql.proc WHERE db = 'galera_lease'), "
+                  "(SELECT COUNT(*) FROM mysql.tables_priv WHERE Db = 'galera_lease'), "
+                  "(SELECT COUNT(*) FROM mysql.procs_priv WHERE Db = 'galera_lease'))");
 
-    ret[0] = '\0';
-    if (blocking_query(
-            sink->db, false,
-            "SELECT CONCAT_WS(' ', (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema "
-            "= 'galera_lease'), (SELECT COUNT(*) FROM information_schema.triggers WHERE "
-            "trigger_schema = 'galera_lease'), (SELECT CONCAT(COUNT(*), ' ', MAX(modified)) FROM "
-            "mysql.proc WHERE db = 'galera_lease'), (SELECT COUNT(*) FROM mysql.tables_priv WHERE Db = "
-            "'galera_lease'), (SELECT COUNT(*) FROM mysql.procs_priv WHERE Db = 'galera_lease'))",
-            &t, &error) == BLOCKING_OK)
-        utf8_copy(ret, 128, table_text(t, 0, 0));
+    utf8_copy(ret, 128, table_text(t, 0, 0));
 }
 
 /* Polls three times to detect an older init. If one is running, waits until it ends. */
 static void wait_for_older_init(struct sink *sink)
 {
     char before[128], now[128];
-    unsigned still = 0, wanted = 3;
+    unsigned unchanged = 0, wanted = 3;
 
     read_progress(sink, before);
-    while (still < wanted && blocking_endpoint(sink->db)[0]) {
+    while (unchanged < wanted && blocking_endpoint(sink->db)[0]) {
         struct blocking_error error;
 
-        schema_nap();
+        sink_pause();
         if (sink->lock && schema_lock_renew(sink->lock, &error) != BLOCKING_OK)
             return;
         read_progress(sink, now);
-        still++;
+        unchanged++;
         if (strcmp(before, now) != 0) {
-            still = 0;
+            unchanged = 0;
             wanted = STABLE_POLLS;
             strcpy(before, now);
         }
@@ -73,13 +68,12 @@ static int accept_cluster(struct sink *sink)
     if (cluster_is_accepted(sink->db))
         return 0;
     cluster_read_accepted(sink->db, accepted);
-    int r = sink_file(sink, SCHEMA_FILE_CLUSTER);
+    int r = sink_file(sink, SCHEMA_FILE_CLUSTER, true);
 
     /* An administrator who only manages accounts cannot create the table or row. They are optional. */
-    return r == SCHEMA_FAILED && !accepted[0] &&
-                   (schema_denied(sink->error) || sink->error->error == ER_NO_SUCH_TABLE)
-               ? 0
-               : r;
+    bool optional = !accepted[0] && (sink_denied(sink) || sink->error->error == ER_NO_SUCH_TABLE);
+
+    return r == SCHEMA_FAILED && optional ? 0 : r;
 }
 
 /* Optional: this part needs a privilege that not every administrator may grant. */
@@ -91,10 +85,9 @@ static int log_less(struct schema_work *w)
 
     if (r == 0)
         r = schema_work_record(w);
-    return r == SCHEMA_FAILED &&
-                   answer_class(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_RESULT_REFUSED
-               ? 0
-               : r;
+    bool refused = answer_class(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_RESULT_REFUSED;
+
+    return r == SCHEMA_FAILED && refused ? 0 : r;
 }
 
 static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
@@ -108,7 +101,7 @@ static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
 }
 
 /* It comes before the lease row, so that the first leader has it. */
-static int make_pulse(struct schema_work *w)
+static int create_pulse(struct schema_work *w)
 {
     if (w->skip_schema || schema_pulse_ready(w->sink, w->plan))
         return 0;
@@ -122,7 +115,7 @@ static int make_pulse(struct schema_work *w)
 /* Runs under the lock. The version is written last, so the next init completes a partial schema. */
 static int install(struct schema_work *w)
 {
-    unsigned from = SCHEMA_FILE_LOCK;
+    enum schema_file from = SCHEMA_FILE_LOCK;
     int r = 0;
 
     if (w->version != SCHEMA_VERSION) {
@@ -133,7 +126,7 @@ static int install(struct schema_work *w)
             r = read_version(w->sink, &w->version);
         if (r == 0)
             r = schema_work_survey(w);
-        from = SCHEMA_FILE_TABLES + 1;
+        from = SCHEMA_FILE_FENCING;
     }
     if (r == 0 && !w->skip_schema)
         r = schema_work_run(w, from, SCHEMA_FILE_CLUSTER);
@@ -142,7 +135,7 @@ static int install(struct schema_work *w)
     if (r == 0)
         r = accept_cluster(w->sink);
     if (r == 0)
-        r = make_pulse(w);
+        r = create_pulse(w);
     if (r == 0)
         r = sink_lease_row(w->sink, w->plan);
     if (r == 0)
@@ -167,17 +160,17 @@ static bool ready(const struct schema_work *w)
 static int try_lock(struct sink *sink, struct schema_lock *lock)
 {
     int r = schema_lock_try(lock, sink->error);
-    if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && schema_not_there(sink->error))) {
-        r = sink_file(sink, SCHEMA_FILE_LOCK);
+    if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && answer_no_table(sink->error->error))) {
+        r = sink_file(sink, SCHEMA_FILE_LOCK, true);
         if (r != 0)
             return r;
         r = schema_lock_try(lock, sink->error);
     }
     if (r == BLOCKING_OK && !lock->held) {
         snprintf(sink->step, SCHEMA_STEP_SIZE, "waiting for the init of %.60s", lock->who);
-        schema_nap();
+        sink_pause();
     }
-    return r <= 0 ? r : SCHEMA_FAILED;
+    return sink_result(r);
 }
 
 /* Only an operator can know whether the other cluster still runs a controller. */
@@ -242,7 +235,7 @@ static int complete(struct schema_work *w, struct schema_lock *lock)
             continue;
         }
         r = try_lock(w->sink, lock);
-        if (r == SCHEMA_FAILED && schema_denied(w->sink->error)) /* this user only manages accounts */
+        if (r == SCHEMA_FAILED && sink_denied(w->sink)) /* this user only manages accounts */
             return install(w);
         if (r != 0)
             return r;

@@ -1,7 +1,7 @@
 #pragma once
-/* Finds and runs the schema statements that init needs. Only for schema_apply.c. */
-#include "db/schema_plan.h"
-#include "db/schema_survey.h"
+/* Finds and runs the schema statements that init needs. Only for apply.c. */
+#include "schema/internal.h"
+#include "schema/survey.h"
 
 struct schema_work {
     struct sink *sink;
@@ -9,17 +9,15 @@ struct schema_work {
     uint64_t version; /* of the tables; set by the caller */
 
     struct schema_survey survey;
-    unsigned missing;    /* parts that are not there ... */
-    unsigned differing;  /* ... and that have another text */
+    bool missing;        /* a required part is not there */
+    bool differing;      /* a required part has another text */
     bool behind;         /* the schema has an earlier revision */
-    bool needs_log_file; /* the optional part is to be made */
+    bool needs_log_file; /* a part of the optional file is missing or differs */
     char role[64];       /* a role to grant to another role; empty: none */
-    bool skip_schema;    /* this account may not look at the schema, or not change it ... */
-    bool skip_reported;  /* ... and this was reported */
+    bool skip_schema;    /* this account may not read the schema, or not change it */
+    bool skip_reported;
 
-    struct strbuf note; /* what code was replaced */
-    char note_text[WORKER_SQL_MAX];
-    bool noted; /* note has an entry */
+    struct schema_set replaced; /* code that is not recorded yet */
 };
 
 /* Fills in all but the version. */
@@ -29,7 +27,7 @@ int schema_work_survey(struct schema_work *work);
 int schema_work_check_privileges(struct schema_work *work);
 
 /* Runs the needed statements of the files @from to @to. */
-int schema_work_run(struct schema_work *work, unsigned from, unsigned to);
+int schema_work_run(struct schema_work *work, enum schema_file from, enum schema_file to);
 
 /* Grants the owner TRIGGER on the protected tables where that is missing. */
 int schema_work_grant_triggers(struct schema_work *work);

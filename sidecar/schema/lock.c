@@ -1,4 +1,4 @@
-#include "db/schema_lock.h"
+#include "schema/lock.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -29,20 +29,17 @@ int schema_lock_init(struct schema_lock *lock, struct blocking *db)
 static int compare_and_set(struct schema_lock *lock, const char *nonce, bool *ret_changed,
                            struct blocking_error *ret_error)
 {
-    struct strbuf s;
     char sql[512];
     uint64_t changed = 0;
 
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s,
-               "UPDATE galera_lease.schema_lock SET nonce = UNHEX('%s'), counter = counter + 1, who = "
-               "LEFT(USER(), 255), taken_at = UTC_TIMESTAMP(3) WHERE id = 1 AND nonce = UNHEX('%s') AND "
-               "counter = %" PRIu64,
-               nonce, lock->holder, lock->counter);
-    if (statement_end(&s) < 0)
-        return statement_end(&s);
-    int r;
-
+    int r = statement_format(
+        sql, sizeof sql,
+        "UPDATE galera_lease.schema_lock SET nonce = UNHEX('%s'), counter = counter + 1, who = "
+        "LEFT(USER(), 255), taken_at = UTC_TIMESTAMP(3) WHERE id = 1 AND nonce = UNHEX('%s') AND "
+        "counter = %" PRIu64,
+        nonce, lock->holder, lock->counter);
+    if (r < 0)
+        return r;
     do /* a lost conflict changed nothing; the next attempt sees the winning write */
         r = blocking_exec(lock->db, sql, &changed, ret_error);
     while (r == BLOCKING_FAILED && blocking_conflict(ret_error));

@@ -5,14 +5,14 @@
 #include <errno.h>
 #include <string.h>
 
-#include "db/login.h"
-#include "db/schema_plan.h"
+#include "schema/login.h"
+#include "schema/internal.h"
 #include "db/statement.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
 /*
- * Ask, and never try: only the node that we talk to would refuse a hash. The others would apply the
+ * Query this, and never try: only the node that we talk to would refuse a hash. The others would apply the
  * statement, and then vote that node out of the cluster.
  */
 #define HASH_REFUSED                                                                                         \
@@ -33,12 +33,6 @@
     "    COALESCE(JSON_VALUE(Priv, '$.plugin'), 'mysql_native_password'))"
 
 #define PRINTED_HASH "CONCAT('*', UPPER(SHA1(UNHEX(SHA1(@galera_lease_password)))))"
-
-static void warn(const struct sink *sink, const char *text)
-{
-    if (sink->warn)
-        sink->warn(text);
-}
 
 /* ---- printed SQL: the server that runs it makes the hash ---- */
 
@@ -71,28 +65,17 @@ int schema_password_print_begin(struct sink *sink, const struct schema_account *
         "    QUOTE(@galera_lease_password), CONCAT('PASSWORD ', QUOTE(@galera_lease_hash))))");
 }
 
-static int print_login(struct sink *sink, const char *verb, const struct schema_account *account)
-{
-    int r = fprintf(sink->file,
-                    "EXECUTE IMMEDIATE CONCAT('%s ''%s''@''%s''', @galera_lease_login, '" NO_EXPIRY "');\n",
-                    verb, account->user, account->host);
-
-    return r < 0 ? -EIO : 0;
-}
-
 static int print_others(struct sink *sink, const struct schema_account *account)
 {
-    int r = fprintf(
-        sink->file,
+    return sink_format(
+        sink, "",
         "-- the sidecars' accounts for other hosts\n"
         "SET @galera_lease_others = (SELECT GROUP_CONCAT(QUOTE(g.User), '@', QUOTE(g.Host),\n"
         "    CONVERT(@galera_lease_login USING utf8mb3) COLLATE utf8mb3_bin)\n    " SIDECAR_ACCOUNTS "\n"
         "    AND " PLUGIN " = 'mysql_native_password'\n"
         "    AND INSTR(BINARY Priv, BINARY @galera_lease_hash) = 0);\n"
-        "EXECUTE IMMEDIATE COALESCE(CONCAT('ALTER USER ', @galera_lease_others, '" NO_EXPIRY "'), 'DO 0');\n",
+        "EXECUTE IMMEDIATE COALESCE(CONCAT('ALTER USER ', @galera_lease_others, '" NO_EXPIRY "'), 'DO 0')",
         account->user);
-
-    return r < 0 ? -EIO : 0;
 }
 
 /* ---- on a server ---- */
@@ -104,7 +87,7 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
     int r = blocking_query(sink->db, false, "SELECT " HASH_REFUSED, &t, sink->error);
 
     if (r != BLOCKING_OK)
-        return r < 0 ? r : SCHEMA_FAILED;
+        return sink_result(r);
     if (strcmp(table_text(t, 0, 0), "0") == 0) {
         if (!login_hash(password, hash))
             return -ENOSYS;
@@ -112,9 +95,10 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
         return 0;
     }
     if (!sink->sent_password)
-        warn(sink, "the password is sent in clear text, because this server has a password plugin and "
-                   "strict_password_validation. Every node keeps it in galera.cache, and in its binary log\n"
-                   "      do: to avoid that, set a new password while strict_password_validation is OFF");
+        sink_warn(sink,
+                  "the password is sent in clear text, because this server has a password plugin and "
+                  "strict_password_validation. Every node keeps it in galera.cache, and in its binary log\n"
+                  "      do: to avoid that, set a new password while strict_password_validation is OFF");
     sink->sent_password = true;
     strbuf_add(s, " IDENTIFIED BY ");
     statement_quote(s, password, ACCESS_PASSWORD_MAX);
@@ -129,7 +113,9 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
     int r = 0;
 
     if (sink->file && account->password)
-        return print_login(sink, verb, account);
+        return sink_format(
+            sink, "", "EXECUTE IMMEDIATE CONCAT('%s ''%s''@''%s''', @galera_lease_login, '" NO_EXPIRY "')",
+            verb, account->user, account->host);
     snprintf(step, sizeof step, "account %s", account->user);
     if (sink->step)
         strcpy(sink->step, step);
@@ -151,13 +137,7 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
 /* Host, plugin and Priv of each account. NULL if we may not read the grant tables. */
 static struct table *read_accounts(const struct sink *sink, const struct schema_account *sidecar)
 {
-    struct table *t = NULL;
-    struct blocking_error error;
-    char sql[1024];
-
-    snprintf(sql, sizeof sql, "SELECT g.Host, " PLUGIN ", Priv " SIDECAR_ACCOUNTS, sidecar->user);
-    blocking_query(sink->db, false, sql, &t, &error);
-    return t;
+    return blocking_select(sink->db, "SELECT g.Host, " PLUGIN ", Priv " SIDECAR_ACCOUNTS, sidecar->user);
 }
 
 enum other { OTHER_FINE, OTHER_OUTDATED, OTHER_NOT_OURS };
@@ -217,9 +197,10 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
     char host[256], plugin[64], text[1280];
 
     if (!t && plan->change_logins)
-        warn(sink, "this administrator may not read the database mysql. If the sidecars have accounts for "
-                   "other hosts, these keep the old password\n"
-                   "      do: repeat this with a --user who may read it");
+        sink_warn(sink,
+                  "this administrator may not read the database mysql. If the sidecars have accounts for "
+                  "other hosts, these keep the old password\n"
+                  "      do: repeat this with a --user who may read it");
     for (size_t i = 0; t && i < t->rows; i++) {
         enum other verdict = classify(t, i, plan->sidecar.password);
 
@@ -239,6 +220,6 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
                      "that uses this account may be unable to log in\n"
                      "      do: set it with ALTER USER; SHOW CREATE USER '%s'@'%s' names the plugins",
                      user, host, plugin, user, host);
-        warn(sink, text);
+        sink_warn(sink, text);
     }
 }

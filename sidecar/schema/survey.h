@@ -1,10 +1,10 @@
 #pragma once
 /* Compares the schema in a database with the schema that this program would create. */
-#include "db/schema_part.h"
-#include "db/statement.h"
 #include "db/blocking.h"
+#include "schema/part.h"
 
-#define SCHEMA_ACCOUNTS 5 /* the owner, and the four roles */
+#define SCHEMA_NAME_SIZE 128
+#define SCHEMA_ACCOUNTS  5 /* the owner, and the four roles */
 
 struct schema_survey {
     bool known;            /* false: the account may not read it */
@@ -25,26 +25,38 @@ enum schema_need {
 int schema_survey(struct blocking *db, struct schema_survey *ret, struct blocking_error *ret_error);
 void schema_survey_deinit(struct schema_survey *survey);
 
-/* Is the object there, like "TABLE lease"? */
+/* Does the object exist, like "TABLE lease"? */
 bool schema_survey_has(const struct schema_survey *survey, const char *object);
-bool schema_survey_has_column(const struct schema_survey *survey, const char *table, const char *column);
 
-enum schema_need schema_survey_need(const struct schema_survey *survey, const struct schema_part *part,
-                                    const char *sql);
+/* @definition is one of @table's columns. Sets @ret_name to "table.column". */
+bool schema_survey_has_column(const struct schema_survey *survey, const struct schema_part *table,
+                              const char *definition, char ret_name[static SCHEMA_NAME_SIZE]);
+
+enum schema_need schema_survey_need(const struct schema_survey *survey, const struct schema_part *part);
 
 /* The revision that last completed the schema; 0: no revision is recorded. */
 uint64_t schema_survey_revision(const struct schema_survey *survey);
 
+/* Some of schema_parts[], by index. */
+struct schema_set {
+    bool has[SCHEMA_PARTS_MAX];
+    unsigned count;
+};
+
+void schema_set_add(struct schema_set *set, const struct schema_part *part);
+
+/* The code in these files that is missing or differs. @survey NULL: all of it. */
+struct schema_set schema_survey_pending_code(const struct schema_survey *survey, enum schema_file from,
+                                             enum schema_file to);
+
+/* Builds the statement that records the revision before @code is replaced. The length, 0 (none) or -errno. */
+int schema_survey_claim_sql(char *sql, size_t size, const struct schema_set *code);
+
 /*
- * Builds the statement that records the new revision before the code of @file is replaced. @survey NULL: all
- * code will be replaced. Returns the length, 0 if there is nothing to replace, or -errno.
+ * Builds the statement that records revision and digests after @code was replaced. The length or -errno.
+ * @shown false: the account may not read mysql.proc. The next init that may replaces the code again.
  */
-int schema_note_claim(const struct schema_survey *survey, unsigned file, char *sql, size_t size);
-/* These build the statement that records the replaced code: begin, add for each object, end. */
-void schema_note_begin(struct strbuf *s);
-void schema_note_add(struct strbuf *s, const struct schema_part *part, const char *sql);
-/* @shown false: the account may not read mysql.proc. The next init that may replaces the code again. */
-void schema_note_end(struct strbuf *s, bool shown);
+int schema_survey_record_sql(char *sql, size_t size, const struct schema_set *code, bool shown);
 
 /*
  * The names of missing and outdated objects, separated by ", ". Works with the limited privileges of a

@@ -2,50 +2,61 @@
 /* Internal declarations for the files that run a schema_plan. */
 #include <stdio.h>
 
-#include "db/schema.h"
-#include "db/schema_lock.h"
+#include "schema/lock.h"
+#include "schema/part.h"
+#include "schema/schema.h"
 
-#define SCHEMA_STEP_SIZE 128
-#define SCHEMA_LOCK_LOST (SCHEMA_BAD_PLAN + 1) /* another init has taken the lock: look again */
-
-static inline bool schema_not_there(const struct blocking_error *error)
-{
-    return error->error == ER_BAD_DB_ERROR || error->error == ER_NO_SUCH_TABLE;
-}
-
-static inline bool schema_denied(const struct blocking_error *error)
-{
-    return error->error == ER_DBACCESS_DENIED_ERROR || error->error == ER_TABLEACCESS_DENIED_ERROR;
-}
+#define SCHEMA_LOCK_LOST (SCHEMA_BAD_PLAN + 1) /* another init has taken the lock: start again */
 
 /* The target of a plan: a database or a file. Functions return 0, positive to stop, or -errno. */
 struct sink {
     struct blocking *db;
     struct blocking_error *error;
     struct schema_lock *lock; /* NULL: none is needed */
-    FILE *file;
+    FILE *file;               /* the caller checks ferror() */
     char *step;
     bool hide_passwords;
     bool sent_password; /* in clear text */
     void (*warn)(const char *text);
 };
 
-int sink_statement(struct sink *sink, const char *step, const char *sql);
-int sink_file(struct sink *sink, unsigned index);
-int sink_lease_row(struct sink *sink, const struct schema_plan *plan);
-bool schema_plan_ok(const struct schema_plan *plan);
-void schema_nap(void);
+/* Converts an enum blocking_result. */
+static inline int sink_result(int r)
+{
+    return r <= 0 ? r : SCHEMA_FAILED;
+}
 
-/* schema_proof.c: returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the lock table if it is missing. */
+/* The last statement was denied. An administrator who only manages accounts gets this. */
+static inline bool sink_denied(const struct sink *sink)
+{
+    return sink->error->error == ER_DBACCESS_DENIED_ERROR ||
+           sink->error->error == ER_TABLEACCESS_DENIED_ERROR;
+}
+
+/* The last statement lost a conflict, or another init has just inserted the same row. It may be repeated. */
+static inline bool sink_lost_race(const struct sink *sink)
+{
+    return blocking_conflict(sink->error) || sink->error->error == ER_DUP_ENTRY;
+}
+
+int sink_statement(struct sink *sink, const char *step, const char *sql);
+int sink_format(struct sink *sink, const char *step, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+int sink_file(struct sink *sink, enum schema_file file, bool with_rows);
+int sink_lease_row(struct sink *sink, const struct schema_plan *plan);
+void sink_warn(const struct sink *sink, const char *text);
+void sink_pause(void); /* between two polls or attempts */
+
+/* proof.c: returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the lock table if it is missing. */
 int schema_proof_replication(struct sink *sink, const struct schema_plan *plan);
 /* Returns 0, SCHEMA_GUARD or an error. After a failure the connection may be read-only. */
 int schema_proof_guard(struct sink *sink);
 
-/* schema_pulse.c */
+/* pulse.c */
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
 
-/* schema_login.c. @verb is CREATE USER or ALTER USER. Printed SQL needs schema_password_print_begin() first.
+/* password.c. @verb is CREATE USER or ALTER USER. Printed SQL needs schema_password_print_begin() first.
  */
 int schema_password_print_begin(struct sink *sink, const struct schema_account *account);
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
@@ -54,10 +65,10 @@ bool schema_password_others_ready(const struct sink *sink, const struct schema_p
 int schema_password_others_change(struct sink *sink, const struct schema_plan *plan);
 void schema_password_others_report(const struct sink *sink, const struct schema_plan *plan);
 
-/* schema_accounts.c */
-bool schema_accounts_may_grant(const struct sink *sink, const char *role);
+/* accounts.c */
+bool schema_plan_ok(const struct schema_plan *plan);
+int schema_accounts_check_role(struct sink *sink, const char *role); /* 0 or SCHEMA_ROLES */
 int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan);
-bool schema_account_ok(const struct schema_account *account);
 int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan);
 bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_accounts_run(struct sink *sink, const struct schema_plan *plan);

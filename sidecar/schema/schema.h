@@ -11,15 +11,9 @@
 #include <stdio.h>
 
 #include "db/blocking.h"
+#include "db/version.h"
 
-/*
- * The version of the table layout. Every released sidecar refuses any other number. So it never changes, and
- * tables only gain columns that have defaults.
- */
-#define SCHEMA_VERSION 1
-/* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
-#define SCHEMA_REVISION      7
-#define SCHEMA_REVISION_READ "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'"
+#define SCHEMA_STEP_SIZE 128
 
 struct schema_account {
     const char *user;     /* NULL: do not make one */
@@ -56,12 +50,9 @@ enum schema_result {
     SCHEMA_BAD_PLAN,       /* a name, user, host or password that may not be used */
 };
 
-/* Text of the numbered file @index (0..), or NULL beyond the last. @ret_name may be NULL. */
-const char *schema_file(unsigned index, const char **ret_name);
-
 /* Writes the whole plan as SQL for the `mariadb` client. @hide_passwords puts a placeholder instead. */
 int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file);
 
-/* Runs it. 0, enum schema_result, or -errno. @ret_step (128 bytes) says which part failed. */
+/* Runs it. 0, enum schema_result, or -errno. @ret_step (SCHEMA_STEP_SIZE bytes) says which part failed. */
 int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,
                  struct blocking_error *ret_error);

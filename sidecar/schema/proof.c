@@ -8,8 +8,7 @@
 #include <strings.h>
 
 #include "db/replication.h"
-#include "db/schema_part.h"
-#include "db/schema_plan.h"
+#include "schema/internal.h"
 #include "util/cleanup.h"
 
 /* Never the id of the lock row. Concurrent inits usually get different ids. */
@@ -27,33 +26,25 @@
     "BEGIN NOT ATOMIC DECLARE refused INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR 1452 SET refused = 1; "    \
     "START TRANSACTION; CALL galera_lease.guard('', 1); ROLLBACK; SELECT refused; END"
 
-static int make_table(void *context, const char *step, const char *sql)
-{
-    struct schema_part part;
-
-    return schema_part_read(sql, &part) && part.kind == SCHEMA_PART_ROWS ? 0
-                                                                         : sink_statement(context, step, sql);
-}
-
 /* Runs the test write. Retries after a conflict with another init, and creates the table if needed. */
 static int run_proof(struct sink *sink, struct table **ret_table)
 {
-    bool made = false;
+    bool created = false;
 
     for (;;) {
         int r = blocking_query(sink->db, false, PROOF, ret_table, sink->error);
 
         if (r != BLOCKING_FAILED)
-            return r <= 0 ? r : SCHEMA_FAILED;
-        if (schema_not_there(sink->error) && !made) {
-            made = true;
-            r = schema_file_each(SCHEMA_FILE_LOCK, make_table, sink);
+            return sink_result(r);
+        if (answer_no_table(sink->error->error) && !created) {
+            created = true;
+            r = sink_file(sink, SCHEMA_FILE_LOCK, false);
             if (r != 0)
                 return r;
-        } else if (!blocking_conflict(sink->error) && sink->error->error != ER_DUP_ENTRY) {
+        } else if (!sink_lost_race(sink)) {
             return SCHEMA_FAILED;
         } else {
-            schema_nap();
+            sink_pause();
         }
     }
 }
@@ -65,7 +56,7 @@ static int explain_not_replicated(struct sink *sink)
     int r = blocking_query(sink->db, false, OPTIONS, &t, sink->error);
 
     if (r != BLOCKING_OK)
-        return r < 0 ? r : SCHEMA_FAILED;
+        return sink_result(r);
     const char *engine = table_text(t, 0, 1);
 
     snprintf(sink->error->endpoint, sizeof sink->error->endpoint, "%s", blocking_endpoint(sink->db));
@@ -90,7 +81,7 @@ int schema_proof_replication(struct sink *sink, const struct schema_plan *plan)
     snprintf(sink->step, SCHEMA_STEP_SIZE, "the test that rows reach the cluster");
     int r = run_proof(sink, &t);
 
-    if (r == SCHEMA_FAILED && schema_denied(sink->error)) /* this user only manages accounts */
+    if (r == SCHEMA_FAILED && sink_denied(sink)) /* this user only manages accounts */
         return 0;
     if (r != 0)
         return r;
@@ -108,16 +99,15 @@ int schema_proof_guard(struct sink *sink)
 
     while ((r = blocking_query(sink->db, false, GUARD_PROOF, &t, sink->error)) == BLOCKING_FAILED &&
            blocking_conflict(sink->error))
-        schema_nap();
+        sink_pause();
     if (r == BLOCKING_FAILED && sink->error->error == ER_PROCACCESS_DENIED_ERROR) {
-        if (sink->warn)
-            sink->warn("guard() was not tested: this account may not call it");
+        sink_warn(sink, "guard() was not tested: this account may not call it");
         return 0;
     }
     if (r == BLOCKING_FAILED && !answer_disconnected(sink->error->error) && !sink->error->non_primary)
         return SCHEMA_GUARD;
     if (r != BLOCKING_OK)
-        return r < 0 ? r : SCHEMA_FAILED;
+        return sink_result(r);
     if (strcmp(table_text(t, 0, 0), "1") == 0)
         return 0;
     strcpy(sink->error->text, "it accepts an epoch that no lease has, so a stale controller can commit");

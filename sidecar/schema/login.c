@@ -1,7 +1,6 @@
-#include "db/login.h"
+#include "schema/login.h"
 
 #include <openssl/evp.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "db/statement.h"
@@ -40,15 +39,13 @@ enum login login_check(const char *priv, const char *password)
 
 enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
+    char quoted[2 * ACCESS_ENDPOINT_MAX + 3];
     struct strbuf s;
-    char sql[1024];
 
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s, "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = ", user);
-    statement_quote(&s, host, 255);
-    if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->rows != 1)
-        return LOGIN_NONE;
-    return login_check(table_text(t, 0, 0), password);
+    strbuf_init(&s, quoted, sizeof quoted);
+    statement_quote(&s, host, ACCESS_ENDPOINT_MAX);
+    _cleanup_(table_freep) struct table *t = blocking_select(
+        db, "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = %s", user, quoted);
+
+    return t && t->rows == 1 ? login_check(table_text(t, 0, 0), password) : LOGIN_NONE;
 }

@@ -1,0 +1,191 @@
+/* Checks and creates the accounts of a schema_plan. */
+#include <string.h>
+
+#include "schema/login.h"
+#include "schema/internal.h"
+#include "util/cleanup.h"
+
+#define PLAN_ACCOUNTS 4
+
+static const char *const roles[PLAN_ACCOUNTS] = {"galera_lease_sidecar", "galera_lease_sidecar",
+                                                 "galera_lease_operator", "galera_lease_reader"};
+
+/* The account that gets roles[@index]. */
+static const struct schema_account *plan_account(const struct schema_plan *plan, size_t index)
+{
+    const struct schema_account *all[PLAN_ACCOUNTS] = {&plan->sidecar, &plan->sidecar_local, &plan->operator_,
+                                                       &plan->reader};
+
+    return all[index];
+}
+
+/* Account names are always quoted in SQL. A host may have only the characters of addresses and masks. */
+static bool account_ok(const struct schema_account *account)
+{
+    if (!account->user)
+        return true;
+    if (!rows_name_ok(account->user) || !account->host || !*account->host || strlen(account->host) > 255)
+        return false;
+    for (const char *c = account->host; *c; c++)
+        if (*c <= ' ' || *c > '~' || strchr("'\"`\\;", *c))
+            return false;
+    if (!account->password)
+        return true;
+    size_t length = strlen(account->password);
+    if (length == 0 || length > ACCESS_PASSWORD_MAX)
+        return false;
+    for (size_t i = 0; i < length; i++)
+        if ((unsigned char)account->password[i] < ' ' || (unsigned char)account->password[i] > '~')
+            return false;
+    return true;
+}
+
+bool schema_plan_ok(const struct schema_plan *plan)
+{
+    for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
+        if (!account_ok(plan_account(plan, i)))
+            return false;
+    return !plan->lease || (rows_name_ok(plan->lease) && plan->ttl_ms >= 1000 && plan->ttl_ms <= 3600000);
+}
+
+/* Frees the result of a SELECT COUNT(*). False also if it failed: we may not read the grant tables. */
+static bool any_counted(struct table *table)
+{
+    uint64_t count = 0;
+
+    table_u64(table, 0, 0, &count);
+    table_free(table);
+    return count > 0;
+}
+
+/*
+ * True if the account is used for something else: it has privileges, but init did not give it the role. (The
+ * creator of a role also has it, as its administrator; that does not count.)
+ */
+static bool is_foreign(const struct sink *sink, const struct schema_account *account, const char *role)
+{
+    static const char sql[] =
+        "SELECT COUNT(*) FROM mysql.global_priv g WHERE g.User = '%s' AND g.Host = '%s' "
+        "AND NOT EXISTS (SELECT 1 FROM mysql.roles_mapping r WHERE r.User = g.User "
+        "AND r.Host = g.Host AND r.Role = '%s' AND r.Admin_option = 'N') "
+        "AND (COALESCE(JSON_VALUE(g.Priv, '$.access'), 0) <> 0 "
+        "OR EXISTS (SELECT 1 FROM mysql.db d WHERE d.User = g.User AND d.Host = g.Host) "
+        "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = g.User AND p.Host = g.Host) "
+        "OR EXISTS (SELECT 1 FROM mysql.roles_mapping o WHERE o.User = g.User AND o.Host = g.Host))";
+
+    return sink->db && any_counted(blocking_select(sink->db, sql, account->user, account->host, role));
+}
+
+/* True if the login is as configured, or uses a plugin that an administrator chose. */
+static bool login_ok(const struct sink *sink, const struct schema_account *account)
+{
+    enum login login =
+        sink->db ? login_compare(sink->db, account->user, account->host, account->password) : LOGIN_NONE;
+
+    return login == LOGIN_SAME || login == LOGIN_OTHER_PLUGIN;
+}
+
+/* True if the account needs no change. */
+static bool account_ready(const struct sink *sink, const struct schema_account *account, const char *role)
+{
+    static const char sql[] = "SELECT COUNT(*) FROM mysql.global_priv g JOIN mysql.roles_mapping r "
+                              "ON r.User = g.User AND r.Host = g.Host AND r.Role = '%s' WHERE g.User = '%s' "
+                              "AND g.Host = '%s' AND JSON_VALUE(g.Priv, '$.default_role') = r.Role";
+
+    if (!account->user)
+        return true;
+    return sink->db && any_counted(blocking_select(sink->db, sql, role, account->user, account->host)) &&
+           (login_ok(sink, account) || is_foreign(sink, account, role));
+}
+
+/* Avoids granting the role again, which not every administrator may do. */
+static bool has_role(const struct sink *sink, const struct schema_account *account, const char *role)
+{
+    static const char sql[] =
+        "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'";
+
+    return sink->db && any_counted(blocking_select(sink->db, sql, account->user, account->host, role));
+}
+
+static int set_up_account(struct sink *sink, const struct schema_account *account, const char *role,
+                          bool change_logins)
+{
+    char step[SCHEMA_STEP_SIZE];
+    /* Never change the login of a foreign account, such as that of root or another OS user. */
+    bool change = change_logins && !is_foreign(sink, account, role);
+    int r = schema_password_print_begin(sink, account);
+
+    snprintf(step, sizeof step, "account %s", account->user);
+    if (r == 0 && (sink->file || login_compare(sink->db, account->user, account->host, NULL) == LOGIN_NONE))
+        r = schema_password_set(sink, "CREATE USER IF NOT EXISTS", account);
+    /* A new account already has its password. A reuse-check plugin would refuse it again. */
+    if (r == 0 && change && !login_ok(sink, account))
+        r = schema_password_set(sink, "ALTER USER", account);
+    if (r == 0 && !has_role(sink, account, role))
+        r = sink_format(sink, step, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
+    if (r == 0)
+        r = sink_format(sink, step, "SET DEFAULT ROLE %s FOR '%s'@'%s'", role, account->user, account->host);
+    return r;
+}
+
+/* Never change a login as a side effect: sidecars of other leases may use the account. */
+int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan)
+{
+    for (size_t i = 0; i < PLAN_ACCOUNTS; i++) {
+        const struct schema_account *a = plan_account(plan, i);
+
+        if (!a->user)
+            continue;
+        snprintf(sink->step, SCHEMA_STEP_SIZE, "'%.40s'@'%.60s'", a->user, a->host);
+        if (is_foreign(sink, a, roles[i])) {
+            if (a->password)
+                return SCHEMA_FOREIGN;
+        } else if (!plan->change_logins &&
+                   login_compare(sink->db, a->user, a->host, a->password) == LOGIN_OTHER) {
+            return SCHEMA_LOGIN;
+        }
+    }
+    return 0;
+}
+
+bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan)
+{
+    for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
+        if (!account_ready(sink, plan_account(plan, i), roles[i]))
+            return false;
+    return schema_password_others_ready(sink, plan);
+}
+
+/* A role belongs to the account that first ran init. If it is missing, we create it and may grant it. */
+int schema_accounts_check_role(struct sink *sink, const char *role)
+{
+    static const char sql[] = "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '%s' AND Host = '' "
+                              "AND NOT EXISTS (SELECT 1 FROM information_schema.applicable_roles "
+                              "WHERE role_name = '%s' AND is_grantable = 'YES')";
+
+    if (!any_counted(blocking_select(sink->db, sql, role, role)))
+        return 0;
+    snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", role);
+    return SCHEMA_ROLES;
+}
+
+int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < PLAN_ACCOUNTS; i++)
+        if (!account_ready(sink, plan_account(plan, i), roles[i]) &&
+            !has_role(sink, plan_account(plan, i), roles[i]))
+            r = schema_accounts_check_role(sink, roles[i]);
+    return r;
+}
+
+int schema_accounts_run(struct sink *sink, const struct schema_plan *plan)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < PLAN_ACCOUNTS; i++)
+        if (!account_ready(sink, plan_account(plan, i), roles[i]))
+            r = set_up_account(sink, plan_account(plan, i), roles[i], plan->change_logins);
+    return r == 0 ? schema_password_others_change(sink, plan) : r;
+}

@@ -1,0 +1,145 @@
+#include "schema/grants.h"
+
+#include <string.h>
+
+#define GRANT_MAX 4096 /* enough for the names of all privileges */
+
+static const char *after(const char *text, const char *start)
+{
+    size_t length = strlen(start);
+
+    return strncmp(text, start, length) == 0 ? text + length : NULL;
+}
+
+/* Removes quotes and repeated spaces, so that our GRANTs can be compared with SHOW GRANTS. */
+static bool normalise(const char *text, char ret[static GRANT_MAX])
+{
+    size_t length = 0;
+
+    for (; *text; text++) {
+        bool space = *text == ' ' || *text == '\n';
+
+        if (strchr("`'\\", *text) || (space && length > 0 && ret[length - 1] == ' '))
+            continue;
+        if (length + 1 == GRANT_MAX)
+            return false;
+        ret[length++] = *text;
+        if (space)
+            ret[length - 1] = ' ';
+    }
+    ret[length] = '\0';
+    return true;
+}
+
+struct privilege {
+    const char *name, *columns;
+    size_t name_length, columns_length; /* no columns: applies to the whole object */
+};
+
+/* "UPDATE (a, b), INSERT ON ..." */
+static bool next_privilege(const char **at, const char *end, struct privilege *ret)
+{
+    if (*at >= end)
+        return false;
+    *ret = (struct privilege){.name = *at, .name_length = strcspn(*at, ",(")};
+    if (ret->name_length > (size_t)(end - *at))
+        ret->name_length = (size_t)(end - *at);
+    *at += ret->name_length;
+    if (**at == '(') {
+        ret->name_length--; /* the space before it */
+        ret->columns = ++*at;
+        ret->columns_length = strcspn(*at, ")");
+        *at += ret->columns_length + 1;
+    }
+    if (*at < end)
+        *at += 2; /* ", " */
+    return true;
+}
+
+static bool column_in(const char *column, size_t length, const struct privilege *r)
+{
+    const char *at = r->columns, *end = r->columns + r->columns_length;
+
+    for (; at < end; at += strcspn(at, ",)") + 2)
+        if (strcspn(at, ",)") == length && strncmp(at, column, length) == 0)
+            return true;
+    return false;
+}
+
+static bool covers(const struct privilege *given, const struct privilege *wanted)
+{
+    if (strncmp(given->name, "ALL PRIVILEGES", given->name_length) == 0 && given->name_length == 14)
+        return true;
+    if (given->name_length != wanted->name_length ||
+        strncmp(given->name, wanted->name, given->name_length) != 0)
+        return false;
+    if (!given->columns || !wanted->columns)
+        return !given->columns;
+    for (const char *at = wanted->columns; at < wanted->columns + wanted->columns_length;
+         at += strcspn(at, ",)") + 2)
+        if (!column_in(at, strcspn(at, ",)"), given))
+            return false;
+    return true;
+}
+
+static bool line_grants(const char *line, const char *wanted)
+{
+    const char *on = strstr(wanted, " ON "), *line_on = strstr(line, " ON ");
+    const char *rest = after(line_on ? line_on : line, on ? on : wanted);
+    struct privilege need, have;
+
+    if (!on != !line_on || !rest || (*rest && *rest != ' '))
+        return false;
+    if (!on)
+        return true; /* a role */
+    for (const char *at = wanted + strlen("GRANT "); next_privilege(&at, on, &need);) {
+        bool found = false;
+
+        for (const char *from = line + strlen("GRANT "); !found && next_privilege(&from, line_on, &have);)
+            found = covers(&have, &need);
+        if (!found)
+            return false;
+    }
+    return true;
+}
+
+bool schema_grants_include(const char *sql, const struct table *lines)
+{
+    char wanted[GRANT_MAX], line[GRANT_MAX];
+
+    for (size_t i = 0; lines && i < lines->rows; i++)
+        if (normalise(sql, wanted) && normalise(table_text(lines, i, 0), line) && line_grants(line, wanted))
+            return true;
+    return false;
+}
+
+/* True if @object is "*.*" or a pattern that matches @schema. */
+static bool on_schema(const char *object, const char *schema)
+{
+    size_t length = strcspn(object, ".%");
+
+    if (after(object, "*.* "))
+        return true;
+    if (!schema || strncmp(object, schema, length) != 0)
+        return false;
+    return after(object + length, "%.* ") || (length == strlen(schema) && after(object + length, ".* "));
+}
+
+bool schema_grants_allow(const char *privilege, const char *schema, const struct table *lines)
+{
+    struct privilege need = {.name = privilege, .name_length = strlen(privilege)}, have;
+    char line[GRANT_MAX];
+
+    for (size_t i = 0; lines && i < lines->rows; i++) {
+        const char *on = normalise(table_text(lines, i, 0), line) ? strstr(line, " ON ") : NULL;
+
+        if (!on || !on_schema(on + strlen(" ON "), schema))
+            continue;
+        if (strcmp(privilege, "GRANT OPTION") == 0 && strstr(on, " WITH GRANT OPTION"))
+            return true;
+        for (const char *at = line + strlen("GRANT "); next_privilege(&at, on, &have);)
+            if (covers(&have, &need) && strcmp(privilege, "GRANT OPTION") != 0)
+                return true;
+    }
+    return false;
+}

@@ -1,0 +1,67 @@
+/* Prints a schema_plan as SQL for the mariadb client. */
+#include <errno.h>
+
+#include "schema/internal.h"
+#include "schema/survey.h"
+
+/* Records the revision and digests of the code, for the next init and for check. */
+static int print_record(FILE *file, enum schema_file from, enum schema_file to)
+{
+    struct schema_set code = schema_survey_pending_code(NULL, from, to);
+    char sql[WORKER_SQL_MAX];
+    int r = schema_survey_record_sql(sql, sizeof sql, &code, true);
+
+    if (r > 0)
+        fprintf(file, "-- which texts these are\n%s;\n\n", sql);
+    return r < 0 ? r : 0;
+}
+
+/* If a file has code, its revision is recorded first (see claim() in work.c). */
+static int print_file(FILE *file, enum schema_file index)
+{
+    struct schema_set code = schema_survey_pending_code(NULL, index, index);
+    char claim[WORKER_SQL_MAX];
+    int r = schema_survey_claim_sql(claim, sizeof claim, &code);
+
+    if (r < 0)
+        return r;
+    if (r > 0)
+        fprintf(file, "%s;\n", claim);
+    fprintf(file, "%s\n", schema_files[index]);
+    return 0;
+}
+
+static int print_lease_and_accounts(struct sink *sink, const struct schema_plan *plan)
+{
+    fputs("-- the lease and the accounts\n", sink->file);
+    int r = sink_lease_row(sink, plan);
+
+    if (r == 0)
+        r = schema_pulse_create(sink, plan);
+    if (r == 0)
+        r = schema_accounts_run(sink, plan);
+    fputs("\n", sink->file);
+    return r;
+}
+
+/* Statements that need special privileges come last, because the client stops at the first error. */
+int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file)
+{
+    struct blocking_error error = {0};
+    struct sink sink = {.error = &error, .file = file, .hide_passwords = hide_passwords};
+    int r = 0;
+
+    if (!schema_plan_ok(plan))
+        return SCHEMA_BAD_PLAN;
+    for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
+        r = print_file(file, i);
+    if (r == 0)
+        r = print_lease_and_accounts(&sink, plan);
+    if (r == 0)
+        r = print_record(file, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
+    if (r == 0)
+        r = print_file(file, SCHEMA_FILE_LOG);
+    if (r == 0)
+        r = print_record(file, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
+    return ferror(file) ? -EIO : r;
+}

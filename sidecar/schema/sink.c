@@ -1,0 +1,77 @@
+/* Sends the statements of a plan to a database, or prints them. */
+#include <inttypes.h>
+#include <poll.h>
+
+#include "db/statement.h"
+#include "schema/internal.h"
+#include "util/utf8.h"
+
+#define ATTEMPTS_MAX 20 /* of one statement */
+#define PAUSE_MS     100
+
+void sink_pause(void)
+{
+    poll(NULL, 0, PAUSE_MS);
+}
+
+void sink_warn(const struct sink *sink, const char *text)
+{
+    if (sink->warn)
+        sink->warn(text);
+}
+
+int sink_statement(struct sink *sink, const char *step, const char *sql)
+{
+    if (sink->file) {
+        fprintf(sink->file, "%s;\n", sql);
+        return 0;
+    }
+    utf8_copy(sink->step, SCHEMA_STEP_SIZE, step);
+    for (unsigned attempt = 1;; attempt++) {
+        int r = sink->lock ? schema_lock_renew(sink->lock, sink->error) : BLOCKING_OK;
+
+        if (r == BLOCKING_OK && sink->lock && !sink->lock->held)
+            return SCHEMA_LOCK_LOST;
+        if (r == BLOCKING_OK)
+            r = blocking_exec(sink->db, sql, NULL, sink->error);
+        if (r != BLOCKING_FAILED || !sink_lost_race(sink) || attempt == ATTEMPTS_MAX)
+            return sink_result(r);
+        sink_pause();
+    }
+}
+
+int sink_format(struct sink *sink, const char *step, const char *format, ...)
+{
+    char sql[WORKER_SQL_MAX];
+    va_list args;
+
+    va_start(args, format);
+    int r = statement_vformat(sql, sizeof sql, format, args);
+
+    va_end(args);
+    return r < 0 ? r : sink_statement(sink, step, sql);
+}
+
+int sink_file(struct sink *sink, enum schema_file file, bool with_rows)
+{
+    int r = 0;
+
+    for (const struct schema_part *part = schema_parts; r == 0 && part->sql; part++)
+        if (part->file == file && (with_rows || part->kind != SCHEMA_PART_ROWS))
+            r = sink_statement(sink, part->step, part->sql);
+    return r;
+}
+
+/* Not INSERT IGNORE: that would hide real errors. An existing row, held or not, is left alone. */
+int sink_lease_row(struct sink *sink, const struct schema_plan *plan)
+{
+    char step[SCHEMA_STEP_SIZE];
+
+    if (!plan->lease)
+        return 0;
+    snprintf(step, sizeof step, "lease row %s", plan->lease);
+    return sink_format(sink, step,
+                       "INSERT INTO galera_lease.lease (name, ttl_ms) SELECT '%s', %" PRIu32
+                       " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s')",
+                       plan->lease, plan->ttl_ms, plan->lease);
+}

@@ -1,0 +1,241 @@
+#include "schema/work.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "db/statement.h"
+#include "schema/grants.h"
+#include "util/cleanup.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+/*
+ * The facts that decide which privileges init needs. SUPER included SET USER before version 11. Triggers and
+ * functions need SUPER, even in Galera without a binary log (measured). Existing tables may lack a column.
+ */
+#define SERVER_FACTS                                                                                         \
+    "SELECT VERSION() < '11', (@@GLOBAL.log_bin OR @@wsrep_on) AND NOT "                                     \
+    "@@GLOBAL.log_bin_trust_function_creators, EXISTS (SELECT 1 FROM information_schema.tables WHERE "       \
+    "table_schema = 'galera_lease' AND table_name = 'lease')"
+
+/* Lists the privileges that sql/ needs and that neither the account nor its active role has. */
+static void list_missing_privileges(const struct table *grants, const struct table *facts, char *buf,
+                                    size_t size)
+{
+    bool old = table_equals(facts, 0, 0, "1"), logs = table_equals(facts, 0, 1, "1"),
+         exists = table_equals(facts, 0, 2, "1");
+    static const char ours[] = "galera_lease";
+    const struct {
+        const char *name, *schema; /* NULL: a privilege on *.* */
+        bool needed;
+    } privileges[] = {
+        {"ALTER", ours, exists},      {"ALTER ROUTINE", ours, true},
+        {"CREATE", ours, true},       {"CREATE ROUTINE", ours, true},
+        {"CREATE USER", NULL, true},  {"CREATE VIEW", ours, true},
+        {"DELETE", ours, true},       {"DROP", ours, true},
+        {"GRANT OPTION", ours, true}, {"INSERT", ours, true},
+        {"SELECT", ours, true},       {"SET USER", NULL, !old || !schema_grants_allow("SUPER", NULL, grants)},
+        {"SUPER", NULL, logs},        {"TRIGGER", ours, true},
+        {"UPDATE", "mysql", !exists}, /* for the default role of the account */
+    };
+
+    buf[0] = '\0';
+    for (size_t i = 0; i < ARRAY_SIZE(privileges); i++)
+        if (privileges[i].needed && !schema_grants_allow(privileges[i].name, privileges[i].schema, grants))
+            strbuf_append(buf, size, "%s%s%s", buf[0] ? ", " : "", privileges[i].name,
+                          privileges[i].schema && privileges[i].schema != ours ? " ON mysql.*" : "");
+}
+
+int schema_work_survey(struct schema_work *w)
+{
+    int r = BLOCKING_OK;
+
+    do { /* another init may have locked what we read */
+        if (r != BLOCKING_OK)
+            sink_pause();
+        schema_survey_deinit(&w->survey);
+        r = schema_survey(w->sink->db, &w->survey, w->sink->error);
+    } while (r == BLOCKING_FAILED && blocking_conflict(w->sink->error));
+    if (r != BLOCKING_OK)
+        return sink_result(r);
+    w->missing = w->differing = w->needs_log_file = false;
+    w->role[0] = '\0';
+    w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
+    w->behind = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
+    for (const struct schema_part *part = schema_parts; part->sql; part++) {
+        enum schema_need need = schema_survey_need(&w->survey, part);
+
+        if (need == SCHEMA_MISSING && part->kind == SCHEMA_PART_GRANT && !strstr(part->name, " ON "))
+            snprintf(w->role, sizeof w->role, "%.*s", (int)strcspn(part->name, " "), part->name);
+        if (part->file == SCHEMA_FILE_LOG) {
+            w->needs_log_file |= need != SCHEMA_PRESENT && !w->skip_schema;
+        } else {
+            w->missing |= need == SCHEMA_MISSING;
+            w->differing |= need == SCHEMA_DIFFERS;
+        }
+    }
+    return 0;
+}
+
+static void report_change(const struct schema_work *w, const char *what, const char *name)
+{
+    char line[2 * SCHEMA_NAME_SIZE];
+
+    if (!w->plan->on_change || w->version != SCHEMA_VERSION)
+        return;
+    snprintf(line, sizeof line, "%s%s", what, name);
+    line[strcspn(line, "\n")] = '\0';
+    utf8_sanitise(line); /* it may name a user's table */
+    w->plan->on_change(w->plan->context, line);
+}
+
+static void report_once(struct schema_work *w, const char *what, const char *name)
+{
+    if (!w->skip_reported)
+        report_change(w, what, name);
+    w->skip_reported = true;
+}
+
+int schema_work_check_privileges(struct schema_work *w)
+{
+    _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
+    struct blocking_error error;
+
+    if (!w->survey.known && w->skip_schema)
+        report_once(w, "not checked: this account may not read ", "the database mysql");
+    if (w->role[0] && !w->skip_schema && schema_accounts_check_role(w->sink, w->role) != 0)
+        return SCHEMA_ROLES;
+    if (w->skip_schema || (!w->missing && !w->differing && !w->behind) ||
+        blocking_query(w->sink->db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK ||
+        blocking_query(w->sink->db, false, SERVER_FACTS, &facts, &error) != BLOCKING_OK)
+        return 0;
+    list_missing_privileges(grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
+    if (!w->sink->step[0])
+        return 0;
+    if (w->missing)
+        return SCHEMA_PRIVILEGES;
+    w->skip_schema = true; /* the schema works without the update */
+    report_once(w, "left as it is: this account lacks ", w->sink->step);
+    return 0;
+}
+
+/* Adds only the missing columns; rows are kept. */
+static int add_columns(struct schema_work *w, const struct schema_part *table)
+{
+    char name[SCHEMA_NAME_SIZE];
+
+    for (const char *const *column = table->columns; *column; column++) {
+        if (schema_survey_has_column(&w->survey, table, *column, name))
+            continue;
+        int r = sink_format(w->sink, table->step, "ALTER TABLE galera_lease.%s ADD COLUMN IF NOT EXISTS %s",
+                            table->name + strlen("TABLE "), *column);
+
+        if (r != 0)
+            return r;
+        report_change(w, "added COLUMN ", name);
+    }
+    return 0;
+}
+
+static int run_part(struct schema_work *w, const struct schema_part *part)
+{
+    bool exists = schema_survey_has(&w->survey, part->name);
+    /* The other rows are written by apply.c. */
+    bool sets_version = w->version != SCHEMA_VERSION && strcmp(part->name, "ROWS schema_version") == 0;
+
+    if (part->kind == SCHEMA_PART_SESSION || sets_version)
+        return sink_statement(w->sink, part->step, part->sql);
+    if (schema_survey_need(&w->survey, part) == SCHEMA_PRESENT)
+        return 0;
+    if (part->kind == SCHEMA_PART_TABLE && exists)
+        return add_columns(w, part);
+    int r = sink_statement(w->sink, part->step, part->sql);
+
+    if (r != 0)
+        return r;
+    if (part->kind == SCHEMA_PART_CODE)
+        schema_set_add(&w->replaced, part);
+    report_change(w,
+                  part->kind == SCHEMA_PART_GRANT ? "granted "
+                  : exists                        ? "replaced "
+                                                  : "added ",
+                  part->name);
+    return 0;
+}
+
+/*
+ * Records the new revision, without a digest, before code is replaced. This matters if init is interrupted.
+ * An older init would otherwise treat the new code as edited and restore its own. An init of this revision
+ * sees the missing digest and replaces the code again.
+ */
+static int claim(struct schema_work *w, enum schema_file file)
+{
+    struct schema_set code = schema_survey_pending_code(&w->survey, file, file);
+    char sql[WORKER_SQL_MAX];
+    int r = schema_survey_claim_sql(sql, sizeof sql, &code);
+
+    return r > 0 ? sink_statement(w->sink, "the revision of what is replaced next", sql) : r;
+}
+
+int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_file to)
+{
+    int r = 0;
+
+    for (enum schema_file file = from; r == 0 && file <= to; file++) {
+        r = claim(w, file);
+        for (const struct schema_part *part = schema_parts; r == 0 && part->sql; part++)
+            if (part->file == file)
+                r = run_part(w, part);
+    }
+    return r;
+}
+
+static void add_name(struct strbuf *s, const char *name)
+{
+    strbuf_add(s, "`");
+    for (; *name; name++)
+        strbuf_add(s, *name == '`' ? "%c`" : "%c", *name);
+    strbuf_add(s, "`");
+}
+
+int schema_work_grant_triggers(struct schema_work *w)
+{
+    const struct table *t = w->survey.unguarded;
+    char sql[1024];
+    struct strbuf s;
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
+        strbuf_init(&s, sql, sizeof sql);
+        strbuf_add(&s, "GRANT TRIGGER ON ");
+        add_name(&s, table_text(t, i, 0));
+        strbuf_add(&s, ".");
+        add_name(&s, table_text(t, i, 1));
+        strbuf_add(&s, " TO galera_lease_owner@localhost");
+        r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(w->sink, sql, sql);
+        if (r == 0)
+            report_change(w, "granted ", sql + strlen("GRANT "));
+    }
+    return r;
+}
+
+static int record(struct schema_work *w, bool shown)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = schema_survey_record_sql(sql, sizeof sql, &w->replaced, shown);
+
+    return r < 0 ? r : sink_statement(w->sink, "the revision of the schema", sql);
+}
+
+int schema_work_record(struct schema_work *w)
+{
+    if (w->replaced.count == 0 && !w->behind)
+        return 0;
+    int r = record(w, true);
+
+    if (r == SCHEMA_FAILED && sink_denied(w->sink))
+        r = record(w, false);
+    w->replaced = (struct schema_set){0};
+    w->behind = false;
+    return r;
+}

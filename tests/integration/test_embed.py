@@ -1,0 +1,47 @@
+"""sql/embed.py: how the build splits, names and digests the statements of sql/."""
+import pathlib
+import runpy
+import types
+
+import pytest
+
+embed = types.SimpleNamespace(**runpy.run_path(str(pathlib.Path(__file__).parents[2] / "sql/embed.py")))
+
+REPLACE = "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost"
+
+
+@pytest.mark.parametrize("sql, name", [
+    (f"{REPLACE} SQL SECURITY DEFINER VIEW galera_lease.leader AS\nSELECT 1", "VIEW leader"),
+    (f"{REPLACE}\nPROCEDURE galera_lease.hold(IN a TEXT)\n", "PROCEDURE hold"),
+    (f"{REPLACE} TRIGGER galera_lease.moves AFTER UPDATE ON galera_lease.lease", "TRIGGER moves"),
+    ("GRANT UPDATE (a, b)\n    ON galera_lease.lease TO x", "UPDATE ON galera_lease.lease TO x"),
+    ("CREATE USER IF NOT EXISTS galera_lease_owner@localhost\n    IDENTIFIED",
+     "USER galera_lease_owner@localhost"),
+])
+def test_part_is_named_after_its_object(sql, name):
+    assert embed.classify(sql).name == name
+
+
+def test_unknown_or_unfinished_statement_fails():
+    with pytest.raises(ValueError, match="does not know"):
+        embed.classify("DROP TABLE galera_lease.lease")
+    with pytest.raises(ValueError, match="ends inside"):
+        list(embed.split("DO 1;\nDO 2\n"))
+
+
+def test_columns_do_not_depend_on_the_layout():
+    sql = """CREATE TABLE IF NOT EXISTS galera_lease.x (a INT NOT NULL
+            COMMENT 'one,  two''s )',
+        -- it's a comment, too
+        b  DECIMAL(6,1), PRIMARY KEY (a),
+        CONSTRAINT c FOREIGN KEY (a)
+        references y
+    ) ENGINE = InnoDB"""
+    assert embed.columns(sql) == ["a INT NOT NULL COMMENT 'one,  two''s )'", "b DECIMAL(6,1)"]
+
+
+def test_digest_covers_the_text_that_released_versions_send():
+    text = f"DELIMITER $$\n-- outside\n{REPLACE} VIEW galera_lease.v AS\n\n-- inside\nSELECT 1;\n2$$\n"
+    (sql,) = embed.split(text)
+    assert sql == f"{REPLACE} VIEW galera_lease.v AS\n-- inside\nSELECT 1;\n2"
+    assert embed.Part("CODE", "", "abc").digest == "ba7816bf8f01cfea414140de5dae2223"  # of SHA-256
