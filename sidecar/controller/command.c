@@ -14,36 +14,28 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 
-static const char *variable(const char *name)
-{
-    const char *value = getenv(name);
-
-    return value ? value : "";
-}
-
 struct command command_from_environment(void)
 {
     return (struct command){
-        .run_dir = variable("GALERA_LEASE_RUNDIR"),
-        .state_dir = variable("GALERA_LEASE_STATEDIR"),
-        .cgroup = variable("GALERA_LEASE_CGROUP"),
-        .lease = variable("GALERA_LEASE_NAME"),
-        .member = variable("GALERA_LEASE_MEMBER"),
+        .run_dir = getenv_or_empty("GALERA_LEASE_RUNDIR"),
+        .state_dir = getenv_or_empty("GALERA_LEASE_STATEDIR"),
+        .cgroup = getenv_or_empty("GALERA_LEASE_CGROUP"),
+        .lease = getenv_or_empty("GALERA_LEASE_NAME"),
+        .member = getenv_or_empty("GALERA_LEASE_MEMBER"),
         .scan_rogue = command_rogue_possible(getenv("GALERA_LEASE_ROLE"), getenv("GALERA_LEASE_REASON"))};
 }
 
 struct command_start command_read_start(const char *run_dir)
 {
-    char path[PATH_MAX], text[256], boot[CLOCKS_BOOT_ID_SIZE];
+    char text[256];
     struct command_start start = {.state = TREE_NONE};
     unsigned pid = 0, part = 0;
     uint64_t ticks = 0;
+    const char *rest;
 
-    snprintf(path, sizeof path, "%s/" COMMAND_STARTED, run_dir);
-    if (fsio_read(path, text, sizeof text, NULL) < 0 || clocks_boot_id(boot) < 0 || !starts_with(text, boot))
+    if (fsio_read(FSIO_PATH(run_dir, COMMAND_STARTED), text, sizeof text, NULL) < 0 ||
+        !(rest = clocks_skip_boot_id(text)))
         return start;
-    const char *rest = text + strlen(boot);
-
     if (strcmp(rest, " - - none\n") == 0)
         return (struct command_start){.supervised = true, .state = TREE_STOPPED};
     start.supervised = sscanf(rest, " %u %" SCNu64 " %u", &pid, &ticks, &part) == 3;
@@ -56,10 +48,8 @@ struct command_start command_read_start(const char *run_dir)
 /* Writes in place, which also works on a full file system. A reader that sees an empty file searches. */
 static int write_line(const char *run_dir, const char *name, const char *line)
 {
-    char path[PATH_MAX];
-
-    snprintf(path, sizeof path, "%s/%s", run_dir, name);
-    _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644);
+    _cleanup_(closep) int fd =
+        open(FSIO_PATH(run_dir, name), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644);
 
     return fd < 0 || dprintf(fd, "%s\n", line) < 0 ? -errno : 0;
 }
@@ -97,17 +87,15 @@ void command_record_stop(const char *run_dir)
 
 bool command_take_log(const char *run_dir, char ret_log[PATH_MAX])
 {
-    char path[PATH_MAX];
+    const char *path = FSIO_PATH(run_dir, COMMAND_OUTPUT);
 
-    snprintf(path, sizeof path, "%s/" COMMAND_OUTPUT, run_dir);
     if (fsio_read(path, ret_log, PATH_MAX, NULL) < 0 || unlink(path) < 0)
         return false;
     ret_log[strcspn(ret_log, "\n")] = '\0';
     return ret_log[0] != '\0';
 }
 
-/* The kernel does not reuse a pid that is still a session id. So another start time means an empty session.
- */
+/* The kernel does not reuse a pid that is a session's id. So another start time means an empty session. */
 pid_t command_session(const struct command_start *start)
 {
     uint64_t now = pidref_from_pid(pidref_pid(start->first));
@@ -144,11 +132,9 @@ bool command_known_running(const struct command *c)
 
 static bool exit_is_reported(const char *run_dir)
 {
-    char path[PATH_MAX];
     struct stat st;
 
-    snprintf(path, sizeof path, "%s/" COMMAND_OUTPUT, run_dir);
-    return stat(path, &st) < 0 ? errno == ENOENT : st.st_size == 0;
+    return stat(FSIO_PATH(run_dir, COMMAND_OUTPUT), &st) < 0 ? errno == ENOENT : st.st_size == 0;
 }
 
 bool command_known_stopped(const struct command *c)

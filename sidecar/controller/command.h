@@ -27,7 +27,7 @@ struct command {
 struct command command_from_environment(void);
 
 struct command_start {
-    uint64_t first;        /* pidref_from_pid() of the process that promote started; 0: none */
+    uint64_t first;        /* pidref of the process that promote started; 0: none */
     bool supervised;       /* also true after the stop */
     enum tree_state state; /* TREE_NONE, TREE_LOST: only a search can tell what is left */
     struct tree tree;

@@ -4,7 +4,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "controller/process.h"
@@ -80,9 +79,6 @@ bool controller_confirm_stop(const struct controller_ref *ref)
 
 void controller_record_exit(const char *run_dir, uint64_t epoch, const char *text)
 {
-    char path[PATH_MAX], line[256];
-
-    snprintf(path, sizeof path, "%s/" CONTROLLER_EXIT_FILE, run_dir);
-    snprintf(line, sizeof line, "%" PRIu64 " %.200s\n", epoch, text);
-    fsio_replace(path, line, strlen(line), 0644, false); /* on failure a warning lacks this detail */
+    /* If this fails, a warning lacks this detail. */
+    fsio_printf(FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE), 0644, "%" PRIu64 " %.200s\n", epoch, text);
 }

@@ -10,6 +10,7 @@
 #include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/fsio.h"
 #include "util/parse.h"
 
 /* Identities and inodes mean nothing in another boot. */
@@ -129,10 +130,8 @@ void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *esca
 void escaped_clear(const char *run_dir)
 {
     char path[PATH_MAX];
-    _cleanup_(closedirp) DIR *links = opendir(links_path(run_dir, path));
 
-    for (const struct dirent *e; links && (e = readdir(links));)
-        unlinkat(dirfd(links), e->d_name, 0);
+    fsio_empty_dir(links_path(run_dir, path));
 }
 
 bool escaped_alive(const char *run_dir)

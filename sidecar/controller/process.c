@@ -38,8 +38,8 @@ void process_set_main(const char *run_dir, uint64_t main_process)
 {
     struct record_entry recorded = read_record(run_dir);
 
-    process_record(run_dir, recorded.cgroup,
-                   main_process); /* if this fails, a routine check sees the death */
+    /* If this fails, a routine check sees the death. */
+    process_record(run_dir, recorded.cgroup, main_process);
 }
 
 bool process_main_died(const char *run_dir)

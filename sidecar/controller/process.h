@@ -18,7 +18,7 @@ int process_record(const char *run_dir, const char *cgroup, uint64_t main_proces
  *
  * The supervisor updates the records before it reaps the main process.
  */
-uint64_t process_main(const char *run_dir); /* pidref_from_pid(); 0: none */
+uint64_t process_main(const char *run_dir); /* pidref; 0: none */
 void process_set_main(const char *run_dir, uint64_t main_process);
 
 /* Has the main process died, while other processes of its tree still run? */

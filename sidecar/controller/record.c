@@ -9,6 +9,7 @@
 #include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/fsio.h"
 #include "util/macro.h"
 
 static const char *const kind_names[] = {
@@ -16,24 +17,16 @@ static const char *const kind_names[] = {
 
 int record_open(const char *run_dir, const char *file, FILE **ret)
 {
-    char path[PATH_MAX], boot[CLOCKS_BOOT_ID_SIZE], line[CLOCKS_BOOT_ID_SIZE + 1];
-
-    snprintf(path, sizeof path, "%s/%s", run_dir, file);
-    FILE *f = fopen(path, "re");
-
-    if (!f)
-        return -errno;
-    int r = clocks_boot_id(boot);
+    char boot[CLOCKS_BOOT_ID_SIZE], line[CLOCKS_BOOT_ID_SIZE + 1];
+    _cleanup_(fclosep) FILE *f = fopen(FSIO_PATH(run_dir, file), "re");
+    int r = f ? clocks_boot_id(boot) : -errno;
 
     /* A power cut can leave an empty file. */
     if (r == 0 && (!fgets(line, sizeof line, f) || !starts_with(line, boot)))
         r = ferror(f) ? -EIO : -ENOENT;
-    if (r < 0) {
-        fclose(f);
-        return r;
-    }
-    *ret = f;
-    return 0;
+    if (r == 0)
+        *ret = steal_ptr(f);
+    return r;
 }
 
 int record_next(FILE *record, struct record_entry *ret)
@@ -76,13 +69,12 @@ static int write_entries(const char *path, const struct record_entry *entries, s
 
 int record_write(const char *run_dir, const char *file, const struct record_entry *entries, size_t count)
 {
-    char path[PATH_MAX], temporary[PATH_MAX];
+    char temporary[PATH_MAX];
 
-    snprintf(path, sizeof path, "%s/%s", run_dir, file);
     snprintf(temporary, sizeof temporary, "%s/.%s.%d", run_dir, file, (int)gettid());
     int r = write_entries(temporary, entries, count);
 
-    if (r == 0 && rename(temporary, path) < 0)
+    if (r == 0 && rename(temporary, FSIO_PATH(run_dir, file)) < 0)
         r = -errno;
     if (r < 0)
         unlink(temporary);

@@ -28,7 +28,7 @@ enum record_kind {
 struct record_entry {
     enum record_kind kind;
     char name[RECORD_NAME_SIZE];  /* one word */
-    uint64_t main;                /* pidref_from_pid(); 0: none */
+    uint64_t main;                /* pidref; 0: none */
     char cgroup[CGROUP_PATH_MAX]; /* the directory; empty: none */
 };
 

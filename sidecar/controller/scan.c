@@ -14,6 +14,7 @@
 
 #include "proc/pidref.h"
 #include "util/cleanup.h"
+#include "util/strbuf.h"
 
 #define READ_SIZE    16384 /* enough for nearly every environment, and far longer than a mark */
 #define KILL_PASSES  3     /* a process may fork during a pass */
@@ -27,7 +28,7 @@ struct pass {
     bool saw_exec; /* a process had no environment, as during an exec */
 };
 
-/* Clears the entry's bit in @missing. False: this process has another home. */
+/* Clears the entry's bit in @missing. False: the optional mark has another value. */
 static bool match_entry(const struct scan *s, const char *entry, unsigned *missing)
 {
     for (unsigned i = 0; s->marks[i]; i++)
@@ -97,11 +98,14 @@ static int keep_resource_error(int r)
     return r >= 0 || r == -EMFILE || r == -ENFILE || r == -ENOMEM ? r : 0;
 }
 
-static int match_all(struct pass *p, DIR *proc)
+static int run_pass(struct pass *p)
 {
+    _cleanup_(closedirp) DIR *proc = opendir("/proc");
     pid_t self = getpid();
     int count = 0, error = 0;
 
+    if (!proc)
+        return -errno;
     errno = 0;
     for (struct dirent *e; (e = readdir(proc)); errno = 0) {
         pid_t pid = isdigit((unsigned char)e->d_name[0]) ? (pid_t)atoi(e->d_name) : self;
@@ -120,45 +124,26 @@ static int match_all(struct pass *p, DIR *proc)
     return errno != 0 ? -errno : error < 0 ? error : count;
 }
 
-static int run_pass(struct pass *p)
-{
-    DIR *proc = opendir("/proc");
-
-    if (!proc)
-        return -errno;
-    int r = match_all(p, proc);
-
-    closedir(proc);
-    return r;
-}
-
 int scan_each(const struct scan *scan, scan_fn found, void *userdata)
 {
     return run_pass(&(struct pass){.scan = scan, .found = found, .userdata = userdata});
 }
 
-struct list {
-    char *text;
-    size_t size, used;
-};
-
 static void append_pid(pid_t pid, void *userdata)
 {
-    struct list *l = userdata;
+    struct strbuf *list = userdata;
 
-    if (l->used < l->size)
-        l->used +=
-            (size_t)snprintf(l->text + l->used, l->size - l->used, "%s%d", l->used ? " " : "", (int)pid);
+    strbuf_add(list, "%s%d", list->length > 0 ? " " : "", (int)pid);
 }
 
 int scan_list(const struct scan *scan, char *ret, size_t size)
 {
-    struct list list = {.text = ret, .size = size};
+    struct strbuf list;
 
-    ret[0] = '\0';
+    strbuf_init(&list, ret, size);
     int r = scan_each(scan, append_pid, &list);
 
-    return r < 0 ? r : list.used >= size ? -E2BIG : 0;
+    return r < 0 ? r : list.overflow ? -E2BIG : 0;
 }
 
 static void kill_match(pid_t pid, void *userdata)

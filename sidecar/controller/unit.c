@@ -1,10 +1,8 @@
 #include "controller/unit.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,12 +21,6 @@
 #define DETACHED       "unit.detached"
 #define FOLLOW_NS      UINT64_C(100000000) /* the search for escaped processes delays a kill by this at most */
 
-static const char *path_of(const char *run_dir, const char *name, char ret[PATH_MAX])
-{
-    snprintf(ret, PATH_MAX, "%s/%s", run_dir, name);
-    return ret;
-}
-
 /* The entries of the record, and then the cgroup of the old record if it is another one. */
 struct cursor {
     FILE *record;
@@ -45,14 +37,13 @@ static bool is_missing(int r)
 static struct cursor cursor_open(const char *run_dir)
 {
     struct cursor c = {0};
-    char path[PATH_MAX];
 
     /* access() needs no free descriptor to tell that the controller is not a unit. */
-    path_of(run_dir, UNIT_RECORD, path);
-    int r = access(path, F_OK) < 0 ? -errno : record_open(run_dir, UNIT_RECORD, &c.record);
+    int r =
+        fsio_exists(FSIO_PATH(run_dir, UNIT_RECORD)) ? record_open(run_dir, UNIT_RECORD, &c.record) : -errno;
 
     c.incomplete = r < 0 && !is_missing(r);
-    r = fsio_read(path_of(run_dir, UNIT_OLD_RECORD, path), c.old_cgroup, sizeof c.old_cgroup, NULL);
+    r = fsio_read(FSIO_PATH(run_dir, UNIT_OLD_RECORD), c.old_cgroup, sizeof c.old_cgroup, NULL);
     c.old_cgroup[r < 0 ? 0 : strcspn(c.old_cgroup, "\n")] = '\0';
     return c;
 }
@@ -117,11 +108,16 @@ bool unit_known_running(const char *run_dir)
     return c.record && !c.incomplete && unit_probe(run_dir) == CONTROLLER_RUNNING;
 }
 
-bool unit_known_stopped(const char *run_dir)
+bool unit_has_record(const char *run_dir)
 {
     _cleanup_(fclosep) FILE *record = NULL;
 
-    return record_open(run_dir, UNIT_RECORD, &record) == 0 && unit_probe(run_dir) == CONTROLLER_STOPPED;
+    return record_open(run_dir, UNIT_RECORD, &record) == 0;
+}
+
+bool unit_known_stopped(const char *run_dir)
+{
+    return unit_has_record(run_dir) && unit_probe(run_dir) == CONTROLLER_STOPPED;
 }
 
 static void signal_cgroup(const char *cgroup, int signal)
@@ -173,88 +169,67 @@ void unit_follow(const char *run_dir)
 
 void unit_remove_records(const char *run_dir)
 {
-    char path[PATH_MAX];
-
     unit_gate_close(run_dir);
     if (unit_probe(run_dir) != CONTROLLER_STOPPED)
         return;
-    unlink(path_of(run_dir, UNIT_OLD_RECORD, path));
-    unlink(path_of(run_dir, UNIT_RECORD, path));
+    unlink(FSIO_PATH(run_dir, UNIT_OLD_RECORD));
+    unlink(FSIO_PATH(run_dir, UNIT_RECORD));
     escaped_clear(run_dir);
     unit_attach(run_dir);
 }
 
 int unit_detach(const char *run_dir)
 {
-    char path[PATH_MAX];
     int r = fsio_mkdir_p(run_dir, 0755);
 
-    return r < 0 ? r : fsio_replace(path_of(run_dir, DETACHED, path), "", 0, 0644, false);
+    return r < 0 ? r : fsio_replace(FSIO_PATH(run_dir, DETACHED), "", 0, 0644, false);
 }
 
 bool unit_is_detached(const char *run_dir)
 {
-    char path[PATH_MAX];
-
-    return access(path_of(run_dir, DETACHED, path), F_OK) == 0;
+    return fsio_exists(FSIO_PATH(run_dir, DETACHED));
 }
 
 void unit_attach(const char *run_dir)
 {
-    char path[PATH_MAX];
-
-    unlink(path_of(run_dir, DETACHED, path));
+    unlink(FSIO_PATH(run_dir, DETACHED));
 }
 
 int unit_gate_open(const char *run_dir, uint64_t epoch)
 {
-    char path[PATH_MAX], text[32];
-    _cleanup_(closedirp) DIR *started = opendir(path_of(run_dir, UNIT_STARTED, path));
-    int length = snprintf(text, sizeof text, "epoch %" PRIu64 "\n", epoch);
-
-    for (const struct dirent *e; started && (e = readdir(started));)
-        unlinkat(dirfd(started), e->d_name, 0);
-    return fsio_replace(path_of(run_dir, UNIT_GATE, path), text, (size_t)length, 0600, false);
+    fsio_empty_dir(FSIO_PATH(run_dir, UNIT_STARTED));
+    return fsio_printf(FSIO_PATH(run_dir, UNIT_GATE), 0600, "epoch %" PRIu64 "\n", epoch);
 }
 
 bool unit_gate_is_open(const char *run_dir)
 {
-    char path[PATH_MAX];
-
-    return access(path_of(run_dir, UNIT_GATE, path), F_OK) == 0;
+    return fsio_exists(FSIO_PATH(run_dir, UNIT_GATE));
 }
 
 /* In this order, unit_gate_resume() cannot undo it. */
 void unit_gate_close(const char *run_dir)
 {
-    char path[PATH_MAX];
-
-    unlink(path_of(run_dir, SUSPENDED_GATE, path));
-    unlink(path_of(run_dir, UNIT_GATE, path));
+    unlink(FSIO_PATH(run_dir, SUSPENDED_GATE));
+    unlink(FSIO_PATH(run_dir, UNIT_GATE));
 }
 
 int unit_gate_mark_started(const char *run_dir, const char *unit)
 {
-    char path[PATH_MAX];
+    const char *started = FSIO_PATH(run_dir, UNIT_STARTED);
 
-    mkdir(path_of(run_dir, UNIT_STARTED, path), 0755);
-    snprintf(path, sizeof path, "%s/" UNIT_STARTED "/%s", run_dir, unit);
-    _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    mkdir(started, 0755);
+    _cleanup_(closep) int fd = open(FSIO_PATH(started, unit), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 
     return fd < 0 ? -errno : 0;
 }
 
 void unit_gate_suspend(const char *run_dir)
 {
-    char gate[PATH_MAX], suspended[PATH_MAX];
-
-    if (rename(path_of(run_dir, UNIT_GATE, gate), path_of(run_dir, SUSPENDED_GATE, suspended)) < 0)
-        unlink(gate);
+    if (rename(FSIO_PATH(run_dir, UNIT_GATE), FSIO_PATH(run_dir, SUSPENDED_GATE)) < 0)
+        unlink(FSIO_PATH(run_dir, UNIT_GATE));
 }
 
 void unit_gate_resume(const char *run_dir)
 {
-    char gate[PATH_MAX], suspended[PATH_MAX];
-
-    rename(path_of(run_dir, SUSPENDED_GATE, suspended), path_of(run_dir, UNIT_GATE, gate));
+    rename(FSIO_PATH(run_dir, SUSPENDED_GATE), FSIO_PATH(run_dir, UNIT_GATE));
 }

@@ -29,6 +29,9 @@ enum controller_state unit_probe(const char *run_dir);
 /* The same, whatever the state of the gate. */
 enum controller_state unit_probe_processes(const char *run_dir);
 
+/* Is there a record of this boot? */
+bool unit_has_record(const char *run_dir);
+
 /* For routine checks. False: only the check hook can tell. */
 bool unit_known_running(const char *run_dir);
 bool unit_known_stopped(const char *run_dir);

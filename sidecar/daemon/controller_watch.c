@@ -1,6 +1,5 @@
 #include "daemon/controller_watch.h"
 
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -108,7 +107,7 @@ static void adopt(struct node *n, unsigned part)
 
     if (tree_probe(n->config->run_dir, part, &tree) != TREE_RUNNING)
         return;
-    t->child.pidfd = (int)syscall(SYS_pidfd_open, pidref_pid(tree.standby), 0);
+    t->child.pidfd = pidref_open_pid(pidref_pid(tree.standby));
     if (t->child.pidfd < 0)
         return;
     t->child.supervisor = tree.supervisor;

@@ -13,7 +13,7 @@ struct node;
 struct watched_tree {
     struct node *node;
     struct child child; /* the standby; pidfd -1: none; pid 0: a child of the previous sidecar */
-    uint64_t standby;   /* pidref_from_pid() */
+    uint64_t standby;   /* pidref */
     struct hook_output output;
 };
 

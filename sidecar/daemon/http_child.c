@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include "http/keypair.h"
 #include "http/server.h"
 #include "proc/confine.h"
+#include "proc/pidref.h"
 #include "proc/reap.h"
 #include "util/cleanup.h"
 #include "util/compat.h"
@@ -236,7 +236,7 @@ static int start(struct node *n)
     if (pid < 0)
         return pid;
     h->pid = pid;
-    h->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    h->pidfd = pidref_open_pid(pid);
     int r = h->pidfd < 0 ? -errno : loop_watch(n->loop, h->pidfd, on_end, n);
 
     return r < 0 ? r : loop_watch(n->loop, h->report_fd, on_reports, n);

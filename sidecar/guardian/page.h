@@ -77,7 +77,7 @@ struct page {
     _Atomic uint64_t epoch;      /* last armed or ordered; changed by the sidecar only */
     _Atomic uint64_t anchor_seq; /* anchors[anchor_seq % 2] is whole; 0: there is none yet */
     struct page_anchor anchors[2];
-    /* pidref_from_pid() of the supervisor above each part of the last promote, in their order; 0: none */
+    /* pidref of the supervisor above each part of the last promote, in their order; 0: none */
     _Atomic uint64_t promotes[PAGE_PROMOTES];
     /* Counts fence attempts, and so shows that a fencing guardian is alive. Only the guardian writes it. */
     _Atomic uint64_t attempts;

@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proc/pidref.h"
 #include "util/macro.h"
 
 int guardian_process_init(struct guardian_process *k, const char *path, int page_fd, int lock_fd)
@@ -19,7 +19,7 @@ int guardian_process_init(struct guardian_process *k, const char *path, int page
     *k = (struct guardian_process){.path = path, .page_fd = page_fd, .lock_fd = lock_fd, .pidfd = -1};
     k->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     k->notify_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    k->self_fd = (int)syscall(SYS_pidfd_open, getpid(), 0);
+    k->self_fd = pidref_open_pid(getpid());
     return k->wake_fd < 0 || k->notify_fd < 0 || k->self_fd < 0 ? -errno : 0;
 }
 
@@ -81,7 +81,7 @@ int guardian_process_start(struct guardian_process *k)
     if (r != 0)
         return -r;
     k->pid = pid;
-    k->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    k->pidfd = pidref_open_pid(pid);
     if (k->pidfd < 0) {
         r = errno;
         guardian_process_kill(k);

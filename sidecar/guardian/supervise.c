@@ -11,7 +11,6 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -268,7 +267,7 @@ static int become_supervisor(const char *record, int record_fd, int report_fd, p
                            .record_fd = record_fd,
                            .report_fd = report_fd,
                            .report.supervisor = pidref_from_pid(getpid()),
-                           .standby_fd = (int)syscall(SYS_pidfd_open, standby, 0),
+                           .standby_fd = pidref_open_pid(standby),
                            .signal_fd = open_signals()};
     const struct tree tree = {.supervisor = s.report.supervisor, .standby = pidref_from_pid(standby)};
 

@@ -191,7 +191,7 @@ static int start_step(struct hook_run *run)
                               .epoch = run->epoch};
 
     run->step = run->next++;
-    snprintf(record, sizeof record, "%s/" TREE_RECORD "%u", run->run_dir, run->step);
+    tree_record_path(run->run_dir, run->step, record);
     return child_start(&q, &run->child);
 }
 

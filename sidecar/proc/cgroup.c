@@ -22,18 +22,13 @@
 int cgroup_mount_point(char ret[CGROUP_PATH_MAX])
 {
     _cleanup_(fclosep) FILE *f = fopen("/proc/self/mountinfo", "re");
-    char line[4096], point[CGROUP_PATH_MAX];
+    char line[4096];
 
     if (!f)
         return -errno;
-    while (fgets(line, sizeof line, f)) {
-        if (!strstr(line, " - cgroup2 "))
-            continue;
-        if (sscanf(line, "%*s %*s %*s %*s %1023s", point) == 1) {
-            strcpy(ret, point);
+    while (fgets(line, sizeof line, f))
+        if (strstr(line, " - cgroup2 ") && sscanf(line, "%*s %*s %*s %*s %1023s", ret) == 1)
             return 0;
-        }
-    }
     return -ENOENT;
 }
 
@@ -60,13 +55,11 @@ int cgroup_of_pid(pid_t pid, char ret[CGROUP_PATH_MAX])
 
 static int make_writable_dir(const char *path)
 {
-    char procs[CGROUP_PATH_MAX + 16];
     int r = fsio_mkdir_p(path, 0755);
 
     if (r < 0)
         return r;
-    snprintf(procs, sizeof procs, "%s/cgroup.procs", path);
-    return access(procs, W_OK) < 0 ? -errno : 0;
+    return access(FSIO_PATH(path, "cgroup.procs"), W_OK) < 0 ? -errno : 0;
 }
 
 int cgroup_create_base(const char *name, char ret_path[CGROUP_PATH_MAX])
@@ -129,40 +122,26 @@ static void kill_listed(const char *path)
 
 void cgroup_kill(const char *path)
 {
-    char file[CGROUP_PATH_MAX + 16];
-
-    snprintf(file, sizeof file, "%s/cgroup.kill", path);
-    _cleanup_(closep) int fd = open(file, O_WRONLY | O_CLOEXEC);
-
-    if (fd < 0 || write(fd, "1", 1) != 1)
+    if (fsio_set(FSIO_PATH(path, "cgroup.kill"), "1") < 0)
         kill_listed(path);
 }
 
 bool cgroup_populated(const char *path)
 {
-    char file[CGROUP_PATH_MAX + 16], text[256];
-
-    snprintf(file, sizeof file, "%s/cgroup.events", path);
-    int r = fsio_read(file, text, sizeof text, NULL);
+    char text[256];
+    int r = fsio_read(FSIO_PATH(path, "cgroup.events"), text, sizeof text, NULL);
 
     if (r < 0)
-        return r != -ENOENT; /* what can't be read is not known to be empty */
+        return r != -ENOENT; /* what cannot be read is not known to be empty */
     return strstr(text, "populated 1") != NULL;
 }
 
 void cgroup_remove(const char *base)
 {
-    char path[CGROUP_PATH_MAX + NAME_MAX + 2];
-    DIR *d = opendir(base);
+    _cleanup_(closedirp) DIR *dir = opendir(base);
 
-    if (!d)
-        return;
-    for (struct dirent *e; (e = readdir(d));) {
-        if (e->d_type != DT_DIR || e->d_name[0] == '.')
-            continue;
-        snprintf(path, sizeof path, "%s/%s", base, e->d_name);
-        rmdir(path);
-    }
-    closedir(d);
+    for (const struct dirent *e; dir && (e = readdir(dir));)
+        if (e->d_type == DT_DIR && e->d_name[0] != '.')
+            rmdir(FSIO_PATH(base, e->d_name));
     rmdir(base);
 }

@@ -6,10 +6,10 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proc/pidref.h"
 #include "proc/priority.h"
 #include "util/cleanup.h"
 #include "util/compat.h"
@@ -45,16 +45,13 @@ static _Noreturn void exec_launcher(const struct child_request *q, const struct 
     open("/dev/null", O_RDONLY); /* the lowest number that is free */
     inherit_fd(ends->out, 1);
     inherit_fd(ends->out, 2);
-    if (q->record) {
-        /* Do not overwrite either descriptor before it is copied. */
-        int report = fcntl(ends->report, F_DUPFD_CLOEXEC, REPORT_FD + 1);
+    /* Do not overwrite either descriptor before it is copied. */
+    int report = q->record ? fcntl(ends->report, F_DUPFD_CLOEXEC, REPORT_FD + 1) : -1;
 
-        if (q->page_fd >= 0)
-            inherit_fd(q->page_fd, PAGE_FD);
-        inherit_fd(report, REPORT_FD);
-    } else if (q->page_fd >= 0) {
+    if (q->page_fd >= 0)
         inherit_fd(q->page_fd, PAGE_FD);
-    }
+    if (q->record)
+        inherit_fd(report, REPORT_FD);
     execve(q->launcher, argv, q->envp);
     if (write(2, message, sizeof message - 1) < 0)
         _exit(CHILD_EXIT_SETUP);
@@ -65,26 +62,24 @@ static _Noreturn void exec_launcher(const struct child_request *q, const struct 
  * posix_spawn() would wait for the child's exec. That blocks the loop if no CPU is free, or if the launcher's
  * file system is unreachable.
  */
-static int fork_launcher(const struct child_request *q, const struct pipes *ends, char *const argv[],
-                         pid_t *ret_pid)
+static pid_t fork_launcher(const struct child_request *q, const struct pipes *ends, char *const argv[])
 {
     sigset_t all, before;
 
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t pid = _Fork();
-    int r = pid < 0 ? -errno : 0;
+    pid_t r = pid < 0 ? -errno : pid;
 
     if (pid == 0)
         exec_launcher(q, ends, argv);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    *ret_pid = pid;
     return r;
 }
 
 static int pidfd_of(pid_t pid)
 {
-    int fd = (int)syscall(SYS_pidfd_open, pid, 0);
+    int fd = pidref_open_pid(pid);
     int r = -errno;
 
     if (fd >= 0)
@@ -100,7 +95,6 @@ static pid_t start_launcher(const struct child_request *q, const struct pipes *e
     char epoch[24], parent[24], page[4], report[4], nice_text[8];
     char *argv[22] = {(char *)"galera-lease-launch"};
     unsigned n = 1;
-    pid_t pid = -1;
     int nice;
     bool raised = priority_raised(&nice);
 
@@ -126,9 +120,7 @@ static pid_t start_launcher(const struct child_request *q, const struct pipes *e
         }
     argv[n++] = (char *)"--";
     argv[n] = (char *)q->path;
-    int r = fork_launcher(q, ends, argv, &pid);
-
-    return r < 0 ? r : pid;
+    return fork_launcher(q, ends, argv);
 }
 
 /* Only our end of the pipe is non-blocking. The hook expects its end to block. */

@@ -23,7 +23,7 @@
 
 /* The supervisor writes this to its pipe: first its identity, later the executable's exit status. */
 struct child_report {
-    uint64_t supervisor; /* pidref_from_pid() */
+    uint64_t supervisor; /* pidref */
     int32_t status;      /* as of waitpid() */
     enum {
         CHILD_RUNNING,
@@ -49,7 +49,7 @@ struct child {
     int pidfd;
     int out_fd;           /* stdout and stderr, non-blocking */
     int report_fd;        /* if supervised: reports the executable's end; else -1 */
-    uint64_t supervisor;  /* pidref_from_pid(), after the first report */
+    uint64_t supervisor;  /* pidref, after the first report */
     bool has_descendants; /* the executable has ended, but processes that it started still run */
 };
 

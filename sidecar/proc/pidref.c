@@ -6,7 +6,6 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "util/cleanup.h"
@@ -42,26 +41,25 @@ uint64_t pidref_from_pid(pid_t pid)
     return pidref_read_stat(pid, &stat) == 0 ? pidref_make(pid, stat.start) : 0;
 }
 
-bool pidref_alive(uint64_t identity)
+bool pidref_alive(uint64_t pidref)
 {
     struct process_stat stat;
 
-    return pidref_read_stat(pidref_pid(identity), &stat) == 0 && stat.start == pidref_start_time(identity) &&
+    return pidref_read_stat(pidref_pid(pidref), &stat) == 0 && stat.start == pidref_start_time(pidref) &&
            !stat.dead;
 }
 
-int pidref_open(uint64_t identity)
+int pidref_open(uint64_t pidref)
 {
-    _cleanup_(closep) int fd =
-        pidref_pid(identity) > 1 ? (int)syscall(SYS_pidfd_open, pidref_pid(identity), 0) : -1;
+    _cleanup_(closep) int fd = pidref_pid(pidref) > 1 ? pidref_open_pid(pidref_pid(pidref)) : -1;
 
     /* Check the identity after opening the pidfd. That proves that the pidfd refers to this process. */
-    return fd >= 0 && pidref_from_pid(pidref_pid(identity)) == identity ? steal_fd(&fd) : -1;
+    return fd >= 0 && pidref_from_pid(pidref_pid(pidref)) == pidref ? steal_fd(&fd) : -1;
 }
 
-bool pidref_kill(uint64_t identity, int signal)
+bool pidref_kill(uint64_t pidref, int signal)
 {
-    _cleanup_(closep) int fd = pidref_open(identity);
+    _cleanup_(closep) int fd = pidref_open(pidref);
 
     return fd >= 0 && syscall(SYS_pidfd_send_signal, fd, signal, NULL, 0) == 0;
 }

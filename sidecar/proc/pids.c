@@ -2,10 +2,10 @@
 
 #include <dirent.h>
 #include <fts.h>
-#include <limits.h>
 #include <signal.h>
 
 #include "util/cleanup.h"
+#include "util/fsio.h"
 
 void pids_free(struct pids *pids)
 {
@@ -43,16 +43,13 @@ void pids_add_file(struct pids *pids, const char *path)
 
 void pids_add_cgroup(struct pids *pids, const char *cgroup)
 {
-    char path[PATH_MAX];
     FTS *tree = fts_open((char *[]){(char *)cgroup, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
 
     if (!tree)
         return;
     for (const FTSENT *e; (e = fts_read(tree));)
-        if (e->fts_info == FTS_D) {
-            snprintf(path, sizeof path, "%s/cgroup.procs", e->fts_path);
-            pids_add_file(pids, path);
-        }
+        if (e->fts_info == FTS_D)
+            pids_add_file(pids, FSIO_PATH(e->fts_path, "cgroup.procs"));
     fts_close(tree);
 }
 

@@ -1,15 +1,14 @@
 #include "proc/priority.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <linux/sched.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <unistd.h>
 
-#include "util/cleanup.h"
+#include "util/fsio.h"
+
+#define OOM_SCORE_FILE "/proc/self/oom_score_adj"
 
 static int nice_before;
 static bool raised;
@@ -21,11 +20,9 @@ static bool raised;
 static void raise_session(void)
 {
     char text[8];
-    int length = snprintf(text, sizeof text, "%d", PRIORITY_NICE);
-    _cleanup_(closep) int fd = open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC);
 
-    if (fd >= 0 && write(fd, text, (size_t)length) < 0)
-        errno = 0; /* only the process's nice value applies */
+    snprintf(text, sizeof text, "%d", PRIORITY_NICE);
+    fsio_set("/proc/self/autogroup", text); /* if this fails, only the process's nice value applies */
 }
 
 void priority_raise(void)
@@ -43,8 +40,8 @@ void priority_raise(void)
 void priority_raise_uninherited(void)
 {
     priority_raise();
-    if (raised && sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &(struct sched_param){0}) < 0)
-        errno = 0;
+    if (raised)
+        sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &(struct sched_param){0});
 }
 
 bool priority_raised(int *ret_nice)
@@ -56,12 +53,10 @@ bool priority_raised(int *ret_nice)
 /* Both scores end with a newline. */
 static void change_oom_score(const char *from, const char *to)
 {
-    char score[16] = "";
-    _cleanup_(closep) int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
+    char score[16];
 
-    if (fd >= 0 && read(fd, score, sizeof score - 1) > 0 && strcmp(score, from) == 0 &&
-        write(fd, to, strlen(to)) < 0)
-        errno = 0; /* no permission to lower it; raising it needs none */
+    if (fsio_read(OOM_SCORE_FILE, score, sizeof score, NULL) == 0 && strcmp(score, from) == 0)
+        fsio_set(OOM_SCORE_FILE, to); /* lowering it needs a permission, raising it does not */
 }
 
 void priority_oom_protect(void)

@@ -18,39 +18,38 @@
 #define RUNNING "running"
 #define STOPPED "stopped" /* same length as RUNNING: one write changes the record in place */
 
-#define PATH_SIZE 4096
 /* Retry delay for children that do not end: they hang in the kernel, or belong to another user. */
 #define RETRY_NS     1000000
 #define RETRY_MAX_NS 100000000
 
-static void path_of(const char *run_dir, unsigned part, char ret[PATH_SIZE])
+const char *tree_record_path(const char *run_dir, unsigned part, char ret[PATH_MAX])
 {
-    snprintf(ret, PATH_SIZE, "%s/" TREE_RECORD "%u", run_dir, part);
+    snprintf(ret, PATH_MAX, "%s/" TREE_RECORD "%u", run_dir, part);
+    return ret;
 }
 
 static enum tree_state read_record(const char *path, struct tree *ret)
 {
-    char text[TREE_RECORD_SIZE], boot[CLOCKS_BOOT_ID_SIZE];
+    char text[TREE_RECORD_SIZE];
     unsigned pids[2];
     uint64_t starts[2];
     int used = 0;
 
-    if (fsio_read(path, text, sizeof text, NULL) < 0 || clocks_boot_id(boot) < 0)
+    if (fsio_read(path, text, sizeof text, NULL) < 0)
         return TREE_NONE;
-    const char *at = strchr(text, ' ');
+    const char *blank = strchr(text, ' '), *at = blank ? clocks_skip_boot_id(blank + 1) : NULL;
 
-    if (!at || !starts_with(at + 1, boot) ||
-        sscanf(at + 1 + strlen(boot), " %u %" SCNu64 " %u %" SCNu64 "%n", &pids[0], &starts[0], &pids[1],
-               &starts[1], &used) != 4)
+    if (!at || sscanf(at, " %u %" SCNu64 " %u %" SCNu64 "%n", &pids[0], &starts[0], &pids[1], &starts[1],
+                      &used) != 4)
         return TREE_NONE;
     *ret = (struct tree){.supervisor = pidref_make((pid_t)pids[0], starts[0]),
                          .standby = pidref_make((pid_t)pids[1], starts[1])};
-    at += 1 + strlen(boot) + used;
+    at += used;
     if (sscanf(at, " main %d", &ret->status) == 1)
         ret->exit = TREE_EXIT_MAIN;
     else if (sscanf(at, " last %d", &ret->status) == 1)
         ret->exit = TREE_EXIT_LAST;
-    return strncmp(text, STOPPED " ", sizeof STOPPED) == 0 ? TREE_STOPPED : TREE_RUNNING;
+    return starts_with(text, STOPPED " ") ? TREE_STOPPED : TREE_RUNNING;
 }
 
 enum tree_state tree_probe_path(const char *path, struct tree *ret)
@@ -66,15 +65,9 @@ enum tree_state tree_probe_path(const char *path, struct tree *ret)
 
 enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret)
 {
-    char path[PATH_SIZE];
+    char path[PATH_MAX];
 
-    path_of(run_dir, part, path);
-    return tree_probe_path(path, ret);
-}
-
-static enum tree_state worse(enum tree_state a, enum tree_state b)
-{
-    return a > b ? a : b;
+    return tree_probe_path(tree_record_path(run_dir, part, path), ret);
 }
 
 enum tree_state tree_probe_all(const char *run_dir)
@@ -83,7 +76,7 @@ enum tree_state tree_probe_all(const char *run_dir)
     struct tree tree;
 
     for (unsigned i = 0; i < TREE_MAX; i++)
-        worst = worse(worst, tree_probe(run_dir, i, &tree));
+        worst = (enum tree_state)max_u64(worst, tree_probe(run_dir, i, &tree));
     return worst;
 }
 
@@ -120,19 +113,17 @@ void tree_kill_all(const char *run_dir)
 
 void tree_remove_records(const char *run_dir)
 {
-    char path[PATH_SIZE];
+    char path[PATH_MAX];
     struct tree tree;
 
-    for (unsigned i = 0; i < TREE_MAX; i++) {
-        path_of(run_dir, i, path);
-        if (tree_probe_path(path, &tree) != TREE_RUNNING)
+    for (unsigned i = 0; i < TREE_MAX; i++)
+        if (tree_probe_path(tree_record_path(run_dir, i, path), &tree) != TREE_RUNNING)
             unlink(path);
-    }
 }
 
 int tree_record_open(const char *path)
 {
-    char temporary[PATH_SIZE];
+    char temporary[PATH_MAX];
 
     snprintf(temporary, sizeof temporary, "%s.tmp", path);
     int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
@@ -142,7 +133,7 @@ int tree_record_open(const char *path)
 
 int tree_record_running(int fd, const char *path, const struct tree *tree)
 {
-    char temporary[PATH_SIZE], text[TREE_RECORD_SIZE], boot[CLOCKS_BOOT_ID_SIZE];
+    char temporary[PATH_MAX], text[TREE_RECORD_SIZE], boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
 
     if (fd < 0 || r < 0)

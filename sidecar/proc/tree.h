@@ -16,6 +16,7 @@
  *
  * Any process, any thread. Only tree_kill_descendants() blocks.
  */
+#include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -41,10 +42,13 @@ enum tree_exit {
 };
 
 struct tree {
-    uint64_t supervisor, standby; /* pidref_from_pid() */
+    uint64_t supervisor, standby; /* pidref */
     enum tree_exit exit;
     int status; /* of that exit, as from waitpid() */
 };
+
+/* Returns @ret. */
+const char *tree_record_path(const char *run_dir, unsigned part, char ret[PATH_MAX]);
 
 /* Fills @ret_tree if there is a record. @path is the tree's record. */
 enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret_tree);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
@@ -53,7 +54,7 @@ static bool add_cards(const char *sys, uint64_t *h)
 
     if (snprintf(path, sizeof path, "%s/class/net", sys) >= (int)sizeof path)
         return false;
-    DIR *dir = opendir(path);
+    _cleanup_(closedirp) DIR *dir = opendir(path);
 
     for (struct dirent *e; dir && (e = readdir(dir));) {
         char name[sizeof e->d_name + 4];
@@ -64,8 +65,7 @@ static bool add_cards(const char *sys, uint64_t *h)
             continue;
         *(strcmp(type, PERMANENT) == 0 ? &permanent : &generated) += hash_bytes(HASH_INIT, address, length);
     }
-    if (dir)
-        closedir(dir);
+
     uint64_t cards = permanent != 0 ? permanent : generated;
 
     *h = hash_bytes(*h, &cards, sizeof cards);

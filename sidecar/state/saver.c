@@ -6,11 +6,12 @@
 #include <unistd.h>
 
 #include "state/state.h"
+#include "util/cleanup.h"
 #include "util/thread.h"
 
 #define QUEUE 8
-#define SYNC_EVERY                                                                                           \
-    30 /* saves, about once a minute. Otherwise only an awaited save would detect a full disk */
+/* In saves, about once a minute. Otherwise only an awaited save would detect a full disk. */
+#define SYNC_EVERY 30
 
 struct job {
     uint32_t id;
@@ -33,13 +34,10 @@ struct saver {
 
 static void queue_result(struct saver *s, const struct job *job)
 {
-    uint64_t one = 1;
-
     if (!job->awaited && job->error == 0)
         return;
     s->done[s->done_count++] = *job;
-    if (write(s->fd, &one, sizeof one) < 0)
-        errno = 0; /* already readable */
+    eventfd_write(s->fd, 1);
 }
 
 /* In the thread. */
@@ -90,8 +88,7 @@ int saver_new(const char *dir, struct saver **ret)
     int r = s->fd < 0 || !s->dir ? -ENOMEM : thread_start(&s->thread, work, s, THREAD_DEFAULT_STACK);
 
     if (r < 0) {
-        if (s->fd >= 0)
-            close(s->fd);
+        closep(&s->fd);
         free(s->dir);
         free(s);
         return r;
@@ -136,12 +133,11 @@ int saver_submit(struct saver *s, uint32_t id, const struct state_record *record
 
 int saver_take(struct saver *s, uint32_t *ret_id, int *ret_error)
 {
-    uint64_t count;
+    eventfd_t count;
     int found = 0;
 
     thread_lock(&s->thread);
-    if (read(s->fd, &count, sizeof count) < 0)
-        errno = 0;
+    eventfd_read(s->fd, &count);
     if (s->done_count > 0) {
         *ret_id = s->done[0].id;
         *ret_error = s->done[0].error;

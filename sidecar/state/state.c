@@ -31,6 +31,14 @@ static int path_in(const char *dir, const char *name, char ret_path[PATH_MAX])
     return snprintf(ret_path, PATH_MAX, "%s/%s", dir, name) < PATH_MAX ? 0 : -ENAMETOOLONG;
 }
 
+/* What each access to the state file needs. */
+static int locate(const char *dir, char ret_path[PATH_MAX], char ret_boot[CLOCKS_BOOT_ID_SIZE])
+{
+    int r = path_in(dir, "state", ret_path);
+
+    return r < 0 ? r : clocks_boot_id(ret_boot);
+}
+
 int state_lock(const char *dir, int *ret_fd)
 {
     char path[PATH_MAX];
@@ -55,14 +63,14 @@ size_t state_encode(const struct state_record *r, const char boot[CLOCKS_BOOT_ID
 {
     static const struct lease_nonce zero_nonce;
     char nonce[2 * LEASE_NONCE_SIZE + 1], next[2 * LEASE_NONCE_SIZE + 1];
-    bool more = memcmp(&r->next, &zero_nonce, sizeof zero_nonce) != 0;
+    bool has_next = memcmp(&r->next, &zero_nonce, sizeof zero_nonce) != 0;
 
     format_hex(r->nonce.bytes, sizeof r->nonce.bytes, nonce);
     format_hex(r->next.bytes, sizeof r->next.bytes, next);
-    int n = snprintf(ret_text, STATE_TEXT_MAX, STATE_FORMAT, more ? '2' : '1', boot, r->epoch_seen, nonce,
+    int n = snprintf(ret_text, STATE_TEXT_MAX, STATE_FORMAT, has_next ? '2' : '1', boot, r->epoch_seen, nonce,
                      r->epoch, r->remaining_ns, r->at.boot_ns, r->at.raw_ns, r->at.mono_ns);
 
-    if (more)
+    if (has_next)
         n += snprintf(ret_text + n, STATE_TEXT_MAX - (size_t)n, "next %s\n", next);
     n += snprintf(ret_text + n, STATE_TEXT_MAX - (size_t)n, "sum %016" PRIx64 "\n",
                   hash_bytes(HASH_INIT, ret_text, (size_t)n));
@@ -119,10 +127,8 @@ int state_load(const char *dir, struct lease_saved_state *ret)
     size_t length = 0;
 
     memset(ret, 0, sizeof *ret);
-    int r = path_in(dir, "state", path);
+    int r = locate(dir, path, current_boot);
 
-    if (r == 0)
-        r = clocks_boot_id(current_boot);
     if (r == 0)
         r = fsio_read(path, text, sizeof text, &length);
     if (r == -ENOENT)
@@ -169,10 +175,8 @@ const char *state_result_text(int result)
 int state_save(const char *dir, const struct state_record *record)
 {
     char path[PATH_MAX], text[STATE_TEXT_MAX] = "", boot[CLOCKS_BOOT_ID_SIZE];
-    int r = path_in(dir, "state", path);
+    int r = locate(dir, path, boot);
 
-    if (r == 0)
-        r = clocks_boot_id(boot);
     if (r < 0)
         return r;
     return fsio_replace(path, text, state_encode(record, boot, text), 0600, true);
@@ -181,12 +185,10 @@ int state_save(const char *dir, const struct state_record *record)
 int state_save_deadline(const char *dir, const struct state_record *saved, const struct state_record *r)
 {
     char path[PATH_MAX], text[STATE_TEXT_MAX] = "", boot[CLOCKS_BOOT_ID_SIZE];
-    bool more = r->epoch_seen != saved->epoch_seen || r->epoch != saved->epoch ||
-                memcmp(&r->nonce, &saved->nonce, sizeof r->nonce) != 0 ||
-                memcmp(&r->next, &saved->next, sizeof r->next) != 0;
-    int error = more ? -EINVAL : path_in(dir, "state", path);
+    bool changed = r->epoch_seen != saved->epoch_seen || r->epoch != saved->epoch ||
+                   memcmp(&r->nonce, &saved->nonce, sizeof r->nonce) != 0 ||
+                   memcmp(&r->next, &saved->next, sizeof r->next) != 0;
+    int error = changed ? -EINVAL : locate(dir, path, boot);
 
-    if (error == 0)
-        error = clocks_boot_id(boot);
     return error < 0 ? error : fsio_overwrite(path, text, state_encode(r, boot, text));
 }

@@ -8,7 +8,7 @@
 
 /*
  * The oldest process that a pid file in /run names. Else the only process without a parent in @cgroup, once
- * it is too old to be the daemon's launcher. Returns its pidref_from_pid(), or 0.
+ * it is too old to be the daemon's launcher. Returns its pidref, or 0.
  */
 uint64_t main_process_guess(const char *cgroup);
 

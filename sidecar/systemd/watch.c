@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/inotify.h>
-#include <sys/syscall.h>
 
 #include "controller/unit.h"
 #include "proc/pidref.h"
@@ -114,9 +113,8 @@ static void await_event(const struct watch *w)
 
     for (size_t i = 0; i < w->health->count; i++)
         if (pidref_alive(w->health->entries[i].main))
-            fds[count++] =
-                (struct pollfd){.fd = (int)syscall(SYS_pidfd_open, pidref_pid(w->health->entries[i].main), 0),
-                                .events = POLLIN};
+            fds[count++] = (struct pollfd){.fd = pidref_open_pid(pidref_pid(w->health->entries[i].main)),
+                                           .events = POLLIN};
     poll(fds, count, TICK_MS);
     while (count > 2)
         closep(&fds[--count].fd);
@@ -145,16 +143,9 @@ static enum watch_result watch_old_record(const char *run_dir, int cancel_fd)
     return WATCH_CANCELLED;
 }
 
-static bool has_record(const char *run_dir)
-{
-    _cleanup_(fclosep) FILE *record = NULL;
-
-    return record_open(run_dir, UNIT_RECORD, &record) == 0;
-}
-
 enum watch_result watch_units(const char *names, const char *run_dir, int cancel_fd, struct health *ret)
 {
-    if (!has_record(run_dir))
+    if (!unit_has_record(run_dir))
         return watch_old_record(run_dir, cancel_fd);
     _cleanup_(watch_free) struct watch w = {.names = names,
                                             .run_dir = run_dir,

@@ -10,7 +10,7 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-#define START_NS      UINT64_C(1000000000)
+#define START_NS      NS_PER_S
 #define BRACKET_NS    UINT64_C(100000)
 #define BRACKET_TRIES 3
 
@@ -20,7 +20,7 @@ static uint64_t read_clock(clockid_t id)
 
     if (clock_gettime(id, &t) < 0)
         abort(); /* the lease is not safe without these clocks */
-    return (uint64_t)t.tv_sec * UINT64_C(1000000000) + (uint64_t)t.tv_nsec;
+    return (uint64_t)t.tv_sec * NS_PER_S + (uint64_t)t.tv_nsec;
 }
 
 uint64_t clocks_boot_ns(void)
@@ -100,14 +100,12 @@ uint64_t clocks_elapsed_fast_ns(const struct clocks_instant *from, const struct 
     uint64_t mono = sub_u64(to->mono_ns, from->mono_ns);
     uint64_t asleep = sub_u64(boot, mono);
 
-    return (raw > mono ? raw : mono) + asleep;
+    return max_u64(raw, mono) + asleep;
 }
 
 uint64_t clocks_left_ns(uint64_t left_ns, const struct clocks_instant *from, const struct clocks_instant *to)
 {
-    uint64_t elapsed = clocks_elapsed_fast_ns(from, to);
-
-    return sub_u64(left_ns, elapsed);
+    return sub_u64(left_ns, clocks_elapsed_fast_ns(from, to));
 }
 
 int clocks_boot_id(char ret_id[CLOCKS_BOOT_ID_SIZE])
@@ -121,4 +119,11 @@ int clocks_boot_id(char ret_id[CLOCKS_BOOT_ID_SIZE])
         return -EIO;
     memcpy(ret_id, id, sizeof id);
     return 0;
+}
+
+const char *clocks_skip_boot_id(const char *text)
+{
+    char id[CLOCKS_BOOT_ID_SIZE];
+
+    return clocks_boot_id(id) == 0 && starts_with(text, id) ? text + strlen(id) : NULL;
 }

@@ -69,3 +69,6 @@ uint64_t clocks_left_ns(uint64_t left_ns, const struct clocks_instant *from, con
 
 /* The kernel's id of this boot; 0 or negative errno. */
 int clocks_boot_id(char ret_id[CLOCKS_BOOT_ID_SIZE]);
+
+/* If @text begins with that id, returns what follows it. Else NULL. */
+const char *clocks_skip_boot_id(const char *text);

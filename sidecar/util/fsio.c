@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,10 +30,8 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
     if (fd < 0)
         return -errno;
     for (;;) {
-        ssize_t n = read(fd, buf + length, size - length);
+        ssize_t n = TEMP_FAILURE_RETRY(read(fd, buf + length, size - length));
 
-        if (n < 0 && errno == EINTR)
-            continue;
         if (n < 0)
             return -errno;
         if (n == 0)
@@ -50,10 +49,8 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
 static int write_all(int fd, const char *text, size_t length)
 {
     while (length > 0) {
-        ssize_t n = write(fd, text, length);
+        ssize_t n = TEMP_FAILURE_RETRY(write(fd, text, length));
 
-        if (n < 0 && errno == EINTR)
-            continue;
         if (n < 0)
             return -errno;
         text += n;
@@ -62,23 +59,14 @@ static int write_all(int fd, const char *text, size_t length)
     return 0;
 }
 
-/* The folder that @path is in. */
 static int sync_parent(const char *path)
 {
-    char dir[PATH_MAX];
+    char copy[PATH_MAX];
 
-    snprintf(dir, sizeof dir, "%s", path);
-    char *slash = strrchr(dir, '/');
+    snprintf(copy, sizeof copy, "%s", path);
+    _cleanup_(closep) int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    if (!slash)
-        strcpy(dir, ".");
-    else
-        slash[slash == dir] = '\0';
-    _cleanup_(closep) int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    if (fd < 0 || fsync(fd) < 0)
-        return -errno;
-    return 0;
+    return fd < 0 || fsync(fd) < 0 ? -errno : 0;
 }
 
 int fsio_replace(const char *path, const char *text, size_t length, unsigned mode, bool durable)
@@ -128,6 +116,21 @@ int fsio_overwrite(const char *path, const char *text, size_t length)
     ssize_t n = pwrite(fd, text, length, 0);
 
     return n < 0 ? -errno : (size_t)n == length ? 0 : -EIO;
+}
+
+int fsio_set(const char *path, const char *value)
+{
+    _cleanup_(closep) int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+    return fd < 0 ? -errno : write_all(fd, value, strlen(value));
+}
+
+void fsio_empty_dir(const char *path)
+{
+    _cleanup_(closedirp) DIR *dir = opendir(path);
+
+    for (const struct dirent *e; dir && (e = readdir(dir));)
+        unlinkat(dirfd(dir), e->d_name, 0);
 }
 
 int fsio_mkdir_p(const char *path, unsigned mode)

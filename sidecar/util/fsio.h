@@ -31,6 +31,12 @@ __attribute__((format(printf, 3, 4))) int fsio_printf(const char *path, unsigned
  */
 int fsio_overwrite(const char *path, const char *text, size_t length);
 
+/* Writes @value to a file of the kernel, in /proc or a cgroup. */
+int fsio_set(const char *path, const char *value);
+
+/* Removes the files in the directory @path, as far as possible. */
+void fsio_empty_dir(const char *path);
+
 /* Creates @path and its missing parents, and syncs each folder that got a new entry. */
 int fsio_mkdir_p(const char *path, unsigned mode);
 

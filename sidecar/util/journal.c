@@ -1,7 +1,5 @@
 #include "util/journal.h"
 
-#include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -14,34 +12,19 @@
 static char lease_name[64];
 static struct sockaddr_un journal = {.sun_family = AF_UNIX};
 static int journal_fd = -1;
-static atomic_uint lost;
 
 /* One field per line; log.c replaces newlines. Each send has the address: the journal may restart. */
-static bool send_entry(int priority, const char *event, const char *message)
+static bool to_journal(enum log_level level, const char *event, const char *message)
 {
+    static const int priorities[] = {3, 4, 6, 7};
     char entry[ENTRY_MAX];
     int n = snprintf(entry, sizeof entry,
                      "MESSAGE=%s %s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=galera-lease\nGALERA_LEASE_NAME=%s\n"
                      "GALERA_LEASE_EVENT=%s\n",
-                     event, message, priority, lease_name, event);
+                     event, message, priorities[level], lease_name, event);
 
-    if (n >= (int)sizeof entry)
-        return false;
-    return sendto(journal_fd, entry, (size_t)n, MSG_DONTWAIT | MSG_NOSIGNAL, (struct sockaddr *)&journal,
-                  sizeof journal) == n;
-}
-
-static void to_journal(enum log_level level, const char *event, const char *message)
-{
-    static const int priorities[] = {3, 4, 6, 7};
-    unsigned missing = atomic_exchange(&lost, 0);
-    char count[96];
-
-    snprintf(count, sizeof count, LOG_LOST_FORMAT, missing);
-    if (missing > 0 && !send_entry(priorities[LOG_LEVEL_WARNING], "log-lost", count))
-        atomic_fetch_add(&lost, missing + 1);
-    else if (!send_entry(priorities[level], event, message))
-        atomic_fetch_add(&lost, 1);
+    return n < (int)sizeof entry && sendto(journal_fd, entry, (size_t)n, MSG_DONTWAIT | MSG_NOSIGNAL,
+                                           (struct sockaddr *)&journal, sizeof journal) == n;
 }
 
 void journal_init(const char *lease, const char *socket_path)

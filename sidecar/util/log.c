@@ -75,35 +75,32 @@ static bool write_line(const char *line, size_t length)
     return n == (ssize_t)length;
 }
 
-static size_t format_line(char *line, size_t size, enum log_level level, const char *event,
-                          const char *message)
+static bool to_stderr(enum log_level level, const char *event, const char *message)
 {
+    char line[LINE_MAX_BYTES + 128];
     struct timespec now;
     struct tm tm;
 
     clock_gettime(CLOCK_REALTIME, &now);
     gmtime_r(&now.tv_sec, &tm);
-    int n = snprintf(line, size, "ts=%04d-%02d-%02dT%02d:%02d:%02d.%03ldZ level=%s event=%s %s\n",
-                     tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec,
-                     now.tv_nsec / 1000000, level_names[level], event, message);
-
-    return n < (int)size ? (size_t)n : size - 1;
+    snprintf(line, sizeof line, "ts=%04d-%02d-%02dT%02d:%02d:%02d.%03ldZ level=%s event=%s %s\n",
+             tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec,
+             now.tv_nsec / 1000000, level_names[level], event, message);
+    return write_line(line, strlen(line));
 }
 
-/* A log that can't be written must not stop the lease. */
-static void to_stderr(enum log_level level, const char *event, const char *message)
+/* A log that cannot be written must not stop the lease. So lost lines are only counted. */
+static void deliver(enum log_level level, const char *event, const char *message)
 {
-    char line[LINE_MAX_BYTES + 128] = "", count[96];
+    log_backend_fn write_entry = backend ? backend : to_stderr;
     unsigned missing = atomic_exchange(&lost, 0);
+    char notice[96];
 
-    if (missing > 0) {
-        snprintf(count, sizeof count, LOG_LOST_FORMAT, missing);
-        if (!write_line(line, format_line(line, sizeof line, LOG_LEVEL_WARNING, "log-lost", count))) {
-            atomic_fetch_add(&lost, missing + 1);
-            return;
-        }
-    }
-    if (!write_line(line, format_line(line, sizeof line, level, event, message)))
+    snprintf(notice, sizeof notice, "lines=%u msg=\"The log could not be written, and lines were lost\"",
+             missing);
+    if (missing > 0 && !write_entry(LOG_LEVEL_WARNING, "log-lost", notice))
+        atomic_fetch_add(&lost, missing + 1);
+    else if (!write_entry(level, event, message))
         atomic_fetch_add(&lost, 1);
 }
 
@@ -120,12 +117,12 @@ void log_emit(enum log_level level, const char *event, const char *msg, const ch
     else
         snprintf(texts, sizeof texts, " msg=\"%s\"", msg);
     va_start(args, format);
-    vsnprintf(message, sizeof message - strlen(texts), format,
-              args); /* long fields are cut, the texts are not */
+    /* Long fields are cut, the texts are not. */
+    vsnprintf(message, sizeof message - strlen(texts), format, args);
     va_end(args);
     strcat(message, texts);
     utf8_sanitise(message);
-    (backend ? backend : to_stderr)(level, event, message);
+    deliver(level, event, message);
 }
 
 const char *log_quote(const char *text, char *buf, size_t size)

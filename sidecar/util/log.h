@@ -13,12 +13,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define LOG_LOST_FORMAT "lines=%u msg=\"The log could not be written, and lines were lost\""
-
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
-/* Gets the finished message, without time and level. */
-typedef void (*log_backend_fn)(enum log_level level, const char *event, const char *message);
+/* Gets the finished message, without time and level. False: it was dropped. */
+typedef bool (*log_backend_fn)(enum log_level level, const char *event, const char *message);
 
 void log_set_level(enum log_level level);     /* any time, any thread */
 bool log_set_level_by_name(const char *name); /* "error", "warning", "info" or "debug"; false: none of them */

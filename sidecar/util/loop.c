@@ -56,15 +56,10 @@ static void record_stall(struct loop *loop, uint64_t start, uint64_t starved)
 {
     uint64_t took = clocks_boot_ns() - start;
 
-    if (took > loop->stall_ns)
-        loop->stall_ns = took;
+    loop->stall_ns = max_u64(loop->stall_ns, took);
     if (took <= loop->stall_own_ns)
         return; /* no new maximum is possible: save the cost of reading schedstat */
-    uint64_t starved_for = starved_ns(loop) - starved;
-    uint64_t own = sub_u64(took, starved_for);
-
-    if (own > loop->stall_own_ns)
-        loop->stall_own_ns = own;
+    loop->stall_own_ns = max_u64(loop->stall_own_ns, sub_u64(took, starved_ns(loop) - starved));
 }
 
 static void call_after(struct loop *loop)
@@ -166,8 +161,7 @@ struct loop *loop_free(struct loop *loop)
     for (unsigned i = 0; i < LOOP_TIMERS; i++)
         sd_event_source_unref(loop->timers[i].source);
     sd_event_unref(loop->event);
-    if (loop->schedstat_fd >= 0)
-        close(loop->schedstat_fd);
+    closep(&loop->schedstat_fd);
     free(loop);
     return NULL;
 }
@@ -260,8 +254,7 @@ int loop_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn,
 
 int loop_timer_inexact(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata)
 {
-    uint64_t now = clocks_boot_ns(), part = delay_ns / SLACK_DIVISOR;
-    uint64_t slack = part < SLACK_MAX_NS ? part : SLACK_MAX_NS;
+    uint64_t now = clocks_boot_ns(), slack = min_u64(delay_ns / SLACK_DIVISOR, SLACK_MAX_NS);
 
     return set_timer(loop, index, now + delay_ns + slack, now + delay_ns - slack, fn, userdata);
 }

@@ -2,6 +2,7 @@
 /* What C lacks. The core has its own, because it uses nothing of util. */
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))
@@ -25,4 +26,11 @@ static inline uint64_t sub_u64(uint64_t a, uint64_t b)
 static inline bool starts_with(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static inline const char *getenv_or_empty(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value ? value : "";
 }

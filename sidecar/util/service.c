@@ -9,6 +9,7 @@
 
 #include "util/cleanup.h"
 #include "util/macro.h"
+#include "util/strbuf.h"
 
 /* Not sent yet. A newer status replaces an older one. */
 static char unsent[256], unsent_status[512];
@@ -40,11 +41,9 @@ void service_retry(void)
 
 void service_notify(const char *variables)
 {
-    size_t used = strlen(unsent);
-
     if (starts_with(variables, "STATUS="))
         snprintf(unsent_status, sizeof unsent_status, "%s", variables);
     else
-        snprintf(unsent + used, sizeof unsent - used, "%s%s", used > 0 ? "\n" : "", variables);
+        strbuf_append(unsent, sizeof unsent, "%s%s", unsent[0] ? "\n" : "", variables);
     service_retry();
 }

@@ -96,10 +96,11 @@ static void test_mkdir_p_creates_parents(void **state)
 static char logged[4096];
 static unsigned emitted;
 
-static void catch_line(enum log_level level, const char *event, const char *message)
+static bool catch_line(enum log_level level, const char *event, const char *message)
 {
     snprintf(logged, sizeof logged, "%d %s %s", (int)level, event, message);
     emitted++;
+    return true;
 }
 
 static void test_log_line_is_sanitised_and_filtered(void **state)
