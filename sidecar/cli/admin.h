@@ -4,10 +4,10 @@
 
 /*
  * Logs in with --user and --password-file, or as root by unix_socket authentication, through --socket or the
- * first endpoint of @config. Where the server wants a password and a person sits at the terminal, asks for
+ * first endpoint of @config. If the server wants a password and stdin is a terminal, prompts for
  * it, once for the whole program. CLI_OK, or an exit code after a line on stderr.
  */
 int admin_open(const struct cli_options *options, const struct config *config, struct blocking **ret);
 
-/* Says that the leases belong to the cluster @accepted, and what to do. Returns CLI_FAILED. */
+/* Reports that the leases belong to the cluster @accepted, and what to do. Returns CLI_FAILED. */
 int admin_refuse_cluster(const struct blocking *db, const char *accepted);

@@ -115,15 +115,13 @@ static const struct flag {
     {FLAG_NO_WAIT, "no-wait", NULL, STORE_FALSE, FIELD(wait), "do not wait for the outcome"},
 };
 
-#define FLAG_COUNT (ARRAY_SIZE(flags))
-
 void arguments_print_help(const struct cli_verb *v)
 {
     char left[64];
 
     printf("usage: galera-lease %s OPTION...%s%s\n\n%s\n\n", v->name, v->argument ? " " : "",
            v->argument ? v->argument : "", v->help);
-    for (const struct flag *f = flags; f < flags + FLAG_COUNT; f++) {
+    for (const struct flag *f = flags; f < flags + ARRAY_SIZE(flags); f++) {
         if (!(v->flags & f->id))
             continue;
         snprintf(left, sizeof left, "--%s %s", f->name, f->argument ? f->argument : "");
@@ -209,11 +207,11 @@ static int store(const struct cli_verb *v, const struct flag *f, const char *tex
 static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct cli_options *o)
 {
     enum { FIRST_FLAG = 256 }; /* above the characters that getopt returns */
-    struct option known[FLAG_COUNT + 2] = {{"help", no_argument, NULL, 'h'}}, *next = known + 1;
+    struct option known[ARRAY_SIZE(flags) + 2] = {{"help", no_argument, NULL, 'h'}}, *next = known + 1;
     char name[64], *verb = argv[0];
     int r = CLI_OK;
 
-    for (size_t i = 0; i < FLAG_COUNT; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(flags); i++)
         if (v->flags & flags[i].id)
             *next++ = (struct option){flags[i].name, flags[i].argument ? required_argument : no_argument,
                                       NULL, FIRST_FLAG + (int)i};
@@ -235,7 +233,7 @@ int arguments_parse(const struct cli_verb *v, int argc, char *argv[], struct cli
     int r = parse_flags(v, argc, argv, o);
 
     /* A member's name needs no --member before it. */
-    for (const struct flag *f = flags; r == CLI_OK && f < flags + FLAG_COUNT; f++)
+    for (const struct flag *f = flags; r == CLI_OK && f < flags + ARRAY_SIZE(flags); f++)
         if ((v->flags & f->id) == FLAG_MEMBER && !o->member && optind < argc)
             r = store(v, f, argv[optind++], o);
     if (r != CLI_OK)

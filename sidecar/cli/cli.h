@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The command line: what the verbs share. Verbs translate between people and the other layers and decide
+ * The command line: what the verbs share. Verbs translate between the user and the other layers, and decide
  * nothing. Each ends within --timeout (but `run`) with one of the codes of exit_codes.h; results go to
  * stdout, everything else to stderr.
  */
@@ -51,7 +51,7 @@ void session_find_config(struct cli_options *options);
 
 /*
  * Loads the configuration and prints every error on stderr. Returns CLI_OK or CLI_USAGE. session_load() also
- * returns @errors, which tells what is still usable.
+ * returns @errors, which shows what is still usable.
  */
 int session_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
 int session_load(const struct cli_options *options, bool verify_hooks, struct config *ret,

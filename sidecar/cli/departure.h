@@ -17,7 +17,7 @@ struct departure_facts {
 };
 
 enum departure {
-    DEPARTURE_WATCH, /* undecided: watch the successors, and ask again */
+    DEPARTURE_WATCH, /* undecided: watch the successors, and decide again */
     DEPARTURE_NONE,  /* the lease does not control the units: leave them as they are */
     DEPARTURE_LAST,  /* retire the lease, and keep the units running */
     /* The others stop and block the units. */

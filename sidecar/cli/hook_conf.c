@@ -77,7 +77,7 @@ static void run_hook(struct hook_check *a, const char *path)
         add_problem(a->errors, a->last);
 }
 
-/* A hook, or a folder of them. */
+/* A hook, or a directory of them. */
 static void check_path(struct hook_check *a, const char *path)
 {
     char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The members of a lease as people and programs see them: pure rendering of rows that were read. The rows'
+ * The members of a lease as a table or as JSON: pure rendering of rows that were read. The rows'
  * texts were checked and sanitised when they were decoded. Borrows everything; keeps nothing.
  */
 #include <stdbool.h>
@@ -54,7 +54,7 @@ uint64_t listing_epoch(const struct listing *listing, const struct rows_member *
 /* "0.4s", "12m", "5h", "3d" */
 void listing_format_age(uint64_t ms, char *buf, size_t size);
 
-/* What the table does not say: a stall, a crash loop, a hold, and alarms that nobody has acknowledged. */
+/* What the table does not show: a stall, a crash loop, a hold, and unacknowledged alarms. */
 void listing_print_notices(const struct listing *listing, FILE *file);
 
 /* An empty table for @file, with correct column widths for UTF-8. NULL: no memory. */

@@ -63,8 +63,7 @@ static bool reconnect(const struct outcome_wait *w, const char *used)
 
     if (now >= w->until_ns)
         return false;
-    if (w->until_ns - now < rest.timeout_ns)
-        rest.timeout_ns = w->until_ns - now;
+    rest.timeout_ns = min_u64(rest.timeout_ns, w->until_ns - now);
     *w->db = blocking_close(*w->db);
     move_endpoint_last(w->config, used);
     if (session_open(&rest, w->config, false, w->db) != CLI_OK)
@@ -73,13 +72,12 @@ static bool reconnect(const struct outcome_wait *w, const char *used)
     return true;
 }
 
-/* A silent node must leave time to ask another. */
+/* A silent node must leave time to query another. */
 static uint64_t query_limit_ns(const struct outcome_wait *w)
 {
-    uint64_t now = clocks_boot_ns(), share = now < w->until_ns ? (w->until_ns - now) / QUERY_SHARE : 0;
+    uint64_t share_ns = sub_u64(w->until_ns, clocks_boot_ns()) / QUERY_SHARE;
 
-    share = share < QUERY_MAX_NS ? share : QUERY_MAX_NS;
-    return share > QUERY_MIN_NS ? share : QUERY_MIN_NS;
+    return max_u64(QUERY_MIN_NS, min_u64(share_ns, QUERY_MAX_NS));
 }
 
 /* A progress line on a terminal, because a stop may take a minute. */

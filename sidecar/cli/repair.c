@@ -64,5 +64,5 @@ int repair_read_lease(struct blocking *db, bool causal, const char *lease, struc
         return read_malformed(db, lease, ret);
     if (r != BLOCKING_OK)
         return session_failed("cannot read the lease", r, &error);
-    return found ? CLI_OK : session_lease(db, false, lease, ret); /* it says what to do */
+    return found ? CLI_OK : session_lease(db, false, lease, ret); /* for its message */
 }

@@ -1,11 +1,10 @@
 #pragma once
-/* Lets `release` read a lease row that a manual UPDATE has spoiled. The procedure release_stopped repairs it.
- */
+/* Lets `release` read a lease row that a manual UPDATE has damaged. release_stopped() repairs it. */
 #include "db/blocking.h"
 
 /*
  * Like session_lease(). A malformed row is returned as held, with its epoch and counter. Its holder is the
- * member that says it leads, if there is one. @ret_malformed may be NULL.
+ * member whose row shows that it leads, if there is one. @ret_malformed may be NULL.
  */
 int repair_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret,
                       bool *ret_malformed);

@@ -14,7 +14,7 @@
  * - ProtectProc and ProtectControlGroups: a fence must find and kill the processes of other units.
  * - ProtectKernelTunables: it mounts a new /proc, which in a container shows the boot id of the host.
  * - PrivateDevices, DevicePolicy and ProtectClock: each closes the watchdog device.
- * - PrivateTmp and ProtectHome: database sockets, folders and traces may be there.
+ * - PrivateTmp and ProtectHome: database sockets, directories and traces may be there.
  */
 static const char settings[] =
     "# Written by galera-lease enable: the sandbox of the sidecar. Run enable again after you add a hook.\n"

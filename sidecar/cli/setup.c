@@ -150,12 +150,12 @@ static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const
     if (r != CLI_OK)
         return r;
     for (size_t i = 0; i < s->endpoint_count; i++)
-        if (strncmp(s->endpoints[i], "unix:", 5) == 0 || is_usable_node(&config, s->endpoints[i], cluster))
+        if (starts_with(s->endpoints[i], "unix:") || is_usable_node(&config, s->endpoints[i], cluster))
             memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
     s->endpoint_count = count;
     if (count == 0)
         return output_fail(CLI_UNREACHABLE, "no node of the cluster is left");
-    if (count == 1 && strncmp(s->endpoints[0], "unix:", 5) == 0 && !o->tls_ca)
+    if (count == 1 && starts_with(s->endpoints[0], "unix:") && !o->tls_ca)
         s->tls_ca = NULL;
     return CLI_OK;
 }
@@ -245,8 +245,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                         .unit = o->units[0] ? units->names : NULL,
                         .excluded = o->excluded,
                         .accept_risk = o->accept_risk,
-                        .command = o->command,
-                        .ttl_s = 20};
+                        .command = o->command};
     int r = setup_probe(o, s, &f->db, ca, sizeof ca);
 
     if (r != CLI_OK)

@@ -63,7 +63,7 @@ struct setup_logins {
 
 struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file);
 
-/* Says how to copy the configuration of the first host. Returns CLI_FAILED. */
+/* Prints how to copy the configuration of the first host. Returns CLI_FAILED. */
 int setup_refuse_second_host(struct blocking *db);
 
 /* @address as the host in a command line, or "HOST" if it is no plain name or address. Returns @ret. */

@@ -15,7 +15,8 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-#define TTL_MIN_S 4 /* s: what was measured on tuned clusters */
+#define TTL_MIN_S     4 /* measured on tuned clusters */
+#define TTL_DEFAULT_S 20
 
 bool setup_trusts_socket(const char *path)
 {
@@ -69,7 +70,7 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
 
     snprintf(sql, sizeof sql, "SELECT Host FROM mysql.global_priv WHERE User = '%s'", user);
     if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
-        return found; /* init says what is wrong */
+        return found; /* init reports the error */
     found.all = t->rows;
     if (password_file[0] && access_password_read(password_file, password) != ACCESS_OK)
         return found;
@@ -224,10 +225,7 @@ static int find_ttl(struct blocking *db, struct setup *s)
                        options + strlen(options), TABLE_CELL_MAX);
 
     s->ttl_s = doctor_stall_ns(options, &stall_ns) ? doctor_ttl_needed_s(&defaults, stall_ns) : 0;
-    if (s->ttl_s == 0)
-        s->ttl_s = 20;
-    if (s->ttl_s < TTL_MIN_S)
-        s->ttl_s = TTL_MIN_S;
+    s->ttl_s = s->ttl_s == 0 ? TTL_DEFAULT_S : max_u64(s->ttl_s, TTL_MIN_S);
     return r;
 }
 

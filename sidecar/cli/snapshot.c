@@ -8,13 +8,6 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 
-static uint64_t time_left_ns(uint64_t end_ns)
-{
-    uint64_t now_ns = clocks_boot_ns();
-
-    return sub_u64(end_ns, now_ns);
-}
-
 /* The members come last: if a stall ends in between, they are newer than the freshness says, not older. */
 static int read_members(const struct config *c, struct snapshot *s, struct blocking_error *ret_error)
 {
@@ -22,7 +15,7 @@ static int read_members(const struct config *c, struct snapshot *s, struct block
     return blocking_members(s->db, false, c->name, &s->members, &s->count, ret_error);
 }
 
-/* Replaces @best if that endpoint can tell who leads. */
+/* Replaces @best if that endpoint shows who leads. */
 static void try_endpoint(const struct cli_options *o, const struct config *c, size_t index,
                          struct snapshot *best)
 {
@@ -61,11 +54,11 @@ int snapshot_read(const struct cli_options *o, const struct config *c, struct sn
     if (r != BLOCKING_OK)
         return session_failed("cannot read the members", r, &error);
 
-    share.timeout_ns = time_left_ns(end_ns) / 2 / c->endpoint_count;
+    share.timeout_ns = sub_u64(end_ns, clocks_boot_ns()) / 2 / c->endpoint_count;
     for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&s->freshness); i++)
         if (strcmp(c->endpoints[i], blocking_endpoint(s->db)) != 0)
             try_endpoint(&share, c, i, s);
-    blocking_set_timeout(s->db, time_left_ns(end_ns));
+    blocking_set_timeout(s->db, sub_u64(end_ns, clocks_boot_ns()));
     if (freshness_leader_unknown(&s->freshness) && leads_here(c, &s->row))
         s->freshness.evidence = EVIDENCE_LOCAL;
     return CLI_OK;

@@ -8,6 +8,7 @@
 #include "cli/listing.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 #define TENTH_MS     100
 #define POLL_MS      50
@@ -91,7 +92,7 @@ void successor_check(struct blocking *db, const struct config *c, const struct l
                      const struct cli_options *o)
 {
     uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_NS;
-    uint64_t until_ns = clocks_boot_ns() + (wait_ns < o->timeout_ns / 4 ? wait_ns : o->timeout_ns / 4);
+    uint64_t until_ns = clocks_boot_ns() + min_u64(wait_ns, o->timeout_ns / 4);
     struct listing listing = {.lease = c->name, .row = row, .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS};
 
     for (;; poll(NULL, 0, POLL_MS)) {

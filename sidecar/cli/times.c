@@ -17,19 +17,14 @@ static uint64_t deadline(const struct lease_timing *t)
     return lease_timing_valid_ns(t->ttl_ns);
 }
 
-static uint64_t before_deadline(const struct lease_timing *t, uint64_t lead_ns)
-{
-    return lead_ns < deadline(t) ? deadline(t) - lead_ns : 0;
-}
-
 static uint64_t fence_at(const struct lease_timing *t)
 {
-    return before_deadline(t, lease_timing_fence_lead_ns(t));
+    return sub_u64(deadline(t), lease_timing_fence_lead_ns(t));
 }
 
 static uint64_t demote_at(const struct lease_timing *t)
 {
-    return before_deadline(t, lease_timing_demote_lead_ns(t));
+    return sub_u64(deadline(t), lease_timing_demote_lead_ns(t));
 }
 
 static uint64_t watch(const struct lease_timing *t)

@@ -6,7 +6,6 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
-#include "db/statement.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/utf8.h"
@@ -27,43 +26,27 @@ static const struct {
                       {"REASON", "reason", SCOLS_FL_TRUNC},
                       {"WHO", "who", 0}};
 
-/* The time of the oldest event that can be shown; empty: all events fit. This limits the work of the view. */
-static int read_oldest(struct blocking *db, const char *lease, char *ret, size_t size)
-{
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
-    struct strbuf s;
-    char sql[256];
-
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s, "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d",
-               lease, SHOWN_MAX);
-    int r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, false, sql, &t, &error);
-
-    utf8_copy(ret, size, r == 0 ? table_text(t, 0, 0) : "");
-    return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
-}
-
 /* Reads one extra row, to learn whether older events exist. */
 static int read_history(struct blocking *db, const char *lease, uint64_t since_ns, struct table **ret)
 {
-    struct blocking_error error = {0};
-    struct strbuf s;
-    char sql[512], oldest[32];
-    int r = read_oldest(db, lease, oldest, sizeof oldest);
+    _cleanup_(table_freep) struct table *t = NULL;
+    char oldest[32], condition[64] = "";
+    /* The time of the oldest event that can be shown limits the work of the view. No row: all events fit. */
+    int r = session_query(
+        db, "cannot read the history", &t,
+        "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d", lease,
+        SHOWN_MAX);
 
     if (r != CLI_OK)
         return r;
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s,
-               "SELECT at, member, epoch, what, reason, who FROM (SELECT * FROM galera_lease.history "
-               "WHERE lease = '%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND",
-               lease, since_ns / LEASE_NS_PER_S);
-    if (oldest[0])
-        strbuf_add(&s, " AND at >= '%s'", oldest);
-    strbuf_add(&s, " ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number", SHOWN_MAX + 1);
-    r = statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, false, sql, ret, &error);
-    return r == 0 ? CLI_OK : session_failed("cannot read the history", r, &error);
+    if (utf8_copy(oldest, sizeof oldest, table_text(t, 0, 0)) > 0)
+        snprintf(condition, sizeof condition, " AND at >= '%s'", oldest);
+    return session_query(
+        db, "cannot read the history", ret,
+        "SELECT at, member, epoch, what, reason, who FROM (SELECT * FROM galera_lease.history "
+        "WHERE lease = '%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND%s "
+        "ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number",
+        lease, since_ns / LEASE_NS_PER_S, condition, SHOWN_MAX + 1);
 }
 
 /* Database text is untrusted: no control character may reach the terminal. */
@@ -101,7 +84,7 @@ static int print_table(const struct table *t)
 
 static int print_json(const struct table *t)
 {
-    json_auto_t *list = json_array();
+    json_t *list = json_array();
     char text[CELL_MAX];
 
     for (size_t i = first_shown(t); i < t->rows; i++) {
@@ -117,10 +100,7 @@ static int print_json(const struct table *t)
         }
         json_array_append_new(list, event);
     }
-    int r = list ? json_dumpf(list, stdout, JSON_INDENT(2)) : -1;
-
-    putchar('\n');
-    return r;
+    return output_json(stdout, list);
 }
 
 /* Prefers a node that has applied all earlier commits, but does not wait for the end of a stall. */
@@ -141,7 +121,7 @@ static int open_current(const struct cli_options *o, const struct config *c, str
         blocking_set_timeout(s->db, rest.timeout_ns);
         return CLI_OK;
     }
-    fprintf(stderr, "galera-lease: %s did not catch up in time\n", error.endpoint);
+    output_error("%s did not catch up in time", error.endpoint);
     snapshot_deinit(s);
     return snapshot_read(&rest, c, s);
 }
@@ -164,13 +144,11 @@ int verb_history(const struct cli_options *o)
         return CLI_FAILED;
     fflush(stdout);
     if (snapshot.freshness.stale_ms > 0)
-        fprintf(stderr, "galera-lease: %s. Newer events appear when writes arrive again\n",
-                freshness_describe(&snapshot.freshness, &snapshot.row, text, sizeof text));
+        output_error("%s. Newer events appear when writes arrive again",
+                     freshness_describe(&snapshot.freshness, &snapshot.row, text, sizeof text));
     if (first_shown(table) > 0)
-        fprintf(
-            stderr,
-            "galera-lease: these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
-            "galera-lease-sql(7)\n",
-            SHOWN_MAX);
+        output_error("these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
+                     "galera-lease-sql(7)",
+                     SHOWN_MAX);
     return CLI_OK;
 }

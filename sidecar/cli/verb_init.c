@@ -10,6 +10,7 @@
 #include "schema/schema.h"
 #include "db/version.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 
 /* Picks the narrowest account host. Sockets need only localhost. For TCP, only the user knows the hosts. */
 static void account_hosts(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
@@ -17,7 +18,7 @@ static void account_hosts(const struct cli_options *o, const struct config *c, s
     size_t sockets = 0;
 
     for (size_t i = 0; i < c->endpoint_count; i++)
-        sockets += strncmp(c->endpoints[i], "unix:", 5) == 0;
+        sockets += starts_with(c->endpoints[i], "unix:");
     plan->sidecar.host = o->account_host ? o->account_host : sockets == c->endpoint_count ? "localhost" : "%";
     if (sockets > 0 && strcmp(plan->sidecar.host, "%") != 0 && strcmp(plan->sidecar.host, "localhost") != 0) {
         plan->sidecar_local = plan->sidecar;
@@ -87,9 +88,8 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
                            "sidecar an account of its own (user in the configuration)",
                            step);
     case SCHEMA_LOGIN:
-        if (o->units[0] || o->command) { /* enable prints the advice */
+        if (o->units[0] || o->command) /* enable prints the advice */
             return output_fail(CLI_FAILED, "account %s has a password that differs from this host's", step);
-        }
         return output_fail(
             CLI_FAILED,
             "account %s already exists, and does not log in with %s. Changing that would lock out every "
@@ -118,8 +118,8 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
                                       "allowed. init takes printable ASCII only: nothing was changed");
     default: break;
     }
-    output_error("init stopped at %s: %s%s", step, r < 0 ? strerror(-r) : error->text,
-                 "; the completed steps stay, and init may be repeated");
+    output_error("init stopped at %s: %s; the completed steps stay, and init may be repeated", step,
+                 r < 0 ? strerror(-r) : error->text);
     if (r == SCHEMA_FAILED && error->error == ER_NOT_VALID_PASSWORD)
         fprintf(stderr, "      do: %s\n", advice_for(error->error));
     return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;

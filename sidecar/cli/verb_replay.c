@@ -80,8 +80,7 @@ static enum outcome outcome_of(enum replay_result result)
 /* A line with its newline; the last one may lack it. */
 static enum outcome replay_one_line(struct trace_reader *r, char *line, size_t length)
 {
-    r->line++;
-    if (length == 0 || line[length - 1] != '\n')
+    if (line[length - 1] != '\n')
         return report_damage(r, "the trace is cut off in this line");
     line[length - 1] = '\0';
     if (strlen(line) != length - 1)
@@ -109,13 +108,15 @@ static enum outcome read_file(struct trace_reader *r, FILE *f)
         }
         if (length == 0)
             break;
-        outcome = length == sizeof line && line[length - 1] != '\n'
-                      ? (r->line++, report_damage(r, "this line is too long for a trace"))
-                      : replay_one_line(r, line, length);
+        r->line++;
+        if (length == sizeof line && line[length - 1] != '\n')
+            return report_damage(r, "this line is too long for a trace");
+        outcome = replay_one_line(r, line, length);
     }
-    if (outcome == AS_RECORDED && ferror(f))
-        return r->line = 0, report_damage(r, strerror(errno));
-    return outcome;
+    if (outcome != AS_RECORDED || !ferror(f))
+        return outcome;
+    r->line = 0;
+    return report_damage(r, strerror(errno));
 }
 
 /* FILE.1 came before FILE. */
@@ -219,12 +220,11 @@ static json_t *edges(const struct replay *p)
 {
     json_t *list = json_array();
 
-    for (unsigned from = 0; from < LEASE_ROLES; from++)
-        for (unsigned to = 0; to < LEASE_ROLES; to++)
+    for (enum lease_role from = 0; from < LEASE_ROLES; from++)
+        for (enum lease_role to = 0; to < LEASE_ROLES; to++)
             if (p->edges[from][to] > 0)
-                json_array_append_new(list, json_pack("{s:s, s:s, s:I}", "from",
-                                                      lease_role_name((enum lease_role)from), "to",
-                                                      lease_role_name((enum lease_role)to), "count",
+                json_array_append_new(list, json_pack("{s:s, s:s, s:I}", "from", lease_role_name(from), "to",
+                                                      lease_role_name(to), "count",
                                                       (json_int_t)p->edges[from][to]));
     return list;
 }
@@ -233,10 +233,9 @@ static json_t *reasons(const struct replay *p)
 {
     json_t *counts = json_object();
 
-    for (unsigned i = 0; i < LEASE_REASONS; i++)
+    for (enum lease_reason i = 0; i < LEASE_REASONS; i++)
         if (p->reasons[i] > 0)
-            json_object_set_new(counts, lease_reason_name((enum lease_reason)i),
-                                json_integer((json_int_t)p->reasons[i]));
+            json_object_set_new(counts, lease_reason_name(i), json_integer((json_int_t)p->reasons[i]));
     return counts;
 }
 
@@ -274,21 +273,21 @@ static int print_scenario(struct trace_reader *r, const char *path)
 
 int verb_replay(const struct cli_options *o)
 {
-    static struct trace_reader trace_reader;
+    static struct trace_reader reader;
     int code = CLI_OK;
 
     if (o->json && o->scenario)
         return output_verb_fail(CLI_USAGE, "replay", "--scenario cannot be used with --json");
-    trace_reader.as_scenario = o->scenario;
-    replay_init(&trace_reader.replay);
-    enum outcome outcome = read_files(&trace_reader, o->file);
+    reader.as_scenario = o->scenario;
+    replay_init(&reader.replay);
+    enum outcome outcome = read_files(&reader, o->file);
 
     if (o->json)
-        print_json(&trace_reader, outcome);
+        print_json(&reader, outcome);
     else if (!o->scenario || outcome != AS_RECORDED)
-        print_outcome(&trace_reader, outcome, o->file);
+        print_outcome(&reader, outcome, o->file);
     if (o->scenario)
-        code = print_scenario(&trace_reader, o->file);
+        code = print_scenario(&reader, o->file);
     if (outcome != AS_RECORDED)
         return outcome == DIFFERS ? CLI_FAILED : CLI_USAGE;
     return code;

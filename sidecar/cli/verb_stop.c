@@ -10,9 +10,10 @@
 #include "db/statement.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 #define POLL_MS     100
-#define READ_MAX_NS (10 * LEASE_NS_PER_S) /* then another node is asked */
+#define READ_MAX_NS (10 * LEASE_NS_PER_S) /* then another node is tried */
 
 struct job {
     const char *verb;
@@ -74,11 +75,10 @@ static void read_state(struct job *job)
     struct snapshot *s = &job->seen;
     struct cli_options share = *job->options;
     struct blocking_error error = {0};
-    uint64_t now_ns = clocks_boot_ns();
-    uint64_t left_ns = job->until_ns > now_ns + LEASE_NS_PER_S ? job->until_ns - now_ns : LEASE_NS_PER_S;
+    uint64_t left_ns = max_u64(sub_u64(job->until_ns, clocks_boot_ns()), LEASE_NS_PER_S);
     bool found = false;
 
-    share.timeout_ns = left_ns < READ_MAX_NS ? left_ns : READ_MAX_NS;
+    share.timeout_ns = min_u64(left_ns, READ_MAX_NS);
     for (size_t i = 0; !s->db && i < job->config->endpoint_count; i++)
         session_open_endpoint(&share, job->config, (i + job->failures) % job->config->endpoint_count, &s->db);
     free(s->members);

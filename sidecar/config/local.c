@@ -6,7 +6,7 @@
 #include "config/reader.h"
 #include "util/address.h"
 
-/* Tests the folder of the socket, which exists even while the server is down. */
+/* Tests the directory of the socket, which exists even while the server is down. */
 static bool has_server(const char *socket)
 {
     char directory[sizeof((struct access_endpoint *)0)->socket];

@@ -120,10 +120,10 @@ const struct option_row option_rows[] = {
      "controller_port"},
     {"history_days", OPTION_COUNT, OPTION_RELOAD, FIELD(history_days), "90", 1, 36500,
      "the leader deletes history that is older than this"},
-    {"state_dir", OPTION_PATH, 0, FIELD(state_dir), NULL, 0, 0, "folder for state that survives restarts",
+    {"state_dir", OPTION_PATH, 0, FIELD(state_dir), NULL, 0, 0, "directory for state that survives restarts",
      "/var/lib/galera-lease/NAME"},
     {"run_dir", OPTION_PATH, 0, FIELD(run_dir), NULL, 0, 0,
-     "folder for the status that the command line reads", "/run/galera-lease/NAME"},
+     "directory for the status that the command line reads", "/run/galera-lease/NAME"},
     {"libexec_dir", OPTION_PATH, 0, FIELD(libexec_dir), "", 0, 0, "where the guardian is", "as installed"},
     {"watchdog", OPTION_TEXT, 0, FIELD(watchdog), "off", 0, 0,
      "the kernel's watchdog resets this host if its controller cannot be stopped in time: off, automatic "

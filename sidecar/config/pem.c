@@ -15,7 +15,7 @@
 #define BEGIN    "-----BEGIN "
 #define SCAN_MAX (4L << 20) /* bytes; a bundle of all public authorities has 0.2 MB */
 
-/* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL says what it is given */
+/* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL defines the signature */
 static int refuse_pass_phrase(char *buf, int size, int rwflag, void *userdata)
 {
     (void)buf, (void)size, (void)rwflag;

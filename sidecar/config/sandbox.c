@@ -31,7 +31,7 @@ const char *sandbox_custom_program(const struct config *c)
     return driver ? driver : c->precheck[0] ? "precheck" : c->notify[0] ? "notify" : NULL;
 }
 
-/* Follows symbolic links. A folder that does not exist yet is where its nearest parent is. */
+/* Follows symbolic links. A directory that does not exist yet is where its nearest parent is. */
 static bool is_in_system(const char *directory)
 {
     static const char *const tops[] = {"/usr", "/etc", "/boot", "/efi"};

@@ -3,7 +3,7 @@
  * Prepares the text of a configuration for libconfig. Expands includes, removes byte-order marks and
  * comments, and converts line ends. Remembers the source of each line.
  *
- * An @include is searched for next to the including file first, then in the working folder.
+ * An @include is searched for next to the including file first, then in the working directory.
  */
 #include <stddef.h>
 

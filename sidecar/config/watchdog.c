@@ -23,13 +23,9 @@ struct feed_lease config_watchdog_lease(const struct lease_timing *t)
 static bool times_needed(const struct config *c, uint32_t min_timeout_s, uint32_t expiries,
                          struct lease_timing *ret)
 {
-    uint64_t margin_ns = feed_margin_ns(min_timeout_s, expiries),
-             silent_ns = lease_timing_silent_ns(&c->timing);
+    uint64_t margin_ns = max_u64(feed_margin_ns(min_timeout_s, expiries), c->timing.margin_ns);
+    uint64_t silent_ns = min_u64(lease_timing_silent_ns(&c->timing), SILENT_NS);
 
-    if (margin_ns < c->timing.margin_ns)
-        margin_ns = c->timing.margin_ns;
-    if (silent_ns > SILENT_NS)
-        silent_ns = SILENT_NS;
     for (uint64_t s = (c->timing.ttl_ns + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S; s <= TTL_MAX_S; s++) {
         config_timing_with_ttl(c, s * LEASE_NS_PER_S, ret);
         ret->margin_ns = margin_ns;

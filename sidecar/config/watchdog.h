@@ -17,7 +17,6 @@ void config_watchdog_check(const struct config *config, struct config_errors *er
 /* The rest is pure. */
 struct feed_lease config_watchdog_lease(const struct lease_timing *timing);
 
-/* Empty, unless @state asks for other times or another driver. @min_timeout_s: the device's shortest
- * time-out. */
+/* Empty, unless @state calls for other times or another driver. @min_timeout_s is that of the device. */
 void config_watchdog_advice(const struct config *config, enum device_state state, enum device_driver driver,
                             uint32_t min_timeout_s, char *buf, size_t size);

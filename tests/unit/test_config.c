@@ -14,6 +14,7 @@
 #include "config/config.h"
 #include "config/options.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 
 static char directory[64], path[128];
 static struct config config;
@@ -179,7 +180,7 @@ static const struct error_case error_cases[] = {
 static void test_errors_name_file_and_line(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < sizeof error_cases / sizeof error_cases[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(error_cases); i++) {
         size_t count = 0;
 
         assert_int_equal(load(error_cases[i].text, NULL), 1);
@@ -291,7 +292,7 @@ static void test_hooks_and_password_are_verified(void **state)
     assert_int_equal(fsio_replace(secret, "geheim\n", 7, 0600, false), 0);
     assert_int_equal(load(text, refuse_fence), 1);
     assert_int_equal(errors.count, 1);
-    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {
         assert_int_equal(chmod(secret, refused[i]), 0);
         assert_int_equal(load(text, refuse_fence), 1);
         assert_int_equal(errors.count, 2);
@@ -344,7 +345,7 @@ static void test_unit_list_is_validated(void **state)
     char text[512];
     (void)state;
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         snprintf(
             text, sizeof text,
             "name = \"a\"; endpoints = (\"unix:/s\"); user = \"u\"; member = \"m\"; controller_unit = %s;\n",
@@ -404,7 +405,7 @@ static void test_sample_has_every_option(void **state)
         for (char *line = text; line && *line; line = strchr(line, '\n') ? strchr(line, '\n') + 1 : NULL) {
             const char *start = o->flags & (OPTION_REQUIRED | OPTION_ADVISED) ? alive : comment;
 
-            if (strncmp(line, start, strlen(start)) != 0)
+            if (!starts_with(line, start))
                 continue;
             lines++;
             snprintf(value, sizeof value, "%.*s", (int)strcspn(line + strlen(start), "\n"),

@@ -1,4 +1,4 @@
-/* Plans on real files, and the copy of a CA file. Each test runs in a folder of its own. */
+/* Plans on real files, and the copy of a CA file. Each test runs in a directory of its own. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,6 +10,7 @@
 #include "cli/ca_file.h"
 #include "cli/exit_codes.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 
 #define OURS PLAN_FILE_HEADER "enable\n"
 #define MAKE_CA(name)                                                                                        \
@@ -73,7 +74,7 @@ static void test_foreign_files_stay(void **state)
 
     (void)state;
     shell("echo mine >text; : >empty; ln -s /dev/null masked; ln -s nowhere dangling");
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         assert_false(plan_remove(&plan, paths[i]));
         plan_write(&plan, "./first", OURS);
         plan_write(&plan, paths[i], OURS);

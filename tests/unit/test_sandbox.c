@@ -12,6 +12,7 @@
 #include "cli/sandbox.h"
 #include "config/sandbox.h"
 #include "daemon/confinement.h"
+#include "util/macro.h"
 
 static struct config config;
 static char text[SANDBOX_TEXT_SIZE];
@@ -25,7 +26,7 @@ static int make_unit(void **state)
                              .libexec_dir = "/opt/lease",
                              .run_dir = "/run/galera-lease/cmon",
                              .state_dir = "/root/new/state"};
-    for (size_t i = 0; i < sizeof hooks / sizeof hooks[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
         strcpy(hooks[i], "/opt/lease/hooks/systemd");
     return setenv(SANDBOX_VARIABLE, "yes", 1);
 }
@@ -55,7 +56,7 @@ static void test_custom_programs_get_no_sandbox(void **state)
                     {config.precheck, true},
                     {config.notify, true}};
 
-    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
         make_unit(state);
         strcpy(programs[i].field, "/usr/local/bin/custom");
         assert_false(sandbox_text(&config, text, sizeof text));

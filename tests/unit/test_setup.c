@@ -14,8 +14,9 @@
 #include "config/config.h"
 #include "cli/setup.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 
-#define SERVER    "unix:/tmp/mysqld.sock" /* its folder is there */
+#define SERVER    "unix:/tmp/mysqld.sock" /* its directory is there */
 #define NO_SERVER "unix:/nowhere/mysqld.sock"
 
 static struct config config;
@@ -54,7 +55,7 @@ static void test_own_node_comes_first(void **state)
     char text[512], found[512];
     (void)state;
 
-    for (size_t i = 0; i < sizeof orders / sizeof orders[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(orders); i++) {
         snprintf(text, sizeof text,
                  "name = \"a\"; user = \"u\"; member = \"m\"; controller_unit = \"c\"; tls = false; "
                  "password_file = \"/p\"; "
@@ -68,7 +69,7 @@ static void test_own_node_comes_first(void **state)
     }
 }
 
-/* Hosts without a server do not all ask the same one. */
+/* Hosts without a server do not all use the same one. */
 static void test_members_without_a_server_spread(void **state)
 {
     char text[512];
@@ -99,7 +100,7 @@ static void test_address_in_a_network(void **state)
     char text[512];
     (void)state;
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         snprintf(
             text, sizeof text,
             "name = \"a\"; user = \"u\"; member = \"m\"; controller_unit = \"c\"; endpoints = (\"unix:/s\"); "
@@ -122,7 +123,7 @@ static void test_lease_name_derives_from_controller(void **state)
     char name[64];
     (void)state;
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct cli_options o = {.command = cases[i].command};
 
         assert_true(!cases[i].unit || unit_name_complete(cases[i].unit, o.units));
@@ -167,7 +168,7 @@ static void test_only_a_plain_address_goes_into_a_command(void **state)
     char host[CONFIG_TEXT_MAX + 2];
     (void)state;
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
         assert_string_equal(setup_scp_host(cases[i][0], host), cases[i][1]);
 }
 

@@ -9,6 +9,7 @@
 
 #include "cli/cli.h"
 #include "fixture.h"
+#include "util/macro.h"
 
 static const struct {
     const char *words[8];
@@ -47,7 +48,7 @@ static const struct {
     {{"list", "--config", "CONFIG", "--timeout", "10"}, CLI_USAGE, "--timeout \"10\" is not a valid time"},
     {{"list", "--config", "CONFIG", "--timeout", "0s"}, CLI_USAGE, "--timeout \"0s\" is not a valid time"},
     {{"list", "--config", "CONFIG", "--timeout", "2h"}, CLI_USAGE, "--timeout \"2h\" is not a valid time"},
-    /* An option of another verb is a mistake, not ignored. */
+    /* An option of another verb is an error, not ignored. */
     {{"list", "--config", "CONFIG", "--print-sql"}, CLI_USAGE, "unrecognized option"},
     {{"run", "--config", "CONFIG", "--timeout", "1s"}, CLI_USAGE, "unrecognized option"},
     {{"version", "--lease", "a"}, CLI_USAGE, "unrecognized option"},
@@ -83,7 +84,7 @@ static const struct {
 static void test_command_lines_give_code_and_message(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
         int count = 0;
 
         while (count < 8 && lines[i].words[count])
@@ -93,7 +94,7 @@ static void test_command_lines_give_code_and_message(void **state)
         if (code != lines[i].code || !strstr(code == CLI_OK ? out : err, lines[i].message))
             fail_msg("line %zu (%s %s): exit %d\nstdout: %s\nstderr: %s", i,
                      count > 0 ? lines[i].words[0] : "", count > 1 ? lines[i].words[1] : "", code, out, err);
-        /* Results on stdout, mistakes on stderr, never mixed. */
+        /* Results on stdout, errors on stderr, never mixed. */
         assert_string_equal(code == CLI_OK ? err : out, "");
     }
 }
@@ -126,7 +127,7 @@ static void test_database_errors_map_to_exit_codes(void **state)
     };
 
     (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct blocking_error error = {.non_primary = cases[i].non_primary};
 
         assert_int_equal(session_failed("test, ignoring", cases[i].result, &error), cases[i].code);
@@ -139,7 +140,7 @@ static void test_missing_schema_suggests_init(void **state)
     static const unsigned numbers[] = {1049, 1142, 1146};
 
     (void)state;
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(numbers); i++) {
         struct blocking_error error = {.error = numbers[i], .endpoint = "h:1", .text = "no such thing"};
         int fd = open_temporary(), old = dup(STDERR_FILENO);
 
@@ -171,7 +172,7 @@ static void test_unreachable_and_refusing_servers_differ(void **state)
                 {65004, "cannot use the database: ", "tls_ca"}};
 
     (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         struct blocking_error error = {.error = rows[i].error, .endpoint = "h:1", .text = "text"};
         int fd = open_temporary(), old = dup(STDERR_FILENO);
 

@@ -1,6 +1,6 @@
 /*
- * Runs the program as a user does. The configuration names a database that does not exist. A private folder
- * may hold a sidecar's status file.
+ * Runs the program as a user does. The configuration names a database that does not exist. A private
+ * directory may hold a sidecar's status file.
  */
 #ifndef TEST_CLI_FIXTURE_H
 #define TEST_CLI_FIXTURE_H

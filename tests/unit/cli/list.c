@@ -7,6 +7,7 @@
 
 #include "cli/listing.h"
 #include "fixture.h"
+#include "util/macro.h"
 
 static const struct lease_row held = {
     .version = {.epoch = 42}, .ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "node1"};
@@ -122,7 +123,7 @@ static void test_only_a_seen_holder_is_active_or_stopping(void **state)
     const struct listing l = {.lease = "cmon", .row = &held};
 
     (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         struct rows_member m = {.seen_ms = rows[i].seen_ms};
 
         strcpy(m.member.name, rows[i].holder ? held.holder : "another");
@@ -176,7 +177,7 @@ static void test_notices_show_hold_and_alarms(void **state)
     FILE *f = open_memstream(&text, &size);
 
     (void)state;
-    for (size_t i = 5; i < sizeof alarm_cells / sizeof alarm_cells[0]; i++)
+    for (size_t i = 5; i < ARRAY_SIZE(alarm_cells); i++)
         alarm_cells[i] = alarm_cells[i - 5];
     alarms.rows = LISTING_ALARMS + 1;
     listing_print_notices(&l, f);

@@ -10,6 +10,7 @@
 #include "cli/cli.h"
 #include "util/fsio.h"
 #include "fixture.h"
+#include "util/macro.h"
 
 static void write_status(long long pid, long long age_s)
 {
@@ -81,7 +82,7 @@ static void test_status_without_sidecar_queries_database(void **state)
     assert_int_equal(waitpid(gone, NULL, 0), gone);
     write_status(gone, 0);
     assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
-    for (size_t i = 0; i < sizeof broken / sizeof broken[0]; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(broken); i++) {
         assert_int_equal(fsio_replace(status_path, broken[i], strlen(broken[i]), 0644, false), 0);
         assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
         assert_non_null(strstr(err, "no sidecar of lease cmon runs on this host"));
