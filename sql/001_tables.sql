@@ -1,17 +1,20 @@
 -- galera-lease, schema version 1, part 1: tables.
 -- Every table is InnoDB and has a primary key: Galera certifies by primary key.
--- Nothing here decides by wall clock; all DATETIME columns (UTC) are for people.
+-- No decision uses the wall clock. All DATETIME columns are UTC, and only for display.
 
--- One row per lease. The versions that are compared and set are (epoch, counter, nonce).
+-- One row per lease. Each write compares and sets its version: (epoch, counter, nonce).
 CREATE TABLE IF NOT EXISTS galera_lease.lease (
     name        VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
-    epoch       BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'fencing token: rises at every start of a controller',
+    epoch       BIGINT UNSIGNED NOT NULL DEFAULT 0
+                COMMENT 'fencing token: rises at every start of a controller',
     counter     BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT '+1 at every write',
     nonce       BINARY(16) NOT NULL DEFAULT '' COMMENT 'who holds it; all zero: nobody',
-    holder      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '' COMMENT 'of a free row: the last holder',
+    holder      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+                COMMENT 'of a free row: the last holder',
     ttl_ms      INT UNSIGNED NOT NULL,
     state       ENUM('free', 'held', 'handover') CHARACTER SET ascii NOT NULL DEFAULT 'free',
-    target      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '' COMMENT 'who is meant to take it next',
+    target      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+                COMMENT 'who is meant to take it next',
     hold_until  DATETIME(3) NULL,
     hold_reason VARCHAR(255) NOT NULL DEFAULT '',
     created_at  DATETIME(3) NOT NULL DEFAULT current_timestamp(3),
@@ -41,8 +44,9 @@ ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
     reviving    BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'retired_by may claim'
 );
 
--- Exactly one row per lease: the epoch whose work may commit. The primary key must be (name, epoch): with a foreign
--- key to any other key a stale transaction was seen to commit. Moved by the trigger on lease, by nobody else.
+-- Exactly one row per lease: the epoch whose work may commit. Only the triggers on lease and a repair change
+-- it. The primary key must be (name, epoch): with a foreign key to any other key, a stale transaction could
+-- commit (measured).
 CREATE TABLE IF NOT EXISTS galera_lease.epoch (
     name  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     epoch BIGINT UNSIGNED NOT NULL,
@@ -69,12 +73,13 @@ CREATE TABLE IF NOT EXISTS galera_lease.guard_receipt (
     PRIMARY KEY (day, id)
 ) ENGINE = InnoDB;
 
--- Which accounts may write to protected tables. The epoch of an account is the last one that its member won: the trigger
--- on lease sets it, so the account of a stale leader keeps the epoch that is over. Never the current epoch of the lease.
+-- The accounts that may write to protected tables. An account has the last epoch that its member won, not the
+-- current epoch of the lease. The trigger on lease sets it, so a stale leader's account keeps the old epoch.
 CREATE TABLE IF NOT EXISTS galera_lease.writer (
     lease   VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     account VARCHAR(128) NOT NULL COMMENT 'user name, without the host: one for each member',
-    member  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT 'empty: it writes without a guard',
+    member  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL
+            COMMENT 'empty: it writes without a guard',
     epoch   BIGINT UNSIGNED NOT NULL COMMENT '0: its member has not led since it was named',
     PRIMARY KEY (lease, account)
 ) ENGINE = InnoDB;
@@ -93,7 +98,8 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
     http_port   SMALLINT UNSIGNED NOT NULL DEFAULT 0,
     version     VARCHAR(63) NOT NULL DEFAULT '' COMMENT 'of the controller',
     sidecar     VARCHAR(63) NOT NULL DEFAULT '' COMMENT 'version of the sidecar',
-    digest      VARCHAR(1023) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '' COMMENT 'of the controller''s files: path:hash,path:hash sorted; ?: not read yet',
+    digest      VARCHAR(1023) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+                COMMENT 'of the controller''s files: path:hash,path:hash sorted; ?: not read yet',
     seen_at     DATETIME(3) NOT NULL,
     pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
     PRIMARY KEY (lease, name)
@@ -101,11 +107,12 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
 ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS
     pulses_at DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses';
 
--- What people ask for. Claimed before it is acted on, so that none acts twice.
+-- Operators' requests. The leader claims a request before it acts, so none runs twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (
     id          BIGINT UNSIGNED NOT NULL AUTO_INCREMENT,
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
-    action      ENUM('step_down', 'switchover', 'hold', 'unhold', 'ack', 'release') CHARACTER SET ascii NOT NULL,
+    action      ENUM('step_down', 'switchover', 'hold', 'unhold', 'ack', 'release')
+                CHARACTER SET ascii NOT NULL,
     target      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '',
     hold_ms     INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'hold: for how long, from its claim on',
     epoch       BIGINT UNSIGNED NOT NULL COMMENT 'of the lease when it was asked',
@@ -119,7 +126,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     PRIMARY KEY (id),
     KEY request_open (lease, claimed_by, id)
 ) ENGINE = InnoDB;
--- Each renewal asks whether there is one. Apart from the table, because tables of the first release are without it.
+-- Each renewal checks for an open request. These indexes are separate, because the first release lacks them.
 CREATE INDEX IF NOT EXISTS request_unanswered ON galera_lease.request (lease, outcome(1));
 CREATE INDEX IF NOT EXISTS request_age ON galera_lease.request (lease, asked_at);
 
@@ -132,8 +139,10 @@ CREATE TABLE IF NOT EXISTS galera_lease.event (
     reason VARCHAR(255) NOT NULL DEFAULT '',
     at     DATETIME(3) NOT NULL COMMENT 'when it happened, on the member''s wall clock',
     origin BINARY(16) NULL COMMENT 'incarnation of the sidecar that tells it',
-    number BIGINT UNSIGNED NULL COMMENT '... its events, counted: told again after a lost answer, it stands here once',
-    alarm      BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'somebody must look at it; it lasts until it is acknowledged',
+    number BIGINT UNSIGNED NULL
+           COMMENT '... its events, counted: told again after a lost answer, it stands here once',
+    alarm      BOOLEAN NOT NULL DEFAULT FALSE
+               COMMENT 'somebody must look at it; it lasts until it is acknowledged',
     acked_at   DATETIME(3) NULL,
     acked_by   VARCHAR(255) NOT NULL DEFAULT '',
     ack_reason VARCHAR(255) NOT NULL DEFAULT '',
@@ -149,7 +158,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.schema_version (
     PRIMARY KEY (version)
 ) ENGINE = InnoDB;
 
--- Which cluster the leases belong to: one row, written by part 5.
+-- The cluster that the leases belong to: one row, written by part 5.
 CREATE TABLE IF NOT EXISTS galera_lease.cluster (
     id          TINYINT UNSIGNED NOT NULL,
     uuid        VARCHAR(36) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT 'wsrep_cluster_state_uuid',
@@ -157,12 +166,15 @@ CREATE TABLE IF NOT EXISTS galera_lease.cluster (
     PRIMARY KEY (id)
 ) ENGINE = InnoDB;
 
--- Which text the views, procedures, functions and triggers have here. init replaces those that differ from its own, but
--- nothing that a later revision of the schema has written. The row SCHEMA has the revision of the whole.
+-- The revision and digests of each view, procedure, function and trigger. init replaces an object that
+-- differs from its own text, unless a later revision wrote it. The row SCHEMA has the revision of the whole
+-- schema.
 CREATE TABLE IF NOT EXISTS galera_lease.schema_code (
     object   VARCHAR(80) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT 'like VIEW leader',
     revision INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'that wrote it last',
-    source   CHAR(32) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '' COMMENT 'digest of the statement that made it',
-    shown    CHAR(32) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '' COMMENT 'digest of what the server showed of it then',
+    source   CHAR(32) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+             COMMENT 'digest of the statement that made it',
+    shown    CHAR(32) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+             COMMENT 'digest of what the server showed of it then',
     PRIMARY KEY (object)
 ) ENGINE = InnoDB;

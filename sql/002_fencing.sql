@@ -1,33 +1,37 @@
 -- galera-lease, schema version 1, part 2: fencing inside the database.
 
--- Whose rights triggers, procedures and views have. Nobody can log in as it. Were it the account that ran this file,
--- every takeover would fail with 1449 from the day that person's account is dropped (measured).
--- It has no password, so no password plugin refuses it.
+-- The definer of all triggers, procedures and views. It is locked, and has no password that a password plugin
+-- could refuse. With an administrator as the definer, every takeover would fail with error 1449 once that
+-- account is dropped (measured).
 CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED VIA unix_socket ACCOUNT LOCK;
 GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON galera_lease.* TO galera_lease_owner@localhost;
 
 DELIMITER $$
 
--- Puts the guard into the transaction that calls it; nobody is given the right to call it. The foreign key of the row
--- that comes and goes is what counts: it makes the write set depend on the row of that epoch.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.guard_row(IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
+-- Internal: adds the guard to the caller's transaction. It inserts a row and deletes it. The foreign key of
+-- that row makes the write set depend on the row of that epoch.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.guard_row(
+        IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for guard and the triggers of protected tables'
 BEGIN
     DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID())); -- RANDOM_BYTES() needs MariaDB 10.10
-    DECLARE mistake TEXT DEFAULT CASE
+    DECLARE error_text TEXT DEFAULT CASE
         WHEN @@foreign_key_checks = 0 THEN 'foreign_key_checks is 0, so it would guard nothing: leave it at 1'
         WHEN @@wsrep_on = 0 THEN 'wsrep_on is 0, so it would guard nothing: leave it at 1'
-        WHEN @@wsrep_trx_fragment_size > 0 THEN 'wsrep_trx_fragment_size is set: streamed transactions are not guarded, leave it at 0'
+        WHEN @@wsrep_trx_fragment_size > 0
+            THEN 'wsrep_trx_fragment_size is set: streamed transactions are not guarded, leave it at 0'
         WHEN lease_name IS NULL OR lease_epoch IS NULL THEN 'the lease name and the epoch must not be NULL'
-        WHEN lease_epoch = 0 THEN 'the epoch is 0, which is nobody''s: give the one that the controller was started with'
+        WHEN lease_epoch = 0
+            THEN 'the epoch is 0, which is nobody''s: give the one that the controller was started with'
         END;
-    IF mistake IS NOT NULL THEN
-        SET mistake = CONCAT('galera_lease.guard: ', mistake);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    IF error_text IS NOT NULL THEN
+        SET error_text = CONCAT('galera_lease.guard: ', error_text);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
-    -- A guarded transaction that idles must not block a takeover for ever.
+    -- An idle guarded transaction must not block a takeover forever.
     IF @@idle_write_transaction_timeout NOT BETWEEN 1 AND 5 THEN
         SET SESSION idle_write_transaction_timeout = 5;
     END IF;
@@ -35,9 +39,11 @@ BEGIN
     DELETE FROM galera_lease.guard WHERE id = guard_id;
 END$$
 
--- Rolls the transaction back. Until the client ends it, with COMMIT or ROLLBACK, this connection can write nothing. It is a procedure
--- of its own because a trigger must not call one that contains a ROLLBACK, and people's own triggers call guard.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.refuse_writes()
+-- Rolls the transaction back. The connection then refuses writes until the client sends COMMIT or ROLLBACK.
+-- This is a separate procedure because users' triggers call guard, and a trigger must not call a procedure
+-- that contains a ROLLBACK.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.refuse_writes()
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for guard'
@@ -46,21 +52,28 @@ BEGIN
     START TRANSACTION READ ONLY;
 END$$
 
--- For controllers, inside their transaction: CALL galera_lease.guard('cmon', 42). The transaction commits only while 42
--- is the epoch of that lease: otherwise 1452 at once, or 1213 at the latest at its commit.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.guard(IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
+-- For controllers, inside their transaction: CALL galera_lease.guard('cmon', 42). The transaction commits
+-- only while 42 is the epoch of that lease. Otherwise it fails with error 1452 at once, or with 1213 by its
+-- commit.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.guard(
+        IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'this transaction may commit only while the lease has this epoch'
 BEGIN
     -- With autocommit off the guard's INSERT begins the transaction, as any first statement does.
     IF @@in_transaction = 0 AND @@autocommit = 1 THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'galera_lease.guard: not inside a transaction, so it would guard nothing: START TRANSACTION first';
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+            'galera_lease.guard: not inside a transaction, so it would guard nothing: '
+            'START TRANSACTION first';
     END IF;
     BEGIN
-        -- An error ends only the statement: a controller that goes on would commit the rest of its transaction without a guard.
+        -- An error ends only the statement. A controller that continues would commit the rest of its
+        -- transaction without a guard.
         DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-            DECLARE CONTINUE HANDLER FOR 1422 BEGIN END; -- called from a trigger, where no transaction can be ended
+            -- Called from a trigger, where no transaction can be ended.
+            DECLARE CONTINUE HANDLER FOR 1422 BEGIN END;
             CALL galera_lease.refuse_writes();
             RESIGNAL;
         END;
@@ -69,8 +82,8 @@ BEGIN
 END$$
 
 -- Records that this transaction has a guard.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.write_receipt(
-        IN lease_name VARBINARY(63))
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.write_receipt(IN lease_name VARBINARY(63))
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for guard_account'
@@ -89,7 +102,8 @@ END$$
 
 -- The leader calls it when it prunes the history. A DELETE of a range of days would also lock the first
 -- row after that range, and a writer may be using that row.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.prune_receipts()
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.prune_receipts()
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for sidecars: deletes some receipts from before yesterday'
@@ -101,7 +115,8 @@ BEGIN
 END$$
 
 -- The leader calls it, too. A DELETE of several rows can lock the gap where new requests go.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.prune_requests(
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.prune_requests(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN days INT UNSIGNED)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
@@ -115,36 +130,44 @@ BEGIN
     END FOR;
 END$$
 
--- The guard of a writer that does not know its epoch. The epoch is that of
--- the account (table writer), and a connection stays with the epoch of its first guarded write, so that what a dead
--- process left in the server cannot go on under the epoch of its successor on the same host.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.guard_account(
-        IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
+-- The guard of a writer that does not know its epoch. It uses the account's epoch from the table writer. A
+-- connection keeps the epoch of its first guarded write. So statements that a dead process left in the server
+-- cannot run with the epoch of its successor on the same host.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.guard_account(IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for guard_writer'
 BEGIN
-    DECLARE writer_account VARCHAR(128) DEFAULT LEFT(USER(), CHAR_LENGTH(USER()) - CHAR_LENGTH(SUBSTRING_INDEX(USER(), '@', -1)) - 1);
+    DECLARE writer_account VARCHAR(128) DEFAULT
+        LEFT(USER(), CHAR_LENGTH(USER()) - CHAR_LENGTH(SUBSTRING_INDEX(USER(), '@', -1)) - 1);
     DECLARE writer_member VARCHAR(63) DEFAULT NULL;
     DECLARE writer_epoch BIGINT UNSIGNED DEFAULT 0;
-    DECLARE mistake, mark TEXT DEFAULT NULL;
+    DECLARE error_text, writer_tag TEXT DEFAULT NULL;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
-    SELECT member, epoch INTO writer_member, writer_epoch FROM galera_lease.writer WHERE lease = lease_name AND account = writer_account;
-    SET mark = CONCAT(lease_name, ' ', writer_epoch);
-    SET mistake = CASE
-        WHEN writer_member IS NULL THEN CONCAT('is no writer of the lease ', lease_name, ': see galera_lease.allow_writer')
+    SELECT member, epoch INTO writer_member, writer_epoch FROM galera_lease.writer
+        WHERE lease = lease_name AND account = writer_account;
+    SET writer_tag = CONCAT(lease_name, ' ', writer_epoch);
+    SET error_text = CASE
+        WHEN writer_member IS NULL
+            THEN CONCAT('is no writer of the lease ', lease_name, ': see galera_lease.allow_writer')
         WHEN writer_member = '' THEN NULL
-        WHEN writer_epoch = 0 THEN CONCAT('belongs to member ', writer_member, ', which has not led the lease ', lease_name, ' yet')
-        WHEN @galera_lease_writer <> mark THEN CONCAT('wrote for "', @galera_lease_writer, '" on this connection, now it is "', mark, '": connect anew')
+        WHEN writer_epoch = 0
+            THEN CONCAT('belongs to member ', writer_member, ', which has not led the lease ',
+                lease_name, ' yet')
+        WHEN @galera_lease_writer <> writer_tag
+            THEN CONCAT('wrote for "', @galera_lease_writer, '" on this connection, now it is "',
+                writer_tag, '": connect anew')
         END;
-    IF mistake IS NOT NULL THEN
-        SET mistake = LEFT(CONCAT('galera_lease: this table is protected, and account ', writer_account, ' ', mistake), 500);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    IF error_text IS NOT NULL THEN
+        SET error_text = LEFT(CONCAT('galera_lease: this table is protected, and account ',
+            writer_account, ' ', error_text), 500);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
     IF writer_member <> '' THEN
         CALL galera_lease.guard_row(lease_name, writer_epoch);
-        SET @galera_lease_writer = mark;
+        SET @galera_lease_writer = writer_tag;
         SET @galera_lease_guards = IF(@galera_lease_statement = @@timestamp, @galera_lease_guards + 1, 1),
             @galera_lease_statement = @@timestamp;
         -- Small statements leave no receipt. On a very busy node receipts expire unused, so only every fourth
@@ -161,8 +184,8 @@ END$$
 -- - A commit changes the stamp, because it raises WSREP_LAST_SEEN_GTID(). WSREP_LAST_WRITTEN_GTID() would not
 --   do: it stays the same if Galera replays the commit.
 -- The variable and NOW(6) prove nothing. They avoid most reads of a missing row, which can lock a gap.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.guard_writer(
-        IN lease_name VARBINARY(63))
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.guard_writer(IN lease_name VARBINARY(63))
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for the triggers of protected tables'
@@ -178,18 +201,19 @@ BEGIN
     END IF;
 END$$
 
--- A sidecar's write on another node aborts any statement that holds a lock on the same row. So procedures
--- that people call repeat their writes, and call this in between. Inside the caller's transaction they have
--- one try, because the conflict has rolled back all of it. No handler sees an abort that hits the
--- statement inside a trigger (measured), so the verbs repeat the call, too.
+-- A sidecar's write on another node aborts any statement that holds a lock on the same row. So the procedures
+-- for operators repeat their writes, and call this in between. Inside the caller's transaction they have one
+-- try, because the conflict has rolled back all of it. No handler sees an abort that hits the statement
+-- inside a trigger (measured), so the verbs repeat the call, too.
 -- To lock no more than needed, they read by SELECT ... INTO (a subquery in SET, IF or DEFAULT locks what it
 -- reads), and compare names in the column's character set (with another one no index is used).
 -- A write that also reads the lease row locks it FOR UPDATE. The server can lose the abort of a statement
 -- that began with a shared lock, and that node then applies nothing for innodb_lock_wait_timeout (measured).
 -- Galera replays a statement that is aborted at its commit for a lock on something that it did not change.
 -- ROW_COUNT() is 0 after that, so such statements set a variable, or the procedure reads the result.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.after_conflict(
-        INOUT tries INT)
+-- The handlers catch 1213 (ER_LOCK_DEADLOCK) and 1020 (ER_CHECKREAD).
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.after_conflict(INOUT tries INT)
     CONTAINS SQL
     SQL SECURITY DEFINER
     COMMENT 'for the other procedures: pauses, or fails after the last try'
@@ -202,27 +226,31 @@ BEGIN
     DO SLEEP(RAND() / 20);
 END$$
 
--- Names the account of a member's controller. If the member leads now, its account has the epoch that it won.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.allow_writer(IN writer_account TEXT, IN lease_name TEXT, IN member_name TEXT)
+-- Registers the account of a member's controller. If the member leads now, its account gets the current
+-- epoch.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.allow_writer(IN writer_account TEXT, IN lease_name TEXT, IN member_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'the controller of this member writes to protected tables with this account'
 BEGIN
     DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
-    DECLARE mistake TEXT;
+    DECLARE error_text TEXT;
 
     SELECT MAX(name) INTO lease_key FROM galera_lease.lease WHERE name = lease_name;
-    SET mistake = CASE
-        WHEN COALESCE(writer_account, '') = '' OR CHAR_LENGTH(writer_account) > 128 THEN 'which account? Give the user name alone, without the host'
+    SET error_text = CASE
+        WHEN COALESCE(writer_account, '') = '' OR CHAR_LENGTH(writer_account) > 128
+            THEN 'which account? Give the user name alone, without the host'
         WHEN lease_key IS NULL
             THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
-        WHEN COALESCE(member_name, '') = '' OR CHAR_LENGTH(member_name) > 63 OR member_name REGEXP '[^A-Za-z0-9._-]'
+        WHEN COALESCE(member_name, '') = '' OR CHAR_LENGTH(member_name) > 63
+            OR member_name REGEXP '[^A-Za-z0-9._-]'
             THEN 'of which member? SELECT name FROM galera_lease.controllers lists them'
         END;
-    IF mistake IS NOT NULL THEN
-        SET mistake = CONCAT('galera_lease.allow_writer: ', mistake);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    IF error_text IS NOT NULL THEN
+        SET error_text = CONCAT('galera_lease.allow_writer: ', error_text);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
@@ -233,8 +261,9 @@ BEGIN
     END; END LOOP;
 END$$
 
--- For people and programs that are not the controller, and take the consequences.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.exempt_writer(IN writer_account TEXT, IN lease_name TEXT)
+-- For users and programs other than the controller. Their writes are not fenced.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.exempt_writer(IN writer_account TEXT, IN lease_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'this account writes to protected tables without a guard'
@@ -244,7 +273,9 @@ BEGIN
 
     SELECT MAX(name) INTO lease_key FROM galera_lease.lease WHERE name = lease_name;
     IF COALESCE(writer_account, '') = '' OR CHAR_LENGTH(writer_account) > 128 OR lease_key IS NULL THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'galera_lease.exempt_writer: give the user name alone, without the host, and the name of a lease that is there';
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+            'galera_lease.exempt_writer: give the user name alone, without the host, '
+            'and the name of a lease that is there';
     END IF;
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
@@ -254,7 +285,8 @@ BEGIN
     END; END LOOP;
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.forget_writer(IN writer_account TEXT, IN lease_name TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.forget_writer(IN writer_account TEXT, IN lease_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'this account writes to protected tables no more'
@@ -265,7 +297,9 @@ BEGIN
     SELECT MAX(lease) INTO lease_key FROM galera_lease.writer
         WHERE lease = lease_name AND account = writer_account;
     IF lease_key IS NULL THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'galera_lease.forget_writer: there is no such writer of this lease; SELECT * FROM galera_lease.writer lists them';
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+            'galera_lease.forget_writer: there is no such writer of this lease; '
+            'SELECT * FROM galera_lease.writer lists them';
     END IF;
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
@@ -274,16 +308,19 @@ BEGIN
     END; END LOOP;
 END$$
 
--- Both run with the rights of the caller: it is DDL on somebody else's table. The triggers have the owner's rights.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.protect_table(IN schema_name TEXT, IN table_name TEXT, IN lease_name TEXT)
+-- This procedure and the next one run DDL on a user's table, so they have the caller's privileges. The
+-- triggers have those of the owner.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.protect_table(IN schema_name TEXT, IN table_name TEXT, IN lease_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY INVOKER
     COMMENT 'only writers of this lease may write to this table, guarded by their epoch'
 BEGIN
-    DECLARE quoted TEXT DEFAULT CONCAT('`', REPLACE(schema_name, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`');
+    DECLARE quoted_table TEXT DEFAULT
+        CONCAT('`', REPLACE(schema_name, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`');
     DECLARE quoted_schema TEXT DEFAULT CONCAT('`', REPLACE(schema_name, '`', '``'), '`');
-    DECLARE mark CHAR(32) DEFAULT MD5(UUID());
-    DECLARE mistake, found_engine TEXT DEFAULT NULL;
+    DECLARE suffix CHAR(32) DEFAULT MD5(UUID());
+    DECLARE error_text, found_engine TEXT DEFAULT NULL;
     DECLARE can_create BOOL DEFAULT TRUE;
 
     -- A procedure can create a trigger only as a prepared statement. This one is never executed.
@@ -295,70 +332,85 @@ BEGIN
         DEALLOCATE PREPARE galera_lease_probe;
     END;
     SET found_engine = (SELECT t.engine FROM information_schema.tables t
-                        WHERE t.table_schema = schema_name AND t.table_name = table_name AND t.table_type = 'BASE TABLE');
+                        WHERE t.table_schema = schema_name AND t.table_name = table_name
+                        AND t.table_type = 'BASE TABLE');
     SELECT CASE
         WHEN NOT can_create
             THEN 'this needs MariaDB 10.6 or later; nothing was changed. galera_lease.guard works here'
         WHEN found_engine IS NULL THEN 'there is no such table; give schema, table and lease'
-        WHEN found_engine <> 'InnoDB' THEN CONCAT('the table is ', found_engine, ': only InnoDB can be guarded')
-        -- Measured: such a node meets the trigger when it applies the write, is refused, and leaves the cluster.
+        WHEN found_engine <> 'InnoDB'
+            THEN CONCAT('the table is ', found_engine, ': only InnoDB can be guarded')
+        -- Such a node runs the trigger when it applies the write, fails, and leaves the cluster (measured).
         WHEN @@GLOBAL.slave_run_triggers_for_rbr <> 'NO'
-            THEN 'slave_run_triggers_for_rbr is not NO on this node, which would throw it out of the cluster: set it to NO on every node'
+            THEN 'slave_run_triggers_for_rbr is not NO on this node, which would throw it out of the cluster:'
+                 ' set it to NO on every node'
         WHEN @@SESSION.wsrep_OSU_method <> 'TOI'
-            THEN 'wsrep_OSU_method is not TOI here, so only this node would protect the table: SET SESSION wsrep_OSU_method = ''TOI'' first'
+            THEN 'wsrep_OSU_method is not TOI here, so only this node would protect the table: '
+                 'SET SESSION wsrep_OSU_method = ''TOI'' first'
         WHEN schema_name = 'galera_lease' THEN 'the tables of galera_lease itself must stay as they are'
         WHEN NOT EXISTS (SELECT 1 FROM galera_lease.lease l WHERE l.name = COALESCE(lease_name, ''))
             THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
         WHEN NOT EXISTS (SELECT 1 FROM galera_lease.writer w WHERE w.lease = lease_name)
-            THEN 'no account may write for this lease yet, so nobody could write: CALL galera_lease.allow_writer first'
-        END INTO mistake;
-    IF mistake IS NOT NULL THEN
-        SET mistake = CONCAT('galera_lease.protect_table: ', mistake);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+            THEN 'no account may write for this lease yet, so nobody could write: '
+                 'CALL galera_lease.allow_writer first'
+        END INTO error_text;
+    IF error_text IS NOT NULL THEN
+        SET error_text = CONCAT('galera_lease.protect_table: ', error_text);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
-    EXECUTE IMMEDIATE CONCAT('GRANT TRIGGER ON ', quoted, ' TO galera_lease_owner@localhost');
+    EXECUTE IMMEDIATE CONCAT('GRANT TRIGGER ON ', quoted_table, ' TO galera_lease_owner@localhost');
     FOR e IN (SELECT 'insert' AS event UNION SELECT 'update' UNION SELECT 'delete') DO
-        EXECUTE IMMEDIATE CONCAT('CREATE DEFINER = galera_lease_owner@localhost TRIGGER ', quoted_schema, '.`galera_lease_', e.event, '_', mark,
-            '` BEFORE ', e.event, ' ON ', quoted, ' FOR EACH ROW CALL galera_lease.guard_writer(''', lease_name, ''')');
+        EXECUTE IMMEDIATE CONCAT('CREATE DEFINER = galera_lease_owner@localhost TRIGGER ',
+            quoted_schema, '.`galera_lease_', e.event, '_', suffix,
+            '` BEFORE ', e.event, ' ON ', quoted_table,
+            ' FOR EACH ROW CALL galera_lease.guard_writer(''', lease_name, ''')');
     END FOR;
-    -- Only then those before it, whatever the table was called when they were made: there is no moment without.
-    FOR t IN (SELECT g.trigger_name AS name FROM information_schema.triggers g WHERE g.event_object_schema = schema_name
-              AND g.event_object_table = table_name AND g.trigger_name LIKE 'galera\\_lease\\_%' AND g.trigger_name NOT LIKE CONCAT('%', mark)) DO
+    -- The old triggers are dropped last, so that the table is never unprotected.
+    FOR t IN (SELECT g.trigger_name AS name FROM information_schema.triggers g
+              WHERE g.event_object_schema = schema_name AND g.event_object_table = table_name
+              AND g.trigger_name LIKE 'galera\\_lease\\_%' AND g.trigger_name NOT LIKE CONCAT('%', suffix)) DO
         EXECUTE IMMEDIATE CONCAT('DROP TRIGGER ', quoted_schema, '.`', t.name, '`');
     END FOR;
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.unprotect_table(IN schema_name TEXT, IN table_name TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.unprotect_table(IN schema_name TEXT, IN table_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY INVOKER
     COMMENT 'the end of protect_table'
 BEGIN
     DECLARE quoted_schema TEXT DEFAULT CONCAT('`', REPLACE(schema_name, '`', '``'), '`');
-    DECLARE mistake TEXT DEFAULT CASE
+    DECLARE error_text TEXT DEFAULT CASE
         WHEN NOT EXISTS (SELECT 1 FROM information_schema.triggers t WHERE t.event_object_schema = schema_name
                          AND t.event_object_table = table_name AND t.trigger_name LIKE 'galera\\_lease\\_%')
             THEN 'this table is not protected; give schema and table'
         WHEN @@SESSION.wsrep_OSU_method <> 'TOI'
-            THEN 'wsrep_OSU_method is not TOI here, so only this node would hear of it: SET SESSION wsrep_OSU_method = ''TOI'' first'
+            THEN 'wsrep_OSU_method is not TOI here, so only this node would hear of it: '
+                 'SET SESSION wsrep_OSU_method = ''TOI'' first'
         END;
-    DECLARE CONTINUE HANDLER FOR 1141, 1147 BEGIN END; -- the right to the triggers stayed with an earlier name of the table
+    -- After a RENAME TABLE, the TRIGGER privilege stays with the old name.
+    DECLARE CONTINUE HANDLER FOR 1141, 1147 BEGIN END;
 
-    IF mistake IS NOT NULL THEN
-        SET mistake = CONCAT('galera_lease.unprotect_table: ', mistake);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    IF error_text IS NOT NULL THEN
+        SET error_text = CONCAT('galera_lease.unprotect_table: ', error_text);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
-    FOR t IN (SELECT g.trigger_name AS name FROM information_schema.triggers g WHERE g.event_object_schema = schema_name
+    FOR t IN (SELECT g.trigger_name AS name FROM information_schema.triggers g
+              WHERE g.event_object_schema = schema_name
               AND g.event_object_table = table_name AND g.trigger_name LIKE 'galera\\_lease\\_%') DO
         EXECUTE IMMEDIATE CONCAT('DROP TRIGGER ', quoted_schema, '.`', t.name, '`');
     END FOR;
-    EXECUTE IMMEDIATE CONCAT('REVOKE TRIGGER ON ', quoted_schema, '.`', REPLACE(table_name, '`', '``'), '` FROM galera_lease_owner@localhost');
+    EXECUTE IMMEDIATE CONCAT('REVOKE TRIGGER ON ', quoted_schema, '.`', REPLACE(table_name, '`', '``'),
+        '` FROM galera_lease_owner@localhost');
 END$$
 
--- Winning the row and shutting out the old epoch are one statement and one write set. The epoch row is *updated*:
--- replacing it by DELETE and INSERT let a stale acquirer's late INSERT re-open its dead epoch. The INSERT below is
--- only for a row that somebody removed by hand. It only rises (R8): if it followed a lease row that somebody lowered, an
--- epoch that was shut out could commit again; like this the readers of both see that the row went back.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost TRIGGER galera_lease.lease_moves_epoch AFTER UPDATE ON galera_lease.lease FOR EACH ROW
+-- One statement and one write set take the lease and fence the old epoch. The epoch row is updated in place:
+-- with DELETE and INSERT, a late INSERT of a stale claim could reopen its epoch. The INSERT below is only for
+-- a row that was deleted by hand.
+-- The epoch only rises (R8). If it followed a lease row that was lowered, a fenced epoch could commit again.
+-- Instead, readers of both rows see that the lease row went back.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+TRIGGER galera_lease.lease_moves_epoch AFTER UPDATE ON galera_lease.lease FOR EACH ROW
 BEGIN
     IF NEW.epoch > OLD.epoch THEN
         IF EXISTS (SELECT 1 FROM galera_lease.epoch WHERE name = NEW.name) THEN
@@ -366,17 +418,21 @@ BEGIN
         ELSE
             INSERT INTO galera_lease.epoch (name, epoch) VALUES (NEW.name, NEW.epoch);
         END IF;
-        UPDATE galera_lease.writer SET epoch = NEW.epoch WHERE lease = NEW.name AND member = NEW.holder AND epoch < NEW.epoch;
+        UPDATE galera_lease.writer SET epoch = NEW.epoch
+            WHERE lease = NEW.name AND member = NEW.holder AND epoch < NEW.epoch;
     END IF;
 END$$
 
--- A lease row that is made again keeps the epoch that the epoch table remembers.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease FOR EACH ROW
+-- A lease row that is created again gets its epoch from the epoch table.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease FOR EACH ROW
 BEGIN
-    SET NEW.epoch = GREATEST(NEW.epoch, (SELECT COALESCE(MAX(epoch), 0) FROM galera_lease.epoch WHERE name = NEW.name));
+    SET NEW.epoch = GREATEST(NEW.epoch,
+        (SELECT COALESCE(MAX(epoch), 0) FROM galera_lease.epoch WHERE name = NEW.name));
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost TRIGGER galera_lease.lease_makes_epoch AFTER INSERT ON galera_lease.lease FOR EACH ROW
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+TRIGGER galera_lease.lease_makes_epoch AFTER INSERT ON galera_lease.lease FOR EACH ROW
 BEGIN
     IF EXISTS (SELECT 1 FROM galera_lease.epoch WHERE name = NEW.name) THEN
         UPDATE galera_lease.epoch SET epoch = NEW.epoch WHERE name = NEW.name;

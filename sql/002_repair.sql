@@ -3,7 +3,8 @@
 -- counter, and by no more than 2^48.
 
 -- Each lease whose row needs a repair, and the columns at fault. The epoch table counts as "epoch".
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.flaws AS
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.flaws AS
 SELECT f.lease AS lease, f.epoch AS epoch, f.flaws AS flaws
 FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
           IF(GREATEST(l.epoch, (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e
@@ -24,8 +25,8 @@ DELIMITER $$
 -- Refuses what no repair could undo. An epoch that a controller has used must never go back (R8), and a
 -- renamed row leaves its epoch, its writers and a stop behind. After lost commits a sidecar's write may jump
 -- to a very high epoch that it remembers. Every renewal opens the tables that this trigger names.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost TRIGGER galera_lease.lease_refuses_damage
-    BEFORE UPDATE ON galera_lease.lease FOR EACH ROW
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+TRIGGER galera_lease.lease_refuses_damage BEFORE UPDATE ON galera_lease.lease FOR EACH ROW
 IF NEW.name <> OLD.name THEN
     SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
         'galera_lease: a lease cannot be renamed. For a new name, change the configuration and run init';
@@ -33,11 +34,11 @@ ELSEIF NEW.epoch > OLD.epoch AND NEW.epoch > 1 << 61 THEN
     BEGIN
         DECLARE by_sidecar BOOLEAN DEFAULT NEW.counter > OLD.counter
             AND NOT (NEW.renewed_at <=> OLD.renewed_at) AND NEW.epoch < (1 << 62) + (1 << 47);
-        DECLARE known BIGINT UNSIGNED;
+        DECLARE highest_epoch BIGINT UNSIGNED;
 
-        SELECT GREATEST(OLD.epoch, COALESCE(MAX(epoch), 0)) INTO known
+        SELECT GREATEST(OLD.epoch, COALESCE(MAX(epoch), 0)) INTO highest_epoch
             FROM galera_lease.epoch WHERE name = OLD.name;
-        IF NEW.epoch - 1000 > known AND NOT by_sidecar THEN
+        IF NEW.epoch - 1000 > highest_epoch AND NOT by_sidecar THEN
             SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
                 'galera_lease: this epoch is too high. Epochs never go back, so the lease would run out';
         END IF;
@@ -46,35 +47,35 @@ END IF$$
 
 -- Gives the lease a valid epoch and counter. The epoch is one that no controller has used: so no old version
 -- of the row returns (R2), and guard() admits no old controller. The caller's transaction has locked the row.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.repair_version(
-        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.repair_version(IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for release_stopped'
 BEGIN
-    DECLARE fresh BIGINT UNSIGNED;
+    DECLARE new_epoch BIGINT UNSIGNED;
 
-    -- R8. Members remember only valid epochs. The other tables also get copies of an invalid one.
-    -- The last leader may have told nobody of its epoch, hence the wide margin.
-    SELECT COALESCE(MAX(u.epoch), 0) + 1000 INTO fresh FROM (
+    -- R8. Members remember only valid epochs. The other tables also get copies of an invalid one. The margin
+    -- is wide, because the last leader's epoch may be recorded nowhere.
+    SELECT COALESCE(MAX(u.epoch), 0) + 1000 INTO new_epoch FROM (
         SELECT MAX(epoch_seen) AS epoch FROM galera_lease.member
             WHERE lease = lease_key AND epoch_seen < (1 << 62) + (1 << 48)
         UNION ALL SELECT epoch FROM galera_lease.lease WHERE name = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.epoch WHERE name = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.writer WHERE lease = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.event WHERE lease = lease_key AND epoch < 1 << 62) u;
-    UPDATE galera_lease.epoch SET epoch = fresh WHERE name = lease_key;
-    UPDATE galera_lease.writer SET epoch = 0 WHERE lease = lease_key AND epoch >= fresh;
+    UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key;
+    UPDATE galera_lease.writer SET epoch = 0 WHERE lease = lease_key AND epoch >= new_epoch;
     -- Without a holder, no writer's account gets the new epoch.
-    UPDATE galera_lease.lease SET epoch = fresh, holder = '',
-        counter = GREATEST(IF(counter > 1 << 61, 0, counter), GREATEST(fresh, 1 << 62) - (1 << 62)) + 1
+    UPDATE galera_lease.lease SET epoch = new_epoch, holder = '',
+        counter = GREATEST(IF(counter > 1 << 61, 0, counter), GREATEST(new_epoch, 1 << 62) - (1 << 62)) + 1
         WHERE name = lease_key;
 END$$
 
--- Break-glass: a person says that the controller of this epoch is stopped, which nobody could confirm, and
--- frees the row. Nothing else here overrules a holder. A stop and a retirement stay.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.release_stopped(
-        IN lease_name TEXT, IN stopped_epoch BIGINT UNSIGNED, IN reason TEXT)
+-- For emergencies: an operator declares that the controller of this epoch is stopped, and frees the row. No
+-- other procedure overrules a holder. A stop and a retirement stay.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.release_stopped(IN lease_name TEXT, IN stopped_epoch BIGINT UNSIGNED, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'frees a lease whose controller YOU have stopped, and repairs its row'
@@ -84,7 +85,7 @@ BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE request_id BIGINT UNSIGNED;
     DECLARE matches, is_held BOOLEAN;
-    DECLARE faults TEXT;
+    DECLARE bad_columns TEXT;
 
     CALL galera_lease.ask('release', lease_name, NULL, NULL, reason);
     SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
@@ -100,21 +101,22 @@ BEGIN
         IF own_transaction THEN START TRANSACTION; END IF;
         SELECT COUNT(*), MAX(state <> 'free') INTO matches, is_held FROM galera_lease.lease
             WHERE name = lease_key AND epoch = stopped_epoch FOR UPDATE;
-        SELECT COALESCE(MAX(flaws), '') INTO faults FROM galera_lease.flaws WHERE lease = lease_key;
-        SET matches = matches AND (is_held OR faults <> '');
+        SELECT COALESCE(MAX(flaws), '') INTO bad_columns FROM galera_lease.flaws WHERE lease = lease_key;
+        SET matches = matches AND (is_held OR bad_columns <> '');
         IF matches THEN
             UPDATE galera_lease.lease SET state = 'free', nonce = '', target = '', hold_until = NULL,
                 hold_reason = '', mark = NULL, pulse_ttl_ms = NULL, counter = counter + (counter < 1 << 62),
-                holder = IF(FIND_IN_SET('holder', faults), '', holder),
+                holder = IF(FIND_IN_SET('holder', bad_columns), '', holder),
                 ttl_ms = IF(ttl_ms BETWEEN 1000 AND 3600000, ttl_ms, 10000)
                 WHERE name = lease_key;
-            IF FIND_IN_SET('epoch', faults) OR FIND_IN_SET('counter', faults) THEN
+            IF FIND_IN_SET('epoch', bad_columns) OR FIND_IN_SET('counter', bad_columns) THEN
                 CALL galera_lease.repair_version(lease_key);
             END IF;
         END IF;
         UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
             outcome = IF(matches, CONCAT('done: epoch ', stopped_epoch, ' is released',
-                                         IF(faults = '', '', '; repaired: '), REPLACE(faults, ',', ', ')),
+                                         IF(bad_columns = '', '', '; repaired: '),
+                                         REPLACE(bad_columns, ',', ', ')),
                          'refused: the lease is not held with that epoch')
             WHERE id = request_id;
         IF own_transaction THEN COMMIT AND NO CHAIN NO RELEASE; END IF;

@@ -1,86 +1,108 @@
--- galera-lease, schema version 1, part 3: what people call and look at.
--- The arguments are TEXT on purpose: under a caller's lax sql_mode a narrower type cuts and rounds without a word
--- ('10m' as a number is 10), before the first line of the procedure can look at it.
+-- galera-lease, schema version 1, part 3: procedures and views for operators.
+-- The arguments are TEXT on purpose. If the caller's sql_mode is not strict, a narrower type silently
+-- truncates and rounds a value before the procedure can check it: '10m' becomes 10.
 DELIMITER $$
 
--- Behind the procedures below; nobody is given the right to call it. USER() is the caller's account as it logged in,
--- also in here; CURRENT_USER() would be the owner of this procedure.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.ask(IN asked TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT)
+-- Internal: checks and files a request. USER() is the account with which the caller logged in. CURRENT_USER()
+-- would be the owner of this procedure.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.ask(
+        IN asked TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'checks and writes a request; for the other procedures'
 BEGIN
-    DECLARE mistake TEXT DEFAULT NULL;
+    DECLARE error_text TEXT DEFAULT NULL;
     DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT '';
     DECLARE lease_epoch BIGINT UNSIGNED DEFAULT 0;
     DECLARE lease_state VARCHAR(16) DEFAULT NULL;
     DECLARE lease_holder VARCHAR(63) DEFAULT '';
     DECLARE member_priority INT UNSIGNED DEFAULT NULL;
-    DECLARE member_why VARCHAR(255) DEFAULT '';
+    DECLARE member_reason VARCHAR(255) DEFAULT '';
     DECLARE member_role VARCHAR(63) DEFAULT '';
     DECLARE member_seen DATETIME DEFAULT NULL;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
-    -- What can be said without looking anything up.
-    SET mistake = CASE
-        WHEN COALESCE(lease_name, '') = '' THEN 'which lease? Give its name first; SELECT lease FROM galera_lease.leader lists them'
+    -- The checks that need no query.
+    SET error_text = CASE
+        WHEN COALESCE(lease_name, '') = ''
+            THEN 'which lease? Give its name first; SELECT lease FROM galera_lease.leader lists them'
         WHEN CHAR_LENGTH(lease_name) > 63 OR lease_name REGEXP '[^A-Za-z0-9._-]' OR lease_name REGEXP '^[.-]'
             THEN 'this cannot be the name of a lease; SELECT lease FROM galera_lease.leader lists them'
         WHEN asked = 'switchover' AND COALESCE(to_member, '') = ''
-            THEN 'to which member? SELECT name FROM galera_lease.controllers lists them; for any other: step_down'
+            THEN 'to which member? SELECT name FROM galera_lease.controllers lists them; '
+                 'for any other: step_down'
         WHEN CHAR_LENGTH(to_member) > 63 OR to_member REGEXP '[^A-Za-z0-9._-]' OR to_member REGEXP '^[.-]'
             THEN 'this cannot be the name of a member; SELECT name FROM galera_lease.controllers lists them'
-        WHEN asked = 'hold' AND (COALESCE(seconds, '') REGEXP '[^0-9]' OR CHAR_LENGTH(COALESCE(seconds, '')) NOT BETWEEN 1 AND 9
+        WHEN asked = 'hold' AND (COALESCE(seconds, '') REGEXP '[^0-9]'
+            OR CHAR_LENGTH(COALESCE(seconds, '')) NOT BETWEEN 1 AND 9
             OR CAST(seconds AS UNSIGNED) NOT BETWEEN 1 AND 86400)
             THEN 'for how long? Give whole seconds, 1 to 86400 (a day), such as 600'
         WHEN asked IN ('hold', 'ack', 'release') AND TRIM(COALESCE(reason, '')) = ''
             THEN 'why? Give a reason last: those who look later see it beside your name'
-        WHEN CHAR_LENGTH(reason) > 255 THEN CONCAT('the reason has ', CHAR_LENGTH(reason), ' characters; at most 255 are kept: shorten it')
+        WHEN CHAR_LENGTH(reason) > 255
+            THEN CONCAT('the reason has ', CHAR_LENGTH(reason),
+                ' characters; at most 255 are kept: shorten it')
         WHEN reason REGEXP '[[:cntrl:]]' THEN 'the reason must be one line without control characters'
         END;
-    IF mistake IS NULL THEN
+    IF error_text IS NULL THEN
         SET lease_key = lease_name, member_key = COALESCE(to_member, '');
-        SELECT epoch, state, holder INTO lease_epoch, lease_state, lease_holder FROM galera_lease.lease WHERE name = lease_key;
-        SELECT priority, why_not, role, seen_at INTO member_priority, member_why, member_role, member_seen FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
+        SELECT epoch, state, holder INTO lease_epoch, lease_state, lease_holder
+            FROM galera_lease.lease WHERE name = lease_key;
+        SELECT priority, why_not, role, seen_at INTO member_priority, member_reason, member_role, member_seen
+            FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         SELECT CASE
             WHEN lease_state IS NULL
-                THEN CONCAT('there is no such lease as ', lease_key, '; SELECT lease FROM galera_lease.leader lists them')
+                THEN CONCAT('there is no such lease as ', lease_key,
+                    '; SELECT lease FROM galera_lease.leader lists them')
             WHEN asked = 'release' AND lease_key IN (SELECT lease FROM galera_lease.flaws) THEN NULL
-            WHEN lease_state = 'free' AND asked <> 'ack' THEN CONCAT('nobody holds the lease ', lease_key, ' now: nobody would act on it')
-            WHEN asked = 'switchover' AND lease_holder = member_key THEN CONCAT(member_key, ' is the leader already')
+            WHEN lease_state = 'free' AND asked <> 'ack'
+                THEN CONCAT('nobody holds the lease ', lease_key, ' now: nobody would act on it')
+            WHEN asked = 'switchover' AND lease_holder = member_key
+                THEN CONCAT(member_key, ' is the leader already')
             WHEN asked = 'switchover' AND member_priority IS NULL
-                THEN CONCAT('there is no such member as ', member_key, '; SELECT name FROM galera_lease.controllers lists them')
-            -- Whether one that did not end in order is alive, the leader knows: clocks may differ here.
+                THEN CONCAT('there is no such member as ', member_key,
+                    '; SELECT name FROM galera_lease.controllers lists them')
+            -- Only the leader can tell whether a silent member is alive: clocks may differ here.
             WHEN asked = 'switchover' AND member_role = 'ended'
-                THEN CONCAT(member_key, ' is not alive: its sidecar ended at ', member_seen, ' (UTC). Alive and able to lead: ', COALESCE(
+                THEN CONCAT(member_key, ' is not alive: its sidecar ended at ', member_seen,
+                    ' (UTC). Alive and able to lead: ', COALESCE(
                     (SELECT GROUP_CONCAT(name ORDER BY name SEPARATOR ', ') FROM galera_lease.controllers
                      WHERE lease = lease_key AND standing = 'follower' AND priority > 0), 'none'))
             WHEN asked = 'switchover' AND member_priority = 0
                 THEN CONCAT(member_key, ' cannot take the lease now: ',
-                    IF(member_why IN ('', 'Another member holds the lease.'), 'Its priority is 0', TRIM(TRAILING '.' FROM member_why)), '. Name another, or ask again later')
-            END INTO mistake;
+                    IF(member_reason IN ('', 'Another member holds the lease.'), 'Its priority is 0',
+                        TRIM(TRAILING '.' FROM member_reason)),
+                    '. Name another, or ask again later')
+            END INTO error_text;
     END IF;
-    IF mistake IS NOT NULL THEN
-        SET mistake = CONCAT('galera_lease.', CASE asked WHEN 'ack' THEN 'alarm_ack' WHEN 'release' THEN 'release_stopped' ELSE asked END, ': ', mistake);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    IF error_text IS NOT NULL THEN
+        SET error_text = CONCAT('galera_lease.',
+            CASE asked WHEN 'ack' THEN 'alarm_ack' WHEN 'release' THEN 'release_stopped' ELSE asked END,
+            ': ', error_text);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
     INSERT INTO galera_lease.request (lease, action, target, hold_ms, epoch, who, why, asked_at)
-        VALUES (lease_key, asked, member_key, COALESCE(seconds, 0) * 1000, lease_epoch, LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3));
+        VALUES (lease_key, asked, member_key, COALESCE(seconds, 0) * 1000, lease_epoch,
+                LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3));
     SELECT LAST_INSERT_ID() AS request;
 END$$
 
--- Which of a member's files differ from the leader's, in sentences; empty: none, or nothing is known. Both are digests:
--- path:word,path:word, where the word is a hash, or says why there is none. "?": they have not been read yet.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost FUNCTION galera_lease.file_drift(mine TEXT, leaders TEXT) RETURNS VARCHAR(255) CHARACTER SET ascii
+-- Describes how a member's files differ from the leader's. Empty: no difference is known. Both arguments have
+-- the form path:hash,path:hash, or are "?" until the files are read. In place of a hash, a word may give the
+-- reason why there is none.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+FUNCTION galera_lease.file_drift(mine TEXT, leaders TEXT)
+    RETURNS VARCHAR(255) CHARACTER SET ascii
     DETERMINISTIC
     NO SQL
     SQL SECURITY INVOKER
     COMMENT 'which files of a member differ from the leader''s'
 BEGIN
-    DECLARE said TEXT DEFAULT '';
-    DECLARE entry, path, name, my_word, their_word TEXT;
+    DECLARE summary TEXT DEFAULT '';
+    DECLARE entry, path, name, own_hash, leader_hash TEXT;
     DECLARE rest TEXT DEFAULT mine;
-    DECLARE found INT UNSIGNED;
+    DECLARE leader_at INT UNSIGNED;
 
     IF mine = '' OR mine = leaders OR leaders IN ('', '?') THEN
         RETURN '';
@@ -91,21 +113,23 @@ BEGIN
     WHILE rest <> '' DO
         SET entry = SUBSTRING_INDEX(rest, ',', 1);
         SET rest = SUBSTRING(rest, CHAR_LENGTH(entry) + 2);
-        SET path = SUBSTRING_INDEX(entry, ':', 1), my_word = SUBSTRING_INDEX(entry, ':', -1);
-        -- The last part of the path, unless that is the name of two.
+        SET path = SUBSTRING_INDEX(entry, ':', 1), own_hash = SUBSTRING_INDEX(entry, ':', -1);
+        -- The file name, or the whole path if two files have that name.
         SET name = SUBSTRING_INDEX(path, '/', -1);
         IF LOCATE(CONCAT('/', name, ':'), mine, LOCATE(CONCAT('/', name, ':'), mine) + 1) > 0 THEN
             SET name = path;
         END IF;
-        SET found = LOCATE(CONCAT(',', path, ':'), CONCAT(',', leaders));
-        SET their_word = IF(found = 0, 'unlisted', SUBSTRING_INDEX(SUBSTRING(leaders, found + CHAR_LENGTH(path) + 1), ',', 1));
-        IF my_word <> their_word THEN
-            SET said = CONCAT_WS(' ', NULLIF(said, ''), CONCAT(name, CASE
-                WHEN their_word = 'unlisted' THEN ' is not among the leader''s files.'
-                WHEN my_word = 'missing' THEN ' is missing; the leader has it.'
-                WHEN my_word IN ('unreadable', 'too-big') THEN CONCAT(' is ', my_word, ' here.')
-                WHEN their_word = 'missing' THEN ' is missing on the leader''s host.'
-                WHEN their_word IN ('unreadable', 'too-big') THEN CONCAT(' is ', their_word, ' on the leader''s host.')
+        SET leader_at = LOCATE(CONCAT(',', path, ':'), CONCAT(',', leaders));
+        SET leader_hash = IF(leader_at = 0, 'unlisted',
+            SUBSTRING_INDEX(SUBSTRING(leaders, leader_at + CHAR_LENGTH(path) + 1), ',', 1));
+        IF own_hash <> leader_hash THEN
+            SET summary = CONCAT_WS(' ', NULLIF(summary, ''), CONCAT(name, CASE
+                WHEN leader_hash = 'unlisted' THEN ' is not among the leader''s files.'
+                WHEN own_hash = 'missing' THEN ' is missing; the leader has it.'
+                WHEN own_hash IN ('unreadable', 'too-big') THEN CONCAT(' is ', own_hash, ' here.')
+                WHEN leader_hash = 'missing' THEN ' is missing on the leader''s host.'
+                WHEN leader_hash IN ('unreadable', 'too-big')
+                    THEN CONCAT(' is ', leader_hash, ' on the leader''s host.')
                 ELSE ' differs from the leader''s.' END));
         END IF;
     END WHILE;
@@ -115,27 +139,34 @@ BEGIN
         SET rest = SUBSTRING(rest, CHAR_LENGTH(entry) + 2);
         SET path = SUBSTRING_INDEX(entry, ':', 1);
         IF LOCATE(CONCAT(',', path, ':'), CONCAT(',', mine)) = 0 THEN
-            SET said = CONCAT_WS(' ', NULLIF(said, ''), CONCAT(SUBSTRING_INDEX(path, '/', -1), ' is among the leader''s files only.'));
+            SET summary = CONCAT_WS(' ', NULLIF(summary, ''),
+                CONCAT(SUBSTRING_INDEX(path, '/', -1), ' is among the leader''s files only.'));
         END IF;
     END WHILE;
-    RETURN LEFT(said, 255);
+    RETURN LEFT(summary, 255);
 END$$
 
--- For galera-lease check: which parts of the schema are there, also those that the caller may not see.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost FUNCTION galera_lease.schema_objects() RETURNS TEXT CHARACTER SET ascii
+-- For galera-lease check: lists the objects of the schema, including those that the caller may not see.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+FUNCTION galera_lease.schema_objects()
+    RETURNS TEXT CHARACTER SET ascii
     READS SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'the tables, views, routines and triggers of this schema'
 BEGIN
     RETURN (SELECT GROUP_CONCAT(object SEPARATOR ',') FROM (
-        SELECT CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS object FROM information_schema.tables WHERE table_schema = 'galera_lease'
+        SELECT CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS object
+            FROM information_schema.tables WHERE table_schema = 'galera_lease'
             AND table_name NOT LIKE 'pulse\\_%'
-        UNION ALL SELECT CONCAT(routine_type, ' ', routine_name) FROM information_schema.routines WHERE routine_schema = 'galera_lease'
-        UNION ALL SELECT CONCAT('TRIGGER ', trigger_name) FROM information_schema.triggers WHERE trigger_schema = 'galera_lease') o);
+        UNION ALL SELECT CONCAT(routine_type, ' ', routine_name) FROM information_schema.routines
+            WHERE routine_schema = 'galera_lease'
+        UNION ALL SELECT CONCAT('TRIGGER ', trigger_name) FROM information_schema.triggers
+            WHERE trigger_schema = 'galera_lease') o);
 END$$
 
--- Each asks, and answers with the request's id. The leader acts; what became of it: CALL request_outcome(id).
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.step_down(IN lease_name TEXT, IN reason TEXT)
+-- Each of these files a request and returns its id. The leader acts on it: see CALL request_outcome(id).
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.step_down(IN lease_name TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to stop its controller and give the lease away'
@@ -143,7 +174,8 @@ BEGIN
     CALL galera_lease.ask('step_down', lease_name, NULL, NULL, reason);
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.switchover(IN lease_name TEXT, IN to_member TEXT, IN reason TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.switchover(IN lease_name TEXT, IN to_member TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to hand the lease to the member named'
@@ -151,7 +183,8 @@ BEGIN
     CALL galera_lease.ask('switchover', lease_name, to_member, NULL, reason);
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.hold(IN lease_name TEXT, IN seconds TEXT, IN reason TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.hold(IN lease_name TEXT, IN seconds TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to lengthen its lease for maintenance'
@@ -159,7 +192,8 @@ BEGIN
     CALL galera_lease.ask('hold', lease_name, NULL, seconds, reason);
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.unhold(IN lease_name TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.unhold(IN lease_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to end a hold before its time'
@@ -167,7 +201,8 @@ BEGIN
     CALL galera_lease.ask('unhold', lease_name, NULL, NULL, NULL);
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.alarm_ack(IN lease_name TEXT, IN reason TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.alarm_ack(IN lease_name TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'acknowledges the alarms of a lease'
@@ -190,12 +225,15 @@ BEGIN
     SELECT COUNT(*) INTO acknowledged FROM galera_lease.event
         WHERE lease = lease_key AND alarm = 1 AND acked_at = ack_time;
     UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
-        outcome = IF(acknowledged > 0, CONCAT('done: ', acknowledged, ' alarm(s) acknowledged'), 'refused: there is no open alarm')
+        outcome = IF(acknowledged > 0, CONCAT('done: ', acknowledged, ' alarm(s) acknowledged'),
+                     'refused: there is no open alarm')
         WHERE id = request_id;
 END$$
 
 -- How many write sets wait on this node; flow control counts as one.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost FUNCTION galera_lease.backlog() RETURNS BIGINT
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+FUNCTION galera_lease.backlog()
+    RETURNS BIGINT
     READS SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'how many write sets wait on this node'
@@ -206,7 +244,8 @@ BEGIN
 END$$
 
 -- The age of the last pulse on this node (R15). NULL: none, or the clock was set back since.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost FUNCTION galera_lease.pulse_age_ms(lease_name TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+FUNCTION galera_lease.pulse_age_ms(lease_name TEXT)
     RETURNS BIGINT
     READS SQL DATA
     SQL SECURITY DEFINER
@@ -214,13 +253,15 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost FUNCTION galera_lease.p
 BEGIN
     DECLARE pulse_table VARCHAR(64) CHARACTER SET ascii DEFAULT CONCAT('pulse_', MD5(lease_name));
     DECLARE age BIGINT;
-    SET age = (SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) / 1000 - auto_increment / 1000
+    SET age = (SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) / 1000
+               - auto_increment / 1000
         FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = pulse_table);
     RETURN IF(age >= -1000, GREATEST(0, age), NULL);
 END$$
 
 -- For forget_member: silence counts only while writes arrive. A busy node has short backlogs.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.refuse_in_stall(IN lease_name TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.refuse_in_stall(IN lease_name TEXT)
     READS SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'fails while writes are stalled; for forget_member'
@@ -229,7 +270,8 @@ BEGIN
     DECLARE samples, stalled INT UNSIGNED DEFAULT 0;
     REPEAT
         DO SLEEP(IF(stalled, 0.1, 0));
-        SELECT COUNT(*), samples + 1 INTO stalled, samples FROM galera_lease.write_stalls WHERE lease = lease_key;
+        SELECT COUNT(*), samples + 1 INTO stalled, samples FROM galera_lease.write_stalls
+            WHERE lease = lease_key;
     UNTIL NOT stalled OR samples = 10 END REPEAT;
     IF stalled THEN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
@@ -237,18 +279,21 @@ BEGIN
     END IF;
 END$$
 
--- For a host that is gone for good. No leader has to act, so this is no request; the history says who did it. Whether the member
--- lives, its heartbeat tells: clocks may differ. What it remembers must not be lost with it: the next epoch has to be higher.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.forget_member(IN lease_name TEXT, IN member_name TEXT, IN reason TEXT)
+-- Removes a member whose host is gone permanently. This is no request, because no leader has to act. The
+-- history records the caller. Clocks may differ, so only the heartbeat shows whether the member is alive. The
+-- epoch that it remembers must not be lost, because the next epoch must be higher.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.forget_member(IN lease_name TEXT, IN member_name TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'takes a member that is gone for good out of the list'
 BEGIN
-    DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT LEFT(COALESCE(member_name, ''), 63);
-    DECLARE mistake, lease_holder, member_role TEXT DEFAULT NULL;
-    DECLARE lease_epoch, member_epoch, first_beat, beat BIGINT UNSIGNED DEFAULT 0;
-    DECLARE patience DECIMAL(6,1) DEFAULT 0;
-    DECLARE ttl, beat_every INT UNSIGNED DEFAULT 0; -- ms
+    DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin
+        DEFAULT LEFT(COALESCE(member_name, ''), 63);
+    DECLARE error_text, lease_holder, member_role TEXT DEFAULT NULL;
+    DECLARE lease_epoch, member_epoch, first_heartbeat, last_heartbeat BIGINT UNSIGNED DEFAULT 0;
+    DECLARE wait_s DECIMAL(6,1) DEFAULT 0;
+    DECLARE ttl, interval_ms INT UNSIGNED DEFAULT 0; -- ms
     DECLARE step_began DATETIME(6);
     DECLARE remaining INT;
     DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
@@ -258,73 +303,90 @@ BEGIN
     CALL galera_lease.refuse_in_stall(lease_key);
     SET STATEMENT wsrep_sync_wait = 1 FOR SELECT epoch, IF(state = 'free', '', holder), LEAST(ttl_ms, 60000)
         INTO lease_epoch, lease_holder, ttl FROM galera_lease.lease WHERE name = lease_key;
-    -- As long as its peers wait for it: three lost heartbeats, or two and the 6.5 s without writes when a database node dies.
-    SET beat_every = GREATEST(LEAST(ttl / 5, 2000), ttl / 10);
-    SET patience = 1 + GREATEST(3 * beat_every + ttl / 10, 2 * beat_every + LEAST(6500, ttl * 13 / 20)) / 1000;
-    SELECT role, epoch_seen, heartbeat, heartbeat INTO member_role, member_epoch, first_beat, beat
+    -- Waits as long as other members do: for three lost heartbeats, or for two and the 6.5 s without writes
+    -- after a database node dies.
+    SET interval_ms = GREATEST(LEAST(ttl / 5, 2000), ttl / 10);
+    SET wait_s = 1 + GREATEST(3 * interval_ms + ttl / 10,
+                              2 * interval_ms + LEAST(6500, ttl * 13 / 20)) / 1000;
+    SELECT role, epoch_seen, heartbeat, heartbeat
+        INTO member_role, member_epoch, first_heartbeat, last_heartbeat
         FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
-    SET mistake = CASE
-        WHEN lease_holder IS NULL THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
-        WHEN member_role IS NULL THEN 'there is no such member; SELECT name FROM galera_lease.controllers lists them'
-        WHEN lease_holder = member_key THEN CONCAT(member_key, ' holds the lease: while it lives, switch over first; if its host is off, galera-lease release frees the lease')
-        WHEN member_epoch > lease_epoch THEN CONCAT(member_key, ' remembers epoch ', member_epoch, ' and the lease has ', lease_epoch,
-            ': commits were lost. Forget it after the next leader has started, which takes an epoch above both')
-        WHEN CHAR_LENGTH(reason) > 200 OR reason REGEXP '[[:cntrl:]]' THEN 'the reason must be one line of at most 200 characters'
+    SET error_text = CASE
+        WHEN lease_holder IS NULL
+            THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
+        WHEN member_role IS NULL
+            THEN 'there is no such member; SELECT name FROM galera_lease.controllers lists them'
+        WHEN lease_holder = member_key
+            THEN CONCAT(member_key, ' holds the lease: while it lives, switch over first; '
+                'if its host is off, galera-lease release frees the lease')
+        WHEN member_epoch > lease_epoch
+            THEN CONCAT(member_key, ' remembers epoch ', member_epoch, ' and the lease has ', lease_epoch,
+                ': commits were lost. Forget it after the next leader has started, '
+                'which takes an epoch above both')
+        WHEN CHAR_LENGTH(reason) > 200 OR reason REGEXP '[[:cntrl:]]'
+            THEN 'the reason must be one line of at most 200 characters'
         END;
-    WHILE mistake IS NULL AND member_role <> 'ended' AND patience > 0 AND beat = first_beat DO
+    WHILE error_text IS NULL AND member_role <> 'ended' AND wait_s > 0 AND last_heartbeat = first_heartbeat DO
         SET step_began = UTC_TIMESTAMP(6);
         DO SLEEP(0.5);
-        SET patience = patience - 0.5;
-        SET STATEMENT wsrep_sync_wait = 1 FOR SELECT heartbeat INTO beat
+        SET wait_s = wait_s - 0.5;
+        SET STATEMENT wsrep_sync_wait = 1 FOR SELECT heartbeat INTO last_heartbeat
             FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         CALL galera_lease.refuse_in_stall(lease_key);
         IF UTC_TIMESTAMP(6) > step_began + INTERVAL 3 SECOND THEN -- the causal read has waited
-            SET mistake = 'writes were stalled, so the member may be alive. Try again';
+            SET error_text = 'writes were stalled, so the member may be alive. Try again';
         END IF;
     END WHILE;
-    IF mistake IS NULL THEN
-        -- Also under a caller's transaction, in which the reads above see one moment only.
+    IF error_text IS NULL THEN
+        -- This also works in a caller's transaction, where the reads above see one snapshot.
         attempt: LOOP BEGIN
             DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
             SET STATEMENT wsrep_sync_wait = 7 FOR DELETE FROM galera_lease.member
-                WHERE lease = lease_key AND name = member_key AND heartbeat = first_beat
+                WHERE lease = lease_key AND name = member_key AND heartbeat = first_heartbeat
                 AND role = member_role AND NOT EXISTS (SELECT 1 FROM galera_lease.lease
                     WHERE name = lease_key AND state <> 'free' AND holder = member_key FOR UPDATE);
             LEAVE attempt;
         END; END LOOP;
         SELECT COUNT(*) INTO remaining FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         IF remaining > 0 THEN
-            SET mistake = CONCAT(member_key, ' is alive: end its sidecar first');
+            SET error_text = CONCAT(member_key, ' is alive: end its sidecar first');
         END IF;
     END IF;
-    IF mistake IS NOT NULL THEN
-        SET mistake = CONCAT('galera_lease.forget_member: ', mistake);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    IF error_text IS NOT NULL THEN
+        SET error_text = CONCAT('galera_lease.forget_member: ', error_text);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
     INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at)
-        VALUES (lease_key, lease_epoch, member_key, 'forgotten', LEFT(CONCAT_WS(': ', USER(), NULLIF(reason, '')), 255), UTC_TIMESTAMP(3));
+        VALUES (lease_key, lease_epoch, member_key, 'forgotten',
+                LEFT(CONCAT_WS(': ', USER(), NULLIF(reason, '')), 255), UTC_TIMESTAMP(3));
     SELECT 1 AS forgotten;
 END$$
 
--- The read waits for what was committed before it on any node: the leader may have answered through another one.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.request_outcome(IN request BIGINT UNSIGNED)
+-- The read is causal, because the leader may have written the outcome through another node.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.request_outcome(IN request BIGINT UNSIGNED)
     READS SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'what became of a request'
 BEGIN
-    DECLARE known BOOLEAN DEFAULT FALSE;
-    SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) INTO known FROM galera_lease.request WHERE id = request;
-    IF NOT known THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'galera_lease.request_outcome: there is no such request; SELECT * FROM galera_lease.requests lists them';
+    DECLARE request_exists BOOLEAN DEFAULT FALSE;
+    SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) INTO request_exists
+        FROM galera_lease.request WHERE id = request;
+    IF NOT request_exists THEN
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+            'galera_lease.request_outcome: there is no such request; '
+            'SELECT * FROM galera_lease.requests lists them';
     END IF;
     SELECT * FROM galera_lease.requests WHERE id = request;
 END$$
 
 DELIMITER ;
 
--- Views, for people; all times are UTC. What is seen as "not seen" goes by the wall clock of the node that answers.
+-- Views for operators. All times are UTC. "not seen" depends on the wall clock of the node that answers.
+
 -- One row for each lease whose writes do not arrive on this node. The same rules as sidecar/db/freshness.c.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.write_stalls AS
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.write_stalls AS
 SELECT p.lease AS lease, CAST(IF(p.pulsing, p.renewal_ms, p.newest_ms) / 1000 AS DECIMAL(12,1)) AS age_s,
        IF(p.pulsing, p.holder, NULL) AS leader,
        IF(p.pulsing, CONCAT('Writes are stalled; ', p.holder, ' keeps leading.'),
@@ -340,18 +402,22 @@ FROM (SELECT a.*, LEAST(COALESCE(a.renewal_ms, a.heartbeat_ms), a.heartbeat_ms) 
             FROM galera_lease.lease l) a) p
 WHERE p.pulsing OR IF(p.newest_ms > p.silence_ms / 2, galera_lease.backlog() > 0, FALSE);
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.controllers AS
-SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS version, s.address AS address, s.port AS port,
-       s.epoch AS epoch, s.seen_s AS seen_s, s.priority AS priority,
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.controllers AS
+SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS version,
+       s.address AS address, s.port AS port, s.epoch AS epoch, s.seen_s AS seen_s, s.priority AS priority,
        CASE WHEN s.stall IS NOT NULL AND s.standing IN ('leader', 'unclear') THEN s.stall
             WHEN s.standing = 'leader' THEN 'Acting as leader.'
             WHEN s.standing = 'ended' THEN CONCAT('Ended at ', s.seen_at, '.')
-            WHEN s.standing = 'not seen' THEN CONCAT('Not seen since ', s.seen_at, '.', IF(s.holds, ' It holds the lease.', ''))
+            WHEN s.standing = 'not seen'
+                THEN CONCAT('Not seen since ', s.seen_at, '.', IF(s.holds, ' It holds the lease.', ''))
             ELSE CONCAT(IF(s.why_not = 'Another member holds the lease.', 'Accepting heartbeats.', s.why_not),
-                        IF(s.standing = 'follower' AND s.drift <> '', CONCAT(' ', s.drift), '')) END AS comment
+                        IF(s.standing = 'follower' AND s.drift <> '', CONCAT(' ', s.drift), ''))
+       END AS comment
 FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS stall,
              IF(l.state <> 'free' AND l.holder = m.name, l.epoch, m.epoch_seen) AS epoch,
-             CAST(GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3))) / 1000000 AS DECIMAL(12,1)) AS seen_s,
+             CAST(GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3))) / 1000000
+                  AS DECIMAL(12,1)) AS seen_s,
              CASE WHEN m.role = 'ended' THEN 'ended'
                   WHEN w.leader = m.name AND m.role NOT IN ('demoting', 'fenced') THEN 'leader'
                   WHEN m.seen_at + INTERVAL COALESCE(w.age_s, 0) SECOND < l.silent_before THEN 'not seen'
@@ -361,20 +427,25 @@ FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS
              COALESCE(galera_lease.file_drift(m.digest, h.digest), '') AS drift
       FROM galera_lease.member m
       JOIN (SELECT name, state, holder, epoch, UTC_TIMESTAMP(3) - INTERVAL
-                IF(hold_until IS NULL, ttl_ms, LEAST(ttl_ms, 60000)) * 400 + 1000000 MICROSECOND AS silent_before
+                IF(hold_until IS NULL, ttl_ms, LEAST(ttl_ms, 60000)) * 400 + 1000000
+                    MICROSECOND AS silent_before
             FROM galera_lease.lease) l ON l.name = m.lease
       LEFT JOIN galera_lease.write_stalls w ON w.lease = m.lease
       LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder) s
 ORDER BY s.lease, s.name;
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.leader AS
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.leader AS
 SELECT l.name AS lease, IF(l.state = 'free', NULL, l.holder) AS leader, l.state AS state, l.epoch AS epoch,
-       m.address AS address, m.port AS port, l.acquired_at AS since, l.renewed_at AS renewed_at, l.ttl_ms AS ttl_ms,
+       m.address AS address, m.port AS port, l.acquired_at AS since, l.renewed_at AS renewed_at,
+       l.ttl_ms AS ttl_ms,
        l.hold_until AS hold_until, l.hold_reason AS hold_reason
-FROM galera_lease.lease l LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND l.state <> 'free'
+FROM galera_lease.lease l
+LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND l.state <> 'free'
 ORDER BY l.name;
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.requests AS
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.requests AS
 SELECT id, asked_at AS at, lease, action, target, hold_ms DIV 1000 AS hold_s, who, why AS reason,
        CASE WHEN outcome LIKE 'done%' THEN 'done'
             WHEN outcome LIKE 'unknown%' THEN 'unknown'
@@ -385,24 +456,30 @@ SELECT id, asked_at AS at, lease, action, target, hold_ms DIV 1000 AS hold_s, wh
 FROM galera_lease.request
 ORDER BY id;
 
--- What happened, and what people asked for, in the order of time.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.history AS
-SELECT at, lease, epoch, member, IF(alarm, CONCAT('ALARM: ', what), what) AS what, reason, '' AS who, COALESCE(number, 0) AS number
+-- Events and requests, in order of time.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.history AS
+SELECT at, lease, epoch, member, IF(alarm, CONCAT('ALARM: ', what), what) AS what, reason,
+       '' AS who, COALESCE(number, 0) AS number
 FROM galera_lease.event
 UNION ALL
-SELECT asked_at, lease, epoch, target, CONCAT('asked: ', action, IF(hold_ms > 0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0
+SELECT asked_at, lease, epoch, target,
+       CONCAT('asked: ', action, IF(hold_ms > 0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0
 FROM galera_lease.request
 UNION ALL
 SELECT finished_at, lease, epoch, claimed_by, CONCAT('answered: ', action), outcome, who, 0
 FROM galera_lease.request WHERE finished_at IS NOT NULL
 ORDER BY at, number;
 
--- What somebody must look at: open until CALL alarm_ack(lease, reason).
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.alarms AS
-SELECT at, lease, epoch, member, what, reason FROM galera_lease.event WHERE alarm = 1 AND acked_at IS NULL ORDER BY at;
+-- Alarms stay open until CALL alarm_ack(lease, reason).
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.alarms AS
+SELECT at, lease, epoch, member, what, reason
+FROM galera_lease.event WHERE alarm = 1 AND acked_at IS NULL ORDER BY at;
 
--- The lease row as the sidecar reads it, so that it needs no right on the epoch table.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.lease_and_epoch AS
+-- The lease row as the sidecar reads it, so that it needs no privilege on the epoch table.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.lease_and_epoch AS
 SELECT l.name, l.epoch, l.counter, l.nonce, l.holder, l.ttl_ms, l.state, l.target, l.hold_until,
        l.hold_reason, l.created_at, l.acquired_at, l.renewed_at,
        (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e WHERE e.name = l.name) AS epoch_table,

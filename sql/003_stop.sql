@@ -8,23 +8,25 @@ DELIMITER $$
 -- release pass. So does a resume (R7): it starts nothing, and lets a restarted sidecar stop in order.
 -- Each renewal of a stopped lease files a step_down, unless one is open. Leaders of every release understand
 -- that request, and one that is lost or refused is filed again.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost TRIGGER galera_lease.lease_bars_claims
-    BEFORE UPDATE ON galera_lease.lease FOR EACH ROW
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+TRIGGER galera_lease.lease_bars_claims BEFORE UPDATE ON galera_lease.lease FOR EACH ROW
 IF (OLD.stopped_at IS NOT NULL OR OLD.retired_at IS NOT NULL) AND NEW.nonce <> UNHEX(REPEAT('0', 32)) THEN
     BEGIN
         DECLARE claims BOOLEAN DEFAULT NEW.epoch > OLD.epoch OR NEW.holder <> OLD.holder
             OR OLD.nonce = UNHEX(REPEAT('0', 32));
         DECLARE writes BOOLEAN DEFAULT claims OR NEW.counter <> OLD.counter;
-        DECLARE asked INT UNSIGNED;
-        DECLARE mistake TEXT DEFAULT NULL;
+        DECLARE open_requests INT UNSIGNED;
+        DECLARE error_text TEXT DEFAULT NULL;
 
         IF OLD.stopped_at IS NOT NULL THEN
             IF claims THEN
-                SET mistake = 'the lease is stopped, so no member may lead. To end that: galera-lease start';
+                SET error_text =
+                    'the lease is stopped, so no member may lead. To end that: galera-lease start';
             ELSEIF writes AND NEW.state = 'held' THEN
-                SELECT COUNT(*) INTO asked FROM galera_lease.request WHERE lease = NEW.name AND outcome = ''
-                    AND action = 'step_down' AND epoch = NEW.epoch AND claimed_by IN ('', NEW.holder);
-                IF asked = 0 THEN
+                SELECT COUNT(*) INTO open_requests FROM galera_lease.request
+                    WHERE lease = NEW.name AND outcome = '' AND action = 'step_down' AND epoch = NEW.epoch
+                    AND claimed_by IN ('', NEW.holder);
+                IF open_requests = 0 THEN
                     INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at)
                         VALUES (NEW.name, 'step_down', NEW.epoch, OLD.stopped_by,
                                 LEFT(CONCAT('stop: ', OLD.stop_reason), 255), UTC_TIMESTAMP(3));
@@ -33,29 +35,29 @@ IF (OLD.stopped_at IS NOT NULL OR OLD.retired_at IS NOT NULL) AND NEW.nonce <> U
         ELSEIF writes AND OLD.reviving AND NEW.holder = OLD.retired_by THEN
             SET NEW.retired_at = NULL, NEW.retired_by = '', NEW.reviving = FALSE;
         ELSEIF claims THEN
-            SET mistake = CONCAT('the lease is retired, so no member may lead: the controller may run on ',
+            SET error_text = CONCAT('the lease is retired, so no member may lead: the controller may run on ',
                 OLD.retired_by, ' without it. To end that: galera-lease enable on ', OLD.retired_by);
         END IF;
-        IF mistake IS NOT NULL THEN
-            SET mistake = CONCAT('galera_lease: ', mistake);
-            SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+        IF error_text IS NOT NULL THEN
+            SET error_text = CONCAT('galera_lease: ', error_text);
+            SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
         END IF;
     END;
 END IF$$
 
 -- Checks the arguments of the procedures below. NULL: that procedure has no such argument.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.check_bar(
-        IN caller TEXT, IN lease_name TEXT, IN member_name TEXT, IN reason TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.check_bar(IN caller TEXT, IN lease_name TEXT, IN member_name TEXT, IN reason TEXT)
     READS SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for stop, start, retire and revive'
 BEGIN
     DECLARE leases INT UNSIGNED;
-    DECLARE mistake TEXT;
+    DECLARE error_text TEXT;
 
     SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) INTO leases FROM galera_lease.lease
         WHERE CAST(name AS BINARY) = CAST(lease_name AS BINARY);
-    SET mistake = CASE
+    SET error_text = CASE
         WHEN leases = 0 THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
         WHEN CHAR_LENGTH(member_name) NOT BETWEEN 1 AND 63 OR member_name REGEXP '[^A-Za-z0-9._-]|^[.-]'
             THEN 'this cannot be the name of a member; SELECT name FROM galera_lease.controllers lists them'
@@ -63,15 +65,16 @@ BEGIN
         WHEN CHAR_LENGTH(reason) > 255 OR reason REGEXP '[[:cntrl:]]'
             THEN 'the reason must be one line of at most 255 characters'
         END;
-    IF mistake IS NOT NULL THEN
-        SET mistake = CONCAT('galera_lease.', caller, ': ', mistake);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    IF error_text IS NOT NULL THEN
+        SET error_text = CONCAT('galera_lease.', caller, ': ', error_text);
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.record_bar(
-        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN happened TEXT,
-        IN member_name TEXT, IN detail TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.record_bar(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN happened TEXT, IN member_name TEXT,
+        IN detail TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'writes the history; for stop, start, retire and revive'
@@ -83,9 +86,9 @@ BEGIN
         COALESCE(member_name, ''), happened, LEFT(CONCAT_WS(': ', USER(), detail), 255), UTC_TIMESTAMP(3));
 END$$
 
--- The controller has stopped once the view leader shows no leader. A second stop keeps who and why.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.stop(
-        IN lease_name TEXT, IN reason TEXT)
+-- The controller has stopped once the view leader shows no leader. A second stop keeps the user and reason.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.stop(IN lease_name TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'the controller stops, and stays stopped on all hosts until start'
@@ -111,7 +114,8 @@ BEGIN
         FROM galera_lease.lease WHERE name = lease_key;
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.start(IN lease_name TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.start(IN lease_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'ends a stop: the members elect a leader'
@@ -143,8 +147,8 @@ BEGIN
 END$$
 
 -- The last member leaves. 0: the lease is stopped, or another member holds it or has retired it.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.retire(
-        IN lease_name TEXT, IN member_name TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.retire(IN lease_name TEXT, IN member_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for galera-lease disable: this member''s controller runs on without the lease'
@@ -177,14 +181,14 @@ END$$
 
 -- With the member that retired the lease: only that member may claim, so it adopts or stops its controller
 -- first. Its next claim or renewal ends the retirement. With NULL: the retirement ends now.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE galera_lease.revive(
-        IN lease_name TEXT, IN member_name TEXT)
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.revive(IN lease_name TEXT, IN member_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for galera-lease enable: ends a retirement'
 BEGIN
     DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
-    DECLARE mistake TEXT;
+    DECLARE error_text TEXT;
     DECLARE has_changed BOOLEAN;
     DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
 
@@ -208,18 +212,19 @@ BEGIN
         CALL galera_lease.record_bar(lease_key, 'revived', member_key, NULL);
     ELSE
         SELECT MAX(CONCAT('galera_lease.revive: ', retired_by, ' has retired the lease, and the controller ',
-            'may run there without it. Run galera-lease enable on ', retired_by, ' first')) INTO mistake
+            'may run there without it. Run galera-lease enable on ', retired_by, ' first')) INTO error_text
             FROM galera_lease.lease
             WHERE name = lease_key AND retired_at IS NOT NULL AND retired_by <> member_key;
     END IF;
-    IF mistake IS NOT NULL THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = mistake;
+    IF error_text IS NOT NULL THEN
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
 END$$
 
 DELIMITER ;
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER VIEW galera_lease.stops AS
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.stops AS
 SELECT name AS lease, IF(state = 'free', NULL, holder) AS leader, stopped_at, stopped_by, stop_reason,
        retired_at, retired_by
 FROM galera_lease.lease WHERE stopped_at IS NOT NULL OR retired_at IS NOT NULL

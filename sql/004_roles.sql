@@ -1,11 +1,11 @@
--- galera-lease, schema version 1, part 4: roles, each with no more than it needs. None has anything on epoch and guard:
--- they are written by the triggers and procedures, which have their owner's rights.
+-- galera-lease, schema version 1, part 4: roles with minimal privileges. No role may access the tables epoch
+-- and guard. Triggers and procedures write them, with the privileges of their owner.
 CREATE ROLE IF NOT EXISTS galera_lease_reader;
 CREATE ROLE IF NOT EXISTS galera_lease_operator;
 CREATE ROLE IF NOT EXISTS galera_lease_sidecar;
 CREATE ROLE IF NOT EXISTS galera_lease_controller;
 
--- Looks, and changes nothing.
+-- Read-only access.
 GRANT SELECT ON galera_lease.lease_and_epoch TO galera_lease_reader;
 GRANT SELECT ON galera_lease.lease TO galera_lease_reader;
 GRANT SELECT ON galera_lease.member TO galera_lease_reader;
@@ -26,7 +26,7 @@ GRANT SELECT ON galera_lease.flaws TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
 
--- Asks; the leader acts.
+-- Files requests; the leader acts on them.
 GRANT galera_lease_reader TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.step_down TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.switchover TO galera_lease_operator;
@@ -39,10 +39,10 @@ GRANT EXECUTE ON PROCEDURE galera_lease.forget_member TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.stop TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.start TO galera_lease_operator;
 
--- Competes for rows that exist; it can neither make nor remove a lease, nor write the epoch table except by winning.
+-- Competes for existing leases. It cannot create or remove one, and changes the epoch table only by a claim.
 GRANT galera_lease_operator TO galera_lease_sidecar;
-GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, acquired_at, renewed_at,
-    mark, pulse_ttl_ms) ON galera_lease.lease TO galera_lease_sidecar;
+GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until,
+    hold_reason, acquired_at, renewed_at, mark, pulse_ttl_ms) ON galera_lease.lease TO galera_lease_sidecar;
 GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;
