@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "cli/output.h"
-#include "daemon/stall_status.h"
+#include "http/view_json.h"
 #include "db/bar.h"
 #include "db/member_status.h"
 #include "util/utf8.h"
@@ -306,15 +306,15 @@ int listing_print_json(const struct listing *l, FILE *f)
                             "starting", member_status_starting(CONTEXT(l), m)));
     }
     /* Takes the lists over, also when it fails. */
-    json_t *root =
-        json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}", "lease",
-                  l->lease, "state", rows_state_name(l->row->state), "holder",
-                  l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
-                  (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l), "alarms",
-                  alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS, "obstacle", l->obstacle,
-                  "why_not_leader", l->local_reason, "action", l->local_action, "crash_loop",
-                  crash_loop_json(&l->crash_loop), "write_stall", stall_status_json(&l->freshness, l->row),
-                  "blocked_by_mark", member_status_mark_blocks(CONTEXT(l), l->members, l->count));
+    json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",
+                             "lease", l->lease, "state", rows_state_name(l->row->state), "holder",
+                             l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
+                             (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
+                             "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS,
+                             "obstacle", l->obstacle, "why_not_leader", l->local_reason, "action",
+                             l->local_action, "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
+                             view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
+                             member_status_mark_blocks(CONTEXT(l), l->members, l->count));
 
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));

@@ -9,7 +9,7 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
-#include "daemon/stall_status.h"
+#include "http/view_json.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/strbuf.h"
@@ -230,7 +230,7 @@ static int show_member(const struct cli_options *o, const char *member, const st
                                l->lease, "member", member, "role", m ? m->role : "unknown", "epoch",
                                (json_int_t)(m ? listing_epoch(l, m) : l->row->version.epoch), "holder",
                                l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader",
-                               comment, "write_stall", stall_status_json(&l->freshness, l->row));
+                               comment, "write_stall", view_json_write_stall(&l->freshness, l->row));
 
     return s && show(o, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
 }

@@ -41,7 +41,6 @@ static void report_crash(struct node *n, uint64_t at_ms)
                 n->config->name, n->config->member, cause, event.epoch,
                 log_quote(status[0] ? status : "unknown", quoted, sizeof quoted));
     history_add(n, &event);
-    dashboard_post_event(n, &event);
 }
 
 /* A follower whose check hook fails also demotes as "unhealthy", but it has no controller. */

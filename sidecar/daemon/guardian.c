@@ -125,7 +125,7 @@ static void log_watchdog_state(struct node *n)
                     "lease=%s device=%s armed=no why=\"%s\"", c->name, c->watchdog_device, fault);
     else
         log_info("watchdog", "The watchdog is usable", NULL, "lease=%s device=%s armed=%s", c->name,
-                 c->watchdog_device, guardian_watchdog_armed(n) ? "yes" : "no");
+                 c->watchdog_device, state == DEVICE_ARMED ? "yes" : "no");
 }
 
 bool guardian_read_report(struct node *n)
@@ -240,11 +240,6 @@ static enum device_state watchdog_state(const struct node *n)
     return (enum device_state)page_watchdog(n->guardian.page, &current);
 }
 
-bool guardian_watchdog_armed(const struct node *n)
-{
-    return watchdog_state(n) == DEVICE_ARMED;
-}
-
 const char *guardian_watchdog_fault(const struct node *n)
 {
     enum device_state state = watchdog_state(n);
@@ -254,18 +249,21 @@ const char *guardian_watchdog_fault(const struct node *n)
                : NULL;
 }
 
-const char *guardian_watchdog_fault_name(const struct node *n)
-{
-    return guardian_watchdog_fault(n) ? device_state_name(watchdog_state(n)) : "";
-}
-
-void guardian_watchdog_advice(const struct node *n, char *buf, size_t size)
+void guardian_watchdog_status(const struct node *n, struct view_watchdog *ret)
 {
     const struct page *page = n->guardian.page;
     enum device_state state = watchdog_state(n); /* first: the guardian writes it last */
+    const char *fault = guardian_watchdog_fault(n);
 
+    ret->configured = config_wants_watchdog(n->config);
+    ret->armed = state == DEVICE_ARMED;
+    if (!ret->configured)
+        return;
+    snprintf(ret->device, sizeof ret->device, "%s", n->config->watchdog_device);
+    snprintf(ret->fault, sizeof ret->fault, "%s", fault ? fault : "");
+    snprintf(ret->fault_name, sizeof ret->fault_name, "%s", fault ? device_state_name(state) : "");
     config_watchdog_advice(n->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
-                           atomic_load(&page->watchdog_min_timeout_s), buf, size);
+                           atomic_load(&page->watchdog_min_timeout_s), ret->advice, sizeof ret->advice);
 }
 
 void guardian_on_stop_confirmed(struct node *n)

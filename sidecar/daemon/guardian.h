@@ -6,6 +6,7 @@
 #include "core/lease.h"
 #include "guardian/process.h"
 #include "guardian/page.h"
+#include "http/view.h"
 
 struct node;
 
@@ -38,11 +39,9 @@ void guardian_queue_stopped(struct node *node); /* only if the page says so */
  */
 void guardian_tick(struct node *node);
 
-bool guardian_watchdog_armed(const struct node *node);
 /* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
 const char *guardian_watchdog_fault(const struct node *node);
-const char *guardian_watchdog_fault_name(const struct node *node); /* one word; empty: no fault */
-/* The times or the driver that would fit; empty: the device fits, or has another fault. */
-void guardian_watchdog_advice(const struct node *node, char *buf, size_t size);
+void guardian_watchdog_status(const struct node *node, struct view_watchdog *ret);
+
 /* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
 void guardian_on_stop_confirmed(struct node *node);

@@ -3,13 +3,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "db/client.h"
+#include "http/dashboard.h"
 
 struct node;
 
 struct history {
     uint64_t events;      /* numbered so far */
     unsigned prune_ticks; /* counts while this member leads */
+    struct dashboard_events recent;
 };
 
 void history_add(struct node *node, struct client_event *event); /* sets its number */

@@ -263,17 +263,6 @@ static void start_if_due(struct node *n)
 
 /* ---------------------------------------------------------------- begin and end */
 
-static void post_site(const struct config *c, struct double_buffer *double_buffer)
-{
-    struct http_site site = {.sidecar = getpid(), .tls = c->http_tls_cert[0] != '\0'};
-
-    strcpy(site.lease, c->name);
-    strcpy(site.member, c->member);
-    strcpy(site.listen, c->http_listen);
-    strcpy(site.redirect, c->http_redirect);
-    double_buffer_write(double_buffer, BUFFER_SITE, &site, sizeof site);
-}
-
 void http_child_init(struct node *n)
 {
     struct http_child *h = &n->http_child;
@@ -296,7 +285,6 @@ void http_child_init(struct node *n)
         return;
     }
     h->double_buffer = pair.double_buffer;
-    post_site(c, h->double_buffer);
 }
 
 void http_child_tick(struct node *n)

@@ -8,14 +8,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/dashboard.h"
 #include "daemon/http_protocol.h"
 #include "guardian/page.h"
+#include "http/dashboard.h"
 #include "http/keypair.h"
 #include "http/server.h"
 #include "proc/confine.h"
 #include "proc/priority.h"
-#include "util/build_version.h"
 #include "util/executable.h"
 
 #define NICE          5 /* under load the lease comes first */
@@ -24,17 +23,16 @@
 
 _Static_assert(sizeof(struct view) <= BUFFER_PART_MAX && sizeof(struct keypair) <= BUFFER_PART_MAX &&
                    sizeof(struct dashboard_events) <= BUFFER_PART_MAX,
-               "a part does not fit on the board");
+               "a part does not fit in the double buffer");
 
 struct process {
     const struct double_buffer *double_buffer;
     const struct page *page;
-    struct http_site site;
     struct http_server *server;
     struct view view;
     struct keypair pair;
     struct dashboard_reader dashboard;
-    uint64_t site_version, view_version, pair_version;
+    uint64_t view_version, pair_version;
     uint64_t opened_ns; /* the last try */
     int outcome;        /* of the last try; above zero: there was none */
     bool serves;
@@ -52,11 +50,6 @@ static bool on_request(void *userdata, const char *path, const struct http_count
                        struct handler_reply *reply)
 {
     struct process *p = userdata;
-    const struct handler_site site = {.lease = p->site.lease,
-                                      .member = p->site.member,
-                                      .version = build_version,
-                                      .redirect_url = p->site.redirect,
-                                      .tls = p->site.tls};
 
     double_buffer_read(p->double_buffer, BUFFER_VIEW, &p->view_version, &p->view, sizeof p->view);
     struct view_now now = {.clocks = p->view.at,
@@ -69,12 +62,12 @@ static bool on_request(void *userdata, const char *path, const struct http_count
     clocks_sample(&now.clocks);
     now.fencing = page_fencing(p->page);
     if (strcmp(path, "/status.json") != 0) {
-        handler_respond(&site, &p->view, &now, path, reply);
+        handler_respond(&p->view, &now, path, reply);
         return true;
     }
     if (dashboard_wants_history(&p->dashboard))
         report(HTTP_REPORT_VIEWER, 0);
-    return dashboard_reply(&p->dashboard, p->double_buffer, &site, &p->view, &now, reply);
+    return dashboard_reply(&p->dashboard, p->double_buffer, &p->view, &now, reply);
 }
 
 /* Begins to serve, loads a renewed certificate, or repeats a try that has failed. */
@@ -82,12 +75,12 @@ static void open_server_if_due(struct process *p)
 {
     bool renewed =
         double_buffer_read(p->double_buffer, BUFFER_KEYPAIR, &p->pair_version, &p->pair, sizeof p->pair);
-    bool first = p->outcome > 0 && !p->site.tls;
+    bool first = p->outcome > 0 && !p->view.site.tls;
     bool again = p->outcome < 0 && clocks_boot_ns() - p->opened_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
 
     if (!renewed && !first && !again)
         return;
-    int r = http_server_open(p->server, p->site.tls ? p->pair.cert : NULL, p->pair.key);
+    int r = http_server_open(p->server, p->view.site.tls ? p->pair.cert : NULL, p->pair.key);
 
     if (r == 0 || r != p->outcome)
         report(HTTP_REPORT_OUTCOME, r);
@@ -122,10 +115,10 @@ static int prepare(struct process *p)
         return r;
     close(HTTP_BUFFER_FD);
     close(HTTP_PAGE_FD);
-    double_buffer_read(p->double_buffer, BUFFER_SITE, &p->site_version, &p->site, sizeof p->site);
-    r = http_server_listen(p->site.listen, &config.listen_fd);
+    double_buffer_read(p->double_buffer, BUFFER_VIEW, &p->view_version, &p->view, sizeof p->view);
+    r = http_server_listen(p->view.site.listen, &config.listen_fd);
     if (r == 0)
-        r = confine_self(p->site.sidecar);
+        r = confine_self(p->view.site.pid);
     if (r > 0)
         report(HTTP_REPORT_GAPS, r);
     return r < 0 ? r : http_server_new(&config, &p->server);

@@ -4,9 +4,6 @@
  * sidecar's own program under another name, so both are always of the same build.
  */
 #include <stdint.h>
-#include <sys/types.h>
-
-#include "config/config.h"
 
 #define HTTP_PROGRAM "galera-lease-http"
 
@@ -16,14 +13,6 @@ enum {
     HTTP_PAGE_FD,       /* the guardian's page, read-only */
     HTTP_REPORT_FD,     /* a socket */
     HTTP_FD_END
-};
-
-/* On the board: all that it learns of the configuration. A reload changes none of it. */
-struct http_site {
-    pid_t sidecar;
-    bool tls;
-    char lease[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
-    char listen[CONFIG_TEXT_MAX], redirect[CONFIG_TEXT_MAX];
 };
 
 enum http_report_kind {

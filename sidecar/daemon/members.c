@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "daemon/node.h"
+#include "daemon/why_not.h"
 #include "util/build_version.h"
 
 void members_send_heartbeat(struct node *n)
@@ -20,14 +21,14 @@ void members_send_heartbeat(struct node *n)
                                     .address = n->config->address,
                                     .role = ended ? "ended" : lease_role_name(n->lease.role),
                                     .why_not = lease_starting(&n->lease) ? ROWS_LEADER_STARTS
-                                                                         : status_why_not(n, why, sizeof why),
+                                                                         : why_not_reason(n, why, sizeof why),
                                     .version = n->config->controller_version,
                                     .digest = n->monitors.digest,
                                     .sidecar = build_version};
 
     n->heartbeat_due = false;
     n->members.priority = beat.priority;
-    if (n->client && right != LEASE_HEARTBEAT_WAIT)
+    if (right != LEASE_HEARTBEAT_WAIT)
         client_heartbeat(n->client, &beat);
 }
 

@@ -343,17 +343,6 @@ enum view_health monitors_health(const struct node *n)
     return m->healthy.good ? VIEW_HEALTHY : VIEW_UNHEALTHY;
 }
 
-json_t *monitors_health_status(const struct node *n)
-{
-    static const char *const states[] = {"not asked", "healthy", "unhealthy"};
-    enum view_health health = monitors_health(n);
-
-    if (!n->monitors.health)
-        return NULL;
-    return json_pack("{s:s, s:s}", "state", states[health], "why",
-                     health == VIEW_HEALTH_UNKNOWN ? "" : n->monitors.healthy.text);
-}
-
 /* ---------------------------------------------------------------- files */
 
 /* Runs in the poller's thread. */

@@ -3,7 +3,6 @@
  * Periodic checks that run outside the loop: the start check, the precheck hook, the controller's health URL,
  * and its files. Translates their results for the core.
  */
-#include <jansson.h>
 #include <stdatomic.h>
 
 #include "daemon/start_check.h"
@@ -48,8 +47,6 @@ void monitors_set_drift(struct node *node, const char *drift);
 
 /* What the health URL said last. */
 enum view_health monitors_health(const struct node *node);
-/* The same with the reason, as JSON; NULL: there is no health URL. */
-json_t *monitors_health_status(const struct node *node);
 
 /* After a database answer or a tick: checks whether a controller can be started here (R9). */
 void monitors_check_endpoint(struct node *node);

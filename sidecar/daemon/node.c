@@ -42,7 +42,7 @@ static void step(struct node *n, struct lease_event *event)
     n->tracing.current_event = event;
     lease_step(&n->lease, event, &commands);
     counters_fencing(&n->counters, n->lease.guardian.fencing, clocks_boot_ns());
-    http_view_step(n); /* /leader must say no before a hook or the guardian acts */
+    status_post(n); /* /leader must say no before a hook or the guardian acts */
     tracing_step(&n->tracing, &n->lease, event, &commands);
     execute_commands(n, &commands);
 }
@@ -206,7 +206,7 @@ static void on_members(struct node *n, const struct client_answer *a)
         requests_query_unfinished(n);
     }
     stall_status_on_members(n);
-    http_view_step(n);
+    status_post(n);
 }
 
 static void on_answer(const struct client_answer *a, void *userdata)
@@ -218,7 +218,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
         errors_on_answer(n, a);
         check_schema(n, a);
     }
-    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && http_view_answer(n, a))
+    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_on_answer(n, a))
         members_read(n);
     switch (a->kind) {
     case CLIENT_READ:
@@ -263,8 +263,10 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_ABANDON: break;
     }
     run_steps(n); /* one dispatch may bring several answers */
-    if (a->kind == CLIENT_MEMBERS || a->kind == CLIENT_HISTORY)
-        dashboard_post_table(n, a);
+    if ((a->kind == CLIENT_MEMBERS || a->kind == CLIENT_HISTORY) && a->table)
+        dashboard_post_table(n->http_child.double_buffer,
+                             a->kind == CLIENT_MEMBERS ? BUFFER_MEMBERS : BUFFER_HISTORY, *a->table,
+                             n->clocks.fast_ns);
     stall_status_on_answer(n, a);
 }
 
@@ -292,10 +294,10 @@ static void on_tick(void *userdata)
 {
     struct node *n = userdata;
 
-    status_measure(n);
     client_tick(n->client, clocks_boot_ns());
     monitors_check_endpoint(n);
-    http_view_tick(n);
+    status_tick(n);
+    http_child_tick(n);
     guardian_tick(n);
     tracing_tick(&n->tracing, n->config->name);
     history_tick(n);
@@ -369,9 +371,12 @@ int node_start(struct node *n, const struct lease_saved_state *memory)
         return r;
     loop_after_callback(n->loop, run_steps, n);
     controller_watch_init(n);
-    http_view_start(n);
     notifications_start(n);
     monitors_start(n);
+    status_init(n);
+    http_child_init(n);
+    status_tick(n);
+    http_child_tick(n);
     crash_cleanup_report_fence(n);
     feed(n, &e);
     guardian_start(n);

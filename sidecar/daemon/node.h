@@ -11,14 +11,12 @@
 #include "daemon/controller_watch.h"
 #include "daemon/crash_cleanup.h"
 #include "daemon/crashes.h"
-#include "daemon/dashboard.h"
 #include "daemon/errors.h"
 #include "daemon/event_queue.h"
 #include "daemon/guardian.h"
 #include "daemon/history.h"
 #include "daemon/hooks.h"
 #include "daemon/http_child.h"
-#include "daemon/http_view.h"
 #include "daemon/members.h"
 #include "daemon/monitors.h"
 #include "daemon/notifications.h"
@@ -87,9 +85,7 @@ struct node {
     struct notifications notifications;
     struct monitors monitors;
     struct counters counters;
-    struct http_view http_view;
     struct http_child http_child;
-    struct dashboard_events own_events;
     struct tracing tracing;
 };
 

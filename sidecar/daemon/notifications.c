@@ -275,29 +275,20 @@ void notifications_end(struct notifications *a)
     }
 }
 
-const char *notifications_counts(const struct notifications *a, size_t index,
-                                 struct delivery_queue_counts *ret)
+size_t notifications_status(const struct notifications *a, struct view_receiver ret[VIEW_RECEIVERS_MAX])
 {
-    if (index >= a->count)
-        return NULL;
-    delivery_queue_counts(a->receivers[index]->delivery_queue, ret);
-    return a->receivers[index]->name;
-}
+    for (size_t i = 0; i < a->count; i++) {
+        struct delivery_queue_counts c;
 
-json_t *notifications_status(const struct notifications *a)
-{
-    json_t *list = json_array();
-    struct delivery_queue_counts counts;
-    char error[WEBHOOK_ERROR_MAX + 1];
-    const char *name;
-
-    for (size_t i = 0; (name = notifications_counts(a, i, &counts)); i++) {
-        get_error(a->receivers[i], error);
-        json_array_append_new(
-            list, json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:i, s:s}", "name", name, "put",
-                            (json_int_t)counts.put, "delivered", (json_int_t)counts.delivered, "failed",
-                            (json_int_t)counts.failed, "dropped", (json_int_t)counts.dropped, "retries",
-                            (json_int_t)counts.retries, "waiting", (int)counts.waiting, "error", error));
+        delivery_queue_counts(a->receivers[i]->delivery_queue, &c);
+        ret[i] = (struct view_receiver){.put = c.put,
+                                        .delivered = c.delivered,
+                                        .failed = c.failed,
+                                        .dropped = c.dropped,
+                                        .retries = c.retries,
+                                        .waiting = c.waiting};
+        snprintf(ret[i].name, sizeof ret[i].name, "%s", a->receivers[i]->name);
+        get_error(a->receivers[i], ret[i].error);
     }
-    return list;
+    return a->count;
 }

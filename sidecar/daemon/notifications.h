@@ -3,21 +3,13 @@
  * Sends role changes and alarms to the notify hook and the webhooks. Each receiver has a delivery queue with
  * its own thread. The lease never waits for a delivery. Failures are only logged and counted.
  */
-#include <jansson.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "http/view.h"
 
-#include "core/lease.h"
-#include "notify/delivery_queue.h"
-
-#define NOTIFICATIONS_RECEIVERS_MAX 9
-
-struct client_event;
 struct node;
 struct receiver;
 
 struct notifications {
-    struct receiver *receivers[NOTIFICATIONS_RECEIVERS_MAX];
+    struct receiver *receivers[VIEW_RECEIVERS_MAX];
     size_t count;
 };
 
@@ -34,9 +26,6 @@ void notifications_set_budget(struct notifications *notifications, uint64_t budg
 /* Waits about one second in total for queued notices to be delivered. */
 void notifications_end(struct notifications *notifications);
 
-/* For metrics: the @index-th receiver's name and counters; NULL: there are no more. */
-const char *notifications_counts(const struct notifications *notifications, size_t index,
-                                 struct delivery_queue_counts *ret);
-
-/* A list of all receivers. */
-json_t *notifications_status(const struct notifications *notifications);
+/* Returns the number of receivers. */
+size_t notifications_status(const struct notifications *notifications,
+                            struct view_receiver ret[VIEW_RECEIVERS_MAX]);

@@ -15,7 +15,9 @@
 #include "db/backoff.h"
 #include "util/format.h"
 #include "util/log.h"
+#include "util/strbuf.h"
 #include "util/thread.h"
+#include "util/utf8.h"
 
 struct reload {
     struct node *node;
@@ -27,9 +29,7 @@ struct reload {
     struct config loaded;
     struct config_errors errors;
 
-    time_t at;                      /* of the last reload */
-    char first_error[768];          /* the first error; empty: none */
-    bool waits[CONFIG_OPTIONS_MAX]; /* needs a restart; indexed like option_rows */
+    struct view_reload status;
 };
 
 /* ---------------------------------------------------------------- in a thread of its own */
@@ -136,12 +136,16 @@ static void apply(struct reload *r)
     unsigned taken = 0, waiting = 0;
     const struct config *c = r->config;
 
+    r->status.waits_for_restart[0] = '\0';
     for (size_t i = 0; i < option_row_count; i++) {
         bool changed = !option_equal(&option_rows[i], c, &r->loaded),
              may = option_rows[i].flags & OPTION_RELOAD;
 
-        r->waits[i] = changed && !may && warn_needs_restart(r, i);
-        waiting += r->waits[i];
+        if (changed && !may && warn_needs_restart(r, i)) {
+            strbuf_append(r->status.waits_for_restart, sizeof r->status.waits_for_restart, "%s ",
+                          option_rows[i].name);
+            waiting++;
+        }
         taken += changed && may;
         if (changed && may)
             apply_option(r, i);
@@ -165,14 +169,14 @@ static void apply(struct reload *r)
 
 static void log_errors(struct reload *r)
 {
-    char quoted[2 * sizeof r->first_error];
+    char quoted[2 * sizeof r->status.error];
 
     for (size_t i = 0; i < r->errors.count; i++)
         log_error("reload", "The configuration has an error", NULL, "lease=%s mistake=%s", r->config->name,
                   log_quote(r->errors.list[i], quoted, sizeof quoted));
     log_error("reload", "The reload failed. Nothing has changed", "Fix the file and reload",
               "lease=%s file=%s mistakes=%zu", r->config->name, r->config->file, r->errors.count);
-    snprintf(r->first_error, sizeof r->first_error, "%s", r->errors.list[0]);
+    utf8_copy(r->status.error, sizeof r->status.error, r->errors.list[0]);
 }
 
 static void start_reading(struct reload *r)
@@ -195,8 +199,8 @@ static void on_read(void *userdata)
     if (read(r->fd, &count, sizeof count) < 0)
         return;
     r->reading = false;
-    r->at = time(NULL);
-    r->first_error[0] = '\0';
+    r->status.at_s = time(NULL);
+    r->status.error[0] = '\0';
     log_warnings(r);
     if (r->errors.count > 0)
         log_errors(r);
@@ -241,13 +245,7 @@ int reload_start(struct node *n, struct config *config)
     return error;
 }
 
-json_t *reload_status(const struct reload *r)
+const struct view_reload *reload_status(const struct reload *r)
 {
-    json_t *waits = json_array();
-
-    for (size_t i = 0; r && i < option_row_count; i++)
-        if (r->waits[i])
-            json_array_append_new(waits, json_string(option_rows[i].name));
-    return json_pack("{s:I, s:s, s:o}", "at", (json_int_t)(r ? r->at : 0), "mistake", r ? r->first_error : "",
-                     "waits_for_restart", waits);
+    return &r->status;
 }

@@ -6,9 +6,8 @@
  *
  * A reload does not start, stop or check the controller.
  */
-#include <jansson.h>
-
 #include "config/config.h"
+#include "http/view.h"
 
 struct node;
 struct reload;
@@ -16,5 +15,4 @@ struct reload;
 /* @config belongs to the node. A reload changes it in the loop's thread. Returns 0 or -errno. */
 int reload_start(struct node *node, struct config *config);
 
-/* For the status: the time of the last reload (0: never), its error, and the options that need a restart. */
-json_t *reload_status(const struct reload *reload);
+const struct view_reload *reload_status(const struct reload *reload);

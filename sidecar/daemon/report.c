@@ -257,8 +257,6 @@ void report_note(struct node *n, const struct lease_command *c)
     counters_note(&n->counters, c->note.note, c->note.role, event.alarm);
     fill_reason(n, c, reason, sizeof reason);
     history_add(n, &event);
-    if (event.what)
-        dashboard_post_event(n, &event);
     notifications_on_note(n, c, &event);
     bool starts = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
 

@@ -121,26 +121,3 @@ void stall_status_after_step(struct node *n)
         n->status_due = true;
     }
 }
-
-const char *stall_status_protection(const struct node *n)
-{
-    switch (lease_stall_cover(&n->lease)) {
-    case LEASE_COVER_READY: return "ready";
-    case LEASE_COVER_OFF: return "off";
-    case LEASE_COVER_MEMBERS: return "needs-upgrade";
-    case LEASE_COVER_ROSTER: return "needs-nodes";
-    case LEASE_COVER_NOT_HOLDER: break;
-    }
-    return NULL;
-}
-
-json_t *stall_status_json(const struct freshness *f, const struct lease_row *row)
-{
-    char text[FRESHNESS_TEXT_SIZE];
-
-    if (f->stale_ms == 0)
-        return json_null();
-    return json_pack("{s:I, s:s?, s:b, s:s}", "age_ms", (json_int_t)f->stale_ms, "leader",
-                     f->evidence != EVIDENCE_NONE ? row->holder : NULL, "pulsing",
-                     f->evidence == EVIDENCE_PULSE, "text", freshness_describe(f, row, text, sizeof text));
-}

@@ -1,7 +1,5 @@
 #pragma once
 /* What this sidecar knows about a write stall, for its status, HTTP and the log. It decides nothing. */
-#include <jansson.h>
-
 #include "db/freshness.h"
 
 struct client_answer;
@@ -29,9 +27,3 @@ uint64_t stall_status_holder_seen_ns(const struct node *node);
 
 /* Does a write stall cause this database error? */
 bool stall_status_explains(unsigned error);
-
-/* The field stall_protection of `status`; NULL: only the holder knows. */
-const char *stall_status_protection(const struct node *node);
-
-/* The field write_stall of `list` and `status`; null if the rows are current. Pure. */
-json_t *stall_status_json(const struct freshness *freshness, const struct lease_row *row);

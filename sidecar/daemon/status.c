@@ -2,149 +2,172 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "daemon/node.h"
-#include "db/advice.h"
-#include "db/bar.h"
+#include "daemon/why_not.h"
+#include "http/view_json.h"
+#include "util/build_version.h"
+#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/log.h"
+#include "util/macro.h"
 #include "util/service.h"
 #include "util/utf8.h"
 
-void status_measure(struct node *n)
-{
-    uint64_t stall = loop_stall_ns(n->loop), own = loop_stall_own_ns(n->loop);
+_Static_assert(CONFIG_TEXT_MAX <= VIEW_TEXT_MAX && CONFIG_UNITS_SIZE <= VIEW_UNITS_MAX,
+               "an option does not fit in the view");
 
-    if (stall > n->status.stall_max_ns)
-        n->status.stall_max_ns = stall;
-    if (own > n->status.stall_own_max_ns)
-        n->status.stall_own_max_ns = own;
-}
+/* ---------------------------------------------------------------- collecting */
 
-/* Is a fence waiting on a check hook that returns an unexpected exit code? */
-static bool check_hook_misbehaves(const struct node *n)
-{
-    return n->hooks.check_code != 0 && n->lease.stop.phase == LEASE_STOP_FENCE;
-}
-
-/* The row is unchanged, but the holder has given another sign of life. */
-static bool holder_seen(const struct node *n)
+static void collect_leadership(const struct node *n, struct view *v)
 {
     const struct lease *l = &n->lease;
-    uint64_t seen_ns = stall_status_holder_seen_ns(n);
+    uint64_t lead_ns = lease_timing_demote_lead_ns(&l->config.timing);
 
-    return lease_stalled(l) || (seen_ns > l->watch.since_slow_ns &&
-                                l->now.slow_ns - seen_ns <= 2 * lease_timing_heartbeat_ns(&l->config.timing));
+    v->role = l->role;
+    v->reason = l->reason;
+    v->leads = l->role == LEASE_LEADER && !l->handover.active && !l->guardian.fencing;
+    v->deadline_fast_ns = l->deadline_ns;
+    v->lead_until_fast_ns = sub_u64(l->deadline_ns, lead_ns);
+    v->hold_left_ns = lease_hold_left_ns(l);
+    v->epoch = l->own.epoch != 0 ? l->own.epoch : l->epoch_seen;
+    v->epoch_seen = l->epoch_seen;
+    v->guardian_up = l->guardian.up;
+    v->regression = l->regression;
+    v->unstopped = l->stop.phase == LEASE_STOP_FENCE;
+    v->drifted = l->election.drifted;
+    v->health = monitors_health(n);
 }
 
-/*
- * Adds details to the reason from the core: why this member is unfit, or how long a silent holder keeps the
- * lease. If endpoints answer but none is usable, only that is reported.
- */
-const char *status_why_not(const struct node *n, char *buf, size_t size)
+static void collect_stall(const struct node *n, struct view *v)
 {
-    enum lease_status status = lease_status(&n->lease);
-    const char *why = lease_status_text(status), *kept = n->client ? client_unusable_reason(n->client) : NULL;
-    uint64_t stood_ns, left_ns;
+    const struct lease *l = &n->lease;
+    uint64_t valid_ns = lease_timing_valid_ns(l->config.timing.ttl_ns);
 
-    if (kept && n->lease.role != LEASE_LEADER && status != LEASE_STATUS_HELD)
-        return kept;
-
-    if (status == LEASE_STATUS_HELD && !holder_seen(n) && lease_waiting(&n->lease, &stood_ns, &left_ns)) {
-        snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(why) - 1, why,
-                 (double)stood_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
-        return buf;
-    }
-    bool unread = status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT;
-
-    if (unread && n->errors.last[0]) {
-        snprintf(buf, size, "%.*s: %s", (int)strlen(why) - 1, why, n->errors.last);
-        return buf;
-    }
-    const struct poller_result *health = &n->monitors.healthy;
-
-    if (n->lease.now.fast_ns < n->lease.election.backoff_fast_ns && health->tag != 0 && !health->good) {
-        snprintf(buf, size, "%s health_url said last: %s", why, health->text);
-        return buf;
-    }
-    if (check_hook_misbehaves(n)) {
-        snprintf(buf, size,
-                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".", why,
-                 n->hooks.check_code);
-        return buf;
-    }
-    if (status != LEASE_STATUS_UNFIT)
-        return why;
-    monitors_unfit_reason(n, buf, size);
-    utf8_sanitise(buf);
-    return buf;
+    v->write_stall = stall_status_freshness(n);
+    v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
+    v->stall_timeout_ns = l->config.stall_timeout_ns;
+    v->stall_cover = lease_stall_cover(l);
+    if (l->stall.deadline_ns > v->answered_fast_ns + valid_ns) /* a good round is an answer, too */
+        v->answered_fast_ns = l->stall.deadline_ns - valid_ns;
 }
 
-#define TTL_MAX_MS 3600000 /* of a configuration, and so of a free row */
-
-/* The row has stood for a ttl, and names a much longer one: after a hold, or a manual edit. */
-static bool waits_long(const struct lease *l)
+static void collect_holder(const struct node *n, struct view *v)
 {
-    uint64_t ttl_ns = l->config.timing.ttl_ns, stood_ns, left_ns;
-    bool edited = l->role == LEASE_FOLLOWER && l->watch.suspect && l->row.ttl_ms > TTL_MAX_MS;
-    bool waits = lease_waiting(l, &stood_ns, &left_ns) || edited;
+    const struct lease *l = &n->lease;
+    const struct client_member_info *holder = client_member_info(n->client, l->row.holder);
+    bool pulsing = v->write_stall.evidence == EVIDENCE_PULSE;
 
-    return waits && stood_ns > ttl_ns && left_ns > 2 * ttl_ns;
+    v->row = l->row;
+    v->row_known = l->watch.row_known;
+    v->row_since_slow_ns = stall_status_holder_seen_ns(n);
+    v->row_ttl_ns = l->watch.ttl_ns;
+    v->holder_leads = holder && (holder->leads || pulsing) && strcmp(l->row.holder, n->config->member) != 0;
+    snprintf(v->leader_address, sizeof v->leader_address, "%s",
+             v->leads ? n->config->address
+             : holder ? holder->address
+                      : "");
+    v->leader_port = v->leads ? (uint16_t)n->config->controller_port : holder ? holder->port : 0;
 }
 
-/* The first thing to do about status_why_not(); "": nothing, or that text already has the advice. */
-static const char *suggested_action(const struct node *n, char *buf, size_t size)
+static void collect_details(struct node *n, struct view_details *d)
 {
-    const char *advice = n->client ? client_advice(n->client) : NULL;
-    enum lease_status status = lease_status(&n->lease);
+    const struct lease *l = &n->lease;
+    char text[ROWS_TEXT_MAX + 1];
 
-    if (!advice && (status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT ||
-                    (status == LEASE_STATUS_UNFIT && n->client && client_unreachable_reason(n->client))))
-        advice = advice_for(n->errors.database_code);
-
-    if (!advice && waits_long(&n->lease))
-        return "wait; or " ADVICE_RELEASE;
-    if (n->lease.role == LEASE_LEADER || status == LEASE_STATUS_HELD)
-        return "";
-    if (advice)
-        return advice;
-    if (status == LEASE_STATUS_UNFIT && monitors_remedy(n))
-        return monitors_remedy(n);
-    if (status == LEASE_STATUS_STOPPED)
-        return BAR_START_ADVICE;
-    if (status == LEASE_STATUS_RETIRED)
-        return bar_retired_advice(&n->lease.row, buf, size);
-    return check_hook_misbehaves(n)
-               ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
-               : "";
+    d->written_s = (int64_t)time(NULL);
+    d->starting = lease_starting(l);
+    d->name_confirmed = l->name.state == LEASE_NAME_OURS;
+    d->rank = lease_rank(l);
+    d->guardian_pid = n->guardian.process.pid;
+    utf8_copy(d->why_not, sizeof d->why_not, why_not_reason(n, text, sizeof text));
+    utf8_copy(d->action, sizeof d->action, why_not_action(n, text, sizeof text));
+    utf8_copy(d->health_text, sizeof d->health_text, n->monitors.healthy.text);
+    utf8_copy(d->drift, sizeof d->drift, n->monitors.drifted);
+    utf8_copy(d->last_error, sizeof d->last_error, n->errors.last);
+    d->last_error_at_s = n->errors.last_at;
+    d->adoption.state = l->adoption.state;
+    utf8_copy(d->adoption.refusal, sizeof d->adoption.refusal, lease_adoption_refusal(l));
+    d->adoption.watch_left_ns = lease_adoption_watch_ns(l);
+    guardian_watchdog_status(n, &d->watchdog);
+    d->reload = *reload_status(n->reload);
+    d->crash_loop = n->crashes.loop;
+    client_status(n->client, &d->database);
+    d->loop_stall_max_ns = max_u64(d->loop_stall_max_ns, loop_stall_ns(n->loop));
+    d->loop_stall_own_max_ns = max_u64(d->loop_stall_own_max_ns, loop_stall_own_ns(n->loop));
+    d->lateness = *loop_lateness(n->loop);
+    d->receiver_count = notifications_status(&n->notifications, d->receivers);
 }
 
-static json_t *endpoints(const struct node *n)
+/* Collects all but the details, and posts the whole view if there is an HTTP process. */
+static void collect_and_post(struct node *n)
 {
-    struct client_status *s = calloc(1, sizeof *s);
-    json_t *list = json_array();
+    struct view *v = &n->status.view;
 
-    if (!s)
-        return list;
-    client_status(n->client, s);
-    for (size_t i = 0; i < s->endpoint_count; i++) {
-        bool in_use = s->connections[CLIENT_LEASE].connected && s->connections[CLIENT_LEASE].endpoint == i;
-
-        json_array_append_new(
-            list,
-            json_pack("{s:s, s:b, s:I, s:s}", "endpoint", s->endpoints[i].text, "in_use", in_use, "failures",
-                      (json_int_t)s->endpoints[i].failures, "error",
-                      s->endpoints[i].error_text[0] ? s->endpoints[i].error_text : s->endpoints[i].unusable));
-    }
-    free(s);
-    return list;
+    v->at = n->clocks;
+    v->timing = n->lease.config.timing;
+    v->answered_fast_ns = n->status.answered_fast_ns;
+    collect_leadership(n, v);
+    collect_stall(n, v);
+    collect_holder(n, v);
+    v->counters = n->counters;
+    if (n->http_child.double_buffer)
+        double_buffer_write(n->http_child.double_buffer, BUFFER_VIEW, v, sizeof *v);
 }
+
+void status_init(struct node *n)
+{
+    const struct config *c = n->config;
+    struct view_site *s = &n->status.view.site;
+
+    s->pid = getpid();
+    s->tls = c->http_tls_cert[0] != '\0';
+    s->has_cgroups = n->cgroups.base[0] != '\0';
+    s->has_health_url = n->monitors.health != NULL;
+    strcpy(s->lease, c->name);
+    strcpy(s->member, c->member);
+    snprintf(s->version, sizeof s->version, "%s", build_version);
+    strcpy(s->listen, c->http_listen);
+    strcpy(s->redirect_url, c->http_redirect);
+    strcpy(s->units, c->controller_unit);
+}
+
+/* ---------------------------------------------------------------- for the HTTP process */
+
+void status_post(struct node *n)
+{
+    if (n->http_child.double_buffer)
+        collect_and_post(n);
+}
+
+void status_tick(struct node *n)
+{
+    if (!n->http_child.double_buffer)
+        return;
+    collect_details(n, &n->status.view.details);
+    clocks_sample(&n->clocks);
+    collect_and_post(n);
+}
+
+bool status_on_answer(struct node *n, const struct client_answer *a)
+{
+    const struct view *v = &n->status.view;
+    bool answered = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH ||
+                    a->answer == LEASE_RESULT_NO_ROW;
+
+    if (!n->http_child.double_buffer || !answered)
+        return false;
+    clocks_sample(&n->clocks);
+    n->status.answered_fast_ns = n->clocks.fast_ns;
+    /* A new leader shows up with its next heartbeat. Read now, so that clients need not wait for ours too. */
+    return n->lease.role == LEASE_FOLLOWER && v->row_known && v->row.state == LEASE_ROW_HELD &&
+           !v->holder_leads;
+}
+
+/* ---------------------------------------------------------------- for this host */
 
 /* Logs the error, because an old file makes a healthy sidecar look stuck to `status` and `check`. */
 static void log_write_error(struct node *n, const char *path, int error)
@@ -182,79 +205,21 @@ static void notify_service_manager(struct node *n, const char *why)
     service_notify(text);
 }
 
-static json_t *watchdog_status(const struct node *n)
-{
-    const char *fault = guardian_watchdog_fault(n);
-    char advice[CONFIG_ADVICE_MAX];
-
-    guardian_watchdog_advice(n, advice, sizeof advice);
-    return json_pack("{s:s, s:b, s:s, s:s}", "device", n->config->watchdog_device, "armed",
-                     guardian_watchdog_armed(n), "fault", fault ? fault : "", "advice", advice);
-}
-
-/* `enable` waits for this (cli/adopt.c). */
-static json_t *adoption_status(const struct lease *l)
-{
-    return json_pack("{s:b, s:s?, s:I}", "done", l->adoption.state == LEASE_ADOPTION_DONE, "refusal",
-                     lease_adoption_refusal(l), "watch_left_ms",
-                     (json_int_t)(lease_adoption_watch_ns(l) / LEASE_NS_PER_MS));
-}
-
-/* For `galera-lease status` on this host. In run_dir, which is memory: writing it is no disk access. */
+/* run_dir is memory, so this writes to no disk. */
 void status_write(struct node *n)
 {
-    const struct lease *l = &n->lease;
     char path[CONFIG_PATH_MAX + 16];
-    uint64_t now = n->clocks.fast_ns;
-    char why[ROWS_TEXT_MAX + 1];
-    json_int_t left = l->deadline_ns > now ? (json_int_t)((l->deadline_ns - now) / LEASE_NS_PER_MS) : 0;
 
     n->status_due = false;
-    status_measure(n);
-    notify_service_manager(n, status_why_not(n, why, sizeof why));
-    json_t *status = json_pack(
-        "{s:s, s:s, s:i, s:I, s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:b, s:b, s:s, s:i, s:I, s:o, "
-        "s:I, s:s, s:o, s:o}",
-        "lease", n->config->name, "member", n->config->member, "pid", (int)getpid(), "written",
-        (json_int_t)time(NULL), "role", lease_role_name(l->role), "reason", lease_reason_name(l->reason),
-        "why_not_leader", status_why_not(n, why, sizeof why), "epoch",
-        (json_int_t)(l->own.epoch != 0 ? l->own.epoch : l->epoch_seen), "time_left_ms", left, "hold_left_ms",
-        (json_int_t)(lease_hold_left_ns(l) / LEASE_NS_PER_MS), "holder",
-        l->watch.row_known && l->row.state != LEASE_ROW_FREE ? l->row.holder : "", "guardian", l->guardian.up,
-        "regression", l->regression, "last_error", n->errors.last, "guardian_pid",
-        (int)n->guardian.process.pid, "loop_stall_max_us", (json_int_t)(n->status.stall_max_ns / 1000),
-        "endpoints", endpoints(n), "loop_stall_own_max_us", (json_int_t)(n->status.stall_own_max_ns / 1000),
-        "containment", n->cgroups.base[0] ? "cgroup" : "session", "receivers",
-        notifications_status(&n->notifications), "reload", reload_status(n->reload));
-    json_t *health = monitors_health_status(n);
-    const struct freshness freshness = stall_status_freshness(n);
-
-    if (!status)
-        return;
-    json_object_set_new(status, "action", json_string(suggested_action(n, why, sizeof why)));
-    json_object_set_new(status, "starting", json_boolean(lease_starting(l)));
-    json_object_set_new(status, "name_confirmed", json_boolean(l->name.state == LEASE_NAME_OURS));
-    json_object_set_new(status, "rank", json_integer(lease_rank(l)));
-    json_object_set_new(status, "last_error_at", json_integer(n->errors.last_at));
-    json_object_set_new(status, "drift", json_string(n->monitors.drifted));
-    json_object_set_new(status, "units", json_string(n->config->controller_unit));
-    json_object_set_new(status, "write_stall", stall_status_json(&freshness, &l->row));
-    json_object_set_new(status, "stall_protection", json_pack("s?", stall_status_protection(n)));
-    if (health)
-        json_object_set_new(status, "health_url", health);
-    if (l->adoption.state != LEASE_ADOPTION_NONE)
-        json_object_set_new(status, "adoption", adoption_status(l));
-    if (config_wants_watchdog(n->config))
-        json_object_set_new(status, "watchdog", watchdog_status(n));
-    char *text = json_dumps(status, JSON_INDENT(2));
+    collect_details(n, &n->status.view.details);
+    collect_and_post(n);
+    notify_service_manager(n, n->status.view.details.why_not);
+    json_auto_t *json = view_json(&n->status.view);
+    _cleanup_(freep) char *text = json_dumps(json, JSON_INDENT(2));
 
     snprintf(path, sizeof path, "%s/status.json", n->config->run_dir);
-    if (text)
-        http_view_status(n, text);
     int r = text ? fsio_replace(path, text, strlen(text), 0644, false) : 0;
 
     if (r < 0)
         log_write_error(n, path, r);
-    free(text);
-    json_decref(status);
 }

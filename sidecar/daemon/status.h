@@ -1,19 +1,28 @@
 #pragma once
-/* The status of this sidecar: for status.json, HTTP and the service manager. */
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "db/rows.h"
+/*
+ * Collects the status snapshot (http/view.h), and passes it to the HTTP process, status.json and the service
+ * manager. Nothing here waits for the HTTP process.
+ *
+ * The view's details take locks and format texts, so they are not collected for each step.
+ */
+#include "http/view.h"
 
 struct node;
 
 struct status {
+    struct view view;                      /* as collected last */
+    uint64_t answered_fast_ns;             /* of the last answer about the lease; 0: none */
     char service_text[ROWS_TEXT_MAX + 64]; /* as last sent to the service manager */
-    uint64_t stall_max_ns, stall_own_max_ns;
 };
 
-void status_write(struct node *node);
-void status_measure(struct node *node); /* notes the longest stall of the loop */
+void status_init(struct node *node);
 
-/* Why this member does not lead. The result may point into @buf. */
-const char *status_why_not(const struct node *node, char *buf, size_t size);
+/* Collects the whole view, and passes it to all readers. */
+void status_write(struct node *node);
+
+/* The following ones serve only the HTTP process. Without it they do nothing. */
+void status_post(struct node *node); /* all but the details */
+void status_tick(struct node *node); /* the whole view; call it once a second */
+
+/* For the answer to a lease statement. True: read the member table now. */
+bool status_on_answer(struct node *node, const struct client_answer *answer);

@@ -1,6 +1,5 @@
 /* Logs once each setting that is allowed but risky. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "daemon/node.h"
@@ -53,11 +52,8 @@ static void check_schema(struct node *n, const char *endpoint, uint32_t revision
 
 void warnings_check_servers(struct node *n)
 {
-    struct client_status *s = calloc(1, sizeof *s);
+    const struct client_status *s = &n->status.view.details.database;
 
-    if (!s)
-        return;
-    client_status(n->client, s);
     for (unsigned role = 0; role < CLIENT_CONNECTIONS; role++) {
         size_t endpoint = s->connections[role].endpoint;
         const char *version = s->connections[role].version;
@@ -69,5 +65,4 @@ void warnings_check_servers(struct node *n)
         snprintf(n->warnings.versions[endpoint], sizeof n->warnings.versions[endpoint], "%s", version);
         check_version(n, s->endpoints[endpoint].text, version);
     }
-    free(s);
 }

@@ -15,10 +15,9 @@
 #define BUFFER_PART_MAX 262144
 
 enum double_buffer_part {
-    BUFFER_SITE,    /* struct http_site */
     BUFFER_VIEW,    /* struct view */
     BUFFER_KEYPAIR, /* struct keypair */
-    BUFFER_MEMBERS, /* this and the rest: daemon/dashboard.h */
+    BUFFER_MEMBERS, /* this and the rest: http/dashboard.h */
     BUFFER_HISTORY,
     BUFFER_EVENTS,
     BUFFER_PARTS

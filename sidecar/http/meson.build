@@ -1,11 +1,18 @@
-# HTTP status and metrics. The handlers are pure; libmicrohttpd is the server.
 # The dashboard, as one file.
-page_h = custom_target('dashboard_page.h', input: files('dashboard.html', 'dashboard.css', 'dashboard.js'), output: 'dashboard_page.h',
+page_h = custom_target('dashboard_page.h',
+  input: files('dashboard.html', 'dashboard.css', 'dashboard.js'), output: 'dashboard_page.h',
   command: [find_program('python3'), files('embed_page.py'), '@OUTPUT@', '@INPUT@'])
-libhttp_handlers = static_library('http_handlers', page_h, 'handler.c', 'double_buffer.c', 'counters.c', 'metrics.c', 'redirect.c',
-  include_directories: inc_sidecar, dependencies: [core_dep, util_dep, dep_jansson])
-handlers_dep = declare_dependency(link_with: libhttp_handlers, include_directories: inc_sidecar, dependencies: [core_dep, util_dep, dep_jansson])
 
+# The status snapshot and its printers.
+handlers_deps = [core_dep, db_dep, util_dep, dep_jansson]
+libhttp_handlers = static_library('http_handlers', page_h,
+  'counters.c', 'dashboard.c', 'dashboard_json.c', 'double_buffer.c', 'handler.c', 'metrics.c', 'redirect.c',
+  'view.c', 'view_json.c',
+  include_directories: inc_sidecar, dependencies: handlers_deps)
+handlers_dep = declare_dependency(link_with: libhttp_handlers, include_directories: inc_sidecar,
+  dependencies: handlers_deps)
+
+# The server, on libmicrohttpd.
 libhttp = static_library('http', 'keypair.c', 'server.c', include_directories: inc_sidecar,
   dependencies: [handlers_dep, dep_microhttpd, dep_threads])
 http_dep = declare_dependency(link_with: libhttp, include_directories: inc_sidecar,

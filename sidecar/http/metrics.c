@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 
-#include "http/handler.h"
 #include "util/macro.h"
 
 #define PREFIX "galera_lease_"
@@ -116,12 +115,13 @@ static void controller(struct metrics *m, const struct view *v)
     labelled(m, "outcome", "unhealthy", v->counters.unhealthy);
 }
 
-static void crashes(struct metrics *m, const struct view *v)
+static void crashes(struct metrics *m, const struct crash_loop *loop)
 {
-    number(m, "crash_loop", "gauge", v->crash_loop, "1: the controller is in a crash loop, on any members.");
+    number(m, "crash_loop", "gauge", crash_loop_active(loop),
+           "1: the controller is in a crash loop, on any members.");
     family(m, "last_crash_info", "gauge", "The last crash of the crash loop, with its exit status.");
-    if (v->crash_loop) {
-        sample(m, "", "member", v->crash_member, "reason", v->crash_reason);
+    if (crash_loop_active(loop)) {
+        sample(m, "", "member", loop->member, "reason", loop->reason);
         strbuf_add(m->out, "1\n");
     }
 }
@@ -169,12 +169,12 @@ static void renewals(struct metrics *m, const struct view *v)
 
 static void write_stalls(struct metrics *m, const struct view *v, const struct view_now *now)
 {
-    bool current = !view_is_stale(v, now);
+    const struct freshness stall = view_write_stall(v, now);
 
-    duration(m, "write_stall_seconds", current ? v->write_stall_ns : 0,
+    duration(m, "write_stall_seconds", stall.stale_ms * LEASE_NS_PER_MS,
              "For how long writes have been stalled, or the database node has been behind.");
     family(m, "write_stall_leader_info", "gauge", "Writes are stalled, and this leader keeps leading.");
-    if (current && v->pulsing)
+    if (stall.evidence == EVIDENCE_PULSE)
         labelled(m, "leader", v->row.holder, 1);
     number(m, "write_stalls_total", "counter", v->counters.write_stalls,
            "Write stalls in which this member extended its lease by pulses.");
@@ -221,18 +221,20 @@ static void safety_net(struct metrics *m, const struct view *v, const struct vie
            "Times that the guardian stopped the controller.");
     duration(m, "clock_seconds", now->clocks.fast_ns,
              "The clock that times leases. It must run at the same rate as other clocks.");
-    number(m, "watchdog_armed", "gauge", v->watchdog_armed, "1: a kernel watchdog is armed.");
+    number(m, "watchdog_armed", "gauge", v->details.watchdog.armed, "1: a kernel watchdog is armed.");
     family(m, "watchdog_fault", "gauge", "1: the configured watchdog cannot be used.");
-    if (v->watchdog_fault[0])
-        labelled(m, "fault", v->watchdog_fault, 1);
-    duration(m, "loop_stall_max_seconds", v->stall_max_ns,
+    if (v->details.watchdog.fault_name[0])
+        labelled(m, "fault", v->details.watchdog.fault_name, 1);
+    duration(m, "loop_stall_max_seconds", v->details.loop_stall_max_ns,
              "The longest time that one callback blocked the event loop.");
     family(m, "loop_lateness_seconds", "histogram", "How late the loop's timers were.");
-    histogram(m, &v->lateness, NULL, NULL);
+    histogram(m, &v->details.lateness, NULL, NULL);
 }
 
 static void database(struct metrics *m, const struct view *v, const struct view_now *now)
 {
+    const struct client_status *s = &v->details.database;
+
     family(m, "database_heard_age_seconds", "gauge",
            "Time since the database last answered about the lease.");
     sample(m, "", NULL, NULL, NULL, NULL);
@@ -241,37 +243,37 @@ static void database(struct metrics *m, const struct view *v, const struct view_
     else
         seconds(m->out, sub_u64(now->clocks.fast_ns, v->answered_fast_ns));
     family(m, "endpoint_in_use", "gauge", "1: the lease goes through this endpoint.");
-    for (size_t i = 0; i < v->endpoint_count; i++)
-        labelled(m, "endpoint", v->endpoints[i].text, v->endpoints[i].in_use);
+    for (size_t i = 0; i < s->endpoint_count; i++)
+        labelled(m, "endpoint", s->endpoints[i].text, view_endpoint_in_use(v, i));
     family(m, "endpoint_failures_total", "counter", "Failures of an endpoint.");
-    for (size_t i = 0; i < v->endpoint_count; i++)
-        labelled(m, "endpoint", v->endpoints[i].text, v->endpoints[i].failures);
-    number(m, "endpoint_switches_total", "counter", v->switches,
+    for (size_t i = 0; i < s->endpoint_count; i++)
+        labelled(m, "endpoint", s->endpoints[i].text, s->endpoints[i].failures);
+    number(m, "endpoint_switches_total", "counter", s->switches,
            "Times that the lease switched to another endpoint.");
-    number(m, "statements_total", "counter", v->statements, "Statements sent to the database.");
-    number(m, "bookkeeping_dropped_total", "counter", v->dropped,
+    number(m, "statements_total", "counter", s->statements, "Statements sent to the database.");
+    number(m, "bookkeeping_dropped_total", "counter", s->dropped,
            "Heartbeats, history and similar writes that were dropped: queue full or no answer.");
 }
 
-static void notices(struct metrics *m, const struct view *v)
+static void notices(struct metrics *m, const struct view_details *d)
 {
     family(m, "notices_total", "counter", "Notices by receiver and outcome.");
-    for (size_t i = 0; i < v->receiver_count; i++) {
+    for (size_t i = 0; i < d->receiver_count; i++) {
         const char *const outcomes[] = {"delivered", "failed", "dropped"};
-        const uint64_t counts[] = {v->receivers[i].delivered, v->receivers[i].failed,
-                                   v->receivers[i].dropped};
+        const uint64_t counts[] = {d->receivers[i].delivered, d->receivers[i].failed,
+                                   d->receivers[i].dropped};
 
         for (unsigned k = 0; k < 3; k++) {
-            sample(m, "", "receiver", v->receivers[i].name, "outcome", outcomes[k]);
+            sample(m, "", "receiver", d->receivers[i].name, "outcome", outcomes[k]);
             strbuf_add(m->out, "%" PRIu64 "\n", counts[k]);
         }
     }
     family(m, "notice_retries_total", "counter", "Notices that were tried again, by receiver.");
-    for (size_t i = 0; i < v->receiver_count; i++)
-        labelled(m, "receiver", v->receivers[i].name, v->receivers[i].retries);
+    for (size_t i = 0; i < d->receiver_count; i++)
+        labelled(m, "receiver", d->receivers[i].name, d->receivers[i].retries);
     family(m, "notices_waiting", "gauge", "Notices that wait, by receiver.");
-    for (size_t i = 0; i < v->receiver_count; i++)
-        labelled(m, "receiver", v->receivers[i].name, v->receivers[i].waiting);
+    for (size_t i = 0; i < d->receiver_count; i++)
+        labelled(m, "receiver", d->receivers[i].name, d->receivers[i].waiting);
 }
 
 static void server(struct metrics *m, const struct view_now *now)
@@ -282,13 +284,12 @@ static void server(struct metrics *m, const struct view_now *now)
            "Connections closed for being idle or slow, some to make room for others.");
 }
 
-void metrics_render(const struct handler_site *site, const struct view *v, const struct view_now *now,
-                    struct strbuf *out)
+void metrics_render(const struct view *v, const struct view_now *now, struct strbuf *out)
 {
-    struct metrics m = {.out = out, .lease = site->lease};
+    struct metrics m = {.out = out, .lease = v->site.lease};
 
     family(&m, "build_info", "gauge", "The sidecar's version, and which member it is.");
-    sample(&m, "", "version", site->version, "member", site->member);
+    sample(&m, "", "version", v->site.version, "member", v->site.member);
     strbuf_add(out, "1\n");
     number(&m, "old_build", "gauge", now->old_build,
            "1: another build was installed; the old one runs until the sidecar is restarted.");
@@ -298,9 +299,9 @@ void metrics_render(const struct handler_site *site, const struct view *v, const
     alarms(&m, v);
     hooks(&m, v);
     controller(&m, v);
-    crashes(&m, v);
+    crashes(&m, &v->details.crash_loop);
     safety_net(&m, v, now);
     database(&m, v, now);
-    notices(&m, v);
+    notices(&m, &v->details);
     server(&m, now);
 }

@@ -1,10 +1,6 @@
 #pragma once
-/* The text that Prometheus reads. Pure. */
+/* Prints a view as the text that Prometheus reads. Pure. */
+#include "http/view.h"
 #include "util/strbuf.h"
 
-struct view_now;
-struct handler_site;
-struct view;
-
-void metrics_render(const struct handler_site *site, const struct view *view, const struct view_now *now,
-                    struct strbuf *out);
+void metrics_render(const struct view *view, const struct view_now *now, struct strbuf *out);

@@ -1,76 +1,141 @@
 #pragma once
 /*
- * A snapshot of the sidecar that the loop passes to the HTTP process. It contains times on the loop's clocks,
- * not conclusions from them. The reader adds the time since `at` from its own clock readings. So the view of
- * a hung loop expires in time.
+ * The one snapshot of a sidecar's status. The loop fills it (daemon/status.c) and passes it to the HTTP
+ * process. status.json, the HTTP responses, the metrics and the dashboard are printed from it.
+ *
+ * It contains times on the loop's clocks, not conclusions from them. The reader adds the time since `at` from
+ * its own clock readings. So the view of a hung loop expires in time. All functions are pure.
  */
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include <sys/types.h>
 
-#include "core/lease.h"
+#include "db/client.h"
+#include "db/freshness.h"
 #include "http/counters.h"
 #include "util/clocks.h"
 
-#define VIEW_ENDPOINTS_MAX 16
 #define VIEW_RECEIVERS_MAX 9
 #define VIEW_TEXT_MAX      256
-#define VIEW_STATUS_MAX    32768
+#define VIEW_LONG_TEXT_MAX 1024
+#define VIEW_UNITS_MAX     4096
 
-/* What the health URL says of the controller that leads here. */
+/* The loop posts a view at least once a second. After this time without one, it counts as hung. */
+#define VIEW_STALE_NS (3 * LEASE_NS_PER_S)
+
+/* The last result of health_url for the controller that leads here. */
 enum view_health { VIEW_HEALTH_UNKNOWN, VIEW_HEALTHY, VIEW_UNHEALTHY };
+
+/* Never changes while the sidecar runs. */
+struct view_site {
+    pid_t pid;
+    bool tls; /* this server and those of the other members use https */
+    bool has_cgroups, has_health_url;
+    char lease[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1], version[VIEW_TEXT_MAX];
+    char listen[VIEW_TEXT_MAX];
+    char redirect_url[VIEW_TEXT_MAX]; /* has passed redirect_check() */
+    char units[VIEW_UNITS_MAX];
+};
+
+struct view_watchdog {
+    bool configured, armed;
+    char device[VIEW_TEXT_MAX];
+    char fault_name[16], fault[VIEW_TEXT_MAX]; /* one word, and a sentence; empty: none */
+    char advice[VIEW_LONG_TEXT_MAX];           /* the times or the driver that would fit */
+};
+
+struct view_reload {
+    int64_t at_s;                               /* 0: never */
+    char error[VIEW_LONG_TEXT_MAX];             /* the first one; empty: none */
+    char waits_for_restart[VIEW_LONG_TEXT_MAX]; /* names of options, each followed by a space */
+};
+
+struct view_receiver {
+    char name[32], error[VIEW_TEXT_MAX];
+    uint64_t put, delivered, failed, dropped, retries, waiting;
+};
+
+/* Only for display. It is collected less often than the rest: see daemon/status.h. */
+struct view_details {
+    int64_t written_s; /* wall time; 0: not collected yet */
+    bool starting, name_confirmed;
+    uint32_t rank;
+    pid_t guardian_pid;
+    char why_not[VIEW_LONG_TEXT_MAX], action[VIEW_LONG_TEXT_MAX]; /* see daemon/why_not.h */
+    char health_text[VIEW_LONG_TEXT_MAX], drift[VIEW_TEXT_MAX], last_error[VIEW_TEXT_MAX];
+    int64_t last_error_at_s;
+    struct {
+        enum lease_adoption_state state;
+        char refusal[VIEW_TEXT_MAX]; /* empty: none */
+        uint64_t watch_left_ns;
+    } adoption;
+    struct view_watchdog watchdog;
+    struct view_reload reload;
+    struct crash_loop crash_loop;
+    struct client_status database;
+    uint64_t loop_stall_max_ns, loop_stall_own_max_ns;
+    struct histogram lateness; /* of the loop's timers */
+    size_t receiver_count;
+    struct view_receiver receivers[VIEW_RECEIVERS_MAX];
+};
 
 struct view {
     struct clocks at; /* when the loop posted this */
     struct lease_timing timing;
 
     enum lease_role role;
+    enum lease_reason reason;
     bool leads;                  /* leads and is not giving up the lease; valid until ... */
     uint64_t lead_until_fast_ns; /* ... the point where the controller must be stopped at the latest (R5) */
     uint64_t deadline_fast_ns, hold_left_ns; /* 0: none */
     uint64_t epoch, epoch_seen;
-    bool guardian_up, watchdog_armed, regression, drifted;
-    bool unstopped;          /* the controller must be stopped, and its check hook does not confirm it */
-    char watchdog_fault[16]; /* one word; empty: none */
+    bool guardian_up, regression, drifted;
+    bool unstopped; /* the controller must be stopped, and its check hook does not confirm it */
     enum view_health health;
     uint64_t answered_fast_ns; /* when the database last answered; 0: never */
 
     /* the lease row as last read, and where its holder is, as the member table says */
-    uint64_t row_read_fast_ns, row_ttl_ns;
+    struct lease_row row;
+    uint64_t row_ttl_ns;
     uint64_t row_since_slow_ns;         /* the holder's last sign of life */
-    bool row_held;                      /* held, and not being handed over */
+    bool row_known;                     /* it was read */
     bool holder_leads;                  /* the holder reports the role leader */
-    struct lease_row row;               /* the whole row, for display */
     char leader_address[VIEW_TEXT_MAX]; /* the holder's address; our own if we lead */
     uint16_t leader_port;
 
-    /* write stalls (R15); valid only while the loop does not hang */
-    uint64_t write_stall_ns; /* for how long writes have not arrived; 0: they do */
-    bool pulsing;            /* ... and the holder keeps leading */
-    bool pulse_unreadable;   /* the row is marked, so this member cannot take it */
+    /* write stalls (R15) */
+    struct freshness write_stall; /* readers use view_write_stall() */
+    bool pulse_unreadable;        /* the row is marked, so this member cannot take it */
     uint64_t stall_timeout_ns;
     enum lease_stall_cover stall_cover;
 
-    /* for metrics: not every step brings these up to date */
     struct counters counters;
-    bool crash_loop;
-    char crash_member[LEASE_NAME_MAX + 1], crash_reason[VIEW_TEXT_MAX]; /* of its last crash */
-    uint64_t stall_max_ns;
-    struct histogram lateness; /* of the loop's timers */
-    size_t endpoint_count;
-    struct {
-        char text[VIEW_TEXT_MAX];
-        bool in_use;
-        uint64_t failures;
-    } endpoints[VIEW_ENDPOINTS_MAX];
-    uint64_t statements, switches, dropped;
-    size_t receiver_count;
-    struct {
-        char name[VIEW_TEXT_MAX];
-        uint64_t delivered, failed, dropped, retries;
-        unsigned waiting;
-    } receivers[VIEW_RECEIVERS_MAX];
-
-    size_t status_size;           /* 0: none yet */
-    char status[VIEW_STATUS_MAX]; /* JSON; must be last: only what is used is copied */
+    struct view_site site;
+    struct view_details details;
 };
+
+/* What the HTTP process adds for each request. */
+struct view_now {
+    struct clocks clocks;                    /* the view's clocks, advanced to now */
+    bool fencing;                            /* the guardian has begun to stop the controller */
+    bool old_build;                          /* the program was replaced since it was started */
+    int64_t wall_s;                          /* for display */
+    uint64_t requests, connections, dropped; /* of the server itself */
+};
+
+bool view_is_leader(const struct view *view, const struct view_now *now);
+bool view_is_stale(const struct view *view, const struct view_now *now);           /* the loop hangs */
+bool view_database_is_silent(const struct view *view, const struct view_now *now); /* for too long to lead */
+
+/* Why the sidecar is unhealthy; NULL: it is healthy. */
+const char *view_unhealthy_reason(const struct view *view, const struct view_now *now);
+
+/* The lease row is unchanged for so long that the holder's controller is about to be stopped. */
+bool view_holder_is_silent(const struct view *view, const struct view_now *now);
+
+/* As far as this host can know, another member leads. */
+bool view_other_member_leads(const struct view *view, const struct view_now *now);
+
+/* No stall if the view is stale. */
+struct freshness view_write_stall(const struct view *view, const struct view_now *now);
+
+/* Does the lease go through the endpoint with this index? */
+bool view_endpoint_in_use(const struct view *view, size_t index);

@@ -16,7 +16,7 @@ unit_tests = {
   'core': {'deps': [core_dep],
     'sources': ['core/main.c', 'core/world.c', 'core/lead.c', 'core/follow.c', 'core/claim.c', 'core/hold.c',
       'core/name.c', 'core/rules.c']},
-  'dashboard': {'deps': [daemon_dep]},
+  'dashboard': {'deps': [handlers_dep]},
   'db': {'deps': [db_dep]},
   'delivery_queue': {'deps': [notify_dep]},
   'departure': {'deps': [cli_dep]},

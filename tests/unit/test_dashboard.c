@@ -10,7 +10,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "daemon/dashboard.h"
+#include "http/dashboard.h"
 
 #define S    LEASE_NS_PER_S
 #define EVIL "</script><img src=x onerror=\"alert('ü')\">"
@@ -18,12 +18,9 @@
 static struct view view;
 static struct view_now now;
 static struct dashboard dashboard;
-static struct dashboard_table members, history;
-static struct table member_table, history_table;
 static struct table_cell member_cells[3 * 16], history_cells[60 * 9];
-static struct dashboard_events own_events;
 static json_t *rendered;
-static const struct handler_site site = {
+static const struct view_site site = {
     .lease = "cmon", .member = "m2", .version = "1.2.3", .redirect_url = "http://{address}:{port}/"};
 
 static void add_row(struct table *t, const char *const *texts)
@@ -52,7 +49,7 @@ static void add_member(const char *name, const char *role, const char *why_not, 
                                  "2026-01-02 03:04:05.678",
                                  "1"};
 
-    add_row(&member_table, texts);
+    add_row(&dashboard.members.table, texts);
 }
 
 static void add_history(const char *kind, const char *at, const char *member, const char *what,
@@ -60,7 +57,7 @@ static void add_history(const char *kind, const char *at, const char *member, co
 {
     const char *const texts[] = {kind, at, member, "42", what, reason, who, "0", "0"};
 
-    add_row(&history_table, texts);
+    add_row(&dashboard.history.table, texts);
 }
 
 /* m1 leads, m2 is asked at 2026-01-02 03:04:05. */
@@ -68,11 +65,12 @@ static int setup(void **state)
 {
     (void)state;
     memset(&view, 0, sizeof view);
-    memset(&own_events, 0, sizeof own_events);
+    memset(&dashboard, 0, sizeof dashboard);
+    view.site = site;
     lease_timing_defaults(20 * S, &view.timing);
     view.at = (struct clocks){.fast_ns = 1000 * S, .slow_ns = 1000 * S};
     view.role = LEASE_FOLLOWER;
-    view.guardian_up = view.row_held = view.holder_leads = true;
+    view.guardian_up = view.row_known = view.holder_leads = true;
     view.answered_fast_ns = 1000 * S;
     view.row_since_slow_ns = 1000 * S;
     view.row_ttl_ns = 20 * S;
@@ -81,14 +79,10 @@ static int setup(void **state)
     strcpy(view.leader_address, "10.0.0.1");
     view.leader_port = 9501;
     now = (struct view_now){.clocks = view.at, .wall_s = 1767323045};
-    member_table = (struct table){.columns = 16, .cells = member_cells};
-    history_table = (struct table){.columns = 9, .cells = history_cells};
-    members = (struct dashboard_table){.at_fast_ns = 998 * S, .table = &member_table};
-    history = (struct dashboard_table){.at_fast_ns = 997 * S, .table = &history_table};
-    memset(&dashboard, 0, sizeof dashboard);
-    dashboard.members = &members;
-    dashboard.history = &history;
-    dashboard.own_events = &own_events;
+    dashboard.members.table = (struct table){.columns = 16, .cells = member_cells};
+    dashboard.history.table = (struct table){.columns = 9, .cells = history_cells};
+    dashboard.members.at_fast_ns = 998 * S;
+    dashboard.history.at_fast_ns = 997 * S;
     add_member("m1", "leader", "", "100");
     add_member("m2", "boot", "It is old.", "900");
     return 0;
@@ -104,12 +98,9 @@ static int teardown(void **state)
 
 static void render(void)
 {
-    char *text = dashboard_json(&dashboard, &site, &view, &now);
-
     json_decref(rendered);
-    rendered = text ? json_loads(text, 0, NULL) : NULL;
+    rendered = dashboard_json(&dashboard, &view, &now);
     assert_non_null(rendered);
-    free(text);
 }
 
 static const char *text_of(const json_t *object, const char *key)
@@ -137,10 +128,10 @@ static void test_state_follows_the_holder(void **state)
     assert_string_equal(text_of(rendered, "holder"), "m1");
     assert_true(json_is_true(json_object_get(rendered, "redirect")));
     view.holder_leads = false;
-    member_table.rows = 0;
+    dashboard.members.table.rows = 0;
     add_member("m1", "demoting", "", "100");
     assert_state("stopping");
-    member_table.rows = 0;
+    dashboard.members.table.rows = 0;
     add_member("m1", "promoting", "", "100");
     assert_state("starting");
     assert_false(json_is_true(json_object_get(rendered, "redirect")));
@@ -181,7 +172,7 @@ static void test_own_row_shows_the_current_state(void **state)
     assert_string_equal(text_of(entry("members", 0), "comment"), "Acting as leader.");
     assert_string_equal(text_of(entry("members", 0), "page"), "http://10.0.0.1:8008/");
     assert_int_equal(json_integer_value(json_object_get(rendered, "members_read_s")), 2);
-    dashboard.members = dashboard.history = NULL;
+    dashboard.members = dashboard.history = (struct dashboard_table){0};
     render();
     assert_int_equal(json_array_size(json_object_get(rendered, "members")), 1);
     assert_string_equal(text_of(entry("members", 0), "name"), "m2");
@@ -191,9 +182,9 @@ static void test_own_row_shows_the_current_state(void **state)
 
 static void add_own_event(uint64_t at_ms, const char *what)
 {
-    own_events.list[own_events.count].at_ms = at_ms;
-    own_events.list[own_events.count].epoch = 42;
-    strcpy(own_events.list[own_events.count++].what, what);
+    dashboard.own_events.list[dashboard.own_events.count].at_ms = at_ms;
+    dashboard.own_events.list[dashboard.own_events.count].epoch = 42;
+    strcpy(dashboard.own_events.list[dashboard.own_events.count++].what, what);
 }
 
 /* Newest first. An event that both this member and the database have appears once. */
@@ -221,7 +212,7 @@ static void test_alarms_and_hold_are_shown(void **state)
     (void)state;
     render();
     assert_true(json_is_null(json_object_get(rendered, "hold")));
-    view.hold_left_ns = 60 * S; /* the leader's own word, before the database was read */
+    view.hold_left_ns = 60 * S; /* the leader knows it before the database was read */
     render();
     assert_string_equal(text_of(json_object_get(rendered, "hold"), "until"), "2026-01-02 03:05:05.000");
     add_history("lease", "2026-01-02 01:00:00.000", "m1", "held", EVIL, "2026-01-02 03:14:05.000");
@@ -240,8 +231,8 @@ static void test_table_with_wrong_columns_is_ignored(void **state)
 {
     (void)state;
     add_history("event", "2026-01-02 03:04:04.000", "m1", "leading", "free", "");
-    history_table.columns = 8;
-    member_table.columns = 14;
+    dashboard.history.table.columns = 8;
+    dashboard.members.table.columns = 14;
     render();
     assert_int_equal(json_array_size(json_object_get(rendered, "events")), 0);
     assert_int_equal(json_array_size(json_object_get(rendered, "members")), 1);
@@ -250,10 +241,9 @@ static void test_table_with_wrong_columns_is_ignored(void **state)
 static void test_stall_needs_pulses_for_a_leader(void **state)
 {
     (void)state;
-    member_table.rows = 0;
+    dashboard.members.table.rows = 0;
     add_member("m1", "leader", "", "61000");
-    view.write_stall_ns = 60 * S;
-    view.pulsing = true;
+    view.write_stall = (struct freshness){.stale_ms = 60000, .evidence = EVIDENCE_PULSE};
     assert_state("leads");
     assert_string_equal(text_of(json_object_get(rendered, "write_stall"), "text"),
                         "writes are stalled; m1 keeps leading");
@@ -264,7 +254,7 @@ static void test_stall_needs_pulses_for_a_leader(void **state)
     assert_true(json_is_null(json_object_get(rendered, "write_stall")));
 
     now.clocks = view.at;
-    view.pulsing = false;
+    view.write_stall.evidence = EVIDENCE_NONE;
     view.row_since_slow_ns -= 60 * S;
     assert_state("unknown");
     assert_string_equal(text_of(entry("members", 0), "state"), "?");
@@ -273,7 +263,7 @@ static void test_stall_needs_pulses_for_a_leader(void **state)
 static void test_old_member_table_makes_no_member_silent(void **state)
 {
     (void)state;
-    member_table.rows = 0;
+    dashboard.members.table.rows = 0;
     add_member("m1", "leader", "", "61000");
     add_member("m2", "follower", "", "60000");
     assert_state("leads");

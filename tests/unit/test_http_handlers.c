@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -14,6 +15,7 @@
 
 #include "http/double_buffer.h"
 #include "http/handler.h"
+#include "http/view_json.h"
 
 #define S LEASE_NS_PER_S
 
@@ -21,7 +23,7 @@ static struct view view;
 static struct view_now now;
 static struct handler_reply reply;
 static char body[HISTOGRAM_BOUNDS * 8192];
-static const struct handler_site site = {
+static const struct view_site site = {
     .lease = "cmon", .member = "m1", .version = "1.2.3", .redirect_url = "https://{address}:{port}/ui"};
 
 /* A leader at 1000 s by both clocks, with a ttl of 20 s renewed just now. */
@@ -29,6 +31,7 @@ static int make_leader(void **state)
 {
     (void)state;
     memset(&view, 0, sizeof view);
+    view.site = site;
     lease_timing_defaults(20 * S, &view.timing);
     view.at = (struct clocks){.fast_ns = 1000 * S, .slow_ns = 1000 * S};
     view.role = LEASE_LEADER;
@@ -49,7 +52,8 @@ static int make_follower(void **state)
     view.role = LEASE_FOLLOWER;
     view.leads = false;
     view.deadline_fast_ns = view.lead_until_fast_ns = 0;
-    view.row_held = view.holder_leads = true;
+    view.row_known = view.holder_leads = true;
+    view.row.state = LEASE_ROW_HELD;
     view.row_since_slow_ns = 1000 * S;
     view.row_ttl_ns = 20 * S;
     strcpy(view.leader_address, "10.0.0.2");
@@ -72,7 +76,7 @@ static void run_loop_ns(uint64_t ns)
 static unsigned get(const char *path)
 {
     strbuf_init(&reply.body, body, sizeof body);
-    handler_respond(&site, &view, &now, path, &reply);
+    handler_respond(&view, &now, path, &reply);
     return reply.status;
 }
 
@@ -186,9 +190,9 @@ static void test_follower_redirects_to_a_live_leader(void **state)
     view.holder_leads = false;
     assert_response("/redirect", 503, "nobody leads right now\n");
     view.holder_leads = true;
-    view.row_held = false;
+    view.row.state = LEASE_ROW_HANDOVER;
     assert_int_equal(get("/redirect"), 503);
-    view.row_held = true;
+    view.row.state = LEASE_ROW_HELD;
     /* If the row is unchanged for this long, its holder is about to be stopped. */
     view.answered_fast_ns += 100 * S;
     run_loop_ns(12 * S - 1);
@@ -258,19 +262,50 @@ static void test_redirect_templates_are_checked_and_filled(void **state)
 
 static void test_status_has_the_times_of_the_request(void **state)
 {
-    const char *text = "{\"written\": 990, \"last_error\": \"a \\\"quote\\\"\", \"time_left_ms\": 19000}";
-
     (void)state;
     assert_int_equal(get("/status"), 503);
-    view.status_size = strlen(text);
-    memcpy(view.status, text, view.status_size);
+    view.details.written_s = 990;
+    strcpy(view.details.last_error, "a \"quote\"");
     now.wall_s = 995;
     pass_ns(5 * S);
     assert_int_equal(get("/status"), 200);
     assert_string_equal(reply.type, "application/json");
+    assert_non_null(strstr(body, "\n  \"written\": 990,\n"));
+    assert_non_null(strstr(body, "\n  \"last_error\": \"a \\\"quote\\\"\",\n"));
+    assert_non_null(strstr(body, "\n  \"time_left_ms\": 15000,\n"));
+    assert_non_null(strstr(body, "\n  \"source\": \"sidecar\",\n  \"age_s\": 5,\n  \"answers\": false\n}\n"));
+}
+
+/* Users' programs read these fields. */
+static void test_status_file_has_all_released_fields(void **state)
+{
+    struct view_details *d = &view.details;
+
+    (void)state;
+    view.stall_cover = LEASE_COVER_READY;
+    view.site.has_health_url = d->watchdog.configured = true;
+    d->adoption.state = LEASE_ADOPTION_DONE;
+    d->database.endpoint_count = d->receiver_count = 1;
+    strcpy(d->reload.waits_for_restart, "ttl user ");
+    json_auto_t *json = view_json(&view);
+    char *text = json_dumps(json, JSON_COMPACT);
+
+    for (char *quote = text; (quote = strchr(quote, '"'));)
+        *quote = '\'';
     assert_string_equal(
-        body, "{\n  \"written\": 990,\n  \"last_error\": \"a \\\"quote\\\"\",\n  \"time_left_ms\": 15000,\n"
-              "  \"source\": \"sidecar\",\n  \"age_s\": 5,\n  \"answers\": false\n}\n");
+        text,
+        "{'lease':'cmon','member':'m1','pid':0,'written':0,'role':'leader','reason':'none',"
+        "'why_not_leader':'','epoch':42,'time_left_ms':20000,'hold_left_ms':0,'holder':'','guardian':true,"
+        "'regression':false,'last_error':'','guardian_pid':0,'loop_stall_max_us':0,"
+        "'endpoints':[{'endpoint':'','in_use':false,'failures':0,'error':''}],'loop_stall_own_max_us':0,"
+        "'containment':'session','receivers':[{'name':'','put':0,'delivered':0,'failed':0,'dropped':0,"
+        "'retries':0,'waiting':0,'error':''}],"
+        "'reload':{'at':0,'mistake':'','waits_for_restart':['ttl','user']},'action':'','starting':false,"
+        "'name_confirmed':false,'rank':0,'last_error_at':0,'drift':'','units':'','write_stall':null,"
+        "'stall_protection':'ready','health_url':{'state':'not asked','why':''},"
+        "'adoption':{'done':true,'refusal':null,'watch_left_ms':0},"
+        "'watchdog':{'device':'','armed':false,'fault':'','advice':''}}");
+    free(text);
 }
 
 static void assert_line(const char *line)
@@ -306,11 +341,11 @@ static void test_metrics_show_the_counters(void **state)
     counters_fencing(c, false, 3 * S);
     counters_fencing(c, true, 4 * S);
     c->guardian_starts = 3;
-    view.endpoint_count = 1;
-    strcpy(view.endpoints[0].text, "unix:/a\"b\\c\nd");
-    view.receiver_count = 1;
-    strcpy(view.receivers[0].name, "notify");
-    view.receivers[0].failed = 7;
+    view.details.database.endpoint_count = 1;
+    strcpy(view.details.database.endpoints[0].text, "unix:/a\"b\\c\nd");
+    view.details.receiver_count = 1;
+    strcpy(view.details.receivers[0].name, "notify");
+    view.details.receivers[0].failed = 7;
     c->unhealthy = 5;
     view.health = VIEW_UNHEALTHY;
     view.unstopped = now.old_build = true;
@@ -350,7 +385,7 @@ static void test_metrics_show_the_counters(void **state)
     assert_null(strstr(body, "\ngalera_lease_controller_healthy{"));
     /* A reply that does not fit is an error. */
     strbuf_init(&reply.body, body, 1000);
-    handler_respond(&site, &view, &now, "/metrics", &reply);
+    handler_respond(&view, &now, "/metrics", &reply);
     assert_int_equal(reply.status, 500);
 }
 
@@ -370,7 +405,7 @@ static void test_histogram_bounds_are_inclusive(void **state)
         assert_true(histogram_bounds_ns[i] > histogram_bounds_ns[i - 1]);
 }
 
-/* ---------------------------------------------------------------- the board */
+/* ---------------------------------------------------------------- the double buffer */
 
 static struct double_buffer *double_buffer;
 static const struct double_buffer *reader_buffer;
@@ -459,6 +494,7 @@ int main(void)
         cmocka_unit_test_setup(test_redirect_rejects_an_invalid_address, make_follower),
         cmocka_unit_test(test_redirect_templates_are_checked_and_filled),
         cmocka_unit_test_setup(test_status_has_the_times_of_the_request, make_leader),
+        cmocka_unit_test_setup(test_status_file_has_all_released_fields, make_leader),
         cmocka_unit_test_setup(test_metrics_show_the_counters, make_leader),
         cmocka_unit_test_setup(test_stopped_only_while_the_database_answers, make_follower),
         cmocka_unit_test(test_histogram_bounds_are_inclusive),

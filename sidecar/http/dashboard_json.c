@@ -1,14 +1,11 @@
 /* The JSON of the dashboard. Markup in user texts is passed on: code that shows them must escape it. */
-#include <inttypes.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "daemon/dashboard.h"
-#include "daemon/stall_status.h"
-#include "db/client.h"
 #include "db/member_status.h"
+#include "http/dashboard.h"
+#include "http/view_json.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 #include "util/utf8.h"
@@ -21,10 +18,9 @@ enum { KIND, AT, MEMBER, EPOCH, WHAT, REASON, WHO, ALARM, NUMBER, COLUMNS };
 
 struct context {
     const struct dashboard *d;
-    const struct handler_site *site;
+    size_t history_rows; /* 0 if that table has the wrong columns */
     const struct view *v;
     const struct view_now *now;
-    json_t *status;           /* as /status has it; NULL: none yet */
     struct rows_member *list; /* as last read, this member as it is now */
     size_t count;
     struct freshness stall;
@@ -60,43 +56,37 @@ static json_t *age_json(const struct context *s, uint64_t then_fast_ns)
     return json_integer((json_int_t)(sub_u64(now, then_fast_ns) / LEASE_NS_PER_S));
 }
 
-static json_t *read_age(const struct context *s, const struct dashboard_table *part)
-{
-    return age_json(s, part ? part->at_fast_ns : 0);
-}
-
 /* ---------------------------------------------------------------- members */
 
 /* Uses this member's current state, which is newer than its row in the database. */
 static void fill_self(const struct context *s, struct rows_member *m)
 {
-    const char *why = json_string_value(json_object_get(s->status, "why_not_leader"));
-    bool starts = json_is_true(json_object_get(s->status, "starting"));
+    const struct view_details *d = &s->v->details;
 
-    snprintf(m->member.name, sizeof m->member.name, "%s", s->site->member);
+    snprintf(m->member.name, sizeof m->member.name, "%s", s->v->site.member);
     snprintf(m->role, sizeof m->role, "%s", lease_role_name(s->v->role));
-    snprintf(m->why_not, sizeof m->why_not, "%s", starts ? ROWS_LEADER_STARTS : why ? why : "");
-    snprintf(m->sidecar, sizeof m->sidecar, "%s", s->site->version);
+    snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_LEADER_STARTS : d->why_not);
+    snprintf(m->sidecar, sizeof m->sidecar, "%s", s->v->site.version);
     m->member.epoch_seen = s->v->epoch_seen;
     m->seen_ms = 0;
 }
 
 static void read_members(struct context *s)
 {
-    const struct table *t = s->d->members ? s->d->members->table : NULL;
+    const struct table *t = &s->d->members.table;
     uint64_t newest_ms = UINT64_MAX;
     bool self = false, stale = false;
 
-    s->list = calloc((t ? t->rows : 0) + 1, sizeof *s->list);
+    s->list = calloc(t->rows + 1, sizeof *s->list);
     if (!s->list)
         return;
-    for (size_t i = 0; t && i < t->rows; i++) {
+    for (size_t i = 0; i < t->rows; i++) {
         struct rows_member *m = &s->list[s->count];
 
         if (!rows_member_decode(t, i, m))
             continue;
         newest_ms = m->seen_ms < newest_ms ? m->seen_ms : newest_ms;
-        if (strcmp(m->member.name, s->site->member) == 0) {
+        if (strcmp(m->member.name, s->v->site.member) == 0) {
             stale = m->seen_ms > rows_silence_ms(s->member_context.ttl_ms, s->member_context.row) / 2;
             fill_self(s, m);
             self = true;
@@ -122,7 +112,7 @@ static json_t *member_json(const struct context *s, const struct rows_member *m)
 {
     char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "",
                                            state[2] = {member_status_sign(&s->member_context, m)};
-    const char *url = s->site->tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
+    const char *url = s->v->site.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
 
     member_status_comment(&s->member_context, m, comment, sizeof comment);
     if (redirect_url(url, m->address, m->http_port, page, sizeof page) < 0)
@@ -151,7 +141,7 @@ static const char *holder_state(const struct context *s)
     const struct lease_row *row = &s->v->row;
     const struct rows_member *m = find_member(s, row->holder);
     /* A member does not watch a row that it renews itself. */
-    bool ours = strcmp(row->holder, s->site->member) == 0 && s->v->role != LEASE_FOLLOWER;
+    bool ours = strcmp(row->holder, s->v->site.member) == 0 && s->v->role != LEASE_FOLLOWER;
 
     if (row->state == LEASE_ROW_HANDOVER)
         return "stopping";
@@ -187,13 +177,6 @@ static bool is_kind(const struct table *t, size_t row, const char *kind)
     return strcmp(table_text(t, row, KIND), kind) == 0;
 }
 
-static const struct table *history(const struct context *s)
-{
-    const struct table *t = s->d->history ? s->d->history->table : NULL;
-
-    return t && t->columns == COLUMNS ? t : NULL;
-}
-
 static json_t *event_json(const struct table *t, size_t row)
 {
     uint64_t epoch = 0;
@@ -208,10 +191,10 @@ static json_t *event_json(const struct table *t, size_t row)
 
 static json_t *alarms_json(const struct context *s)
 {
-    const struct table *t = history(s);
+    const struct table *t = &s->d->history.table;
     json_t *list = json_array();
 
-    for (size_t i = 0; t && i < t->rows; i++)
+    for (size_t i = 0; i < s->history_rows; i++)
         if (is_kind(t, i, "alarm"))
             json_array_append_new(list, event_json(t, i));
     return list;
@@ -234,39 +217,39 @@ static int newest_first(const void *a, const void *b)
 /* Is the event in the history? An event older than all rows that were read was cut off by the row limit. */
 static bool is_stored(const struct context *s, const char *at, const char *what)
 {
-    const struct table *t = history(s);
+    const struct table *t = &s->d->history.table;
     bool older = false;
 
-    for (size_t i = 0; t && i < t->rows; i++) {
+    for (size_t i = 0; i < s->history_rows; i++) {
         if (!is_kind(t, i, "event"))
             continue;
         int order = strcmp(table_text(t, i, AT), at);
 
         if (order == 0 && strcmp(table_text(t, i, WHAT), what) == 0 &&
-            strcmp(table_text(t, i, MEMBER), s->site->member) == 0)
+            strcmp(table_text(t, i, MEMBER), s->v->site.member) == 0)
             return true;
         older = older || order < 0;
     }
-    return t && t->rows >= CLIENT_HISTORY_MAX && !older;
+    return s->history_rows >= CLIENT_HISTORY_MAX && !older;
 }
 
 /* The events in the database, plus those that this member could not write yet. */
 static json_t *events_json(const struct context *s)
 {
     _cleanup_(freep) struct event *list = calloc(EVENTS_MAX, sizeof *list);
-    const struct table *t = history(s);
-    const struct dashboard_events *own_events = s->d->own_events;
+    const struct table *t = &s->d->history.table;
+    const struct dashboard_events *own_events = &s->d->own_events;
     json_t *sorted = json_array();
     size_t count = 0;
 
-    for (size_t i = 0; list && t && i < t->rows && count < CLIENT_HISTORY_MAX; i++) {
+    for (size_t i = 0; list && i < s->history_rows && count < CLIENT_HISTORY_MAX; i++) {
         if (!is_kind(t, i, "event"))
             continue;
         snprintf(list[count].at, TIME_MAX, "%s", table_text(t, i, AT));
         table_u64(t, i, NUMBER, &list[count].number);
         list[count++].json = event_json(t, i);
     }
-    for (size_t i = 0; list && own_events && i < own_events->count; i++) {
+    for (size_t i = 0; list && i < own_events->count; i++) {
         struct event *e = &list[count];
 
         time_text(own_events->list[i].at_ms, e->at);
@@ -274,7 +257,7 @@ static json_t *events_json(const struct context *s)
             continue;
         e->number = UINT64_MAX - i;
         e->json = json_pack("{s:s, s:s, s:I, s:s, s:o, s:s, s:b, s:b}", "at", e->at, "member",
-                            s->site->member, "epoch", (json_int_t)own_events->list[i].epoch, "what",
+                            s->v->site.member, "epoch", (json_int_t)own_events->list[i].epoch, "what",
                             own_events->list[i].what, "reason", text_json(own_events->list[i].reason), "who",
                             "", "alarm", own_events->list[i].alarm, "stored", false);
         count++;
@@ -289,9 +272,9 @@ static json_t *events_json(const struct context *s)
 /* The current hold. The leader knows about it at once; the reason comes from the database. */
 static json_t *hold_json(const struct context *s)
 {
-    const struct table *t = history(s);
+    const struct table *t = &s->d->history.table;
 
-    for (size_t i = 0; t && i < t->rows; i++)
+    for (size_t i = 0; i < s->history_rows; i++)
         if (is_kind(t, i, "lease") && table_text(t, i, WHO)[0])
             return json_pack("{s:o, s:o}", "until", text_json(table_text(t, i, WHO)), "reason",
                              text_json(table_text(t, i, REASON)));
@@ -306,10 +289,10 @@ static json_t *hold_json(const struct context *s)
 /* When the holder took the lease. Empty unless the row that was read has the current epoch. */
 static json_t *since_json(const struct context *s)
 {
-    const struct table *t = history(s);
+    const struct table *t = &s->d->history.table;
     uint64_t epoch;
 
-    for (size_t i = 0; t && i < t->rows; i++)
+    for (size_t i = 0; i < s->history_rows; i++)
         if (is_kind(t, i, "lease") && table_u64(t, i, EPOCH, &epoch) && epoch == s->v->row.version.epoch)
             return text_json(table_text(t, i, AT));
     return json_string("");
@@ -326,49 +309,43 @@ static json_t *dashboard_object(const struct context *s)
 
     time_text((uint64_t)s->now->wall_s * 1000, at);
     at[strlen("2026-01-02 03:04:05")] = '\0';
-    json_object_set_new(root, "lease", json_string(s->site->lease));
-    json_object_set_new(root, "member", json_string(s->site->member));
-    json_object_set_new(root, "version", json_string(s->site->version));
+    json_object_set_new(root, "lease", json_string(s->v->site.lease));
+    json_object_set_new(root, "member", json_string(s->v->site.member));
+    json_object_set_new(root, "version", json_string(s->v->site.version));
     json_object_set_new(root, "now", json_string(at));
     json_object_set_new(root, "state", json_string(state));
     json_object_set_new(root, "holder", json_string(held ? s->v->row.holder : ""));
     json_object_set_new(root, "epoch", json_integer((json_int_t)s->v->row.version.epoch));
     json_object_set_new(root, "since", since_json(s));
-    json_object_set_new(
-        root, "redirect",
-        json_boolean(strcmp(state, "leads") == 0 && redirect_url(s->site->redirect_url, s->v->leader_address,
-                                                                 s->v->leader_port, url, sizeof url) == 0));
+    json_object_set_new(root, "redirect",
+                        json_boolean(strcmp(state, "leads") == 0 &&
+                                     redirect_url(s->v->site.redirect_url, s->v->leader_address,
+                                                  s->v->leader_port, url, sizeof url) == 0));
     json_object_set_new(root, "unwell", json_string(unhealthy ? unhealthy : ""));
     json_object_set_new(root, "database_heard_s", age_json(s, s->v->answered_fast_ns));
-    json_object_set_new(root, "members_read_s", read_age(s, s->d->members));
-    json_object_set_new(root, "history_read_s", read_age(s, s->d->history));
+    json_object_set_new(root, "members_read_s", age_json(s, s->d->members.at_fast_ns));
+    json_object_set_new(root, "history_read_s", age_json(s, s->d->history.at_fast_ns));
     json_object_set_new(root, "members", members_json(s));
     json_object_set_new(root, "hold", hold_json(s));
     json_object_set_new(root, "stopped", json_boolean(s->v->row.stopped));
     json_object_set_new(root, "retired_by", json_pack("s?", s->v->row.retired ? s->v->row.retired_by : NULL));
-    json_object_set_new(root, "write_stall", stall_status_json(&s->stall, &s->v->row));
+    json_object_set_new(root, "write_stall", view_json_write_stall(&s->stall, &s->v->row));
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));
-    json_object_set(root, "status", s->status ? s->status : json_null());
+    json_object_set_new(root, "status", json_pack("o?", view_json_at(s->v, s->now)));
     return root;
 }
 
-char *dashboard_json(const struct dashboard *d, const struct handler_site *site, const struct view *v,
-                     const struct view_now *now)
+json_t *dashboard_json(const struct dashboard *d, const struct view *v, const struct view_now *now)
 {
-    struct context s = {.d = d, .site = site, .v = v, .now = now, .status = handler_status(v, now)};
+    struct context s = {.d = d, .v = v, .now = now, .stall = view_write_stall(v, now)};
 
-    if (!view_is_stale(v, now))
-        s.stall = (struct freshness){.stale_ms = v->write_stall_ns / LEASE_NS_PER_MS,
-                                     .evidence = v->pulsing ? EVIDENCE_PULSE : EVIDENCE_NONE};
+    s.history_rows = d->history.table.columns == COLUMNS ? d->history.table.rows : 0;
     s.member_context = (struct member_context){
         .row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = s.stall};
     read_members(&s);
     json_t *root = dashboard_object(&s);
-    char *text = json_dumps(root, JSON_COMPACT);
 
-    json_decref(root);
-    json_decref(s.status);
     free(s.list);
-    return text;
+    return root;
 }

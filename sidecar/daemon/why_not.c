@@ -1,0 +1,106 @@
+#include "daemon/why_not.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/node.h"
+#include "db/advice.h"
+#include "db/bar.h"
+#include "util/utf8.h"
+
+#define TTL_MAX_MS 3600000 /* of a configuration, and so of a free row */
+
+/* Is a fence waiting on a check hook that returns an unexpected exit code? */
+static bool check_hook_misbehaves(const struct node *n)
+{
+    return n->hooks.check_code != 0 && n->lease.stop.phase == LEASE_STOP_FENCE;
+}
+
+/* The row is unchanged, but the holder has given another sign of life. */
+static bool holder_seen(const struct node *n)
+{
+    const struct lease *l = &n->lease;
+    uint64_t seen_ns = stall_status_holder_seen_ns(n);
+
+    return lease_stalled(l) || (seen_ns > l->watch.since_slow_ns &&
+                                l->now.slow_ns - seen_ns <= 2 * lease_timing_heartbeat_ns(&l->config.timing));
+}
+
+/*
+ * Adds details to the reason from the core: why this member is unfit, or how long a silent holder keeps the
+ * lease. If endpoints answer but none is usable, only that is reported.
+ */
+const char *why_not_reason(const struct node *n, char *buf, size_t size)
+{
+    enum lease_status status = lease_status(&n->lease);
+    const char *why = lease_status_text(status), *unusable = client_unusable_reason(n->client);
+    uint64_t unchanged_ns, left_ns;
+
+    if (unusable && n->lease.role != LEASE_LEADER && status != LEASE_STATUS_HELD)
+        return unusable;
+
+    if (status == LEASE_STATUS_HELD && !holder_seen(n) && lease_waiting(&n->lease, &unchanged_ns, &left_ns)) {
+        snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(why) - 1, why,
+                 (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
+        return buf;
+    }
+    bool unread = status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT;
+
+    if (unread && n->errors.last[0]) {
+        snprintf(buf, size, "%.*s: %s", (int)strlen(why) - 1, why, n->errors.last);
+        return buf;
+    }
+    const struct poller_result *health = &n->monitors.healthy;
+
+    if (n->lease.now.fast_ns < n->lease.election.backoff_fast_ns && health->tag != 0 && !health->good) {
+        snprintf(buf, size, "%s health_url said last: %s", why, health->text);
+        return buf;
+    }
+    if (check_hook_misbehaves(n)) {
+        snprintf(buf, size,
+                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".", why,
+                 n->hooks.check_code);
+        return buf;
+    }
+    if (status != LEASE_STATUS_UNFIT)
+        return why;
+    monitors_unfit_reason(n, buf, size);
+    utf8_sanitise(buf);
+    return buf;
+}
+
+/* The row is unchanged for a ttl, and names a much longer one: after a hold, or a manual edit. */
+static bool waits_long(const struct lease *l)
+{
+    uint64_t ttl_ns = l->config.timing.ttl_ns, unchanged_ns, left_ns;
+    bool edited = l->role == LEASE_FOLLOWER && l->watch.suspect && l->row.ttl_ms > TTL_MAX_MS;
+    bool waits = lease_waiting(l, &unchanged_ns, &left_ns) || edited;
+
+    return waits && unchanged_ns > ttl_ns && left_ns > 2 * ttl_ns;
+}
+
+const char *why_not_action(const struct node *n, char *buf, size_t size)
+{
+    const char *advice = client_advice(n->client);
+    enum lease_status status = lease_status(&n->lease);
+
+    if (!advice && (status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT ||
+                    (status == LEASE_STATUS_UNFIT && client_unreachable_reason(n->client))))
+        advice = advice_for(n->errors.database_code);
+
+    if (!advice && waits_long(&n->lease))
+        return "wait; or " ADVICE_RELEASE;
+    if (n->lease.role == LEASE_LEADER || status == LEASE_STATUS_HELD)
+        return "";
+    if (advice)
+        return advice;
+    if (status == LEASE_STATUS_UNFIT && monitors_remedy(n))
+        return monitors_remedy(n);
+    if (status == LEASE_STATUS_STOPPED)
+        return BAR_START_ADVICE;
+    if (status == LEASE_STATUS_RETIRED)
+        return bar_retired_advice(&n->lease.row, buf, size);
+    return check_hook_misbehaves(n)
+               ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
+               : "";
+}

@@ -1,0 +1,57 @@
+#include "http/view.h"
+
+#include "util/macro.h"
+
+bool view_is_leader(const struct view *v, const struct view_now *now)
+{
+    return v->leads && !now->fencing && now->clocks.fast_ns < v->lead_until_fast_ns;
+}
+
+/* A leader must stop if the database is silent for longer than this. The host is then unhealthy. */
+static uint64_t silence_ns(const struct view *v, uint64_t ttl_ns)
+{
+    return sub_u64(ttl_ns, lease_timing_demote_lead_ns(&v->timing));
+}
+
+bool view_is_stale(const struct view *v, const struct view_now *now)
+{
+    return sub_u64(now->clocks.fast_ns, v->at.fast_ns) > VIEW_STALE_NS;
+}
+
+bool view_database_is_silent(const struct view *v, const struct view_now *now)
+{
+    return v->answered_fast_ns == 0 ||
+           sub_u64(now->clocks.fast_ns, v->answered_fast_ns) > silence_ns(v, v->timing.ttl_ns);
+}
+
+const char *view_unhealthy_reason(const struct view *v, const struct view_now *now)
+{
+    if (view_is_stale(v, now))
+        return "the sidecar's loop hangs";
+    if (!v->guardian_up)
+        return "the guardian is not running";
+    return view_database_is_silent(v, now) ? "the database does not answer" : NULL;
+}
+
+bool view_holder_is_silent(const struct view *v, const struct view_now *now)
+{
+    return sub_u64(now->clocks.slow_ns, v->row_since_slow_ns) >= silence_ns(v, v->row_ttl_ns);
+}
+
+bool view_other_member_leads(const struct view *v, const struct view_now *now)
+{
+    return v->row_known && v->row.state == LEASE_ROW_HELD && v->holder_leads &&
+           !view_holder_is_silent(v, now);
+}
+
+struct freshness view_write_stall(const struct view *v, const struct view_now *now)
+{
+    return view_is_stale(v, now) ? (struct freshness){0} : v->write_stall;
+}
+
+bool view_endpoint_in_use(const struct view *v, size_t index)
+{
+    const struct client_status *s = &v->details.database;
+
+    return s->connections[CLIENT_LEASE].connected && s->connections[CLIENT_LEASE].endpoint == index;
+}

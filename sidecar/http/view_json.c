@@ -1,0 +1,153 @@
+#include "http/view_json.h"
+
+#include "util/macro.h"
+
+static json_t *number(uint64_t value)
+{
+    return json_integer((json_int_t)value);
+}
+
+static json_t *milliseconds(uint64_t ns)
+{
+    return number(ns / LEASE_NS_PER_MS);
+}
+
+json_t *view_json_write_stall(const struct freshness *f, const struct lease_row *row)
+{
+    char text[FRESHNESS_TEXT_SIZE];
+
+    if (f->stale_ms == 0)
+        return json_null();
+    return json_pack("{s:I, s:s?, s:b, s:s}", "age_ms", (json_int_t)f->stale_ms, "leader",
+                     f->evidence != EVIDENCE_NONE ? row->holder : NULL, "pulsing",
+                     f->evidence == EVIDENCE_PULSE, "text", freshness_describe(f, row, text, sizeof text));
+}
+
+/* NULL: only the holder knows. */
+static const char *protection_name(enum lease_stall_cover cover)
+{
+    switch (cover) {
+    case LEASE_COVER_READY: return "ready";
+    case LEASE_COVER_OFF: return "off";
+    case LEASE_COVER_MEMBERS: return "needs-upgrade";
+    case LEASE_COVER_ROSTER: return "needs-nodes";
+    case LEASE_COVER_NOT_HOLDER: break;
+    }
+    return NULL;
+}
+
+static json_t *endpoints_json(const struct view *v)
+{
+    const struct client_status *s = &v->details.database;
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < s->endpoint_count; i++) {
+        const char *error =
+            s->endpoints[i].error_text[0] ? s->endpoints[i].error_text : s->endpoints[i].unusable;
+
+        json_array_append_new(list, json_pack("{s:s, s:b, s:o, s:s}", "endpoint", s->endpoints[i].text,
+                                              "in_use", view_endpoint_in_use(v, i), "failures",
+                                              number(s->endpoints[i].failures), "error", error));
+    }
+    return list;
+}
+
+static json_t *receivers_json(const struct view_details *d)
+{
+    json_t *list = json_array();
+
+    for (const struct view_receiver *r = d->receivers; r < d->receivers + d->receiver_count; r++)
+        json_array_append_new(list, json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:s}", "name", r->name,
+                                              "put", number(r->put), "delivered", number(r->delivered),
+                                              "failed", number(r->failed), "dropped", number(r->dropped),
+                                              "retries", number(r->retries), "waiting", number(r->waiting),
+                                              "error", r->error));
+    return list;
+}
+
+static json_t *reload_json(const struct view_reload *r)
+{
+    json_t *options = json_array();
+
+    for (const char *name = r->waits_for_restart, *end; (end = strchr(name, ' ')); name = end + 1)
+        json_array_append_new(options, json_pack("s%", name, (size_t)(end - name)));
+    return json_pack("{s:I, s:s, s:o}", "at", (json_int_t)r->at_s, "mistake", r->error, "waits_for_restart",
+                     options);
+}
+
+static void add_optional_fields(const struct view *v, json_t *o)
+{
+    static const char *const health_names[] = {"not asked", "healthy", "unhealthy"};
+    const struct view_details *d = &v->details;
+    const struct view_watchdog *w = &d->watchdog;
+
+    if (v->site.has_health_url)
+        json_object_set_new(o, "health_url",
+                            json_pack("{s:s, s:s}", "state", health_names[v->health], "why",
+                                      v->health == VIEW_HEALTH_UNKNOWN ? "" : d->health_text));
+    if (d->adoption.state != LEASE_ADOPTION_NONE) /* `enable` waits for this */
+        json_object_set_new(o, "adoption",
+                            json_pack("{s:b, s:s?, s:o}", "done", d->adoption.state == LEASE_ADOPTION_DONE,
+                                      "refusal", d->adoption.refusal[0] ? d->adoption.refusal : NULL,
+                                      "watch_left_ms", milliseconds(d->adoption.watch_left_ns)));
+    if (w->configured)
+        json_object_set_new(o, "watchdog",
+                            json_pack("{s:s, s:b, s:s, s:s}", "device", w->device, "armed", w->armed, "fault",
+                                      w->fault, "advice", w->advice));
+}
+
+json_t *view_json(const struct view *v)
+{
+    const struct view_details *d = &v->details;
+    bool held = v->row_known && v->row.state != LEASE_ROW_FREE;
+    json_t *o = json_object();
+
+    json_object_set_new(o, "lease", json_string(v->site.lease));
+    json_object_set_new(o, "member", json_string(v->site.member));
+    json_object_set_new(o, "pid", json_integer(v->site.pid));
+    json_object_set_new(o, "written", json_integer(d->written_s));
+    json_object_set_new(o, "role", json_string(lease_role_name(v->role)));
+    json_object_set_new(o, "reason", json_string(lease_reason_name(v->reason)));
+    json_object_set_new(o, "why_not_leader", json_string(d->why_not));
+    json_object_set_new(o, "epoch", number(v->epoch));
+    json_object_set_new(o, "time_left_ms", milliseconds(sub_u64(v->deadline_fast_ns, v->at.fast_ns)));
+    json_object_set_new(o, "hold_left_ms", milliseconds(v->hold_left_ns));
+    json_object_set_new(o, "holder", json_string(held ? v->row.holder : ""));
+    json_object_set_new(o, "guardian", json_boolean(v->guardian_up));
+    json_object_set_new(o, "regression", json_boolean(v->regression));
+    json_object_set_new(o, "last_error", json_string(d->last_error));
+    json_object_set_new(o, "guardian_pid", json_integer(d->guardian_pid));
+    json_object_set_new(o, "loop_stall_max_us", number(d->loop_stall_max_ns / 1000));
+    json_object_set_new(o, "endpoints", endpoints_json(v));
+    json_object_set_new(o, "loop_stall_own_max_us", number(d->loop_stall_own_max_ns / 1000));
+    json_object_set_new(o, "containment", json_string(v->site.has_cgroups ? "cgroup" : "session"));
+    json_object_set_new(o, "receivers", receivers_json(d));
+    json_object_set_new(o, "reload", reload_json(&d->reload));
+    json_object_set_new(o, "action", json_string(d->action));
+    json_object_set_new(o, "starting", json_boolean(d->starting));
+    json_object_set_new(o, "name_confirmed", json_boolean(d->name_confirmed));
+    json_object_set_new(o, "rank", number(d->rank));
+    json_object_set_new(o, "last_error_at", json_integer(d->last_error_at_s));
+    json_object_set_new(o, "drift", json_string(d->drift));
+    json_object_set_new(o, "units", json_string(v->site.units));
+    json_object_set_new(o, "write_stall", view_json_write_stall(&v->write_stall, &v->row));
+    json_object_set_new(o, "stall_protection", json_pack("s?", protection_name(v->stall_cover)));
+    add_optional_fields(v, o);
+    return o;
+}
+
+json_t *view_json_at(const struct view *v, const struct view_now *now)
+{
+    const struct freshness stall = view_write_stall(v, now);
+
+    if (v->details.written_s == 0)
+        return NULL;
+    json_t *o = view_json(v);
+
+    json_object_set_new(o, "source", json_string("sidecar"));
+    json_object_set_new(o, "age_s", json_integer(now->wall_s - v->details.written_s));
+    json_object_set_new(o, "answers", json_boolean(!view_is_stale(v, now)));
+    json_object_set_new(o, "time_left_ms", milliseconds(sub_u64(v->deadline_fast_ns, now->clocks.fast_ns)));
+    json_object_set_new(o, "write_stall", view_json_write_stall(&stall, &v->row));
+    return o;
+}
