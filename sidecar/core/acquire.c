@@ -19,22 +19,16 @@ static void promote(struct lease *l, struct lease_commands *out)
 /* We hold the lease and no controller of ours runs yet: what is missing before the promote hook? */
 static void prepare_start(struct lease *l, struct lease_commands *out)
 {
-    switch (l->start_phase) {
-    case LEASE_START_CLAIM:
-    case LEASE_START_RENEW:
-        if (l->claim.resume)
-            l->start_phase = LEASE_START_CHECK;
-        else /* The epoch is new only if the claim was confirmed in time. A late claim may have hit a row that
-                went back. A resume leaves the epoch of an earlier start (R8, R9). */
-            l->start_phase = l->start_phase == LEASE_START_CLAIM && l->own.epoch == l->claim.epoch
-                                 ? LEASE_START_SAVE
-                                 : LEASE_START_BUMP;
-        break;
-    case LEASE_START_CHECK:
-    case LEASE_START_BUMP:
-    case LEASE_START_SAVE:
-    case LEASE_START_VERIFY:
-    case LEASE_START_READY: break;
+    if (l->start_phase == LEASE_START_CLAIM || l->start_phase == LEASE_START_RENEW) {
+        /*
+         * The epoch is new only if the claim was confirmed in time. A late claim may have hit a row that went
+         * back. A resume leaves the epoch of an earlier start (R8, R9).
+         */
+        bool new_epoch = l->start_phase == LEASE_START_CLAIM && l->own.epoch == l->claim.epoch;
+
+        l->start_phase = l->claim.resume ? LEASE_START_CHECK
+                         : new_epoch     ? LEASE_START_SAVE
+                                         : LEASE_START_BUMP;
     }
     if (l->start_phase == LEASE_START_CHECK) {
         resume_check(l, out);
@@ -61,10 +55,8 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
 /* Handles an unconfirmed claim: settle it, write it again, or give up. */
 static void drive_claim(struct lease *l, struct lease_commands *out)
 {
-    uint64_t give_up_fast_ns = add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
-
     if (!l->claim.open ||
-        (l->controller.stopped && (l->shutting_down || l->now.fast_ns >= give_up_fast_ns))) {
+        (l->controller.stopped && (l->shutting_down || l->now.fast_ns >= give_up_fast_ns(l)))) {
         if (claim_under_way(l))
             return; /* wait for the claim's answer or time-out */
         leave_fence(l, out, LEASE_REASON_LOST);
@@ -114,9 +106,7 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         return;
     }
     bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry);
-    bool late = (l->controller.stopped || adopts) &&
-                l->now.fast_ns >= add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
-
+    bool late = (l->controller.stopped || adopts) && l->now.fast_ns >= give_up_fast_ns(l);
     bool guardian_unstable = l->guardian.failures >= GUARDIAN_DEATHS_MAX;
 
     if (l->shutting_down || late || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {

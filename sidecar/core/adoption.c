@@ -41,7 +41,7 @@ static bool other_member_alive(const struct lease *l)
     return false;
 }
 
-/* LEASE_ADOPTION_NONE: the controller may run on for now. */
+/* LEASE_ADOPTION_NONE: the controller may keep running for now. */
 static enum lease_adoption_state find_refusal(const struct lease *l)
 {
     if (l->shutting_down || l->guardian.fencing)
@@ -64,20 +64,17 @@ static enum lease_adoption_state find_refusal(const struct lease *l)
 /* False: the controller does not run, or its check keeps failing. */
 static bool drive_check(struct lease *l, struct lease_commands *out)
 {
-    if (l->hook.id != 0 && l->now.fast_ns < l->hook.until_fast_ns)
-        return true;
-    if (l->hook.id != 0 || l->hook.ended) {
-        enum lease_hook_result result = l->hook.ended ? l->hook.result : LEASE_HOOK_FAILED;
-
-        lease_kill_hook(l, out);
-        if (result == LEASE_HOOK_DONE) {
+    if (lease_reap_hook(l, out)) {
+        if (l->hook.result == LEASE_HOOK_DONE) {
             l->adoption.state = LEASE_ADOPTION_WAITING;
             return true;
         }
-        if (result == LEASE_HOOK_STOPPED || ++l->controller.check_failures >= l->config.check_failures)
+        if (l->hook.result == LEASE_HOOK_STOPPED ||
+            ++l->controller.check_failures >= l->config.check_failures)
             return false;
     }
-    lease_start_check(l, out);
+    if (l->hook.id == 0)
+        lease_start_check(l, out);
     return true;
 }
 
@@ -88,7 +85,7 @@ static bool may_claim(const struct lease *l)
            l->guardian.up && l->name.state == LEASE_NAME_OURS && l->now.slow_ns >= watch_takeable_slow_ns(l);
 }
 
-/* The claim may land although we never hear of it. So the guardian gets its deadline first (R1, R5). */
+/* The claim may land although no result arrives. So the guardian gets its deadline first (R1, R5). */
 static void claim_running(struct lease *l, struct lease_commands *out)
 {
     follow_open_claim(l, out);

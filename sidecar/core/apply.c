@@ -74,11 +74,8 @@ static void apply_read(struct lease *l, const struct lease_event *e, struct leas
         /* A row that comes back was re-created: it is watched like a held one (R4). */
         l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
     }
-    if (e->read.result == LEASE_RESULT_OK) {
-        watch_pulse(l, e, &op);
-        watch_row(l, e, &e->read.row);
-        l->watch.may_lag = !op.causal && l->row.version.epoch < l->epoch_seen;
-    }
+    if (e->read.result == LEASE_RESULT_OK)
+        watch_read(l, e, &op);
     settle_result(l, out, &op, e->read.result, &e->read.row);
 }
 
@@ -165,20 +162,17 @@ static void apply_hold(struct lease *l, const struct lease_event *e)
 
 static void apply_request(struct lease *l, const struct lease_event *e)
 {
-    bool can = l->role == LEASE_LEADER || l->role == LEASE_PROMOTING;
+    bool leading = l->role == LEASE_LEADER || l->role == LEASE_PROMOTING;
 
-    if (!can || l->handover.active)
+    if (!leading || l->handover.active)
         return;
     if (e->request.kind != LEASE_REQUEST_LEAVE) {
         apply_hold(l, e);
         return;
     }
-    l->handover.active = true;
-    l->handover.announced = false;
-    l->handover.reason = e->request.reason;
+    lead_begin_handover(l, e->request.reason);
     memcpy(l->handover.target, e->request.target, sizeof l->handover.target);
     l->handover.target[LEASE_NAME_MAX] = '\0';
-    l->handover.due_fast_ns = from_now(l, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
 /* New settings apply from the next decision. Failure and restart counts are kept. */
@@ -194,7 +188,7 @@ static void apply_settings(struct lease *l, const struct lease_event *e)
 }
 
 /*
- * R9: ignores an answer about an earlier start. Only a leader's controller is judged: during promote or
+ * R9: ignores an answer about an earlier start. Only a leader's controller is checked: during promote or
  * demote it does not have to answer.
  */
 static void apply_health(struct lease *l, const struct lease_event *e)
@@ -206,7 +200,7 @@ static void apply_health(struct lease *l, const struct lease_event *e)
     l->startup.health_good = l->startup.active && e->health.healthy;
 }
 
-/* A running check may have looked before the process ended, so schedule another check. */
+/* A running check may have run before the process ended, so schedule another check. */
 static void apply_ended(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER)
@@ -216,7 +210,7 @@ static void apply_ended(struct lease *l, const struct lease_event *e)
         l->startup.ended = true;
         l->controller.check_failures = l->controller.health_failures = 0;
     }
-    if (e->ended.dead) /* R9: no check is asked, because what is left may pass it */
+    if (e->ended.dead) /* R9: no check runs, because what is left may pass it */
         l->controller.dead = true;
 }
 

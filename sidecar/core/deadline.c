@@ -44,17 +44,29 @@ void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
     l->guardian.epoch = epoch;
 }
 
+void deadline_disarm(struct lease *l, struct lease_commands *out)
+{
+    if (l->guardian.armed) {
+        l->guardian.armed = false;
+        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
+    }
+}
+
+static void notify_guardian(struct lease *l, struct lease_commands *out)
+{
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
+
+    c->guard.epoch = l->guardian.epoch;
+    c->guard.deadline_ns = l->deadline_ns;
+}
+
 void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until)
 {
     if (l->deadline_ns == 0 || until >= l->deadline_ns)
         return;
     l->deadline_ns = until;
-    if (l->guardian.armed) {
-        struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
-
-        c->guard.epoch = l->guardian.epoch;
-        c->guard.deadline_ns = until;
-    }
+    if (l->guardian.armed)
+        notify_guardian(l, out);
 }
 
 /*
@@ -69,12 +81,8 @@ static bool disk_lags(const struct lease *l)
 /* Gives a new deadline to the guardian and the disk. */
 void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save)
 {
-    if (l->guardian.armed && !l->guardian.fencing) {
-        struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
-
-        c->guard.epoch = l->guardian.epoch;
-        c->guard.deadline_ns = l->deadline_ns;
-    }
+    if (l->guardian.armed && !l->guardian.fencing)
+        notify_guardian(l, out);
     /* Erased stays erased: a release may be on its way. */
     if (!l->disk.erased && l->save.id == 0 && (must_save || disk_lags(l)))
         send_save(l, out, SAVE_LAZY);

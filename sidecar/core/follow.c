@@ -1,6 +1,9 @@
 /* The role FOLLOWER: polling the row, and competing for the lease (R4, R8, R11). */
 #include "core/internal.h"
 
+#define RELEASE_POLL_NS (2 * LEASE_NS_PER_MS)   /* while a release is expected at any moment */
+#define RANK_STEP_NS    (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
+
 /* R11: the end of a bar is not announced. So the first candidate may see it a whole poll after us. */
 static uint64_t turn_after_bar_slow_ns(const struct lease *l, unsigned rank)
 {
@@ -171,15 +174,12 @@ static bool abandoned_lease_in_row(const struct lease *l)
 
 void follow_decide(struct lease *l, struct lease_commands *out)
 {
-    bool writing = write_under_way(l);
-    bool runs;
-
     if (l->guardian.failures >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
         l->guardian.failures = 0;
         l->election.backoff_fast_ns =
             max_u64(l->election.backoff_fast_ns, from_now(l, l->config.timing.ttl_ns));
     }
-    if (l->shutting_down && !writing && l->save.id == 0 && !l->guardian.fencing &&
+    if (l->shutting_down && !write_under_way(l) && l->save.id == 0 && !l->guardian.fencing &&
         !abandoned_lease_in_row(l)) {
         leave_exit(l, out);
         return;
@@ -187,11 +187,10 @@ void follow_decide(struct lease *l, struct lease_commands *out)
     if (!l->disk.erased && l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns &&
         !leave_keeps_saved_state(l))
         send_save(l, out, SAVE_ERASE);
-    if (!l->guardian.fencing && stop_recheck_fails(l, out, &runs)) {
-        if (runs)
-            lease_emit_note(l, out, LEASE_NOTE_ROGUE, LEASE_REASON_ROGUE);
-        l->controller.stopped = false;
-        leave_demote(l, out, runs ? LEASE_REASON_ROGUE : LEASE_REASON_UNHEALTHY);
+    enum lease_reason stop_reason = stop_recheck(l, out);
+
+    if (stop_reason != LEASE_REASON_NONE) {
+        leave_demote(l, out, stop_reason);
         return;
     }
     if (late_claim_landed(l) && !follow_electable(l)) { /* R11: we may not lead, so release the lease */

@@ -6,11 +6,7 @@
 
 #define lease_assert(cond) ((cond) ? (void)0 : lease_assert_failed(#cond, __FILE__, __LINE__))
 
-#define FAILED_STOP_NS      (3 * LEASE_NS_PER_S)    /* to stop a failed controller, which may hang */
-#define MIN_STOP_NS         (1 * LEASE_NS_PER_S)    /* a shell script needs this long on a busy host */
-#define RANK_STEP_NS        (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
-#define QUICK_POLL_NS       (10 * LEASE_NS_PER_MS)  /* while a handover is under way */
-#define RELEASE_POLL_NS     (2 * LEASE_NS_PER_MS)   /* ... and its release is expected at any moment */
+#define QUICK_POLL_NS       (10 * LEASE_NS_PER_MS) /* while a handover is under way */
 #define ANNOUNCE_SLACK_NS   (50 * LEASE_NS_PER_MS)
 #define GUARDIAN_DEATHS_MAX 2
 
@@ -59,6 +55,12 @@ static inline uint64_t from_now(const struct lease *l, uint64_t duration_ns)
     return add_ns(l->now.fast_ns, duration_ns);
 }
 
+/* A role that waits for the database or the disk gives up after one ttl. */
+static inline uint64_t give_up_fast_ns(const struct lease *l)
+{
+    return add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns);
+}
+
 static inline bool is_our_name(const struct lease *l, const char *name)
 {
     return strncmp(name, l->config.member, sizeof l->config.member) == 0;
@@ -90,7 +92,9 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
 void lease_forget(struct lease *l);
 void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns);
 void lease_start_check(struct lease *l, struct lease_commands *out);
+void lease_start_check_if_due(struct lease *l, struct lease_commands *out);
 void lease_kill_hook(struct lease *l, struct lease_commands *out);
+bool lease_reap_hook(struct lease *l, struct lease_commands *out);
 
 /* apply.c */
 void apply_event(struct lease *l, const struct lease_event *e, struct lease_commands *out);
@@ -116,12 +120,14 @@ uint64_t deadline_unguarded_fast_ns(const struct lease *l);
 bool deadline_unguarded(const struct lease *l);
 void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
                   const struct lease_nonce *nonce);
+void deadline_disarm(struct lease *l, struct lease_commands *out);
 void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until);
 void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save);
 
 /* settle.c */
 void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
                    enum lease_result result, const struct lease_row *row);
+uint64_t settle_timeout_fast_ns(const struct lease *l);
 void settle_timeout(struct lease *l, struct lease_commands *out);
 
 /* resume.c */
@@ -148,10 +154,9 @@ bool watch_barred(const struct lease *l);
 bool watch_only_we_may_claim(const struct lease *l);
 uint64_t watch_distrust_ns(const struct lease *l);
 void watch_forget_held_ttl(struct lease *l);
-void watch_row(struct lease *l, const struct lease_event *e, const struct lease_row *row);
+void watch_read(struct lease *l, const struct lease_event *e, const struct lease_op *op);
 uint64_t watch_trusted_slow_ns(const struct lease *l);
 uint64_t watch_takeable_slow_ns(const struct lease *l);
-void watch_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op);
 uint64_t watch_pulse_expiry_slow_ns(const struct lease *l);
 bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns);
 bool watch_pulse_seen(const struct lease *l);
@@ -160,6 +165,7 @@ bool watch_pulse_seen(const struct lease *l);
 void acquire_decide(struct lease *l, struct lease_commands *out);
 
 /* lead.c */
+void lead_begin_handover(struct lease *l, enum lease_reason reason);
 void lead_decide_leader(struct lease *l, struct lease_commands *out);
 void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason reason);
 void lead_decide_promoting(struct lease *l, struct lease_commands *out);
@@ -170,7 +176,7 @@ void stop_begin_fence(struct lease *l, struct lease_commands *out);
 uint64_t stop_fence_end_fast_ns(const struct lease *l);
 void stop_record(struct lease *l);
 void stop_drive(struct lease *l, struct lease_commands *out);
-bool stop_recheck_fails(struct lease *l, struct lease_commands *out, bool *ret_runs);
+enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out);
 bool stop_is_fresh(const struct lease *l);
 
 /* leave.c */

@@ -1,7 +1,7 @@
 /* The roles PROMOTING and LEADER: when to hand over, and when the controller has failed (R5, R9). */
 #include "core/internal.h"
 
-static void begin_handover(struct lease *l, enum lease_reason reason)
+void lead_begin_handover(struct lease *l, enum lease_reason reason)
 {
     if (l->handover.active)
         return;
@@ -91,9 +91,7 @@ static void track_startup(struct lease *l, struct lease_commands *out)
 /* Check hook and health URL have separate counts. A success resets only its own count. */
 static bool failure_limit_reached(const struct lease *l)
 {
-    uint32_t most = l->controller.check_failures > l->controller.health_failures
-                        ? l->controller.check_failures
-                        : l->controller.health_failures;
+    uint64_t most = max_u64(l->controller.check_failures, l->controller.health_failures);
 
     return most > 0 && most >= l->config.check_failures;
 }
@@ -101,14 +99,8 @@ static bool failure_limit_reached(const struct lease *l)
 /* True: the controller is stopped. */
 static bool apply_check_result(struct lease *l, struct lease_commands *out)
 {
-    if (l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
-        lease_kill_hook(l, out);
-        l->hook.ended = true;
-        l->hook.result = LEASE_HOOK_FAILED;
-    }
-    if (!l->hook.ended)
+    if (!lease_reap_hook(l, out))
         return false;
-    l->hook.ended = false;
     if (l->hook.result == LEASE_HOOK_STOPPED)
         return true;
     bool good = l->hook.result == LEASE_HOOK_DONE;
@@ -128,12 +120,12 @@ static bool controller_has_failed(struct lease *l, struct lease_commands *out)
     if (l->controller.dead || apply_check_result(l, out))
         return true;
     track_startup(l, out);
-    if (stall_in_grace(l) &&
-        failure_limit_reached(l)) { /* the stall may have caused the last failure (R15) */
-        l->controller.check_failures =
-            (uint32_t)min_u64(l->controller.check_failures, l->config.check_failures - 1);
-        l->controller.health_failures =
-            (uint32_t)min_u64(l->controller.health_failures, l->config.check_failures - 1);
+    /* R15: the stall may have caused the last failure. */
+    if (stall_in_grace(l) && failure_limit_reached(l)) {
+        uint32_t tolerated = l->config.check_failures - 1;
+
+        l->controller.check_failures = (uint32_t)min_u64(l->controller.check_failures, tolerated);
+        l->controller.health_failures = (uint32_t)min_u64(l->controller.health_failures, tolerated);
     }
     if (!failure_limit_reached(l) || in_start_grace(l) || stall_suspected(l))
         return false;
@@ -150,7 +142,7 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
     if (must_leave(l, out))
         return;
     if (l->shutting_down)
-        begin_handover(l, LEASE_REASON_SHUTDOWN);
+        lead_begin_handover(l, LEASE_REASON_SHUTDOWN);
     if (handover_due(l)) {
         leave_demote(l, out, l->handover.reason);
         return;
@@ -159,10 +151,7 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         handle_controller_failure(l, out);
         return;
     }
-    if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
-        l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
-        lease_start_check(l, out);
-    }
+    lease_start_check_if_due(l, out);
     send_renewal_if_due(l, out);
 }
 
@@ -171,8 +160,8 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
 {
     l->controller.check_failures = 0;
     l->controller.health_failures = 0;
+    memset(&l->startup, 0, sizeof l->startup);
     l->startup.active = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
-    l->startup.noted = l->startup.ended = l->startup.check_good = l->startup.health_good = false;
     l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->controller.dead = false;
     l->stall.start_pause_ns = sub_ns(l->stall.grace_fast_ns, l->now.fast_ns);

@@ -60,7 +60,7 @@ uint32_t lease_next_id(struct lease *l)
     return l->last_id;
 }
 
-/* The one place where the role changes. */
+/* The only place where the role changes. */
 void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role role,
                     enum lease_reason reason)
 {
@@ -74,6 +74,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
     out->list[out->count - 1].note.from = from;
 }
 
+/* We no longer hold the lease. */
 void lease_forget(struct lease *l)
 {
     l->holding = false;
@@ -86,9 +87,7 @@ void lease_forget(struct lease *l)
     l->handover.active = false;
     l->handover.announced = false;
     memset(l->handover.target, 0, sizeof l->handover.target);
-    l->hold.until_fast_ns = 0;
-    l->hold.request = 0;
-    l->hold.confirmed = false;
+    memset(&l->hold, 0, sizeof l->hold);
     l->stall = (struct lease_stall){0};
     roster_drop(l);
 }
@@ -118,6 +117,14 @@ void lease_start_check(struct lease *l, struct lease_commands *out)
     lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
 }
 
+void lease_start_check_if_due(struct lease *l, struct lease_commands *out)
+{
+    if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
+        l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
+        lease_start_check(l, out);
+    }
+}
+
 void lease_kill_hook(struct lease *l, struct lease_commands *out)
 {
     l->hook.ended = false;
@@ -125,6 +132,20 @@ void lease_kill_hook(struct lease *l, struct lease_commands *out)
         return;
     lease_emit(out, LEASE_COMMAND_HOOK_KILL)->hook_kill.id = l->hook.id;
     l->hook.id = 0;
+}
+
+/* True once for each hook, when its result is in l->hook.result. A hook that is out of time has failed. */
+bool lease_reap_hook(struct lease *l, struct lease_commands *out)
+{
+    bool ended = l->hook.ended;
+
+    if (l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
+        lease_kill_hook(l, out);
+        l->hook.result = LEASE_HOOK_FAILED;
+        ended = true;
+    }
+    l->hook.ended = false;
+    return ended;
 }
 
 /* ------------------------------------------------------------------ the step */
@@ -204,11 +225,7 @@ static uint64_t wake_fast(const struct lease *l)
     uint64_t wake = wake_probes(l);
     bool is_follower = l->role == LEASE_FOLLOWER, is_leader = l->role == LEASE_LEADER;
 
-    if (l->op.id != 0)
-        wake =
-            earlier(l, wake, add_ns(l->op.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing)));
-    else
-        wake = earlier(l, wake, l->next_send_fast_ns);
+    wake = earlier(l, wake, l->op.id != 0 ? settle_timeout_fast_ns(l) : l->next_send_fast_ns);
     if (l->hook.id != 0)
         wake = earlier(l, wake, l->hook.until_fast_ns);
     else if (is_follower || is_leader || l->stop.phase == LEASE_STOP_CONFIRMED)
@@ -233,9 +250,8 @@ static uint64_t wake_fast(const struct lease *l)
         wake = earlier(l, wake, l->election.poll_fast_ns);
     if (is_follower)
         wake = earlier(l, wake, l->election.backoff_fast_ns);
-    if (l->role == LEASE_ACQUIRING ||
-        (l->shutting_down && deadline_outlasts_ttl(l))) /* gives up after one ttl */
-        wake = earlier(l, wake, add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns));
+    if (l->role == LEASE_ACQUIRING || (l->shutting_down && deadline_outlasts_ttl(l)))
+        wake = earlier(l, wake, give_up_fast_ns(l));
     return earlier(l, wake, l->adoption.until_fast_ns);
 }
 

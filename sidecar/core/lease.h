@@ -86,9 +86,9 @@ const char *lease_status_text(enum lease_status status);
  * Is this member a follower that waits for a silent holder? If so, returns how long the row has been
  * unchanged, and the time left until it may be taken (R4). Both are on the slow clock.
  */
-bool lease_waiting(const struct lease *lease, uint64_t *ret_stood_ns, uint64_t *ret_left_ns);
+bool lease_waiting(const struct lease *lease, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns);
 
-/* Has the heartbeat of that member moved lately, on our own clock? */
+/* Has the heartbeat of that member changed recently, on our own clock? */
 bool lease_peer_alive(const struct lease *lease, const struct lease_peer *peer);
 
 /*

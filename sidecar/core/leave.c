@@ -7,15 +7,11 @@
  */
 static bool still_stopped(struct lease *l, struct lease_commands *out)
 {
-    enum lease_reason original_reason = l->reason;
-    bool runs;
+    enum lease_reason original_reason = l->reason, stop_reason = stop_recheck(l, out);
 
-    if (l->guardian.fencing || !stop_recheck_fails(l, out, &runs))
+    if (stop_reason == LEASE_REASON_NONE)
         return true;
-    if (runs)
-        lease_emit_note(l, out, LEASE_NOTE_ROGUE, LEASE_REASON_ROGUE);
-    l->controller.stopped = false;
-    l->reason = runs ? LEASE_REASON_ROGUE : LEASE_REASON_UNHEALTHY; /* for the hook */
+    l->reason = stop_reason; /* for the hook */
     if (l->role == LEASE_FENCED)
         stop_begin_fence(l, out);
     else
@@ -24,7 +20,7 @@ static bool still_stopped(struct lease *l, struct lease_commands *out)
     return false;
 }
 
-/* Give up leading: stop first, release (or start anew) afterwards. */
+/* Stops the controller with the demote hook. A release or a restart follows. */
 void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason reason)
 {
     bool stopped = l->controller.stopped;
@@ -38,7 +34,7 @@ void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason
     }
 }
 
-/* The lease is lost, or the guardian has already begun: stop by force, now. */
+/* Stops the controller by force: the lease is lost, or the guardian has already begun. */
 void leave_fence(struct lease *l, struct lease_commands *out, enum lease_reason reason)
 {
     if (l->role == LEASE_FENCED)
@@ -102,33 +98,13 @@ static void back_off(struct lease *l)
     uint64_t ttl = l->config.timing.ttl_ns;
     uint64_t wait = 0;
 
-    switch (l->reason) {
-    case LEASE_REASON_PROMOTE_FAILED:
-        wait = ttl << (l->controller.promote_failures < 4 ? l->controller.promote_failures : 4);
-        break;
-    case LEASE_REASON_UNVERIFIED:
-    case LEASE_REASON_UNHEALTHY:
-    case LEASE_REASON_GUARDIAN: wait = ttl; break;
-    case LEASE_REASON_STEP_DOWN:
-    case LEASE_REASON_SWITCHOVER: wait = ttl / 2; break;
-    case LEASE_REASON_NONE:
-    case LEASE_REASON_START:
-    case LEASE_REASON_RESUME:
-    case LEASE_REASON_FREE:
-    case LEASE_REASON_EXPIRED:
-    case LEASE_REASON_SHUTDOWN:
-    case LEASE_REASON_DEADLINE:
-    case LEASE_REASON_LOST:
-    case LEASE_REASON_TWIN:
-    case LEASE_REASON_ROW_MISSING:
-    case LEASE_REASON_REGRESSION:
-    case LEASE_REASON_HIGHER_EPOCH:
-    case LEASE_REASON_ROGUE:
-    case LEASE_REASON_HOLD:
-    case LEASE_REASON_DUPLICATE:
-    case LEASE_REASON_ADOPT:
-    case LEASE_REASONS: break;
-    }
+    if (l->reason == LEASE_REASON_PROMOTE_FAILED)
+        wait = ttl << min_u64(l->controller.promote_failures, 4);
+    else if (l->reason == LEASE_REASON_UNVERIFIED || l->reason == LEASE_REASON_UNHEALTHY ||
+             l->reason == LEASE_REASON_GUARDIAN)
+        wait = ttl;
+    else if (l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER)
+        wait = ttl / 2;
     if (wait != 0)
         l->election.backoff_fast_ns = from_now(l, wait);
 }
@@ -140,12 +116,10 @@ static void back_off(struct lease *l)
  */
 static bool give_up_release(struct lease *l, struct lease_commands *out)
 {
-    bool writing = write_under_way(l);
     bool answered = l->watch.read_fast_ns == l->now.fast_ns;
 
-    if (!l->shutting_down || l->disk.erased || l->save.id != 0 || l->guardian.fencing || writing ||
-        answered || !deadline_outlasts_ttl(l) ||
-        l->now.fast_ns < add_ns(l->role_since_fast_ns, l->config.timing.ttl_ns))
+    if (!l->shutting_down || l->disk.erased || l->save.id != 0 || l->guardian.fencing || write_under_way(l) ||
+        answered || !deadline_outlasts_ttl(l) || l->now.fast_ns < give_up_fast_ns(l))
         return false;
     send_save(l, out, SAVE_LAZY);
     lease_forget(l);

@@ -174,7 +174,7 @@ enum lease_event_type {
     LEASE_EVENT_FITNESS,  /* may this member be elected, as far as the shell knows? */
     LEASE_EVENT_SETTINGS, /* an operator has changed settings at run time */
     LEASE_EVENT_HEALTH,   /* what the controller's health URL says */
-    LEASE_EVENT_ENDED,    /* a part of the controller has ended: the check hook is asked at once */
+    LEASE_EVENT_ENDED,    /* a part of the controller has ended: the check hook runs at once */
     LEASE_EVENT_PROBE,    /* the answer of one endpoint */
     LEASE_EVENT_STOP,
 };

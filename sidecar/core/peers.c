@@ -11,10 +11,10 @@ static const struct lease_member *own_row(const struct lease *l, const struct le
     return NULL;
 }
 
-static void accept_name(struct lease *l, bool take)
+static void accept_name(struct lease *l, bool overwrite)
 {
     l->name.state = LEASE_NAME_OURS;
-    l->name.overwrite = take;
+    l->name.overwrite = overwrite;
     l->name.other_slow_ns = 0;
 }
 
@@ -106,7 +106,7 @@ static struct lease_peer *find_peer(struct lease *l, const struct lease_event *e
     return p;
 }
 
-/* R11: a member is alive if its heartbeat changed recently, on our clock. The first sight is no change. */
+/* R11: a member is alive if its heartbeat changed recently, on our clock. The first value is no change. */
 static void update_peers(struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++) {
@@ -166,7 +166,7 @@ unsigned lease_rank(const struct lease *l)
         return 0;
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
-        /* The last holder has failed or wants to leave, unless a stop ended its reign. */
+        /* The last holder has failed or wants to leave, unless a stop ended its term. */
         bool left = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0;
         bool other = !is_our_name(l, p->member.name) && !left;
 

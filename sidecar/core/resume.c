@@ -1,4 +1,4 @@
-/* The first role: a starting sidecar stops its controller, or goes on with the lease that it held (R7). */
+/* The role BOOT: a starting sidecar stops its controller, or resumes the lease that it held (R7). */
 #include "core/internal.h"
 
 /* Continues a handover that the previous sidecar began. */
@@ -23,6 +23,23 @@ bool resume_accepts_nonce(struct lease *l, const struct lease_nonce *seen)
     return !nonce_is_zero(&l->own.nonce) && nonce_equal(seen, &l->own.nonce);
 }
 
+static void begin_resume(struct lease *l, struct lease_commands *out)
+{
+    l->claim.open = true;
+    l->claim.resume = true;
+    l->claim.expected = l->row.version;
+    memcpy(l->claim.nonce.bytes, l->entropy, sizeof l->claim.nonce.bytes);
+    l->writes.ttl_ns = (uint64_t)l->row.ttl_ms * LEASE_NS_PER_MS;
+    if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* a hold outlives its sidecar (R12) */
+        l->hold.until_fast_ns = from_now(l, lease_timing_ttl_for_ns(l->deadline_ns - l->now.fast_ns));
+    resume_handover(l);
+    memcpy(l->claim.previous, l->row.holder, sizeof l->claim.previous);
+    l->start_phase = LEASE_START_CLAIM;
+    lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_RESUME);
+    send_save(l, out, SAVE_LAZY); /* not waited for: a resume must not depend on a disk */
+    send_write(l, out, LEASE_WRITE_RESUME);
+}
+
 /* R7: boot is a demote, or a resume. */
 void resume_decide_boot(struct lease *l, struct lease_commands *out)
 {
@@ -41,19 +58,7 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
             return; /* the database has not answered yet */
         l->resume.pending = false;
         if (ours && !l->guardian.fencing && !deadline_demote_due(l) && !l->shutting_down && l->op.id == 0) {
-            l->claim.open = true;
-            l->claim.resume = true;
-            l->claim.expected = l->row.version;
-            memcpy(l->claim.nonce.bytes, l->entropy, sizeof l->claim.nonce.bytes);
-            l->writes.ttl_ns = (uint64_t)l->row.ttl_ms * LEASE_NS_PER_MS;
-            if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* a hold outlives its sidecar (R12) */
-                l->hold.until_fast_ns = from_now(l, lease_timing_ttl_for_ns(l->deadline_ns - l->now.fast_ns));
-            resume_handover(l);
-            memcpy(l->claim.previous, l->row.holder, sizeof l->claim.previous);
-            l->start_phase = LEASE_START_CLAIM;
-            lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_RESUME);
-            send_save(l, out, SAVE_LAZY); /* not waited for: a resume must not depend on a disk */
-            send_write(l, out, LEASE_WRITE_RESUME);
+            begin_resume(l, out);
             return;
         }
         l->abandoned.nonce = l->own.nonce; /* after the confirmed stop, release it if still in the row */
@@ -77,17 +82,11 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
 /* Resume (R7): the lease is ours again. Check whether the controller runs. */
 void resume_check(struct lease *l, struct lease_commands *out)
 {
-    if (l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
-        lease_kill_hook(l, out);
-        l->hook.ended = true;
-        l->hook.result = LEASE_HOOK_FAILED;
-    }
-    if (!l->hook.ended) {
+    if (!lease_reap_hook(l, out)) {
         if (l->hook.id == 0)
             lease_start_check(l, out);
         return;
     }
-    l->hook.ended = false;
     /*
      * The controller was started with the saved epoch. The row may have another epoch by now, after an
      * unsaved bump or a manual edit.
@@ -100,10 +99,7 @@ void resume_check(struct lease *l, struct lease_commands *out)
     } else if (l->hook.result == LEASE_HOOK_STOPPED) {
         stop_record(l);
         l->start_phase = LEASE_START_BUMP; /* every start has its own epoch */
-        if (l->guardian.armed) {
-            l->guardian.armed = false;
-            lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
-        }
+        deadline_disarm(l, out);
         if (l->handover.active) { /* do not start a controller only to stop it */
             leave_demote(l, out, l->handover.reason);
             lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason); /* this stop was not reported yet */

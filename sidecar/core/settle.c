@@ -49,6 +49,13 @@ static void apply_retry_limit(struct lease *l, const struct lease_op *op, uint64
     }
 }
 
+static void close_won_claim(struct lease *l)
+{
+    l->claim.open = false;
+    l->writes.counter_max = 0;
+    l->writes.epoch_max = 0;
+}
+
 static void accept_version(struct lease *l, const struct lease_version *v)
 {
     if (!version_equal(v, &l->own))
@@ -68,9 +75,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     if (op->wanted.version.epoch > l->own.epoch)
         l->regression = false; /* above all known epochs: report the next regression again */
     if (claim) {
-        l->claim.open = false;
-        l->writes.counter_max = 0;
-        l->writes.epoch_max = 0;
+        close_won_claim(l);
         l->abandoned.nonce = NO_NONCE;
     }
     accept_version(l, &op->wanted.version);
@@ -214,9 +219,7 @@ static void settle_claim(struct lease *l, const struct lease_row *row)
         return;
     }
     if (row && nonce_equal(&row->version.nonce, &l->claim.nonce)) {
-        l->claim.open = false;
-        l->writes.counter_max = 0;
-        l->writes.epoch_max = 0;
+        close_won_claim(l);
         accept_version(l, &row->version); /* a read is no proof of holding: a renewal must be confirmed */
         if (l->controller.stopped) /* after a resume, a running controller keeps the stored deadline (R5) */
             l->deadline_ns = 0;
@@ -270,11 +273,15 @@ void settle_result(struct lease *l, struct lease_commands *out, const struct lea
         settle_read(l, out, op, result, row);
 }
 
+uint64_t settle_timeout_fast_ns(const struct lease *l)
+{
+    return add_ns(l->op.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing));
+}
+
 /* R3: the loop enforces the time-out. We give up on an unanswered statement; it may still commit later. */
 void settle_timeout(struct lease *l, struct lease_commands *out)
 {
-    if (l->op.id == 0 ||
-        l->now.fast_ns < add_ns(l->op.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing)))
+    if (l->op.id == 0 || l->now.fast_ns < settle_timeout_fast_ns(l))
         return;
     struct lease_op op = l->op;
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_CANCEL);

@@ -104,7 +104,7 @@ bool stall_in_grace(const struct lease *l)
     return l->now.fast_ns < l->stall.grace_fast_ns;
 }
 
-/* A renewal hangs, and the first round will soon tell why. A verdict on the controller waits for that. */
+/* A renewal hangs, and the first round will soon show why. The controller does not fail before that. */
 bool stall_suspected(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;

@@ -22,7 +22,7 @@ struct lease_config {
 
 struct lease_peer {
     struct lease_member member;
-    uint64_t heartbeat_slow_ns; /* when its heartbeat last moved, on our slow clock; 0: never seen moving */
+    uint64_t heartbeat_slow_ns; /* when its heartbeat last changed; 0: no change was seen */
 };
 
 /* A statement under way; one at a time. */
@@ -118,6 +118,7 @@ enum lease_adoption_state {
     LEASE_ADOPTION_NOT_RUNNING,
     LEASE_ADOPTION_INTERRUPTED,
     LEASE_ADOPTION_BARRED,
+    LEASE_ADOPTION_STATES
 };
 
 struct lease_adoption {

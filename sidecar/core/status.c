@@ -1,4 +1,4 @@
-/* What the core tells about its state, for display. No decision depends on it. */
+/* Reports on the core's state, for display. No decision depends on it. */
 #include "core/internal.h"
 
 /* A leader writes and does not read. If it has left no lease behind, its release was the last answer. */
@@ -60,14 +60,14 @@ bool lease_starting(const struct lease *l)
     return l->role == LEASE_LEADER && l->startup.active && l->startup.noted;
 }
 
-bool lease_waiting(const struct lease *l, uint64_t *ret_stood_ns, uint64_t *ret_left_ns)
+bool lease_waiting(const struct lease *l, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns)
 {
     uint64_t now = l->now.slow_ns;
 
-    *ret_stood_ns = sub_ns(now, l->watch.since_slow_ns);
+    *ret_unchanged_ns = sub_ns(now, l->watch.since_slow_ns);
     *ret_left_ns = sub_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), now);
     return l->role == LEASE_FOLLOWER && l->watch.row_known && l->row.state != LEASE_ROW_FREE &&
-           *ret_stood_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen(l) && !watch_barred(l);
+           *ret_unchanged_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen(l) && !watch_barred(l);
 }
 
 enum lease_stall_cover lease_stall_cover(const struct lease *l)
@@ -90,19 +90,15 @@ uint64_t lease_adoption_watch_ns(const struct lease *l)
 
 const char *lease_adoption_refusal(const struct lease *l)
 {
-    switch (l->adoption.state) {
-    case LEASE_ADOPTION_CONTESTED: return "another member has the lease, or may take it";
-    case LEASE_ADOPTION_UNREAD: return "the lease cannot be read";
-    case LEASE_ADOPTION_UNCLAIMED: return "the lease could not be claimed";
-    case LEASE_ADOPTION_UNELECTABLE: return "this member may not lead";
-    case LEASE_ADOPTION_NOT_RUNNING: return "its check does not report it as running";
-    case LEASE_ADOPTION_INTERRUPTED: return "the sidecar was told to end";
-    case LEASE_ADOPTION_BARRED: return "the lease is stopped or retired";
-    case LEASE_ADOPTION_NONE:
-    case LEASE_ADOPTION_CHECKING:
-    case LEASE_ADOPTION_WAITING:
-    case LEASE_ADOPTION_CLAIMING:
-    case LEASE_ADOPTION_DONE: break;
-    }
-    return NULL;
+    static const char *const texts[LEASE_ADOPTION_STATES] = {
+        [LEASE_ADOPTION_CONTESTED] = "another member has the lease, or may take it",
+        [LEASE_ADOPTION_UNREAD] = "the lease cannot be read",
+        [LEASE_ADOPTION_UNCLAIMED] = "the lease could not be claimed",
+        [LEASE_ADOPTION_UNELECTABLE] = "this member may not lead",
+        [LEASE_ADOPTION_NOT_RUNNING] = "its check does not report it as running",
+        [LEASE_ADOPTION_INTERRUPTED] = "the sidecar was told to end",
+        [LEASE_ADOPTION_BARRED] = "the lease is stopped or retired",
+    };
+
+    return texts[l->adoption.state];
 }

@@ -1,6 +1,9 @@
 /* Stopping the controller, and confirming that it is and stays stopped (R5, R6, R9, R13). */
 #include "core/internal.h"
 
+#define MIN_STOP_NS    (1 * LEASE_NS_PER_S) /* a shell script needs this long on a busy host */
+#define FAILED_STOP_NS (3 * LEASE_NS_PER_S) /* to stop a failed controller, which may hang */
+
 /*
  * R5: how long the demote hook may take while the database confirms the lease. No other member starts its
  * controller in that time. A planned stop gets stop_timeout. A failed controller may hang, so it gets less. 0
@@ -29,12 +32,12 @@ void stop_begin(struct lease *l, struct lease_commands *out)
     /* D includes the confirming check. */
     uint64_t budget = t->demote_budget_ns > 2 * t->check_budget_ns ? t->demote_budget_ns - t->check_budget_ns
                                                                    : t->demote_budget_ns / 2;
-    uint64_t own = long_demote_budget_ns(l);
+    uint64_t long_budget = long_demote_budget_ns(l);
 
     if (!l->holding) /* we have no lease that could run out */
         budget = max_u64(budget, MIN_STOP_NS);
-    l->stop.phase = own > budget ? LEASE_STOP_LONG_DEMOTE : LEASE_STOP_DEMOTE;
-    lease_start_hook(l, out, LEASE_HOOK_DEMOTE, own > budget ? own : budget);
+    l->stop.phase = long_budget > budget ? LEASE_STOP_LONG_DEMOTE : LEASE_STOP_DEMOTE;
+    lease_start_hook(l, out, LEASE_HOOK_DEMOTE, max_u64(long_budget, budget));
 }
 
 /* Only the guardian fences; it repeats until its check confirms the stop. */
@@ -57,7 +60,7 @@ uint64_t stop_fence_end_fast_ns(const struct lease *l)
     return add_ns(l->stop.fence_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
 }
 
-/* Notes a confirmed stop. The confirmation is valid for one check interval. */
+/* Records a confirmed stop. The confirmation is valid for one check interval. */
 void stop_record(struct lease *l)
 {
     l->controller.stopped = true;
@@ -71,37 +74,25 @@ static void confirm_stop(struct lease *l, struct lease_commands *out)
     l->stop.phase = LEASE_STOP_CONFIRMED;
     stop_record(l);
     lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
-    if (l->guardian.armed) {
-        l->guardian.armed = false;
-        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
-    }
+    deadline_disarm(l, out);
 }
 
 void stop_drive(struct lease *l, struct lease_commands *out)
 {
-    bool ended = l->hook.ended;
-    enum lease_hook_result result = l->hook.result;
-
-    if (l->stop.phase == LEASE_STOP_LONG_DEMOTE && !ended && long_demote_budget_ns(l) == 0) {
+    if (l->stop.phase == LEASE_STOP_LONG_DEMOTE && !l->hook.ended && long_demote_budget_ns(l) == 0) {
         stop_begin(l, out); /* run the demote hook again, within D */
         return;
     }
     if (l->stop.phase != LEASE_STOP_LONG_DEMOTE && l->stop.phase != LEASE_STOP_DEMOTE &&
         l->stop.phase != LEASE_STOP_CHECK)
         return;
-    if (!ended && l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
-        lease_kill_hook(l, out);
-        ended = true;
-        result = LEASE_HOOK_FAILED; /* a hanging check is "not stopped" */
-    }
-    if (!ended)
+    if (!lease_reap_hook(l, out))
         return;
-    l->hook.ended = false;
     if (l->stop.phase != LEASE_STOP_CHECK) {
-        /* Whatever the hook said, the check decides. */
+        /* The demote hook's result does not count: the check decides. */
         l->stop.phase = LEASE_STOP_CHECK;
         lease_start_check(l, out);
-    } else if (result == LEASE_HOOK_STOPPED) {
+    } else if (l->hook.result == LEASE_HOOK_STOPPED) {
         confirm_stop(l, out);
     } else {
         lease_emit_note(l, out, LEASE_NOTE_UNSTOPPED, l->reason);
@@ -120,36 +111,35 @@ static void extend_confirmation(struct lease *l)
         max_u64(l->controller.check_fast_ns, from_now(l, l->config.timing.check_interval_ns / 2));
 }
 
-/*
- * R13: only the leader's sidecar starts the controller. True if the controller must be stopped: it runs, or
- * the check keeps failing.
- */
-bool stop_recheck_fails(struct lease *l, struct lease_commands *out, bool *ret_runs)
+static bool check_contradicts_stop(struct lease *l)
 {
-    *ret_runs = false;
-    if (l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns) {
-        lease_kill_hook(l, out);
-        l->hook.ended = true;
-        l->hook.result = LEASE_HOOK_FAILED;
-    }
-    if (l->hook.ended) {
-        l->hook.ended = false;
-        if (l->hook.result == LEASE_HOOK_STOPPED)
-            extend_confirmation(l);
-        else
-            *ret_runs = l->hook.result == LEASE_HOOK_DONE;
-        if (*ret_runs || (l->hook.result == LEASE_HOOK_FAILED &&
-                          ++l->controller.check_failures >= l->config.check_failures))
-            return true;
-    }
-    if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
-        l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
-        lease_start_check(l, out);
-    }
-    return false;
+    if (l->hook.result == LEASE_HOOK_STOPPED)
+        extend_confirmation(l);
+    if (l->hook.result == LEASE_HOOK_FAILED)
+        return ++l->controller.check_failures >= l->config.check_failures;
+    return l->hook.result == LEASE_HOOK_DONE;
 }
 
-/* R6: a release needs a recent confirmation. stop_recheck_fails() checks again as soon as that expires. */
+/*
+ * R13: only the leader's sidecar starts the controller, so a stopped one is checked again and again. Returns
+ * the reason for a new stop: it runs, or the check keeps failing. LEASE_REASON_NONE: it is still stopped.
+ */
+enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out)
+{
+    if (l->guardian.fencing)
+        return LEASE_REASON_NONE;
+    if (lease_reap_hook(l, out) && check_contradicts_stop(l)) {
+        l->controller.stopped = false;
+        if (l->hook.result != LEASE_HOOK_DONE)
+            return LEASE_REASON_UNHEALTHY;
+        lease_emit_note(l, out, LEASE_NOTE_ROGUE, LEASE_REASON_ROGUE);
+        return LEASE_REASON_ROGUE;
+    }
+    lease_start_check_if_due(l, out);
+    return LEASE_REASON_NONE;
+}
+
+/* R6: a release needs a recent confirmation. stop_recheck() checks again as soon as that expires. */
 bool stop_is_fresh(const struct lease *l)
 {
     return l->hook.id == 0 && l->controller.check_failures == 0 &&

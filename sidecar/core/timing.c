@@ -1,12 +1,11 @@
 #include "core/timing.h"
 
-#include <stddef.h>
+#include "core/internal.h"
 
 #define TTL_MIN_NS (1 * LEASE_NS_PER_S)
 #define TTL_MAX_NS (3600 * LEASE_NS_PER_S)
-#define PROMOTE_NS (60 * LEASE_NS_PER_S) /* a short ttl does not make a controller start faster */
-#define STALL_NS                                                                                             \
-    (13 * LEASE_NS_PER_S / 2) /* the write stall when a node dies, with Galera's default settings */
+#define PROMOTE_NS (60 * LEASE_NS_PER_S)    /* a short ttl does not make a controller start faster */
+#define STALL_NS   (6500 * LEASE_NS_PER_MS) /* the write stall when a node dies, with Galera's defaults */
 
 /*
  * The defaults for these ttls. Values in between are interpolated linearly. Outside this range they are
@@ -42,7 +41,7 @@ static const struct lease_timing anchors[] = {
 enum { ANCHORS = sizeof anchors / sizeof anchors[0] };
 
 /* Interpolates between (x0, y0) and (x1, y1), where y1 >= y0. Gives whole ms, which are easy to read. */
-static uint64_t between(uint64_t ttl_ns, uint64_t x0, uint64_t y0, uint64_t x1, uint64_t y1)
+static uint64_t interpolate(uint64_t ttl_ns, uint64_t x0, uint64_t y0, uint64_t x1, uint64_t y1)
 {
     uint64_t ms = LEASE_NS_PER_MS;
 
@@ -62,19 +61,19 @@ void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t)
         high = low;
         low = &none;
     }
-#define BETWEEN(field) between(ttl_ns, low->ttl_ns, low->field, high->ttl_ns, high->field)
+#define INTERPOLATE(field) interpolate(ttl_ns, low->ttl_ns, low->field, high->ttl_ns, high->field)
     *ret_t = (struct lease_timing){
         .ttl_ns = ttl_ns,
-        .renew_ns = BETWEEN(renew_ns),
-        .demote_budget_ns = BETWEEN(demote_budget_ns),
-        .kill_budget_ns = BETWEEN(kill_budget_ns),
-        .margin_ns = BETWEEN(margin_ns),
-        .promote_budget_ns = 3 * ttl_ns > PROMOTE_NS ? 3 * ttl_ns : PROMOTE_NS,
-        .poll_ns = BETWEEN(poll_ns),
-        .check_interval_ns = BETWEEN(check_interval_ns),
-        .check_budget_ns = BETWEEN(check_budget_ns),
+        .renew_ns = INTERPOLATE(renew_ns),
+        .demote_budget_ns = INTERPOLATE(demote_budget_ns),
+        .kill_budget_ns = INTERPOLATE(kill_budget_ns),
+        .margin_ns = INTERPOLATE(margin_ns),
+        .promote_budget_ns = max_u64(3 * ttl_ns, PROMOTE_NS),
+        .poll_ns = INTERPOLATE(poll_ns),
+        .check_interval_ns = INTERPOLATE(check_interval_ns),
+        .check_budget_ns = INTERPOLATE(check_budget_ns),
     };
-#undef BETWEEN
+#undef INTERPOLATE
 }
 
 uint64_t lease_timing_valid_ns(uint64_t ttl_ns)
@@ -102,63 +101,50 @@ uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t)
     return t->demote_budget_ns + lease_timing_fence_lead_ns(t);
 }
 
-static uint64_t min_ns(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t)
 {
-    uint64_t ns = min_ns(t->ttl_ns / 5, 2 * LEASE_NS_PER_S);
-
-    return ns > t->renew_ns ? ns : t->renew_ns;
+    return max_u64(min_u64(t->ttl_ns / 5, 2 * LEASE_NS_PER_S), t->renew_ns);
 }
 
 uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t)
 {
     uint64_t beat = lease_timing_heartbeat_ns(t), lost = 3 * beat + t->ttl_ns / 10;
-    uint64_t stalled = 2 * beat + min_ns(STALL_NS, t->ttl_ns * 13 / 20);
+    uint64_t stalled = 2 * beat + min_u64(STALL_NS, t->ttl_ns * 13 / 20);
 
-    return lost > stalled ? lost : stalled;
-}
-
-static uint64_t above(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
+    return max_u64(lost, stalled);
 }
 
 uint64_t lease_timing_silent_ns(const struct lease_timing *t)
 {
-    return above(lease_timing_valid_ns(t->ttl_ns), lease_timing_demote_lead_ns(t) + t->renew_ns);
+    return sub_ns(lease_timing_valid_ns(t->ttl_ns), lease_timing_demote_lead_ns(t) + t->renew_ns);
 }
 
 uint64_t lease_timing_endpoint_limit_ns(const struct lease_timing *t)
 {
     uint64_t silent = lease_timing_silent_ns(t);
-    uint64_t rest = above(silent, t->ttl_ns * 9 / 100);
-    uint64_t limit = silent / 2 > rest ? silent / 2 : rest;
+    uint64_t limit = max_u64(silent / 2, sub_ns(silent, t->ttl_ns * 9 / 100));
 
-    return min_ns(limit, t->ttl_ns * 2 / 5);
+    return min_u64(limit, t->ttl_ns * 2 / 5);
 }
 
-static bool duration_absurd(uint64_t ns)
+static bool duration_invalid(uint64_t ns)
 {
     return ns == 0 || ns > 24 * TTL_MAX_NS;
 }
 
-static bool any_absurd(const struct lease_timing *t)
+static bool any_invalid(const struct lease_timing *t)
 {
-    return duration_absurd(t->renew_ns) || duration_absurd(t->demote_budget_ns) ||
-           duration_absurd(t->kill_budget_ns) || duration_absurd(t->margin_ns) ||
-           duration_absurd(t->promote_budget_ns) || duration_absurd(t->poll_ns) ||
-           duration_absurd(t->check_interval_ns) || duration_absurd(t->check_budget_ns);
+    return duration_invalid(t->renew_ns) || duration_invalid(t->demote_budget_ns) ||
+           duration_invalid(t->kill_budget_ns) || duration_invalid(t->margin_ns) ||
+           duration_invalid(t->promote_budget_ns) || duration_invalid(t->poll_ns) ||
+           duration_invalid(t->check_interval_ns) || duration_invalid(t->check_budget_ns);
 }
 
 bool lease_timing_violates(const struct lease_timing *t, enum lease_timing_problem problem)
 {
     switch (problem) {
     case LEASE_TIMING_TTL_RANGE: return t->ttl_ns < TTL_MIN_NS || t->ttl_ns > TTL_MAX_NS;
-    case LEASE_TIMING_ZERO: return any_absurd(t);
+    case LEASE_TIMING_ZERO: return any_invalid(t);
     case LEASE_TIMING_RENEW_TOO_SLOW: return t->renew_ns > t->ttl_ns / 3;
     case LEASE_TIMING_NO_SILENCE: return lease_timing_silent_ns(t) < t->renew_ns;
     case LEASE_TIMING_POLL_TOO_SLOW: return t->poll_ns > t->ttl_ns / 4;

@@ -31,7 +31,7 @@ struct lease_timing {
 enum lease_timing_problem {
     LEASE_TIMING_OK = 0,
     LEASE_TIMING_TTL_RANGE,      /* ttl outside 1 s .. 1 h */
-    LEASE_TIMING_ZERO,           /* some duration is zero or absurd */
+    LEASE_TIMING_ZERO,           /* some duration is zero or above a day */
     LEASE_TIMING_RENEW_TOO_SLOW, /* R > ttl/3: fewer than two tries before the demote point */
     LEASE_TIMING_NO_SILENCE,     /* ttl*(1-epsilon) - (D+K+M) - R is less than one renewal interval */
     LEASE_TIMING_POLL_TOO_SLOW,  /* poll > ttl/4: fail-over would be dominated by polling */

@@ -11,7 +11,7 @@ static bool revives(const struct lease *l, const struct lease_row *row)
 /*
  * A stopped or retired lease is barred: the database rejects claims (R16). So no member sends one.
  *
- * Only reads show the bar, because our own writes do not carry it. A leader does not read, and hears of a
+ * Only reads show the bar, because our own writes do not carry it. A leader does not read, and learns of a
  * stop through a step-down request.
  */
 static bool bars(const struct lease *l, const struct lease_row *row)
@@ -116,6 +116,26 @@ void watch_forget_held_ttl(struct lease *l)
     l->watch.quorum_ok_slow_ns = min_u64(l->watch.quorum_ok_slow_ns, watched);
 }
 
+/* R11: a new row can start quick polling, and end our back-off. */
+static void update_election(struct lease *l, const struct lease_row *row)
+{
+    /* A handover is renewed while its stop is unconfirmed (R6). That does not restart quick polling. */
+    bool changed = !l->watch.row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
+                   row->state != l->row.state;
+
+    if (changed && row->state != LEASE_ROW_HELD) {
+        l->election.quick_until_fast_ns =
+            from_now(l, add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
+        /* The handover may end before the next planned read. */
+        l->election.poll_fast_ns = min_u64(l->election.poll_fast_ns, from_now(l, QUICK_POLL_NS));
+    }
+    if (stepped_down(l) && other_member_led(l, row))
+        l->election.backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
+    /* We have named ourselves, because no other member could lead. */
+    if (stepped_down(l) && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
+        l->election.backoff_fast_ns = 0;
+}
+
 /* The lease of our "earlier boot" is still being renewed. So our state file is a copy: erase its lease. */
 static void discard_copied_state(struct lease *l)
 {
@@ -123,7 +143,7 @@ static void discard_copied_state(struct lease *l)
     l->disk.erased = false;
 }
 
-void watch_row(struct lease *l, const struct lease_event *e, const struct lease_row *row)
+static void watch_row(struct lease *l, const struct lease_event *e, const struct lease_row *row)
 {
     uint64_t now = l->now.slow_ns;
 
@@ -132,21 +152,7 @@ void watch_row(struct lease *l, const struct lease_event *e, const struct lease_
         l->watch.instance = e->read.instance;
         l->watch.instance_ok_slow_ns = add_ns(now, sub_ns(watch_distrust_ns(l), e->read.instance_up_ns));
     }
-    /* A handover is renewed while its stop is unconfirmed (R6). That does not restart quick polling. */
-    if (!l->watch.row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
-        row->state != l->row.state) {
-        if (row->state != LEASE_ROW_HELD) {
-            l->election.quick_until_fast_ns = from_now(
-                l, add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
-            /* The handover may end before the next planned read. */
-            l->election.poll_fast_ns = min_u64(l->election.poll_fast_ns, from_now(l, QUICK_POLL_NS));
-        }
-    }
-    if (stepped_down(l) && other_member_led(l, row))
-        l->election.backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
-    if (stepped_down(l) && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
-        l->election.backoff_fast_ns =
-            0; /* R11: we have named ourselves, because no other member could lead */
+    update_election(l, row);
     if (l->watch.row_known && !nonce_is_zero(&l->abandoned.rebooted_nonce) &&
         nonce_equal(&row->version.nonce, &l->abandoned.rebooted_nonce) &&
         !version_equal(&row->version, &l->row.version))
@@ -216,8 +222,8 @@ uint64_t watch_takeable_slow_ns(const struct lease *l)
 
 /* ------------------------------------------------------------------ the pulse */
 
-/* A challenger counts a pulse as a renewal. Call before watch_row() replaces the last row and its server. */
-void watch_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op)
+/* A challenger counts a pulse as a renewal. */
+static void watch_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op)
 {
     const struct lease_row *row = &e->read.row;
     struct lease_pulse_watch *watch = &l->pulse;
@@ -265,4 +271,12 @@ bool watch_pulse_seen(const struct lease *l)
 
     return l->watch.row_known && l->pulse.seen_slow_ns != 0 &&
            l->now.slow_ns - l->pulse.seen_slow_ns <= t->renew_ns + t->poll_ns + t->ttl_ns / 5;
+}
+
+/* A read has returned the row. */
+void watch_read(struct lease *l, const struct lease_event *e, const struct lease_op *op)
+{
+    watch_pulse(l, e, op); /* first: it compares with the last row and its server */
+    watch_row(l, e, &e->read.row);
+    l->watch.may_lag = !op->causal && l->row.version.epoch < l->epoch_seen;
 }
