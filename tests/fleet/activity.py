@@ -1,11 +1,11 @@
-"""Reads from the logs of all machines which stand-in controller acted when."""
+"""Reads from the machines' logs when each stand-in controller was active."""
 import collections
 
 Span = collections.namedtuple("Span", "begin end host epoch run")
 
 
 def spans(machines, log="acts"):
-    """One for each start, in the order of their begin. Microseconds."""
+    """One span for each start, sorted by start time. Times are in microseconds."""
     found = []
     for machine in machines:
         path = machine.root / "var/log" / log
@@ -30,8 +30,7 @@ def epoch_number(epoch):
 
 
 def problems(machines, also_without_lease=False, log="acts"):
-    """Two at once, or an epoch that did not rise. ALSO_WITHOUT_LEASE: the controller may have run without
-    one, before or after."""
+    """Reports overlaps, and epochs that did not rise. With ALSO_WITHOUT_LEASE, a start may lack an epoch."""
     all_spans = spans(machines, log)
     found = []
     for before, after in zip(all_spans, all_spans[1:]):

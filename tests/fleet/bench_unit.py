@@ -12,7 +12,7 @@ ELECTABLE = "mariadb -Ne 'SELECT COUNT(*) FROM galera_lease.member WHERE priorit
 
 
 def hand_over(hosts):
-    """Milliseconds from the old controller's last act to the next one's first."""
+    """Milliseconds from the old controller's last activity to the next one's first."""
     leader = hosts.wait_leader()
     wait_for("a successor", lambda: int(leader.run(ELECTABLE).stdout) > 1, 30)
     time.sleep(1)

@@ -6,7 +6,7 @@ import time
 
 
 def haproxy():
-    """The server's configuration makes the whole line."""
+    """HAProxy's configuration formats the whole log line."""
     with socket.create_connection(("127.0.0.1", 8099), 1) as link:
         link.sendall(b"GET / HTTP/1.0\r\n\r\n")
         at, run, *epoch = link.makefile().read().partition("\n\n")[2].split()

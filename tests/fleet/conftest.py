@@ -1,5 +1,5 @@
-"""Three machines with a cluster, a vendor's controller and its lease; what ran where is judged after each
-test."""
+"""Three machines with a cluster, a vendor's controller and its lease. Each test ends with an overlap
+check."""
 import concurrent.futures
 import os
 import pathlib
@@ -75,7 +75,7 @@ def install_certificate(machine, authority):
 
 
 def install_ssh_keys(machines):
-    """root of each may log in on the others. Their host keys are those of their common system."""
+    """Lets root log in from each machine to the others. All share the host keys of the base system."""
     first = machines[0]
     ssh = first.root / "root/.ssh"
     host_key = (first.root / "etc/ssh/ssh_host_ed25519_key.pub").read_text()
@@ -134,10 +134,10 @@ class Hosts:
 
     def __init__(self, fleet):
         self.fleet, self.machines = fleet, fleet.machines
-        self.also_without_lease = False  # the controller may act where it has no epoch
+        self.also_without_lease = False  # the controller may run without an epoch
 
     def install(self):
-        """As README.md says. Returns how many seconds each host took."""
+        """Follows README.md. Returns how many seconds each host took."""
         (_, install), first_host, _ = product.install_section()
         first, seconds = self.machines[0], []
         pid = controller(first)
@@ -154,7 +154,7 @@ class Hosts:
         return seconds
 
     def join(self, machines, first=None):
-        """What README.md says for each other host."""
+        """Runs the README's commands for additional hosts."""
         for machine in machines:
             for line in product.install_section()[2]:
                 machine.run("cd && " + line.replace("FIRST-HOST", (first or self.machines[0]).address))
@@ -164,7 +164,7 @@ class Hosts:
             list(pool.map(what, self.machines))
 
     def purge(self):
-        """Nothing of galera-lease is left, also in the database, and no controller runs."""
+        """Removes galera-lease from all hosts and from the database, and stops the controller."""
         purge = f"apt-get purge -qy galera-lease; systemctl disable --now cmon; {REMOVE_CONFIG}"
         self.on_all(lambda m: m.run(purge))
         self.machines[0].run(f'mariadb -e "{DROP_SCHEMA}"')
@@ -174,7 +174,7 @@ class Hosts:
         self.purge()
         self.machines[0].run("systemctl enable --quiet --now cmon")
         self.install()
-        self.clear_activity()  # the one that was started without the lease
+        self.clear_activity()  # drop the start without the lease
 
     def assert_exclusive(self):
         problems = activity.problems(self.machines, self.also_without_lease)
@@ -211,8 +211,8 @@ class Hosts:
 
 @pytest.fixture(scope="session")
 def builds(request, tmp_path_factory):
-    """They run in the background, while the machines boot and the first tests wait.
-    GALERA_LEASE_FLEET_PACKAGE: a package that is there already."""
+    """Builds in the background, while the machines boot. GALERA_LEASE_FLEET_PACKAGE names a prebuilt
+    package."""
     given = os.environ.get("GALERA_LEASE_FLEET_PACKAGE")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         started = {

@@ -1,4 +1,4 @@
-"""A shape with its own lease on the first two hosts, and what the timestamps of its work show."""
+"""A controller shape with its own lease on the first two hosts. Its work writes timestamps."""
 import contextlib
 import itertools
 import json
@@ -67,7 +67,7 @@ class Lease:
         return self
 
     def start_by_hand(self):
-        """As before galera-lease: both hosts would start it at boot, and it runs on the first."""
+        """Sets the unit up as without galera-lease: enabled on both hosts, and running on the first."""
         unit = self.shape.units[0]
         self.first.run(f"systemctl enable {unit} && systemctl start {unit}")  # --now ignores a SysV script
         if not self.shape.undo_alias:

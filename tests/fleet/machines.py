@@ -1,6 +1,6 @@
-"""Booted Debian machines in containers, each with a systemd, a network address and a disk of its own: for
-what only a real service manager shows. They need root, cgroup v2 (a mount beside v1 will do) and
-overlayfs."""
+"""Booted Debian containers, each with its own systemd, network address and disk.
+
+They need root, overlayfs and cgroup v2, which may be mounted beside v1."""
 import os
 import pathlib
 import signal
@@ -80,7 +80,7 @@ class Machine:
             while directory.exists():
                 try:
                     directory.rmdir()
-                except OSError:  # what was killed in it has not quite ended
+                except OSError:  # killed processes have not exited yet
                     assert time.monotonic() < end, f"{directory} is still in use"
                     time.sleep(0.05)
 
@@ -106,7 +106,7 @@ class Machine:
         self.set_link(True)
         self.cgroup.mkdir(exist_ok=True)
         with open(self.dir / "console", "ab") as console:
-            # --keep-unit: it makes the cgroups of the machine below the one that it is in itself.
+            # With --keep-unit, nspawn creates the machine's cgroups below its own.
             self.nspawn = subprocess.Popen([
                 "sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"',
                 str(self.cgroup), "systemd-nspawn", "--quiet", "--boot", "--directory",
@@ -133,7 +133,7 @@ class Machine:
         if pid is None:
             assert not check, f"{self.name} is off"
             return subprocess.CompletedProcess(text, 255, "", "off")
-        # In a cgroup of the machine, or what is started here would stand outside of its tree.
+        # Enter a cgroup of the machine, so that the command's children belong to the machine.
         scope = self.cgroup / "payload/visitor.scope"
         enter = (f'mkdir -p "{scope}"; echo 0 >"{scope}/cgroup.procs"; exec nsenter -t {pid} -m -u -i -n -p '
                  '-C -r -w env -i ' \
@@ -150,15 +150,15 @@ class Machine:
         pid = self.pid1()
         self.set_link(False)
         if pid:
-            os.kill(pid, signal.SIGKILL)  # all its processes go with it
+            os.kill(pid, signal.SIGKILL)  # this kills all its processes
         if self.nspawn:
             self.nspawn.wait(30)
         self.nspawn = None
 
     def reboot(self):
         """Shuts down cleanly, then starts the next boot."""
-        self.run("systemctl reboot", check=False)  # the shell that says so may be ended by it
-        self.nspawn.wait(120)  # with --keep-unit the next boot is left to us
+        self.run("systemctl reboot", check=False)  # the shutdown may kill this shell
+        self.nspawn.wait(120)  # with --keep-unit, nspawn does not boot again
         self.boot()
 
 

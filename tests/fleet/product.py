@@ -7,8 +7,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
 
 def install_section():
-    """Its commands as lists of lines: what builds and installs, what is typed on the first host, and what on
-    each other one."""
+    """Returns three lists of commands: to build and install, for the first host, and for each other host."""
     text = (ROOT / "README.md").read_text().split("\n## Install\n")[1].split("\n### From source\n")[0]
     blocks, last_was_code = [], False
     for line in text.splitlines():
@@ -25,7 +24,7 @@ def install_section():
 
 
 def build(directory):
-    """As the first line of that section does, but into another folder."""
+    """Runs the section's build command, with another output directory."""
     shutil.rmtree(directory, ignore_errors=True)
     subprocess.run(["sh", "-c", f'{install_section()[0][0]} "$0"',
                     str(directory)], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
@@ -33,8 +32,7 @@ def build(directory):
 
 
 def install_from_clone(directory, prefix):
-    """Commits the working tree to a new repository, and builds a clone of that. Returns a folder that holds
-    the prefix."""
+    """Commits the working tree to a new repository, and builds a clone. Returns the installation's root."""
     origin = directory / "origin"
     subprocess.run(["sh", "-c", 'tests/lint/list-sources | rsync -pt --files-from=- ./ "$0"', origin],
                    cwd=ROOT, check=True)
@@ -50,7 +48,7 @@ def install_from_clone(directory, prefix):
 
 
 def next_version(package, directory):
-    """The same files as a later version."""
+    """Repackages the same files with a higher version."""
     tree, later = directory / "tree", directory / "galera-lease_later.deb"
     subprocess.run(["dpkg-deb", "-R", str(package), str(tree)], check=True)
     control = tree / "DEBIAN/control"

@@ -3,13 +3,13 @@ import dataclasses
 import pathlib
 
 WORK = "/usr/local/sbin/work"
-FOREVER = 3600  # as the grace of the work: it ignores SIGTERM
+FOREVER = 3600  # as a grace period: the work ignores SIGTERM
 AT_BOOT = "[Install]\nWantedBy=multi-user.target\n"
 
 
 @dataclasses.dataclass
 class Shape:
-    name: str  # also of its lease
+    name: str  # also the name of its lease
     units: list  # all members; the administrator starts the first one
     files: dict  # by path; a bare name is a unit file
     parts: tuple = ("main",)  # each part of the work has the log NAME.PART
@@ -64,7 +64,7 @@ def with_workers(name):
 
 
 def timer(name, settings="OnCalendar=*:*:*", job=FOREVER):
-    """JOB: the grace and the duration of the work."""
+    """JOB is the grace period and the duration of the work."""
     files = {f"{name}.timer": f"[Install]\nWantedBy=timers.target\n[Timer]\nAccuracySec=10ms\n{settings}\n",
              f"{name}.service": "[Unit]\nStartLimitIntervalSec=0\n"
                                 f"[Service]\nType=oneshot\nExecStart={WORK} {name}.main {job}\n"}
@@ -127,7 +127,7 @@ assert systemd.sd_bus_request_name(bus, b"test.Vendor", ctypes.c_uint64(0)) >= 0
 os.set_inheritable(systemd.sd_bus_get_fd(bus), True)
 os.execv(sys.argv[1], sys.argv[1:])
 """}
-# The main process is slow before its exec, because systemd gives all files back to User=.
+# The exec of the main process is slow, because systemd first changes the owner of all files to User=.
 SLOW_EXEC = "User=worker\nStateDirectory=startpre\nExecStartPre=+/bin/chown root /var/lib/startpre"
 HAPROXY = """frontend work
     mode http

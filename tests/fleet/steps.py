@@ -29,7 +29,7 @@ def switch_over(leader, successor, lease="cmon"):
 
 @contextlib.contextmanager
 def changes_of(machine):
-    """Yields a set. Afterwards it has the files and processes that have changed meanwhile."""
+    """Yields a set. After the block, it holds the files and processes that changed."""
     def snapshot():
         files = "find /etc/galera-lease /etc/systemd/system /etc/needrestart -printf '%p %T@\\n'"
         found = machine.run(f"{files}; systemctl show -p InvocationID galera-lease@cmon")

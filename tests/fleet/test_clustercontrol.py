@@ -57,7 +57,7 @@ def clusters(machine):
 
 
 def add_cluster(leader):
-    """cmon writes a file while it runs. Returns its name."""
+    """Makes cmon write a new cluster file. Returns the file's name."""
     number = next(numbers)
     wait_for("an answer of cmon", lambda: get(leader, f"https://localhost/add/{number}").returncode == 0, 30)
     return f"cmon_{number}.cnf"
@@ -112,7 +112,7 @@ class Site(Hosts):
         super().assert_exclusive()
 
     def remove_lease(self):
-        """No sidecar, no lease and no controller."""
+        """Stops sidecars and controllers, and removes the lease."""
         self.on_all(lambda m: m.run("systemctl disable --now galera-lease@cmon; systemctl stop cmon"))
         self.on_all(lambda m: m.run(f"rm -rf /run/galera-lease/cmon; {REMOVE_CONFIG}"))
         self.machines[0].run(f'mariadb -e "{DROP_SCHEMA}; DROP DATABASE IF EXISTS cmon"')
@@ -137,7 +137,7 @@ class Site(Hosts):
         self.on_all(lambda m: run_block(m, "haproxy"))
 
     def restore(self):
-        """The lease of the README again."""
+        """Restores the README's lease."""
         def clean(machine):
             machine.run("systemctl stop haproxy; systemctl disable --now cmon-files", check=False)
             stand_in.remove(machine)
@@ -205,7 +205,7 @@ def wait_healthy(leader):
 
 
 def wait_switchover(leader, successor, extra=""):
-    """It is refused until the leader has seen that the successor's files match."""
+    """A switchover is refused until the leader has seen that the successor's files match."""
     wait_for("a match in the list", lambda: re.search(
         rf"(?m) {successor.name} .*Accepting heartbeats.$", leader.run("galera-lease list").stdout), 30)
     wait_for("a switchover", lambda: leader.run(f"galera-lease switchover --to {successor.name} {extra}",
@@ -214,7 +214,8 @@ def wait_switchover(leader, successor, extra=""):
 
 @contextlib.contextmanager
 def held_copy(site, follower, waits_in, prefix):
-    """The only copy in the fleet hangs in a process, until the block ends. The follower can be elected."""
+    """Blocks the fleet's only copy in the process WAITS_IN until the block ends. The follower stays
+    electable."""
     result, edit = types.SimpleNamespace(), follower.root / "etc/cmon.d/edit"
     with no_copies(*site.machines), concurrent.futures.ThreadPoolExecutor() as pool:
         edit.touch()
@@ -311,7 +312,7 @@ def test_only_leaders_changes_are_copied(site):
 @pytest.mark.full
 @pytest.mark.parametrize("copier_leads", [True, False])
 def test_copy_aborts_when_leader_changes(site, copier_leads):
-    """The source is a follower with old files when the transfer goes on."""
+    """When the transfer continues, its source is a follower with old files."""
     source, copier, third = site.wait_same()
     successor = copier if copier_leads else third
     write(copier, "root/slow/ssh", SLOW_SSH, 0o755)
@@ -326,7 +327,7 @@ def test_copy_aborts_when_leader_changes(site, copier_leads):
 
 @pytest.mark.full
 def test_copy_and_start_exclude_each_other(site):
-    """The test has the lock. cmon's start waits for it, and so does a copy that has become too late."""
+    """The test holds the lock. cmon's start waits for it, and so does a copy that is outdated by then."""
     leader, successor, _ = site.wait_same()
     lock = f"flock /run/cmon-files.lock sh -c 'touch /run/locked; {HOLD}' >/dev/null 2>&1 &"
     with held_copy(site, successor, "flock 9", f"{lock} until rm /run/locked; do sleep 0.1; done;") as copy:

@@ -1,4 +1,4 @@
-"""A controller that is a command, and no unit."""
+"""A controller that is a command, not a unit."""
 from leases import now
 from shapes import WORK, Shape
 from steps import wait_for

@@ -1,4 +1,4 @@
-"""disable blocks a host while others may lead. The last member retires the lease, and runs on."""
+"""disable blocks a host while others may lead. The last member retires the lease and keeps its controller."""
 import pytest
 from conftest import UNIT, assert_blocked, assert_free, controller
 from steps import changes_of, wait_for, write
@@ -22,7 +22,7 @@ def enable_all(hosts, first):
 
 
 def test_retired_lease_blocks_returning_members(hosts):
-    """The others are down while it leaves. They return, and cannot lead until it is enabled again."""
+    """The others are down when the last member leaves. They cannot lead until it is enabled again."""
     last, others = hosts.leader(), hosts.followers()
     pid = running_controller(last)
     for machine in others:
@@ -77,7 +77,7 @@ def test_only_electable_member_is_successor(hosts):
 
 @pytest.mark.full
 def test_wall_clocks_do_not_decide_who_is_last(hosts):
-    """The followers' heartbeats carry a time of yesterday, as from a node whose clock is wrong."""
+    """The followers' heartbeats are dated yesterday, as by a node whose clock is wrong."""
     leader = hosts.leader()
     leader.run(f"""mariadb galera_lease -e "CREATE TRIGGER late BEFORE UPDATE ON member FOR EACH ROW
         SET NEW.seen_at = NEW.seen_at - INTERVAL (NEW.name <> '{leader.name}') DAY" """)

@@ -86,7 +86,7 @@ def test_duplicate_member_name_is_refused(hosts):
 
 @pytest.mark.full
 def test_enable_warns_if_standby_comes_first(bare):
-    """A playbook runs the same command everywhere. Both hosts warn, and the printed remedy ends it."""
+    """A playbook runs the same command everywhere. Both hosts warn, and the printed remedy resolves it."""
     active, standby, third = bare.machines
     active.run("systemctl start cmon")
     assert "This host will start it" in standby.run(ENABLE).stderr
@@ -98,4 +98,4 @@ def test_enable_warns_if_standby_comes_first(bare):
         machine.run(" && ".join(remedy))
     bare.wait_complete()
     wait_for("one controller", lambda: [m for m in bare.machines if controller(m) != "0"] == [standby], 15)
-    bare.clear_activity()  # they did act at the same time
+    bare.clear_activity()  # the overlap was expected

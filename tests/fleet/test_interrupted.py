@@ -11,7 +11,7 @@ KILLED = 137
 
 @pytest.fixture
 def interrupted():
-    """Types a command on a machine once for each of its steps, and kills it there. Yields the step each
+    """Runs a command once for each of its steps, and kills it at that step. Yields a description each
     time."""
     machines = []
 
@@ -58,7 +58,7 @@ def test_killed_disable_on_leader_is_recoverable(hosts, interrupted):
         if hosts.leader() is not machine:
             machine.run(f"galera-lease switchover --to {machine.name}")
             wait_for("its controller", lambda: controller(machine) != "0", 15)
-    machine.run("galera-lease enable")  # the last one went through
+    machine.run("galera-lease enable")  # the last disable completed
     hosts.wait_complete()
 
 

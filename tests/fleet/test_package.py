@@ -1,4 +1,4 @@
-"""The Debian package on hosts that are in use: what its scripts do to a controller that runs."""
+"""What the Debian package's scripts do to a running controller."""
 import shutil
 import subprocess
 
@@ -33,8 +33,8 @@ def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
 
 @pytest.mark.full
 def test_last_host_keeps_controller_after_removal(hosts):
-    """A follower, the leader, and the last member, which keeps its controller. Then nothing is left, and all
-    can be installed again."""
+    """Removes the package from a follower, the leader and the last member. After a purge, a new install
+    works."""
     hosts.also_without_lease = True
     leader = hosts.leader()
     follower, last = hosts.followers()
@@ -100,7 +100,7 @@ def test_removal_blocks_unit_without_database(hosts):
 
 
 def test_removal_blocks_unit_despite_config_error(hosts):
-    """disable refuses: the package stops the unit without it, and leaves its gate."""
+    """disable fails, so the package stops the unit itself and leaves the gate in place."""
     leader = hosts.leader()
     wait_controller(leader)
     config = leader.root / "etc/galera-lease/cmon.conf"
@@ -116,8 +116,8 @@ def test_removal_blocks_unit_despite_config_error(hosts):
 
 
 def test_reinstalled_host_rejoins(hosts):
-    """It has lost its state. galera-lease comes first, so the vendor's package cannot start a second
-    controller."""
+    """The host has lost its state. galera-lease is installed first, so the vendor's package starts
+    nothing."""
     leader, machine = hosts.leader(), hosts.followers()[0]
     machine.run("dpkg --purge galera-lease && rm /etc/systemd/system/cmon.service && systemctl daemon-reload")
     try:

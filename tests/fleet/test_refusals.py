@@ -27,12 +27,12 @@ def job_without_timer(name):
 
 
 def loose_target(name):
-    """The target wants worker b, which is no part of it."""
+    """The target wants worker b, which has no PartOf=."""
     shape = shapes.target(name, grace=0)
     return dataclasses.replace(shape, files={**shape.files, f"{name}-b.service": IDLE}, parts=("a",))
 
 
-# A shape, then the words of its refusal: the unit, the reason and the recipe.
+# A shape, then the texts that its refusal must contain: the unit, the reason and the advice.
 RISKY = [
     *((service(f"by-{engine}", f"ExecStart=/usr/bin/{engine} run app"), f"by-{engine}.service", "slice")
       for engine in ("docker", "podman", "nerdctl", "docker-compose", "systemd-run")),
@@ -68,7 +68,7 @@ def cases(table):
 
 
 def snapshot(lease):
-    """All that enable changes: files, units and rows."""
+    """Everything that enable can change: files, units and rows."""
     return lease.first.run(
         "find /etc/galera-lease /etc/systemd/system /etc/needrestart -printf '%p %T@\\n' | sort; "
         "ls /run/galera-lease /var/lib/galera-lease; "
@@ -94,7 +94,7 @@ def assert_hands_over(lease):
 def test_risky_shape_needs_accept_risk(install, shape, words):
     lease = install(shape)
     if shape.name == "empty":
-        lease.start_by_hand()  # only then it shows that it leaves no process
+        lease.start_by_hand()  # only a started unit shows that it leaves no process
     assert_refused(lease, [*words, "--accept-risk"])
     assert "controller_accept_risk = true" in lease.enable("--accept-risk --dry-run").stdout
 

@@ -9,7 +9,7 @@ import released
 from conftest import Hosts
 from steps import apt, wait_for, write
 
-SERVICE = "sidecar-of-cmon"  # people chose the name themselves
+SERVICE = "sidecar-of-cmon"  # users chose this name themselves
 
 
 def unit():
@@ -19,7 +19,7 @@ def unit():
 
 
 def sample(machine, machines):
-    """Its configuration, with what every user has to change."""
+    """The released sample configuration, with the settings that every user must change."""
     text = released.FIRST.source("packaging/galera-lease.conf.sample")
     others = [m.address for m in machines if m is not machine]
     for name, value in {
@@ -34,7 +34,7 @@ def sample(machine, machines):
 
 @pytest.fixture(scope="module")
 def released_hosts(fleet):
-    """The released version as it comes from "ninja install", and no package."""
+    """Hosts with the released version from "ninja install", and without the package."""
     hosts, tree = Hosts(fleet), released.FIRST.tree()
     hosts.purge()
     for machine in hosts.machines:
@@ -62,14 +62,14 @@ def old(released_hosts):
             shutil.copy2(released.FIRST.tree() / "usr/local/bin/galera-lease", program)
         machine.run(f"systemctl daemon-reload; systemctl enable --now {SERVICE}")
     released_hosts.wait_complete()
-    released_hosts.assert_exclusive()  # the way back, too
+    released_hosts.assert_exclusive()  # this checks the downgrade, too
     wait_for("its controller", lambda: len(activity.spans(released_hosts.machines)) == 1, 10)
     yield released_hosts
     released_hosts.assert_exclusive()
 
 
 def migrate(machine):
-    """As the manual says under MAINTENANCE."""
+    """Follows MAINTENANCE in the manual."""
     machine.run(
         f"systemctl disable --now {SERVICE} && rm /usr/local/bin/galera-lease && /usr/bin/galera-lease enable"
     )

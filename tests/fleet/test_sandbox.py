@@ -20,7 +20,7 @@ def test_exposure_score_is_at_most_5(hosts):
 
 
 def test_watchdog_device_stays_accessible(hosts):
-    """A list of allowed devices would close the watchdog."""
+    """A list of allowed devices would deny access to the watchdog."""
     output = hosts.leader().run(f"systemctl show -p PrivateDevices,DevicePolicy,DeviceAllow {SERVICE}").stdout
     assert sorted(output.split()) == ["DevicePolicy=auto", "PrivateDevices=no"]
 
@@ -40,7 +40,7 @@ def test_failover_works_with_custom_dirs_and_port_80(hosts):
         assert " 503 " in successor.run(LEADER).stdout
         third.run(f"systemctl stop {SERVICE}")  # a priority does not guarantee the win
         leader.run(f"systemctl kill --kill-who=main -s STOP {SERVICE}")
-        wait_for("its yes", lambda: " 200 " in successor.run(LEADER, check=False).stdout, 60)
+        wait_for("200 from /leader", lambda: " 200 " in successor.run(LEADER, check=False).stdout, 60)
         assert (successor.root / "root/lease/lock").exists()
     finally:
         leader.run(f"systemctl kill --kill-who=main -s CONT {SERVICE}")
@@ -55,7 +55,7 @@ def test_edit_outside_sandbox_asks_for_enable(hosts, edit):
     good = (follower.root / CONFIG).read_text()
 
     def advice():
-        """Of the sidecar's last start."""
+        """Whether the sidecar's last start logged the advice."""
         # Not by invocation id: the journal may read that only when the process has ended.
         start = follower.run(f"systemctl show -P ExecMainPID {SERVICE}").stdout.strip()
         log = follower.run(f"journalctl --boot _PID={start}").stdout

@@ -1,4 +1,4 @@
-"""A new user: a controller runs alone on one host, and is made highly available without a stop."""
+"""A new user makes a running controller highly available, without stopping it."""
 import concurrent.futures
 import json
 
@@ -87,8 +87,8 @@ def test_killed_first_enable_can_be_repeated(bare):
 
 @pytest.mark.full
 def test_only_one_of_two_first_enables_succeeds(bare):
-    """One host creates the account. The other keeps no useless password and says what to do, even if a
-    password was left behind."""
+    """One host creates the account. The other keeps no unusable password and prints advice, even if it finds
+    an old password file."""
     enable = "galera-lease enable --unit cmon.service"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         answers = list(pool.map(lambda m: m.run(enable, check=False), bare.machines[:2]))

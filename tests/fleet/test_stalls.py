@@ -1,4 +1,4 @@
-"""enable warns about write stalls, and disable takes no live member for gone."""
+"""enable warns about write stalls, and disable does not treat a live member as dead."""
 import concurrent.futures
 import time
 

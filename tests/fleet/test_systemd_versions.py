@@ -1,4 +1,4 @@
-"""enable knows what this systemd does with the gate. Each test first tries that, without galera-lease."""
+"""enable must predict how this systemd treats the gate. Each test first probes that without galera-lease."""
 import pytest
 from shapes import WORK, Shape
 from steps import write

@@ -1,5 +1,4 @@
-"""A vendor's systemd unit as the controller: it runs where the lease is held, whatever else starts or stops
-it."""
+"""A vendor's systemd unit as the controller. It runs only on the leader, whatever else starts or stops it."""
 import os
 import signal
 import time
@@ -66,7 +65,7 @@ def test_step_down_hands_over(hosts):
 
 
 def test_switchover_works_when_dbus_hangs(hosts):
-    """On all hosts: one must stop the unit, and another must start it."""
+    """D-Bus hangs on all hosts. One must stop the unit, and another must start it."""
     leader, successor = hosts.leader(), hosts.followers()[0]
     wait_started(leader, 1)
     hosts.on_all(lambda m: m.run("systemctl start dbus && systemctl kill --signal STOP dbus"))
@@ -79,7 +78,7 @@ def test_switchover_works_when_dbus_hangs(hosts):
 
 
 def test_guardian_fences_when_systemd_hangs(hosts):
-    """systemd cannot be asked for anything: the guardian kills by itself."""
+    """systemd is frozen and the host is cut off, so the guardian must kill the controller itself."""
     leader = hosts.leader()
     wait_started(leader, 1)
     pid1 = leader.pid1()
@@ -101,7 +100,8 @@ def test_orphan_is_fenced_despite_config_error(hosts):
     config = leader.root / "etc/galera-lease/cmon.conf"
     good = config.read_text()
     config.write_text(good + "nonsense = 1;\n")
-    # Stopped first, or it starts another guardian at once. The brackets: pkill must not find its own shell.
+    # Freeze the sidecar first, or it starts another guardian. The brackets keep pkill from matching its own
+    # shell.
     leader.run(
         "pkill -STOP -f 'galera-lease [r]un'; pkill -KILL -f 'galera-lease-guardian [0-9]'; pkill -KILL -f "
         "'galera-lease [r]un'",
@@ -119,7 +119,7 @@ def test_reboot_releases_lease(hosts):
     wait_started(successor, 1)
     leader.wait_up()
     before, after = activity.spans(hosts.machines)
-    assert after.begin - before.end < 5_000_000  # given back, and not waited for: the ttl is 10 s
+    assert after.begin - before.end < 5_000_000  # released, not expired: the ttl is 10 s
 
 
 @pytest.mark.full
@@ -156,4 +156,4 @@ def test_enable_stops_second_controller(hosts):
     hosts.wait_complete()
     assert hosts.leader() is leader
     assert other.run("systemctl is-active cmon", check=False).stdout == "inactive\n"
-    hosts.clear_activity()  # they did act at the same time
+    hosts.clear_activity()  # the overlap was expected

@@ -1,4 +1,4 @@
-"""What a set of units does beyond the table: jobs, timers, sockets, crashes, the database and disable."""
+"""Sets of units, beyond test_table.py: jobs, timers, sockets, crashes, the database and disable."""
 import re
 import time
 
@@ -47,11 +47,11 @@ def test_worker_gets_stop_timeout(install):
 
 @pytest.mark.parametrize("persistent", ["true", pytest.param("false", marks=pytest.mark.full)])
 def test_timer_fires_at_most_once_per_period(install, persistent):
-    """From A to B to A. Each new leader has missed a time whose job has run on the other host."""
+    """The lease moves from A to B to A. Each new leader has missed a run that the other host has done."""
     period = 6
     lease = install(shapes.timer(f"once-{persistent}", f"OnCalendar=*:*:0/{period}\nPersistent={persistent}",
                                  job="0 0"))
-    stamps = "/var/lib/systemd/timers"  # the timer ran there before galera-lease came
+    stamps = "/var/lib/systemd/timers"  # the timer ran there before galera-lease was installed
     lease.second.run(f"mkdir -p {stamps} && touch -d yesterday {stamps}/stamp-{lease.name}.timer")
     lease.adopt(works=False)
     for leader in lease.machines:
@@ -99,7 +99,7 @@ def test_killed_worker_restarts_the_set(install):
 
 @pytest.mark.full
 def test_cron_restart_by_hand_gets_new_epoch(install):
-    """As its package does at an upgrade. The job must not pass for the daemon."""
+    """The cron package does this at an upgrade. A running job must not be taken for the daemon."""
     lease = install(shapes.cron("recron"))
     lease.adopt()
     epoch, before = lease.status(lease.first)["epoch"], now()
@@ -168,7 +168,7 @@ def test_crash_loop_is_reported_with_exit_status(install):
     pytest.param(make(f"frozen-{make.__name__}"), marks=pytest.mark.full)
     for make in (shapes.timer, shapes.cron, shapes.beanstalkd, shapes.container))], ids=lambda s: s.name)
 def test_fence_works_with_init_frozen(install, shape):
-    """First the adopted set, then one that the sidecar has started. Nothing returns when systemd thaws."""
+    """Fences the adopted set, then one that the sidecar has started. Nothing restarts when systemd thaws."""
     lease = install(shape)
     lease.adopt()
     for leader in lease.machines:

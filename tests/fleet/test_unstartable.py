@@ -14,7 +14,8 @@ RUN_DIR = "/run/galera-lease/cmon"
 RELOAD = "systemctl daemon-reload"
 FOLLOWS = "Accepting heartbeats."
 
-# What spoils a standby; what list says; the remedy; and its commands, unless the remedy is one.
+# Columns: the damage to a standby, the text in list, the remedy, and its commands (None: the remedy is a
+# command).
 CAUSES = {
     "masked": (f"mv {UNIT} {SHIPPED} && systemctl mask cmon", "cmon.service is masked",
                "systemctl unmask cmon.service", None),
@@ -88,7 +89,7 @@ def mount(name):
     return f"[Mount]\nWhat=/usr/local/sbin\nWhere=/srv/{name}\nOptions=bind\n"
 
 
-# The program is missing on a standby, but the unit starts there. Settings of the service, and other units.
+# The program is missing on a standby until the unit starts. Columns: service settings, other units.
 PROVIDED = {
     "pre": (f"ExecStartPre=/bin/cp {WORK} /run/pre\nExecStopPost=/bin/rm /run/pre\nExecStart=/run/pre", {}),
     "optional": (f"ExecStartPre=-/no/program\nExecStart={WORK}", {}),
@@ -124,7 +125,7 @@ def test_program_provided_at_start_is_accepted(install, name):
 
 @pytest.mark.full
 def test_controller_without_program_is_adopted(install):
-    """As in the middle of an upgrade. The path has a blank."""
+    """As in the middle of an upgrade. The path contains a space."""
     unit = '[Service]\nExecStart="/opt/a vendor" gone.main\n[Install]\nWantedBy=multi-user.target\n'
     lease = install(Shape("gone", ["gone.service"], {"gone.service": unit}))
     lease.first.run(f"cp {WORK} '/opt/a vendor'")

@@ -77,7 +77,7 @@ def runs_old_build(lease, machine):
 
 
 def restart_sidecars(lease):
-    """The follower first. Returns the leader and the follower."""
+    """Restarts the follower first. Returns the leader and the follower."""
     for machine in lease.machines:
         old = lease.status(machine)["pid"]
         machine.run(f"systemctl restart {lease.sidecar}")

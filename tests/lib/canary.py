@@ -42,7 +42,7 @@ class Canary:
 
 
 def runqueue_wait_s():
-    """Seconds in which this process was ready to run and did not."""
+    """Seconds that this thread has waited for a CPU."""
     return int(pathlib.Path("/proc/thread-self/schedstat").read_text().split()[1]) / 1e9
 
 

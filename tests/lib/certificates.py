@@ -1,4 +1,4 @@
-"""Throw-away certificates, made with the openssl command: an authority, and what it signs."""
+"""Temporary certificates and their authority, created with the openssl command."""
 import datetime
 import subprocess
 
@@ -31,7 +31,7 @@ class Authority:
                 "-addext", "keyUsage=critical,keyCertSign", "-subj", f"/CN=galera-lease test {name}")
 
     def issue(self, certificate, key, subject, address=None, days=365):
-        """Writes both files. With days < 0 the certificate ended before today."""
+        """Writes both files. With days < 0, the certificate has expired."""
         request = self.dir / "request"
         openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
                 "-keyout", key, "-out", request, "-subj", f"/CN={subject}")

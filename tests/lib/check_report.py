@@ -3,7 +3,7 @@ import json
 
 
 class CheckReport:
-    """What check answered: .code, .first (line), and the findings."""
+    """Runs check. Has its exit code, its findings and its raw output."""
 
     def __init__(self, member, *args, timeout=15):
         done = member.cli("check", "--json", *args, timeout=timeout)

@@ -24,8 +24,8 @@ def create_brake(node):
 
 @contextlib.contextmanager
 def applier_held(lab, index):
-    """The only applier of this node waits for a table lock: what other nodes commit meanwhile is ordered, and
-    not applied there."""
+    """Blocks the node's only applier with a table lock. Commits of other nodes are ordered, but not applied
+    there."""
     node, other, brake = lab.nodes[index - 1], lab.nodes[index % 3], Session(lab.nodes[index - 1])
     waiting = ("SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "
                "info LIKE 'INSERT INTO app.brake%%' AND state LIKE 'Waiting%%'")
@@ -49,7 +49,7 @@ def global_variable(node, name, bad):
     try:
         yield
     finally:
-        # with max_connections the last ones may not have ended yet
+        # at max_connections, closed connections may still count
         node.query_retry(f"SET GLOBAL {name} = %s", (good,))
 
 
@@ -73,7 +73,7 @@ def update_trigger(group, table, condition, action):
 
 
 class LatencyProbe(threading.Thread):
-    """Inserts rows through one node, one after the other, and keeps what the slowest took."""
+    """Inserts rows through one node, and records the duration of the slowest insert."""
 
     def __init__(self, node):
         super().__init__(daemon=True)
@@ -85,7 +85,7 @@ class LatencyProbe(threading.Thread):
         with self.node.connect() as connection, connection.cursor() as cursor:
             while not self.ended.is_set():
                 self.started = time.monotonic()
-                with contextlib.suppress(pymysql.err.OperationalError):  # a conflict; it was answered
+                with contextlib.suppress(pymysql.err.OperationalError):  # a conflict is an answer, too
                     cursor.execute("INSERT INTO app.written VALUES ()")
                 self.longest = max(self.longest, time.monotonic() - self.started)
                 self.rows += 1

@@ -8,7 +8,7 @@ import pytest
 
 @pytest.fixture
 def small_disk(group):
-    """The state folder of the first member on a file system of its own."""
+    """The first member, with its state directory on a small file system."""
     m = group.add(1)
     m.state.mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", str(m.state)], check=True)
@@ -23,7 +23,7 @@ def fill_disk(directory):
 
 
 def with_checksum(text):
-    """A state file's text, with its sum."""
+    """Appends the checksum line to a state file's text."""
     total = 0xcbf29ce484222325
     for byte in text.encode():
         total = (total ^ byte) * 0x100000001b3 % 2 ** 64
@@ -31,6 +31,6 @@ def with_checksum(text):
 
 
 def change_boot_id(file):
-    """As after a reboot: its deadline was on a clock that has begun anew."""
+    """Makes a state file look as after a reboot: its deadline belongs to another boot's clock."""
     text = re.sub("boot [0-9a-f-]+", "boot 01234567-89ab-cdef-0123-456789abcdef", file.read_text())
     file.write_text(with_checksum(text[:text.index("sum ")]))

@@ -13,7 +13,7 @@ def _fields(rest):
 
 
 def log_events(member):
-    """(at, what, reason, epoch, in the history too) of each line that tells of the lease."""
+    """(at, what, reason, epoch, also in the history) for each lease event in the member's log."""
     found = []
     for line in member.log_text().splitlines():
         m = LINE.match(line)
@@ -33,7 +33,7 @@ def log_events(member):
 
 
 def merged_events(group):
-    """All logs as one, by their times: "m1 leading free 1"."""
+    """The events of all members, sorted by time, in the form "m1 leading free 1"."""
     lines = [(at, m.name, what, reason, epoch) for m in group.members
              for at, what, reason, epoch, _ in log_events(m)]
     return [
@@ -48,7 +48,7 @@ def history_events(group):
             "SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = "
             "'event'"
     ):
-        return []  # no test has used this cluster yet, nor has this one: it has a server of its own
+        return []  # this test has its own server, and no earlier test has used the cluster
     rows = node.causal(
         "SELECT origin, member, what, reason FROM galera_lease.event WHERE lease = %s AND origin IS NOT "
         "NULL ORDER BY origin, number",
@@ -60,8 +60,8 @@ def history_events(group):
 
 
 def first_missing(sequence, lines):
-    """Returns the first part of a story ("L leading free 1; O acquired expired 2") that is missing or out of
-    order in the lines, or None. L and O stand for the first member that matches; "*" matches anything."""
+    """Returns the first step of a sequence that is missing or out of order in the lines, or None.
+    expected_events.py describes the syntax."""
     names, rest = {}, iter(lines)
     for part in filter(None, sequence.split("; ")):
         who, *expected = part.split()
@@ -83,7 +83,7 @@ def first_unlogged(events, log):
     """Returns the first event that is missing or out of order in the log, or None."""
     rest = iter(log)
     for what, reason in events:
-        free_text = what.startswith("stall")  # their reason in the history is a text
+        free_text = what.startswith("stall")  # in the history, their reason is free text
         if not any(w == what and (free_text or reason.startswith(r)) for w, r in rest):
             return f"{what} ({reason})"
     return None
@@ -93,14 +93,14 @@ def contradictions(group):
     """Returns the history events that no log of a member with that name has in the same order."""
     logs = {}
     for member in group.members:
-        if member.log.exists():  # else it writes to somewhere else
+        if member.log.exists():  # else it logs elsewhere
             logs.setdefault(member.name, []).append([
                 (what, reason) for _, what, reason, _, in_history in log_events(member) if in_history])
     found = []
     for member, events in history_events(group):
         first = [first_unlogged(events, log) for log in logs.get(member, [])]
         if first and None not in first:
-            found.append(f"the history of {member} tells {first[0]}; its log does not, or not there")
+            found.append(f"the history of {member} has {first[0]}; its log lacks it, or has another order")
     return found
 
 

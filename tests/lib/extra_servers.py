@@ -19,7 +19,7 @@ PASSWORD = "Gl-0a1b2c3d4e5f"  # has every character class that password plugins 
 
 
 class ExtraServer:
-    """A real MariaDB of its own on the first host."""
+    """A separate MariaDB server on the first host."""
 
     def __init__(self, lab, directory):
         self.node = lab.nodes[0]
@@ -61,7 +61,7 @@ def plain_server(lab, tmp_path):
 
 class SingleNodeCluster(ExtraServer):
     def query(self, sql, args=None, **options):
-        """As root, in a session that any client could have; the options are the server's own."""
+        """Runs as root, in a session with the server's defaults."""
         with pymysql.connect(**{"unix_socket": str(self.socket), "user": "root", "autocommit": True}
                              | options) as c, c.cursor() as cursor:
             cursor.execute(sql, args)
@@ -73,7 +73,8 @@ class SingleNodeCluster(ExtraServer):
 
 @pytest.fixture
 def start_cluster(lab):
-    """Uses a separate folder, because anything left in the test's folder would be blamed on the sidecars."""
+    """Uses a separate directory, because processes left in the test's directory are blamed on the
+    sidecars."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix="gl-server-"))
     directory.chmod(0o755)
     server = SingleNodeCluster(lab, directory / "server")
@@ -94,7 +95,7 @@ def start_cluster(lab):
 def add_member_on(group, server, password=PASSWORD):
     (group.dir / "password").write_text(password + "\n")
     member = group.add(1, ttl="10s")
-    member.derived_times = True  # as a user's configuration: Galera has its default times here
+    member.derived_times = True  # like a user's configuration, because Galera has its default timeouts here
     member.endpoints = [f"unix:{server.socket}"]
     member.write_config()
     return member

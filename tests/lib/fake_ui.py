@@ -1,4 +1,4 @@
-"""A user interface that is always up, whoever leads: answers with its name. fake_ui.py ADDRESS PORT NAME"""
+"""fake_ui.py ADDRESS PORT NAME: an HTTP server that is always up, and answers with its name."""
 import http.server
 import sys
 

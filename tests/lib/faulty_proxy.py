@@ -1,6 +1,7 @@
-"""A proxy to a database socket that can turn bad: faulty_proxy.py PORT SOCKET MODE-FILE. The file holds one
-word, looked at before every chunk: pass, silent (accepts, forwards nothing), garbage (noise for the server's
-words), reset (half a reply, then RST)."""
+"""faulty_proxy.py PORT SOCKET MODE-FILE: a proxy to a database socket that injects faults.
+
+It reads the mode before every chunk: pass, silent (accepts, but forwards nothing), garbage (replaces the
+server's bytes with random ones), or reset (half a reply, then RST)."""
 import os
 import pathlib
 import select
@@ -22,7 +23,7 @@ def serve(client, path, mode_file):
         ready, _, _ = select.select([client, server], [], [], 0.05)
         current = mode_file.read_text().strip()
         if current == "silent":
-            # Nothing is read either: what was sent stays unanswered, also after a change of mode.
+            # Read nothing, so that sent data stays unanswered while this mode lasts.
             threading.Event().wait(0.05)
             continue
         for end in ready:

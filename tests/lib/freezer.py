@@ -38,7 +38,7 @@ def _state(task):
 
 @contextlib.contextmanager
 def frozen(thread):
-    """The main thread has its process's number. To be used from one thread."""
+    """THREAD is a thread id; the main thread's id is the pid. Enter and leave from the same thread."""
     ptrace(SEIZE, thread)
     ptrace(INTERRUPT, thread)
     os.waitpid(thread, WALL)

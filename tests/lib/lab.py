@@ -1,10 +1,9 @@
-"""A real three-node Galera cluster, each node in a network namespace of its own.
+"""A real three-node Galera cluster, each node in its own network namespace.
 
-Nodes n1..n3 have the addresses 10.77.X.1..3 on a bridge in the root namespace (X from the process id). Data
-directories are copies of three that are made once for each build. Unix sockets reach into namespaces, so SQL
-needs no entering. The host's own MariaDB is never touched: own folders, own ports, own namespaces; cleaned up
-also after a crash of the tests.
-"""
+Nodes n1..n3 have the addresses 10.77.X.1..3 on a bridge in the root namespace; X comes from the process id.
+Their data directories are copies of a template that is made once for each build. Unix sockets work across
+namespaces, so queries need no nsenter. The host's own MariaDB is never touched. The next run removes the
+namespaces of a run that has crashed."""
 import contextlib
 import os
 import pathlib
@@ -30,7 +29,7 @@ TUNED_TIMEOUTS = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.ina
                   "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S")
 DEFAULT_TIMEOUTS = (((
     "evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;evs.install_timeout=PT7.5S;"
-    # but evs.inactive_check_period, which is set at a node's start
+    # without evs.inactive_check_period, which can be set only at start
     "evs.join_retrans_period=PT1S")))
 
 if pymysql.VERSION < (1,):  # on Debian 11, "with connection" gives a cursor and leaves the connection open
@@ -83,12 +82,12 @@ class Node:
             f"--wsrep-sst-receive-address={self.address}:4444", f"--wsrep-provider-options={options}",
             "--wsrep-cluster-name=lab", "--wsrep-cluster-address=gcomm://" +
             ("" if bootstrap else ",".join(n.address for n in self.lab.nodes))]
-        if tls:  # offered, not demanded
+        if tls:  # offered, not required
             args += [
                 f"--ssl-ca={self.lab.authority.certificate}", f"--ssl-cert={self.dir}/tls.pem",
                 f"--ssl-key={self.dir}/tls.key"]
         else:
-            args.append("--skip-ssl")  # newer servers make a certificate of their own
+            args.append("--skip-ssl")  # newer servers would generate a certificate
         if bootstrap:
             args.append("--wsrep-new-cluster")
         if position:
@@ -105,7 +104,7 @@ class Node:
                 os.setpriority(os.PRIO_PROCESS, int(task.name), 0)
 
     def issue_certificate(self, authority=None, **options):
-        """A new certificate; a server that runs takes it at once."""
+        """Issues a new certificate. A running server loads it at once."""
         (authority or self.lab.authority).issue(self.dir / "tls.pem", self.dir / "tls.key", self.name,
                                                 **{"address": self.address} | options)
         sh("chown", "mysql:mysql", f"{self.dir}/tls.pem", f"{self.dir}/tls.key")
@@ -113,8 +112,8 @@ class Node:
             self.query("FLUSH LOCAL SSL")
 
     def inside(self):
-        """What to put before a command that is to run on this host; unlike `ip netns exec` it needs no mount
-        of its own."""
+        """The prefix for a command that runs on this host. Unlike `ip netns exec`, it needs no mount
+        namespace."""
         return ["nsenter", f"--net=/run/netns/{self.ns}"]
 
     def pid(self):
@@ -127,7 +126,7 @@ class Node:
     def query(self, sql, args=None):
         with self.connect() as connection, connection.cursor() as cursor:
             cursor.execute(sql, args)
-            return tuple(cursor.fetchall())  # newer PyMySQL has a list for no rows
+            return tuple(cursor.fetchall())  # newer PyMySQL returns a list for no rows
 
     def query_retry(self, sql, args=None, timeout_s=60, **options):
         """Retries the query while the node changes its view, or has no quorum because of that."""
@@ -136,15 +135,15 @@ class Node:
             try:
                 with self.connect(**options) as connection, connection.cursor() as cursor:
                     cursor.execute(sql, args)
-                    return tuple(cursor.fetchall())  # newer PyMySQL has a list for no rows
+                    return tuple(cursor.fetchall())  # newer PyMySQL returns a list for no rows
             except pymysql.err.OperationalError:
                 if time.monotonic() > end:
                     raise
             time.sleep(0.2)
 
     def provider_statements(self, options):
-        """The statements that set these options of Galera's, "a.b=1;c.d=PT1S". Where the provider is a plugin
-        (MariaDB 11.8), each has a variable of its own, with a type: a time is a number of seconds."""
+        """The statements that set Galera options such as "a.b=1;c.d=PT1S". If the provider is a plugin
+        (MariaDB 11.8), each option is a typed variable, and times are in seconds."""
         if not self.query_retry("SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_pc_weight'"):
             return [f"SET GLOBAL wsrep_provider_options = '{options}'"]
         words = {"true": "1", "yes": "1", "false": "0", "no": "0"}
@@ -187,12 +186,11 @@ class Node:
         self.restore_priority()
 
     def age_s(self):
-        """The server's age as the sidecars measure it: by the loops of a timer."""
+        """The server's age as the sidecars measure it: by InnoDB's master thread loops."""
         return sum(int(v) for _, v in self.query("SHOW GLOBAL STATUS LIKE 'Innodb_master_thread_%_loops'"))
 
     def position(self):
-        """How far a stopped node has come: (seqno, "uuid:seqno"). After a crash only its InnoDB knows, and
-        says so when asked to recover."""
+        """A stopped node's position: (seqno, "uuid:seqno"). After a crash, this runs --wsrep-recover."""
         state = (self.dir / "data" / "grastate.dat").read_text()
         uuid, seqno = (re.search(rf"^{word}:\s*(\S+)", state, re.M).group(1) for word in ("uuid", "seqno"))
         if int(seqno) < 0:
@@ -202,8 +200,7 @@ class Node:
         return int(seqno), f"{uuid}:{seqno}"
 
     def last_view(self):
-        """Of a stopped node: the Primary component that it was in, as Galera keeps it for its next start; ""
-        if it had left."""
+        """The Primary component that a stopped node has saved for its next start; "" after a clean leave."""
         state = self.dir / "data/gvwstate.dat"
         return state.read_text().partition("#vwbeg")[2] if state.exists() else ""
 
@@ -232,7 +229,7 @@ class Node:
 
 class Lab:
     def __init__(self, binlog=False):
-        """With binlog every node keeps one: the cluster's own order of commits, to be read afterwards."""
+        """With BINLOG, every node writes a binary log, which records the cluster's commit order."""
         clean_stale()
         self.binlog = binlog
         self.tag = f"{os.getpid()}"
@@ -266,9 +263,9 @@ class Lab:
         return self
 
     def _make_template(self, template):
-        """Makes the template data in the build folder: three nodes that lost power at once, and one server
-        that was never in a cluster. Copies of the three recover their Primary component when they start
-        together (pc.recovery). That needs no state transfer, and takes a quarter of the time."""
+        """Creates the template data in the build directory: three nodes that lost power at once, and one
+        server that was never in a cluster. Copies of the three recover their Primary component when they
+        start together (pc.recovery). That needs no state transfer, and takes a quarter of the time."""
         first = self.nodes[0]
         for node in self.nodes[1:]:
             (node.dir / "data").mkdir()
@@ -403,7 +400,7 @@ def clean_stale():
         name = line.split()[0] if line.split() else ""
         if name.startswith("gl") and "n" in name and name[2:].split("n")[0].isdigit():
             if not os.path.exists(f"/proc/{name[2:].split('n')[0]}"):
-                # Another run may be cleaning up as well: then this says that there is no such namespace.
+                # If another run cleans up at the same time, this prints an error and no pids.
                 for pid in filter(str.isdigit, sh("ip", "netns", "pids", name, check=False).split()):
                     os.kill(int(pid), signal.SIGKILL)
                 sh("ip", "netns", "del", name, check=False)

@@ -1,4 +1,4 @@
-"""Reads a group's lease in the database. The reads are not causal, so they also answer in a write stall."""
+"""A group's lease row and requests. The row's reads are not causal, so they also answer in a write stall."""
 from sidecars import wait_for
 
 

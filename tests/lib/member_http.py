@@ -36,7 +36,7 @@ def status_code(member, path):
 
 
 def metrics(member):
-    """name{labels without the lease's} -> value"""
+    """Maps "name{labels}" to its value. The lease label is removed."""
     found = {}
     for line in fetch(member, "/metrics").body.splitlines():
         if not line.startswith("#"):

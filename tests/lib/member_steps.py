@@ -25,13 +25,13 @@ def reload(member, **options):
     wait_for("the reload",
              lambda: "taken=" in member.log_text()[known:] or "mistakes=" in member.log_text()[known:], 5)
     file = member.run / "status.json"
-    # any status written after that log line includes the reload; the next heartbeat writes one
+    # A status written after that log line includes the reload. The next heartbeat writes one.
     seen = file.stat().st_mtime_ns
     wait_for("the status", lambda: file.stat().st_mtime_ns > seen, 5)
 
 
 def assert_exits_within(member, limit):
-    """Demote and release included; the database is not waited for."""
+    """The limit includes demote and release. The sidecar must not wait for the database."""
     started = time.monotonic()
     assert member.terminate() == 0
     assert time.monotonic() - started < limit

@@ -28,7 +28,7 @@ def current_tree(tmp_path):
 
 
 def sample_config(member, release):
-    """The configuration that came with the release, with what every user has to change, and one ttl."""
+    """The release's sample configuration, with the settings that every user must change, and a fixed ttl."""
     text = release.source("packaging/galera-lease.conf.sample")
     nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
     values = {
@@ -44,7 +44,7 @@ def sample_config(member, release):
 
 
 def install_tree(member, root):
-    """Its sidecar ends; the files are replaced; configuration and state stay."""
+    """Stops the sidecar and replaces its programs. Configuration and state stay."""
     if member.process and member.process.poll() is None:
         assert member.terminate(40) == 0
     shutil.rmtree(member.dir / "libexec", ignore_errors=True)
@@ -56,7 +56,7 @@ def add_released(group, index, release, root):
     member = group.add(index)
     member.trace = None  # only the build that wrote a trace can replay it
     member.ignore_stalls = True  # its stall times come from two builds
-    member.write_config()  # and what its controller is
+    member.write_config()  # this also writes process.conf
     member.config.write_text(sample_config(member, release))
     member.write_config = lambda: None
     install_tree(member, root)

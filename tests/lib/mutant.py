@@ -1,4 +1,4 @@
-"""Sidecars with one rule removed, each built from the sources as they are and a patch of tests/mutants."""
+"""Sidecars with one rule removed, each built from the current sources and a patch of tests/mutants."""
 import pathlib
 import shutil
 import subprocess
@@ -8,7 +8,7 @@ from sidecars import ROOT
 
 
 def copy_sources(to):
-    """Without what earlier builds left, and without git, which need not be there."""
+    """Copies the sources without build output. Needs no git."""
     names = subprocess.run(["tests/lint/list-sources"], cwd=ROOT, capture_output=True, text=True,
                            check=True).stdout.splitlines()
     for name in names:

@@ -1,4 +1,4 @@
-"""Judges a run from outside: what the controllers' own ticks and true ends say, never what a sidecar says."""
+"""Checks a run from outside. It uses the controllers' ticks and exits, never a sidecar's reports."""
 import os
 import select
 import threading
@@ -9,13 +9,13 @@ from walltime import WallTime
 
 
 class Observer:
-    """Notes the true end of every controller process through a pidfd, from its first tick on."""
+    """Records when each controller process exits. It watches a pidfd from the first tick on."""
 
     def __init__(self, group):
         self.group = group
         self.tick_ranges = {}  # (member, pid, epoch) -> [first tick, last tick]
-        self.ends = {}  # … -> when the end was seen
-        self.alive = {}  # … -> when an ended process was last seen alive
+        self.ends = {}  # same key -> when the exit was seen
+        self.alive = {}  # same key -> when an exited process was last seen alive
         self.watched = {}
         self.wall = WallTime()
         self.stopping = False
@@ -62,7 +62,7 @@ class Observer:
             now = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
             with self.lock:
                 for key in [k for k, fd in self.watched.items() if fd in ready]:
-                    self.ends[key] = now  # before it is no longer watched: tests look without the lock
+                    self.ends[key] = now  # set before the removal, because tests read without the lock
                     self.alive[key] = last_poll
                     fd = self.watched.pop(key)
                     self.poll.unregister(fd)

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""The far end of webhooks and health URLs: a real HTTP server that answers as its paths say, and writes down
-what it got.
+"""An HTTP server for webhooks and health URLs. The path selects the answer, and each request is logged.
 
     receiver.py LOG [CERTIFICATE KEY]      listens on a free port of loopback, and prints it
 

@@ -1,4 +1,4 @@
-"""What people run: the released commits, built from git once, and kept in the build folder."""
+"""The released commits, built from git once and cached in the build directory."""
 import fcntl
 import os
 import pathlib
@@ -7,13 +7,13 @@ import subprocess
 
 import pytest
 
-COMMIT = "d2c9214"  # the first release: a clone that has it has the later ones, too
+COMMIT = "d2c9214"  # the first release; a clone with it has the later ones, too
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build")).resolve()
 
 
 def installed(build, directory):
-    """The files of a build as they lie on a host."""
+    """Installs a build into DIRECTORY, once."""
     if not directory.exists():
         subprocess.run(["meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", directory],
                        check=True)
@@ -52,7 +52,7 @@ class Release:
         return directory
 
     def tree(self):
-        """A directory that holds usr/local as its users have it."""
+        """Its installed files: a directory that contains usr/local."""
         command = 'meson setup -Dtests=false build src; meson install -C build --destdir "$PWD/root"'
         return self.build("tree", command) / "root"
 

@@ -11,8 +11,7 @@ QUIET_GUARDIAN = "exec sleep 60\n"
 
 
 def start_outside_supervisors(member):
-    """So the controller does not live below the supervisors of its promote hook, and nothing but hooks can
-    stop it."""
+    """Another daemon starts the controller. So it has no supervisors, and only hooks can stop it."""
     orders = member.dir / "orders"
     if not orders.exists():
         os.mkfifo(orders)
@@ -136,7 +135,7 @@ def uses_new_password(member):
 
 
 def separate_state_dir(member):
-    """The member uses a healthy state folder instead of the folder that the test breaks."""
+    """The member uses a healthy state directory instead of the one that the test breaks."""
     member.options["state_dir"] = str(member.dir / "own-state")
     (member.dir / "own-state").mkdir(exist_ok=True)
     (member.dir / "own-state/process.conf").write_text(f'COMMAND="{member.command}"\n')

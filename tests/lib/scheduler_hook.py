@@ -11,7 +11,7 @@ SCHEDULER_HOOK = ROOT / "hooks/event-scheduler"
 
 @pytest.fixture
 def event_schema(lab):
-    """A schema in which events note on which node they run."""
+    """A schema in which events record the node that runs them."""
     lab.repair()
     node = lab.nodes[0]
     node.query("CREATE DATABASE ev")
@@ -29,7 +29,7 @@ def run_scheduler_hook(node, kind, directory, budget_ms=3000, run_dir=None, **co
     environment = {
         "PATH": os.environ["PATH"], "LANG": "C.UTF-8", "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR":
         str(directory), "GALERA_LEASE_BUDGET_MS": str(budget_ms)}
-    if run_dir:  # promote stores per-host state there; some tests use one folder for several hosts
+    if run_dir:  # promote stores per-host state there; some tests share one directory
         environment["GALERA_LEASE_RUNDIR"] = str(run_dir)
     return subprocess.run([str(SCHEDULER_HOOK)], env=environment, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=20)

@@ -1,4 +1,4 @@
-"""Sidecars under test: real processes in their host's namespace, real hooks, and a look from outside."""
+"""Sidecars under test: real processes in their host's namespace, with real hooks."""
 import json
 import os
 import pathlib
@@ -14,7 +14,7 @@ BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build"))
 BINARY = BUILD / "sidecar/cli/galera-lease"
 LIBEXEC = BUILD / "sidecar/guardian"
 TICKER = BUILD / "tests/lib/ticker"
-# Without that, sidecars refuse TCP without TLS.
+# With an older Connector/C, sidecars refuse TCP without TLS.
 CONNECTOR_RESTRICTS_AUTH = subprocess.call(["pkg-config", "--atleast-version=3.3", "libmariadb"]) == 0
 
 
@@ -22,12 +22,12 @@ def boottime_ns():
     return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
 
 
-SCALED_FROM_S = 5  # seconds: a timeout this long only waits for an event, and does not check speed
-# multiplies such timeouts, for busy machines; 1 where they should expire
+SCALED_FROM_S = 5  # A timeout of this length only waits for an event, and does not check speed.
+# Multiplies such timeouts, for busy machines. It is 1 where they should expire.
 timeout_factor = int(os.environ.get("PATIENCE", 3))
-# controllers begin to act so much later: a test that looks too early fails
+# Delays each controller's first tick, so that a test that checks too early fails.
 LATE_MS = int(os.environ.get("LATE_MS", 0))
-closest_wait = {"used": 0.0, "what": ""}  # the successful wait of this test that came closest to its timeout
+closest_wait = {"used": 0.0, "what": ""}  # This test's successful wait that came closest to its timeout.
 
 
 def wait_for(what, condition, timeout, strict=False):
@@ -53,7 +53,7 @@ TTL_DIVISORS = {
 
 
 class Raw(str):
-    """An option's value as it stands in the configuration."""
+    """An option's value that is written to the configuration without quoting."""
 
 
 class Sidecar:
@@ -73,14 +73,14 @@ class Sidecar:
         self.environment = {}
         self.cwd = None
         self.derived_times = False  # True: derive the times from the ttl
-        self.ignore_stalls = False  # True after a freeze: the stalls that it measured are not its fault
+        self.ignore_stalls = False  # set after a freeze, which the sidecar would report as a stall
         self.command = f"{TICKER} {self.ticks}" + (f" --late {LATE_MS}" if LATE_MS else "")
         self.endpoints = None  # its own node's socket, then the others
         self.options = {"ttl": "6s", "check_interval": "500ms", "restarts": 0, "stop_timeout": "3s"} | options
         self.hook = {h: str(ROOT / "hooks/process") for h in ("promote", "demote", "fence", "check")}
 
     def times(self):
-        """Those of TIMES that the test does not set; none with derived_times."""
+        """The default values of the time options. Empty with derived_times."""
         ttl = re.fullmatch(r"([0-9]+)(m?s)", self.options["ttl"])
         if self.derived_times or not ttl:
             return {}
@@ -117,7 +117,7 @@ class Sidecar:
         return self
 
     def cli(self, *args, timeout=30, inside=False):
-        """A verb; with inside, on the member's host, for endpoints that only hosts reach."""
+        """Runs a verb. With INSIDE it runs on the member's host, which can reach the TCP endpoints."""
         where = self.node.inside() if inside else []
         return subprocess.run(
             [*where, str(BINARY), *args[0].split(), "--config",
@@ -129,7 +129,7 @@ class Sidecar:
             status = json.loads((self.run / "status.json").read_text())
         except (OSError, ValueError):
             return {}
-        return status if status["pid"] == self.process.pid else {}  # not of an earlier run
+        return status if status["pid"] == self.process.pid else {}  # ignore the file of an earlier run
 
     def role(self):
         return self.status().get("role")
@@ -186,13 +186,13 @@ class Sidecar:
 
 
 class Group:
-    """The sidecars of one lease. Each test has a lease of its own: a row never held is simply free."""
+    """The sidecars of one lease. Each test has a new lease, which is free at once."""
 
     def __init__(self, lab, directory, lease):
         self.lab = lab
         self.dir = directory
         self.lease = lease
-        self.sabotage = None  # what is done to a member before it starts
+        self.sabotage = None  # called with each member before it starts
         (directory / "password").write_text("secret\n")
         (directory / "password").chmod(0o600)
         self.members = []
@@ -227,8 +227,8 @@ class Group:
         return stalls
 
     def leader(self):
-        """The living member that says it leads, with the highest epoch: a frozen one still says what it said
-        last."""
+        """The running member that reports the role leader. The highest epoch wins: a frozen member's status
+        is old."""
         leading = [m for m in self.members if m.role() == "leader" and m.process.poll() is None]
         return max(leading, key=lambda m: m.status().get("epoch", 0), default=None)
 
@@ -236,7 +236,7 @@ class Group:
         return wait_for("a leader", lambda: m if (m := self.leader()) is not other_than else None, timeout)
 
     def leftovers(self):
-        """Whatever still runs of this group: (pid, command line)."""
+        """The group's processes that still run: (pid, command line)."""
         found = []
         for entry in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
             try:

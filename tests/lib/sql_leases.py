@@ -24,7 +24,7 @@ class GuardedLease:
         self.root = [Session(n) for n in lab.nodes]
 
     def statement(self, epoch, holder, expected=None):
-        """An acquire: the epoch rises, on the version last seen."""
+        """The statement of a claim. With EXPECTED, it applies only at that epoch."""
         was = "" if expected is None else f" AND epoch = {expected}"
         return ((
             f"UPDATE galera_lease.lease SET epoch = {epoch}, counter = counter + 1, nonce = "
@@ -32,18 +32,18 @@ class GuardedLease:
             f"state = 'held' WHERE name = '{self.name}'{was}"))
 
     def take(self, node, holder):
-        """Takes the lease through this node; as the sidecar does, again after a 1213."""
+        """Takes the lease through this node. Like the sidecar, it retries after a deadlock error."""
         self.epoch += 1
         wait_for("a takeover", lambda: self.root[node - 1](self.statement(self.epoch, holder)) == (), 10)
         return self.epoch
 
     def wait_applied(self):
-        """Until every node has applied what was committed before."""
+        """Waits until every node has applied all earlier commits."""
         for root in self.root:
             assert root("SET wsrep_sync_wait = 1", "SELECT COUNT(*) FROM galera_lease.lease") != ()
 
     def rows(self, table, node=1):
-        """After everything that was committed anywhere is applied on that node."""
+        """Reads the table after that node has applied all commits."""
         return self.root[node - 1]("SET wsrep_sync_wait = 1", f"SELECT * FROM {table}")
 
     def guard(self, epoch):
@@ -53,7 +53,7 @@ class GuardedLease:
         return f"INSERT INTO app.work (lease, epoch, what) VALUES ('{self.name}', {epoch}, '{what}')"
 
     def committed_work(self):
-        """What was committed, as seen by every node; the nodes agree."""
+        """The committed rows of app.work. All nodes must agree."""
         seen = [
             self.root[n]("SET wsrep_sync_wait = 1",
                          f"SELECT epoch, what FROM app.work WHERE lease = '{self.name}' ORDER BY what")
@@ -79,7 +79,7 @@ def lease(group, lab):
 
 @pytest.fixture
 def protected(lease, lab):
-    """app.job is written by the controllers of m1 and m2, which know of no epoch; m2 leads."""
+    """Protects app.job. The controllers of m1 and m2 may write to it without knowing an epoch; m2 leads."""
     for user, member in (("cmon_m1", "m1"), ("cmon_m2", "m2")):
         assert lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')") == ()
     assert lease.root[0](f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')") == ()

@@ -9,7 +9,7 @@ DEADLOCK, NO_PARENT, LOCK_WAIT, SIGNAL, CHANGED, READ_ONLY = 1213, 1452, 1205, 1
 
 
 class Session:
-    """A connection whose statements answer with their rows or with their error's number."""
+    """A connection. A call returns the rows of its last statement, or the number of the first error."""
 
     def __init__(self, node, user="root"):
         self.connection = pymysql.connect(unix_socket=str(node.socket), user=user, autocommit=True,
@@ -26,7 +26,7 @@ class Session:
         return rows
 
     def in_background(self, *statements):
-        """Runs them in a thread; .result once it has ended."""
+        """Runs the statements in a thread. The thread has .result when it ends."""
         def run():
             thread.result = self(*statements)
         thread = threading.Thread(target=run)

@@ -6,10 +6,10 @@ MAX_SAMPLE_NS = 50_000
 
 
 class WallTime:
-    """The wall clock may be set while a test runs, so the user of this class must call look() often."""
+    """The wall clock may be set while a test runs, so call sample() often."""
 
     def __init__(self):
-        self.changes = []  # (CLOCK_BOOTTIME from which on, how far the wall clock is ahead of it)
+        self.changes = []  # (since when in CLOCK_BOOTTIME, the wall clock's offset from it)
         self.sampled_ns = 0
         while not self.changes:
             self.sample()
@@ -18,11 +18,11 @@ class WallTime:
         before = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
         wall = time.clock_gettime_ns(time.CLOCK_REALTIME)
         if time.clock_gettime_ns(time.CLOCK_BOOTTIME) - before > MAX_SAMPLE_NS:
-            return  # interrupted in between: the next look will tell
+            return  # preempted between the reads; the next sample will do
         self.record(before, wall - before)
 
     def record(self, boottime_ns, ahead_ns):
-        """It changed some time after the last look."""
+        """A change is dated to the previous sample."""
         if not self.changes or abs(ahead_ns - self.changes[-1][1]) > MIN_STEP_NS:
             self.changes.append((self.sampled_ns, ahead_ns))
         self.sampled_ns = boottime_ns

@@ -1,4 +1,4 @@
-"""HTTP from inside a host's namespace: the socket is made there, the rest happens here."""
+"""An HTTP client whose sockets are in a host's network namespace."""
 import ctypes
 import http.client
 import os
@@ -16,8 +16,7 @@ def enter(fd):
 
 
 def connect_from(node, address, timeout=5.0):
-    """A connection from that host to (address, port). The namespace is this thread's, and only for the moment
-    of socket()."""
+    """Connects from that host to (address, port). The thread enters the namespace only for socket()."""
     target = os.open(f"/run/netns/{node.ns}", os.O_RDONLY)
     try:
         enter(target)
@@ -48,8 +47,7 @@ def read_reply(connection, method="GET"):
 
 
 def http_request(node, address, path, method="GET", headers=None, tls=None, timeout=5.0):
-    """One request on a connection of its own; with tls, the certificate that must have signed the
-    server's."""
+    """One request on a new connection. TLS is the CA certificate for HTTPS."""
     with connect_from(node, address, timeout) as plain:
         connection = plain
         if tls:

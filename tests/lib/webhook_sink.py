@@ -1,4 +1,4 @@
-"""A running receiver.py, and what it got."""
+"""Runs receiver.py, and reads the requests that it has received."""
 import json
 import pathlib
 import subprocess
@@ -7,7 +7,7 @@ RECEIVER = pathlib.Path(__file__).resolve().parent / "receiver.py"
 
 
 class WebhookSink:
-    """On the loopback of a node's host: that is where its sidecar looks for it."""
+    """Listens on the loopback interface of a node's host, where its sidecar can reach it."""
 
     def __init__(self, directory, node, certificate=None, key=None):
         self.log = directory / f"far-end-{node.index}{'-tls' if certificate else ''}"
@@ -23,7 +23,7 @@ class WebhookSink:
         return f"{self.scheme}://127.0.0.1:{self.port}{path}"
 
     def requests(self, path):
-        """In the order in which they came."""
+        """The requests for this path, in the order of arrival."""
         lines = self.log.read_text().splitlines() if self.log.exists() else []
         return [r for r in map(json.loads, lines) if r["path"] == path]
 

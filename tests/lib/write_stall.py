@@ -80,7 +80,7 @@ class Witness(threading.Thread):
         self.node = node
         self.connection = connect(node)
         self.commits = []  # time.monotonic() of each answer
-        self.sent = None  # of the commit under way
+        self.sent = None  # when the pending commit was sent
         self.stopping = False
 
     def run(self):

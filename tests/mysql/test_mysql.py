@@ -1,4 +1,4 @@
-"""Every verb names a real MySQL server (GALERA_LEASE_MYSQLD), and says that it is not supported."""
+"""Every verb recognizes a real MySQL server (GALERA_LEASE_MYSQLD), and reports that it is not supported."""
 import os
 import pathlib
 import re
@@ -19,7 +19,8 @@ VERBS = [("list",), ("check",), ("history",), ("step-down", *REASON), ("switchov
          ("alarm", "ack", *REASON)]
 UNSUPPORTED = r"the server is MySQL[^\n]*, which is not supported"
 USERS = "CREATE USER lease IDENTIFIED {0} BY 'secret';\nALTER USER root@localhost IDENTIFIED {0} BY '';\n"
-# With its default, the login fails. With the older method it succeeds, and the server tells its version.
+# With MySQL's default method, the login fails. With the older one it succeeds, and the server reports its
+# version.
 METHODS = {"default": ("", [], UNSUPPORTED),
            "native": ("WITH mysql_native_password", ["--default-authentication-plugin=mysql_native_password"],
                       r"the server is MySQL 8\.0\.\d+, which is not supported")}
@@ -27,7 +28,7 @@ METHODS = {"default": ("", [], UNSUPPORTED),
 
 @pytest.fixture(scope="module", params=METHODS)
 def server(request):
-    """Yields its folder, its endpoints, and the message that it causes."""
+    """Yields its endpoints, and the message that it causes."""
     method, options, message = METHODS[request.param]
     with tempfile.TemporaryDirectory(prefix="gl-mysql-") as name, socket.socket() as port:
         directory = pathlib.Path(name)

@@ -28,7 +28,7 @@ from mixed_versions import current_tree, mixed_pair, release, released_tree  # n
 from scheduler_hook import event_schema  # noqa: F401
 from sql_leases import held_lease, lease, protected  # noqa: F401
 
-STALL_MAX = 0.05  # seconds that one callback may keep a sidecar's loop
+STALL_MAX = 0.05  # seconds that one callback may block a sidecar's loop
 # Above this share of CPU pressure, a delay in the kernel or below it may hit a sidecar and miss the canary.
 HIGH_PRESSURE, CROWDED_STALL_MAX = 0.25, 0.1
 
@@ -48,7 +48,7 @@ def lab():
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
-    """Whether the test itself failed, for what the fixture does after it."""
+    """Records whether the test failed, for the teardown of `group`."""
     outcome = yield
     if call.when == "call":
         item.failed = outcome.get_result().failed
@@ -72,8 +72,8 @@ def cpu_lock(request, tmp_path_factory):
     other test's stall times."""
     alone = request.node.get_closest_marker("alone")
     directory = tmp_path_factory.getbasetemp().parent  # the same for all workers of a run
-    with open(directory / "next", "w") as queue_lock, open(directory / "room", "w") as cpu_lock:
-        # While an `alone` test waits for the room, it holds `turn`, so no other test starts.
+    with open(directory / "queue.lock", "w") as queue_lock, open(directory / "cpu.lock", "w") as cpu_lock:
+        # An `alone` test holds queue_lock while it waits, so no other test starts.
         fcntl.flock(queue_lock, fcntl.LOCK_EX)
         fcntl.flock(cpu_lock, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
         fcntl.flock(queue_lock, fcntl.LOCK_UN)
@@ -82,7 +82,7 @@ def cpu_lock(request, tmp_path_factory):
 
 @pytest.fixture
 def group(lab, tmp_path, request):
-    """An empty group; the test adds members. After every test, the observer judges the run and the traces are
+    """An empty group; the test adds members. Afterwards the observer checks the run, and the traces are
     replayed."""
     lab.repair()
     for parent in (tmp_path, *tmp_path.parents):
@@ -112,13 +112,13 @@ def group(lab, tmp_path, request):
     lines = merged_events(group)
     request.node.user_properties += [("starts", len(observer.spans())),
                                      ("longest_gap_s", observer.longest_gap_s()),
-                                     ("account", "\n".join(lines))]
+                                     ("events", "\n".join(lines))]
     problems = observer.violations()
     if problems:
         group.kill_leftovers()
     assert problems == [], "\n".join(m.log_text() for m in group.members)
     try:
-        wait_for("the end of all that it started", lambda: not group.leftovers(), 10)
+        wait_for("the end of all its processes", lambda: not group.leftovers(), 10)
     except TimeoutError as error:
         raise AssertionError(f"{error}: {group.leftovers()}") from None
     finally:
@@ -130,7 +130,7 @@ def group(lab, tmp_path, request):
     # A delay that also hit the canary is not the sidecar's fault.
     bound = (CROWDED_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
     assert all(s <= bound for s in stalls.values()
-               ), f"the loop stalled: {stalls} s, others here {canary_s} s, {pressure:.0%} crowded"
+               ), f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
 
 
 def check_events(group, node, lines):
@@ -153,17 +153,17 @@ def three(group):
         group.add(index)
     group.init().start()
     group.wait_leader(10)
-    # The others may still be settling a claim that they lost: faults come after that.
+    # The others may still be settling a lost claim. Faults must come after that.
     wait_for("two followers",
              lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
-    wait_for("the controller", group.observer.spans, 5)  # a moment after its promote hook has ended
+    wait_for("the controller", group.observer.spans, 5)  # it ticks a moment after its promote hook has ended
     return group
 
 
 @pytest.fixture
 def two_long_ttl(group):
-    """At a ttl of 20 s, a back-off of 10 s cannot be taken for a slow machine. No server is so young that a
-    free lease is watched."""
+    """Two members with a ttl of 20 s, so a back-off of 10 s cannot be taken for a slow machine. The servers
+    are old enough that a free lease is taken at once."""
     for index in (1, 2):
         group.add(index, ttl="20s")
     group.init()
@@ -175,7 +175,7 @@ def two_long_ttl(group):
 
 @pytest.fixture
 def tls_lab(lab):
-    """The lab; every node has a good certificate again afterwards, and speaks TLS."""
+    """The lab. Afterwards every node has TLS and a valid certificate again."""
     yield lab
     for node in lab.nodes:
         node.issue_certificate()

@@ -13,7 +13,7 @@ import pytest
 
 from sidecars import wait_for
 
-FOREIGN = 2000  # processes of another lease's controller: they have most of our marks
+FOREIGN = 2000  # processes of another lease's controller, with a similar environment
 LOAD = 30
 
 
@@ -22,7 +22,7 @@ def busy_host():
     environment = {
         "PATH": os.environ["PATH"], "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_HOOK": "promote",
         "GALERA_LEASE_NAME": "other", "GALERA_LEASE_MEMBER": "m1"}
-    # They wait for the end of their input, which comes also where this process is killed.
+    # They exit at the end of their input, so also if this process is killed.
     idle = subprocess.Popen(
         ["bash", "-c", f"for ((i = 0; i < {FOREIGN}; i++)); do {{ echo; read -r; }} <&0 & done; wait"],
         env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
@@ -41,14 +41,14 @@ def busy_host():
 
 
 def last_log_time(member, pattern):
-    """When its log says so for the last time, in seconds."""
+    """The time of the last log line that matches, in seconds."""
     stamp = re.findall(rf"^ts=(\S+)Z .*{pattern}", member.log_text(), re.M)[-1]
     return datetime.datetime.fromisoformat(stamp).timestamp()
 
 
 @pytest.fixture
 def tmpfs_dir():
-    """For run_dir, as /run is on a real host: its files must not wait for a disk that a crowd uses."""
+    """A run_dir in memory, like /run on a real host. Its files must not wait for a busy disk."""
     with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
         yield pathlib.Path(directory)
 

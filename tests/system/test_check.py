@@ -1,5 +1,4 @@
-"""galera-lease check, the doctor, on a real cluster: a healthy lease, values that are set wrong while it
-runs, and a database that is away, closed, without a quorum or without the schema."""
+"""galera-lease check on a real cluster: a healthy lease, wrong settings, and an unusable database."""
 import json
 import os
 import pathlib
@@ -28,7 +27,7 @@ def use_sockets(member):
 
 @pytest.fixture
 def healthy(group):
-    """Three sidecars that run, and configurations under which check has nothing to say."""
+    """Three running sidecars, configured so that check finds no problem."""
     for index in (1, 2, 3):
         use_sockets(group.add(index))
     group.init().start()
@@ -108,7 +107,7 @@ def test_check_reports_wrong_server_settings(healthy):
             assert report.code == FAIL
             for wrong, _, level, topic, text, fix in group:
                 assert report.has_finding(level, topic, text, fix=fix), (wrong, report.text)
-            # The other two nodes are as they were: nothing is said of them but that times differ.
+            # The other two nodes are unchanged. Their only finding is that the timeouts differ.
             assert all(f["where"] not in member.endpoints[1:] or "differ from" in f["text"]
                        for f in report.problems()), report.text
     report = settled_report(member)
@@ -123,7 +122,7 @@ def test_check_reports_wrong_check_hook_result(healthy):
                                  (leader, "exit 3", "nothing runs, but this member leads"),
                                  (leader, "echo odd; exit 9", "odd"), (follower, "sleep 60",
                                                                        "no answer within check_budget")):
-        # of the file that check reads; the sidecar has read its own
+        # this changes only what check reads; the sidecar does not reload
         member.hook["check"] = hook_script(member, "hook", answer + "\n")
         member.write_config()
         use_sockets(member)
@@ -158,7 +157,7 @@ def test_check_shows_output_of_exited_controller(group):
     for log in member.run / "controller.log", member.dir / "cmon.log":
         member.start()
         wait_for(
-            "what it printed", lambda log=log: CheckReport(member).has_finding(
+            "its output", lambda log=log: CheckReport(member).has_finding(
                 "WARN", "members", "controller: no licence", fix=f"read {log}"), 30)
         member.terminate()
         member.command += f'"\nLOG="{member.dir}/cmon.log'
@@ -203,7 +202,7 @@ def test_check_fails_quickly_without_database(group):
 @pytest.mark.deep
 @pytest.mark.full
 def test_silent_endpoint_does_not_delay_check(healthy):
-    """A server that is frozen answers nothing; the others are looked at all the same, within the limit."""
+    """One server is frozen. check still examines the others within its time limit."""
     member = healthy.members[0]
     assert settled_report(member).code == OK
     healthy.lab.nodes[2].signal(19)
@@ -251,7 +250,7 @@ def test_check_fails_without_quorum(healthy):
     assert all(
         report.has_finding("FAIL", "quorum", "without a quorum no member can lead", where=e,
                            fix="bring the other nodes back") for e in member.endpoints)
-    assert report.has_finding("OK", "times", "ttl 6s")  # what can be seen without a quorum is looked at
+    assert report.has_finding("OK", "times", "ttl 6s")  # checks that need no quorum still run
 
 
 @pytest.mark.deep
@@ -275,7 +274,7 @@ def test_check_reports_two_primary_components(group, lab):
     finally:
         isolated.stop()  # not killed: as the last node of its component it would restart as Primary
         isolated.heal()
-        (isolated.dir / "data/grastate.dat").unlink()  # it takes over all data of the others
+        (isolated.dir / "data/grastate.dat").unlink()  # it then copies all data from the others
         isolated.start()
         lab.wait_complete()
         lab.wait_trusted()
@@ -326,7 +325,7 @@ def query(connection, sql):
 @pytest.mark.deep
 @pytest.mark.full
 def test_check_reports_dropped_schema_objects(group, lab):
-    """Each is named, and init makes it again."""
+    """check names each dropped object, and init creates it again."""
     member = group.add(1)
     group.init()
     use_sockets(member)
@@ -396,7 +395,7 @@ def test_check_reports_blocked_http_port(group):
     where = other.node.inside()
 
     def found():
-        # The endpoints are sockets; the port is looked for from the first host's network.
+        # The endpoints are sockets. check probes the port from the first host's network.
         done = one.cli("check", "--json", timeout=15, inside=True)
         return [f for f in json.loads(done.stdout)["findings"] if f["topic"] == "http"]
 

@@ -1,4 +1,4 @@
-"""check names a cause and a remedy. Each test follows that remedy, and check has nothing more to say."""
+"""check names a cause and a remedy. Each test follows that remedy, and the warning disappears."""
 import pytest
 
 from certificates import Authority
@@ -25,7 +25,7 @@ def wait_healthy(member):
 
 
 def only_warning(member):
-    """The only complaint of check."""
+    """Returns the only warning of check."""
     checked = check(member)
     assert checked.code == 1 and len(checked.problems()) == 1, checked.problems()
     return checked.problems()[0]

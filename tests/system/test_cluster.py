@@ -39,7 +39,7 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
     other = three.wait_leader(20, other_than=leader)
     spans = wait_for("the next controller",
                      lambda: len(three.observer.spans()) > 1 and three.observer.spans(), 5)
-    # ttl(1+epsilon) + poll + 0.3 s after the last renewal; a margin for a loaded machine.
+    # ttl * (1 + epsilon) + poll + 0.3 s after the last renewal, plus a margin for a busy machine.
     assert (spans[1][3] - cut) / 1e9 < TTL * 1.01 + 0.15 + 0.3 + 2.0
     leader.node.heal()
     wait_for("the old leader to follow", lambda: leader.role() == "follower", 30)
@@ -53,7 +53,7 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
             e["what"] for e in events
             if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"}
         return {"demoting", "stopped"} <= during_cut and events
-    events = wait_for("its story", late_events, 20)
+    events = wait_for("its late events", late_events, 20)
     assert (event_time(events, leader.name, "demoting") <= event_time(events, leader.name, "stopped", epoch=1) \
         <= event_time(events, other.name, "acquired"))
 

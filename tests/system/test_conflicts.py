@@ -1,4 +1,4 @@
-"""Procedures that people call survive conflicts with the sidecars' writes, and the cleanup causes none."""
+"""The operator's procedures survive conflicts with the sidecars' writes, and the cleanup causes none."""
 import concurrent.futures
 import time
 
@@ -12,7 +12,8 @@ pytestmark = pytest.mark.deep
 
 RENEW = "UPDATE galera_lease.lease SET counter = counter + 1 WHERE name = '{0}'"
 WRITER = "UPDATE galera_lease.writer SET epoch = epoch + 1 WHERE lease = '{0}'"
-# In this order: the call, a write on another node that conflicts with it, and what must be true afterwards.
+# Columns: the call, a write on another node that conflicts with it, and what must be true afterwards. The
+# rows run in this order.
 CALLS = [
     ("allow_writer('app', '{0}', 'm2')", WRITER, "member = 'm2' FROM writer WHERE lease"),
     ("exempt_writer('app', '{0}')", WRITER, "member = '' FROM writer WHERE lease"),
@@ -31,8 +32,8 @@ SERVERS_DEADLOCK = (1213, "Deadlock found when trying to get lock; try restartin
 LOCK_LEASE = "SELECT 1 FROM galera_lease.lease WHERE name = '{0}' FOR UPDATE"
 ALTER = "ALTER TABLE galera_lease.request ALTER COLUMN target SET DEFAULT ''"  # the triggers name this table
 EVENT = "COUNT(*) = 1 FROM event WHERE what = '{0}' AND lease"
-# In this order: the call, a lock that delays it, a write that needs one of its locks but none of the rows
-# that it changes, and the record that it must leave.
+# Columns: the call, a lock that delays it, a write that needs one of its locks but none of the rows that it
+# changes, and the record that it must leave. The rows run in this order.
 REPLAYED_CALLS = [
     ("alarm_ack('{0}', 'seen')", "SELECT 1 FROM galera_lease.event WHERE id = {1} FOR UPDATE",
      "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
@@ -189,7 +190,7 @@ def test_callers_transaction_is_not_retried(lease_name, lab):
 
 
 def test_verb_retries_procedure_after_conflict(lease_name, lab, group):
-    """As the procedures of an earlier schema do."""
+    """The procedure gives up at the first conflict, as those of an earlier schema do."""
     node = lab.nodes[0]
     node.query("CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE "
                "galera_lease.after_conflict(INOUT tries INT) SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213")

@@ -1,4 +1,4 @@
-"""A controller that crashes again and again is a warning in list, check and the metrics of every member."""
+"""A controller that crashes repeatedly causes a warning in list, check and the metrics of every member."""
 import json
 import os
 import signal

@@ -1,4 +1,4 @@
-"""The page for people on /, and what it shows: /status.json."""
+"""The dashboard on /, and its data in /status.json."""
 import base64
 import hashlib
 import re
@@ -19,8 +19,7 @@ def states(entries):
 
 
 def test_page_allows_only_its_own_script(group):
-    """Runs its own script and nothing else, and health checks that ask for / with OPTIONS are answered as
-    before."""
+    """The page's policy allows only its own script and style. Health checks can still send OPTIONS for /."""
     m = start_three_with_http(group).members[0]
     page = fetch(m, "/")
     assert page.status == 200 and page.headers["Content-Type"] == "text/html; charset=utf-8"
@@ -32,13 +31,12 @@ def test_page_allows_only_its_own_script(group):
         assert len(texts) == 1 and f"{tag}-src 'sha256-{digest}'" in policy
     assert not re.search(r"(src|href)=\"?(https?:)?//", page.body)
     assert fetch(m, "/", method="HEAD").status == 200 and fetch(m, "/", method="OPTIONS").status == 204
-    # A browser has cookies of whatever else runs on that host.
+    # A browser also sends the cookies of other services on that host.
     assert fetch(m, "/", headers={"Cookie": "a" * 5000}).status == 200
 
 
 def test_all_members_show_the_same_state(group):
-    """Every member shows the same, through a switchover, a hold and an alarm; texts of people stay as they
-    were typed."""
+    """Covers a switchover, a hold and an alarm. An operator's text arrives unchanged."""
     start_three_with_http(group)
     leader = group.leader()
     other, third = (m for m in group.members if m is not leader)
@@ -46,7 +44,7 @@ def test_all_members_show_the_same_state(group):
     for m in group.members:
         wait_for("the new leader", lambda m=m: (lambda s: (s["state"], s["holder"]) == ("leads", other.name))
                  (read_dashboard(m)), 5)
-        wait_for("all of them",
+        wait_for("all members",
                  lambda m=m: sorted(states(read_dashboard(m)["members"]).values()) == ["f", "f", "l"], 5)
         s = wait_for(
             "the answer", lambda m=m: (lambda s: s
@@ -85,7 +83,7 @@ def test_first_view_has_open_alarms(group):
     """Also the first view after a pause, when the sidecar still has the history of the last viewer."""
     m = add_http_member(group, 1)
     group.init().start()
-    wait_for("its yes", lambda: status_code(m, "/leader") == 200, 15)
+    wait_for("200 from /leader", lambda: status_code(m, "/leader") == 200, 15)
     for count, pause in ((1, 0), (2, 5.5)):
         m.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) "
                      "VALUES (%s, %s, 'm9', 'rogue', 'none', UTC_TIMESTAMP(3), 1)", (group.lease, count))
@@ -103,7 +101,7 @@ def test_last_known_state_is_shown_without_database(group):
     leader.ignore_stalls = True
     leader.node.cut()
     try:
-        s = wait_for("the word about it", lambda: (lambda s: s if s["state"] == "unknown" else None)
+        s = wait_for("the report", lambda: (lambda s: s if s["state"] == "unknown" else None)
                      (read_dashboard(leader)), 3 * TTL)
         assert s["unwell"] == "the database does not answer"
         s = wait_for(
@@ -143,5 +141,5 @@ def test_history_is_read_only_while_viewed(group):
     finally:
         node.query("SET GLOBAL general_log = 0")
         node.query("TRUNCATE mysql.general_log")
-    # Every 2 s at most, however often it is asked.
+    # At most one read every 2 s, however many requests arrive.
     assert quiet == 0 and 1 <= busy <= 4

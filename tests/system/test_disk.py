@@ -1,4 +1,4 @@
-"""State folders that are full, read-only or damaged, while leading and at start."""
+"""State directories that are full, read-only or damaged, while leading and at start."""
 import re
 import subprocess
 import time
@@ -15,8 +15,8 @@ TTL = 6.0
 
 @pytest.fixture
 def frozen_log(group):
-    """The log of the first member on a file system that can be frozen, as a snapshot or a failing array does
-    it."""
+    """The first member, with its log on a file system that the test can freeze, like a snapshot or a failing
+    array."""
     m = group.add(1)
     image, directory = group.dir / "log.image", group.dir / "log.d"
     directory.mkdir()
@@ -28,13 +28,13 @@ def frozen_log(group):
     subprocess.run(["fsfreeze", "-u", str(directory)], check=False, stderr=subprocess.DEVNULL)
     group.end()
     text = m.log_text()
-    m.log = m.dir / "log"  # the account is taken from there
+    m.log = m.dir / "log"  # the `group` fixture reads it later
     m.log.write_text(text)
     subprocess.run(["umount", "-l", str(directory)], check=True)
 
 
 def make_read_only(directory):
-    """Read only, as a kernel makes a file system whose disk fails."""
+    """Remounts it read-only, as the kernel does after a disk error."""
     subprocess.run(["mount", "--bind", str(directory), str(directory)], check=True)
     subprocess.run(["mount", "-o", "remount,bind,ro", str(directory)], check=True)
 
@@ -47,7 +47,7 @@ def repair_disk(directory):
 @pytest.mark.parametrize("damage", [fill_disk, pytest.param(make_read_only, marks=pytest.mark.deep)])
 @expect_events(*stops("step-down"))
 def test_release_waits_for_writable_state_dir(group, small_disk, damage):
-    """Renewals go on; the lease is not given back before the stored deadline can be erased."""
+    """Renewals continue. The lease is not released until the stored deadline can be erased."""
     group.add(2, priority=50)
     group.init()
     small_disk.start()
@@ -94,12 +94,12 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
                "* promoting expired 2",
                "L lost twin 1; L fence ordered 1; L stopped twin *")
 def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
-    """The guardian is told first. Logging comes after, and may wait for the disk."""
+    """The guardian is notified first. Logging comes after, and may wait for the disk."""
     leader, disk = frozen_log
     group.init().start()
     group.wait_leader(10)
     wait_watched(group)
-    leader.ignore_stalls = True  # a log that is a file is written on the loop
+    leader.ignore_stalls = True  # the loop itself writes to a log file
     subprocess.run(["fsfreeze", "-f", str(disk)], check=True)
     group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
                              (group.lease,))

@@ -14,8 +14,7 @@ def add_member(group, index, **options):
     m.file = m.dir.parent / f"etc-{index}" / "cmon.cnf"
     m.file.parent.mkdir()
     m.file.write_text(TEXT.format(m.name))
-    # On hosts of their own all would have the same path: here it leads each sidecar to its own working
-    # folder.
+    # All members need the same path. Here it resolves to each sidecar's own working directory.
     m.cwd = m.file.parent
     m.options |= {"files": Raw('("/proc/self/cwd/cmon.cnf")'), "ignore_lines": Raw('("^#", "^hostname *=")')}
     return m
@@ -47,11 +46,11 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     start_follower(third)
     # Lines that are ignored do not count: all three differ in one.
     wait_for("all digests", lambda: all("event=files" in m.log_text() for m in group.members), 10)
-    wait_for("a second that competes, and differs in nothing",
+    wait_for("the second member without drift",
              lambda: list_comment(first, second).endswith("Accepting heartbeats."), 10)
     assert second.status()["drift"] == ""
-    # A fresh member makes sure of its name first, and does not compete until then.
-    wait_for("a third that competes", lambda: list_comment(first, third).endswith("Accepting heartbeats."),
+    # A new member does not compete until it has checked that its name is unique.
+    wait_for("the third member", lambda: list_comment(first, third).endswith("Accepting heartbeats."),
              10)
     second.file.write_text(TEXT.format("m2").replace("4", "5"))
     expected = "Accepting heartbeats. cmon.cnf differs from the leader's."
@@ -72,10 +71,10 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     second.file.unlink()
     wait_for("missing",
              lambda: list_comment(third, second).endswith("cmon.cnf is missing; the leader has it."), 10)
-    wait_for("its own news", lambda: "is missing" in second.status()["drift"], 10)
+    wait_for("its own report", lambda: "is missing" in second.status()["drift"], 10)
     second.file.write_text(TEXT.format("elsewhere"))
     wait_for("a match", lambda: list_comment(third, second).endswith("Accepting heartbeats."), 10)
-    wait_for("its own news", lambda: "files match the leader's" in second.log_text(), 10)
+    wait_for("its own report", lambda: "files match the leader's" in second.log_text(), 10)
     assert second.log_text().count("event=drift") == 3
     third.signal(signal.SIGTERM)
     assert group.wait_leader(15, other_than=third) is second
@@ -100,7 +99,7 @@ def test_drifted_member_does_not_lead_with_require_match(group):
             and "cannot take the lease now: Its files are not known to match" in refused.stderr)
     assert first.terminate() == 0
     try:
-        wait_for("nobody", lambda: group.leader(), 6)  # longer than the ttl, and the lease is free
+        wait_for("a leader", lambda: group.leader(), 6)  # longer than the ttl, and the lease is free
     except TimeoutError:
         pass
     assert group.leader() is None and second.starts() == []

@@ -16,10 +16,10 @@ def status_mtime(member):
 
 
 def wait_member_reads(member, count):
-    """Waits until it has read the members that often: it writes its status each time."""
+    """Waits until the member has read the member table COUNT times. It writes its status after each read."""
     for _ in range(count):
         before = status_mtime(member)
-        wait_for("another look at the members", lambda before=before: status_mtime(member) not in
+        wait_for("another read of the members", lambda before=before: status_mtime(member) not in
                  (None, before), 10)
 
 
@@ -78,8 +78,8 @@ def test_member_is_not_elected_without_controller_endpoint(group):
     wait_for("a follower that may lead",
              lambda: first.status().get("why_not_leader") == "Another member holds the lease.", 10)
     with global_variable(first.node, "wsrep_reject_queries", "ALL"):
-        wait_for("its word about it", lambda: UNREACHED in first.status().get("why_not_leader", ""), 5)
-        wait_for("the others' knowledge", lambda: UNREACHED in leader.cli("list").stdout, 5)
+        wait_for("its report", lambda: UNREACHED in first.status().get("why_not_leader", ""), 5)
+        wait_for("the reason in the list", lambda: UNREACHED in leader.cli("list").stdout, 5)
         refused = leader.cli("switchover", "--to", first.name)
         assert refused.returncode == 1 and UNREACHED in refused.stderr, refused.stderr
         assert leader.cli("step-down").returncode == 0
@@ -96,7 +96,7 @@ def test_election_waits_for_controller_endpoint(group):
     socket = group.dir / "own"
     member.endpoints = [f"unix:{socket}", f"unix:{member.node.socket}"]
     group.init().start()
-    wait_for("its word about it", lambda: UNREACHED in member.status().get("why_not_leader", ""), 10)
+    wait_for("its report", lambda: UNREACHED in member.status().get("why_not_leader", ""), 10)
     time.sleep(1)
     assert member.role() == "follower" and member.node.causal(
         "SELECT epoch FROM galera_lease.lease WHERE name = %s", (group.lease,)) == ((0,),)
@@ -115,7 +115,7 @@ def test_switchover_to_dead_member_is_refused(three):
     dead, other = (m for m in three.members if m is not leader)
     dead.kill()
     wait_for("its silence", lambda: "Not seen since" in leader.cli("list").stdout, 15)
-    time.sleep(TTL)  # the leader goes by its own clock, and has more patience
+    time.sleep(TTL)  # the leader uses its own clock, and waits longer
     refused = other.cli("switchover", "--to", dead.name)
     assert (refused.returncode == 1
             and f"refused: {dead.name} is not alive: last seen at 20" in refused.stdout), (refused.stdout
@@ -138,14 +138,14 @@ def start_both(group):
 @expect_events(LEADS + "; L demoting step-down 1; O acquired free 2; L acquired free 3; "
                "O acquired free 4; L acquired free 5")
 def test_two_members_hand_over_without_delay(two_long_ttl):
-    """Each takes the lease at once, also the one that has just given it away."""
+    """Each member takes the lease at once, even the one that has just released it."""
     start_both(two_long_ttl)
     for count in range(2, 6):
         leader = two_long_ttl.wait_leader(10)
         assert leader.cli("step-down").returncode == 0
         wait_for("the next controller", lambda count=count: len(two_long_ttl.observer.spans()) == count, 20)
         two_long_ttl.wait_leader(10, other_than=leader)
-    assert two_long_ttl.observer.longest_gap_s() < 4  # 0.2 s where a CPU is free
+    assert two_long_ttl.observer.longest_gap_s() < 4  # 0.2 s on an idle machine
 
 
 @expect_events(LEADS + "; L demoting step-down 1; O acquired free 2; O demoting promote-failed 2; "

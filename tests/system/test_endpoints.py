@@ -1,5 +1,4 @@
-"""Endpoints that misbehave, while leading and while following. The group fixture judges overlap and epochs
-after each."""
+"""Faulty endpoints, while leading and while following. The group fixture checks overlap and epochs."""
 import contextlib
 import pathlib
 import subprocess
@@ -20,8 +19,7 @@ PROXY = pathlib.Path(__file__).resolve().parents[1] / "lib/faulty_proxy.py"
 
 @pytest.fixture
 def proxied(group):
-    """The first host's member reaches its own node through a proxy only, which turns as `mode` says; the
-    others are as usual."""
+    """The first member. It reaches its own node through a faulty proxy, and the other nodes directly."""
     member = group.add(1)
     mode = group.dir / "mode"
     mode.write_text("pass")
@@ -36,7 +34,7 @@ def proxied(group):
     member.set_mode = mode.write_text
     group.init()
     yield member
-    group.end()  # while the proxy still does what the test ended with
+    group.end()  # stop the sidecars while the proxy is still in its last mode
     proxy.kill()
     proxy.wait()
 
@@ -46,7 +44,7 @@ def in_use(member):
 
 
 def uses_other_than(member, first):
-    used = in_use(member)  # once: the file may change meanwhile
+    used = in_use(member)  # read once, because the file may change
     return bool(used) and used[0] != first
 
 
@@ -67,7 +65,7 @@ def test_leader_switches_away_from_faulty_endpoint(proxied, group, mode):
     wait_for("the first endpoint", lambda: in_use(proxied) == proxied.endpoints[:1], 5)
     proxied.set_mode(mode)
     wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 5)
-    time.sleep(TTL / 2)  # past the deadline that it had when this began
+    time.sleep(TTL / 2)  # past the deadline that it had before the fault
     assert proxied.role() == "leader"
     assert [span[2] for span in group.observer.spans()] == [1]
     assert logged_error(proxied, proxied.endpoints[0])
@@ -112,7 +110,7 @@ def test_follower_does_not_wait_for_silent_endpoint(proxied, group):
 @pytest.mark.deep
 @expect_events(LEADS)
 def test_leader_fails_back_to_first_endpoint(proxied, group):
-    """Not before about three ttl have passed, and without a new epoch."""
+    """The failback comes after about three ttl, and needs no new epoch."""
     proxied.options["ttl"] = "5s"
     proxied.start()
     group.wait_leader(10)
@@ -120,7 +118,7 @@ def test_leader_fails_back_to_first_endpoint(proxied, group):
     wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 5)
     moved = time.monotonic()
     proxied.set_mode("pass")
-    # a look that meets a renewal is repeated 16 s later
+    # a probe that meets a renewal is repeated 16 s later
     wait_for("the first endpoint", lambda: in_use(proxied) == proxied.endpoints[:1], 60)
     assert time.monotonic() - moved > 12
     time.sleep(1)
@@ -153,7 +151,7 @@ def test_verbs_write_through_writable_endpoint(group):
     args = ("hold", "--for", "20s", "--reason", "test")
 
     def newest_is_from(node):
-        """Each node gives its requests numbers of its own."""
+        """Each node uses its own auto-increment offset."""
         newest = max(
             n.query("SELECT MAX(id) FROM galera_lease.request")[0][0] for n in (leader.node, client.node))
         step, first = node.query("SELECT @@auto_increment_increment, @@auto_increment_offset")[0]
@@ -176,7 +174,7 @@ def test_verbs_write_through_writable_endpoint(group):
         assert done.returncode == 0 and "done" in done.stdout, done.stdout + done.stderr
     assert newest_is_from(leader.node)
     group.wait_leader(10)
-    # well again, it is the first
+    # the first endpoint is used again after it recovers
     assert client.cli(*args, "--no-wait").returncode == 0 and newest_is_from(client.node)
 
 
@@ -217,7 +215,7 @@ def test_leader_stays_when_its_node_is_full(group):
             with others[0].cursor() as cursor:
                 cursor.execute("KILL USER sidecar@localhost")
             wait_for("another endpoint", lambda: uses_other_than(member, f"unix:{member.node.socket}"), 5)
-            wait_for("its try to go back",
+            wait_for("its failback attempt",
                      lambda: "Too many connections" in error_of(member, f"unix:{member.node.socket}"), 45)
             assert member.role() == "leader"
             assert [span[2] for span in group.observer.spans()] == [1]
@@ -243,7 +241,7 @@ def test_leader_stays_through_password_rotation(three, lab, passwords):
     (three.dir / "password").write_text("rotated\n")
     passwords("rotated")
     for node in lab.nodes:
-        node.causal("SELECT COUNT(*) FROM mysql.global_priv")  # a node applies accounts as it applies rows
+        node.causal("SELECT COUNT(*) FROM mysql.global_priv")  # wait until the node has applied the change
     kill_sessions(lab.nodes)
     time.sleep(TTL)
     assert three.leader() is leader
@@ -259,7 +257,7 @@ def test_leader_stops_until_password_is_fixed(group, lab, passwords):
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
     passwords("rotated")
     for node in lab.nodes:
-        node.causal("SELECT COUNT(*) FROM mysql.global_priv")  # a node applies accounts as it applies rows
+        node.causal("SELECT COUNT(*) FROM mysql.global_priv")  # wait until the node has applied the change
     kill_sessions(lab.nodes)
     wait_for("no controller", lambda: not group.observer.watched, TTL + 1, strict=True)
     assert "error=1045" in member.log_text()
@@ -273,6 +271,6 @@ def test_member_follows_if_password_is_wrong_at_start(group, passwords):
     group.init()
     passwords("rotated")
     group.start()
-    wait_for("its complaint", lambda: "error=1045" in member.log_text(), 5)
+    wait_for("the logged error", lambda: "error=1045" in member.log_text(), 5)
     wait_for("a follower", lambda: member.role() == "follower", 5)
     assert_exits_within(member, 2)

@@ -16,7 +16,7 @@ USER = "games"  # Debian has it, and nothing runs as it
 
 
 def cgroup_mount_point():
-    """Where cgroup v2 is mounted: beside v1 on some hosts."""
+    """Where cgroup v2 is mounted. Some hosts have it beside v1."""
     for line in pathlib.Path("/proc/self/mountinfo").read_text().splitlines():
         if " - cgroup2 " in line:
             return pathlib.Path(line.split()[4])
@@ -49,7 +49,7 @@ FORMS = {
 
 @pytest.fixture
 def session_cgroup(lab):
-    """As logind makes one for each login."""
+    """A cgroup like the one that logind creates for each login."""
     directory = cgroup_mount_point() / f"galera-lease-test-{lab.tag}.scope"
     directory.mkdir(exist_ok=True)
     yield directory
@@ -59,7 +59,7 @@ def session_cgroup(lab):
 
 @pytest.fixture(scope="module")
 def ticker():
-    """Where every user may execute it."""
+    """A copy of the ticker that every user may execute."""
     with tempfile.TemporaryDirectory() as directory:
         pathlib.Path(directory).chmod(0o755)
         yield shutil.copy(TICKER, directory)
@@ -110,8 +110,8 @@ def run_failover(group, ticker, form, cgroup, end, options):
 @pytest.mark.deep
 @pytest.mark.parametrize("end", FAULTS)
 def test_fully_detached_controller_is_stopped(session_cgroup, group, ticker, end):
-    """In the background, in another session, another cgroup, as another user, without its environment, deaf
-    to TERM."""
+    """It runs in the background, in another session and cgroup, as another user, with a cleared environment,
+    and it ignores SIGTERM."""
     run_failover(group, ticker, "all", session_cgroup, end, {})
 
 
@@ -130,7 +130,8 @@ def test_controller_ends_when_supervisor_is_killed(session_cgroup, group, ticker
     use_escaping_controller(m, ticker, "all", session_cgroup)
     group.init().start()
     group.wait_leader(10)
-    for which, epoch in ((2, 1), (4, 2)):  # fields of the record: the supervisor's number, the standby's
+    # The record's fields with the pids of the supervisor and the standby.
+    for which, epoch in ((2, 1), (4, 2)):
         wait_for("a controller", lambda e=epoch: len(spans(group)) == e, 10)
         wait_watched(group)
         record = (m.run / "controller.0").read_text().split()
@@ -164,7 +165,7 @@ def test_output_is_logged_after_hook_exits(group):
     m.hook["promote"] = str(hook)
     group.init().start()
     group.wait_leader(10)
-    wait_for("what it prints", lambda: m.log_text().count('event=controller-output') >= 20, 10)
+    wait_for("its output", lambda: m.log_text().count('event=controller-output') >= 20, 10)
     assert m.role() == "leader"
     assert m.terminate() == 0
     assert "more output is dropped" not in m.log_text()
@@ -196,8 +197,8 @@ esac
 
 @pytest.mark.deep
 def test_controller_is_stopped_at_process_limit(group, lab):
-    """The controller has forked until nothing can be forked any more, and the host is cut off: no hook can be
-    started, and it is stopped in time all the same."""
+    """The controller has used up the process limit, and the host is cut off. No hook can start, but the
+    controller is still stopped in time."""
     uid = 54321
     m, other = group.add(1, cgroup="off", password_file=str(group.dir / "m1-password")), group.add(2)
     shutil.copy(group.dir / "password", group.dir / "m1-password")

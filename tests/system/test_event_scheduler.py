@@ -1,4 +1,5 @@
-"""hooks/event-scheduler on the real cluster: events run on the leader's node only, and go where it goes."""
+"""hooks/event-scheduler on the real cluster: events run only on the leader's node, and move with the
+lease."""
 import os
 import signal
 import subprocess
@@ -28,7 +29,7 @@ def statuses(node):
 
 
 def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
-    """With an account that has no more than the script's comment asks for."""
+    """The account has only the privileges that the script's comment lists."""
     first, second, third = event_schema.nodes
     first.query("CREATE USER ev_switch@localhost IDENTIFIED BY 'x'")
     first.query(f"GRANT {GRANTS} ON *.* TO ev_switch@localhost")
@@ -77,7 +78,7 @@ def test_stop_ends_running_events(event_schema, tmp_path, kind, least, most):
     wait_for("the event",
              lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
              5)
-    node.query("SET GLOBAL event_scheduler = OFF")  # as a person would
+    node.query("SET GLOBAL event_scheduler = OFF")  # as an operator would
     assert run_scheduler_hook(node, "check",
                               tmp_path).returncode == RUNNING  # not stopped while an event is running
     start = time.monotonic()
@@ -110,7 +111,8 @@ def test_only_dead_server_counts_as_stopped(event_schema, tmp_path):
     node.signal(signal.SIGSTOP)
     try:
         for kind in ("check", "fence"):
-            with pytest.raises(subprocess.TimeoutExpired):  # the budget ends it: that is not "stopped"
+            # The budget ends it, which does not mean "stopped".
+            with pytest.raises(subprocess.TimeoutExpired):
                 subprocess.run(
                     [str(SCHEDULER_HOOK)], timeout=2, env={
                         "PATH": os.environ["PATH"], "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_STATEDIR":
@@ -129,7 +131,7 @@ def test_only_dead_server_counts_as_stopped(event_schema, tmp_path):
 
 
 def test_events_are_stopped_despite_broken_config(event_schema, tmp_path):
-    """Events run on a server that the file does not name any more: they are seen, and stopped."""
+    """Events run on a server that the file no longer names. The hook still finds and stops them."""
     node = event_schema.nodes[1]
     create_event(node)
 
@@ -155,11 +157,11 @@ def test_events_run_on_leaders_node_only(event_schema, three):
     three.end()
     for m in three.members:
         m.hook = {kind: str(SCHEDULER_HOOK) for kind in m.hook}
-        m.options["ttl"] = "12s"  # a client starts in each hook, and wants its share of K
+        m.options["ttl"] = "12s"  # each hook starts a client, which must fit in kill_budget
         (m.state / "event-scheduler.conf").write_text(f'SOCKET="{m.node.socket}"\n')
         m.start()
     first = three.wait_leader(20)
-    create_event(lab.nodes[0])  # wherever it is made
+    create_event(lab.nodes[0])  # the node that creates it does not matter
     create_event(first.node, "ev.tock")
     wait_for("events of the leader's node", lambda: ran_on(lab.nodes[0]) == {first.node.name}, 10)
 
@@ -177,7 +179,7 @@ def test_events_run_on_leaders_node_only(event_schema, three):
     wait_for("the scheduler off again", lambda: follower.node.query("SELECT @@GLOBAL.event_scheduler") ==
              (("OFF",),), 10)
 
-    # All stopped: nothing runs any more.
+    # After all sidecars have stopped, no event runs.
     three.end()
     assert {n.query("SELECT @@GLOBAL.event_scheduler") for n in lab.nodes} == {(("OFF",),)}
     time.sleep(2)

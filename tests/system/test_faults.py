@@ -66,14 +66,14 @@ def disable_pulses(group):
 
 @expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
 def test_controller_stops_in_long_flow_control(three, lab):
-    """Flow control stops every write of the cluster, on every endpoint: a clean step-down, and back
+    """Flow control blocks writes on every endpoint. The leader steps down cleanly, and a member leads
     afterwards."""
     leader = disable_pulses(three)
     wait_watched(three)
     other = next(n for n in lab.nodes if n is not leader.node)
     create_brake(lab.nodes[0])
     with applier_held(lab, other.index):
-        # A few dozen write sets fill the queue; from then on nobody commits.
+        # A few dozen write sets fill the queue. Then no node can commit.
         filler = subprocess.Popen([
             "mariadb", "--no-defaults", "--skip-ssl-verify-server-cert", f"--socket={leader.node.socket}",
             "--force", "-e",
@@ -88,8 +88,8 @@ def test_controller_stops_in_long_flow_control(three, lab):
 
 
 def long_ddl(node, seconds):
-    """Starts one statement of DDL that keeps a core busy for about so long; every write of the cluster waits
-    for it."""
+    """Starts a DDL statement that keeps a core busy for about SECONDS. It blocks all writes of the
+    cluster."""
     work = "SHA2(REPEAT('x', 8000000), 512)"
     with node.connect() as connection, connection.cursor() as cursor:
         started = time.monotonic()
@@ -114,7 +114,7 @@ def test_controller_stops_in_long_ddl(three, lab):
     wait_watched(three)
     ddl = long_ddl(next(n for n in lab.nodes if n is not leader.node), 1.5 * TTL)
     wait_stopped(three, 2 * TTL)
-    assert ddl.poll() is None  # it was this that stopped the writes
+    assert ddl.poll() is None  # so the DDL caused the stop
     assert "reason=deadline" in leader.log_text()
     assert ddl.wait(120) == 0
     three.wait_leader(30)
@@ -138,7 +138,7 @@ def test_sidecar_waits_for_quorum_at_start(group, lab):
     first, second = group.members
     for m in group.members:
         wait_for(
-            "its word about it",
+            "its report",
             lambda m=m: "no quorum" in m.status().get("why_not_leader", "") or m.status().get("last_error"),
             15)
         assert m.role() in ("boot", "follower")
@@ -150,7 +150,7 @@ def test_sidecar_waits_for_quorum_at_start(group, lab):
 
 
 def clocks_with(environment):
-    """(CLOCK_REALTIME, CLOCK_BOOTTIME) in seconds, as a program sees them that runs in that environment."""
+    """(CLOCK_REALTIME, CLOCK_BOOTTIME) in seconds, as a program in that environment sees them."""
     probe = "import time; print(time.time(), time.clock_gettime(time.CLOCK_BOOTTIME))"
     done = subprocess.run([sys.executable, "-c", probe], env=os.environ | environment, capture_output=True,
                           text=True, check=True)
@@ -178,8 +178,8 @@ def wrap_guardian(environment, member):
 @expect_events(SIDECAR_DIES,
                "O acquired expired 2; O promoting expired 2")
 def test_wall_clock_jump_does_not_affect_lease(group):
-    """The wall clock of every sidecar and guardian jumps, as after a wrong NTP server; the clocks of leases
-    do not. At last no two hosts agree on the time, and the leader dies."""
+    """The wall clock of every sidecar and guardian jumps, as with a wrong NTP server. The lease's clocks do
+    not. Finally all hosts disagree on the time, and the leader dies."""
     offsets = []
     for index in (1, 2, 3):
         m = group.add(index)
@@ -199,7 +199,8 @@ def test_wall_clock_jump_does_not_affect_lease(group):
         assert abs(written - time.time() - int(change)) < 5  # the fake clock is in effect
         wall, boot = clocks_with(leader.environment)
         assert abs(wall - time.time() - int(change)) < 5 and abs(boot - boottime_ns() / 1e9) < 5
-        assert boottime_ns() - group.observer.last_tick(*spans(group)[-1][:3]) < 1e9  # its controller acts
+        # Its controller is active.
+        assert boottime_ns() - group.observer.last_tick(*spans(group)[-1][:3]) < 1e9
         assert group.leader() is leader and len(spans(group)) == 1, leader.log_text()
     for offset, change in zip(sorted(offsets, key=lambda o: o.parent != leader.dir), ("3600", "-3600", "0")):
         offset.write_text(change + "\n")
@@ -209,5 +210,5 @@ def test_wall_clock_jump_does_not_affect_lease(group):
     start = wait_for("the next controller", lambda: spans(group)[1:], 5)[0][3]
     assert TTL * 0.8 < (start - killed) / 1e9 < TTL * 1.01 + 2.2
     fenced, = re.findall("^ts=(\\S+)Z .*event=fence ", leader.log_text(), re.M)
-    # its guardian believed it
+    # its guardian used the fake clock
     assert abs(datetime.datetime.fromisoformat(fenced + "+00:00").timestamp() - time.time() - 3600) < 60

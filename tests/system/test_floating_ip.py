@@ -1,5 +1,4 @@
-"""hooks/floating-ip in network namespaces: two hosts that may carry the address, and a neighbour that has to
-notice."""
+"""hooks/floating-ip in network namespaces: two hosts that may have the address, and one neighbour."""
 import os
 import signal
 import subprocess
@@ -64,7 +63,7 @@ class Net:
         self.watcher = subprocess.Popen(
             self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
             stdout=open(self.arp_log, "wb"))
-        wait_for("the neighbour's ear", lambda: self.arp_log.read_text().startswith("ready"), 5)
+        wait_for("the ARP watcher", lambda: self.arp_log.read_text().startswith("ready"), 5)
 
     def announced(self, host, address="10.9.8.100"):
         return {
@@ -94,7 +93,7 @@ def test_neighbour_learns_moved_address(net):
     assert net.a.hook("check").returncode == STOPPED
     assert net.a.hook("promote").returncode == 0
     assert net.a.has() and net.a.hook("check").returncode == RUNNING
-    assert net.b.hook("check").returncode == STOPPED  # true of this host only
+    assert net.b.hook("check").returncode == STOPPED  # the hook checks only its own host
     assert net.announced(net.a) == {"request", "reply"}
     sh(*net.neighbour.inside("ping", "-c", "1", "-W", "2", "10.9.8.100"))
     assert net.cached_mac() == net.a.mac
@@ -108,7 +107,7 @@ def test_neighbour_learns_moved_address(net):
 
 @pytest.mark.parametrize("kind", ["demote", "fence"])
 def test_hooks_are_idempotent(net, kind):
-    assert net.a.hook(kind).returncode == 0  # nothing there: that is what was wanted
+    assert net.a.hook(kind).returncode == 0  # removing an absent address succeeds
     assert net.a.hook("promote").returncode == 0
     assert net.a.hook("promote").returncode == 0  # as after a restart in place
     assert net.a.hook(kind).returncode == 0
@@ -120,7 +119,7 @@ def test_hooks_are_idempotent(net, kind):
 def test_old_address_is_removed_after_config_edit(net):
     assert net.a.hook("promote").returncode == 0
     net.a.configure("10.9.8.101")
-    assert net.a.hook("check").returncode == RUNNING  # a part of what should be removed is still there
+    assert net.a.hook("check").returncode == RUNNING  # the old address is still there
     refused = net.a.hook("promote")
     assert refused.returncode == 1 and "not as configured" in refused.stdout and not net.a.has("10.9.8.101")
     assert net.a.hook("demote").returncode == 0
@@ -189,8 +188,7 @@ def test_invalid_config_adds_no_address(net, address, interface, text):
 
 
 def test_address_moves_with_leader(three, tmp_path):
-    """Beside the controller, in hook folders, on the real cluster: the address goes where the controller
-    goes."""
+    """On the real cluster, with hook directories: the address moves with the controller."""
     address = f"10.77.{three.lab.net}.200"
     three.end()
     for m in three.members:

@@ -1,9 +1,8 @@
-"""The guarded epoch on a real cluster: a stale transaction never commits, also where the takeover is not
-applied yet.
+"""The guarded epoch on a real cluster: a stale transaction never commits, even on a node that has not applied
+the takeover.
 
-Writers are plain connections, as a controller would have; takeovers are the statement that the sidecar sends.
-Each refusal has its control: the same transaction without a guard commits.
-"""
+Writers are plain connections, like a controller's. Takeovers use the sidecar's statement. Each refusal has a
+control: the same transaction commits without a guard."""
 import threading
 import time
 
@@ -37,7 +36,7 @@ def test_stale_commit_on_lagging_node_is_rejected(lease, lab, guarded):
     stale = Session(lab.nodes[1])
     with applier_held(lab, 2):
         lease.take(1, "m1")
-        # Here the old epoch still looks alive, and the guard lets it begin.
+        # This node still has the old epoch, so the guard accepts it.
         assert stale("START TRANSACTION", lease.guard(1) if guarded else "DO 0", lease.work(1, "stale")) == ()
         commit = stale.in_background("COMMIT")
         assert_blocked(commit)
@@ -84,7 +83,8 @@ def test_guard_survives_rollback_to_savepoint(lease, lab):
 
 
 def test_late_acquire_does_not_reopen_epoch(lease, lab):
-    """Sent to a node that lags, for epoch 2; meanwhile others took 2 and 3 through another node."""
+    """A claim for epoch 2 goes to a lagging node. Meanwhile others take epochs 2 and 3 through another
+    node."""
     late = Session(lab.nodes[1])
     with applier_held(lab, 2):
         lease.take(1, "m1")
@@ -92,7 +92,7 @@ def test_late_acquire_does_not_reopen_epoch(lease, lab):
         acquire = late.in_background(lease.statement(2, "m3", expected=1))
         assert_blocked(acquire)
     acquire.join()
-    # () is no change: the server tried again and found no such version
+    # () means no change: the server retried, and no row matched
     assert acquire.result in (DEADLOCK, ())
     for node in (1, 2, 3):
         assert lease.rows(f"galera_lease.epoch WHERE name = '{lease.name}'", node) == ((lease.name, 3),)
@@ -103,7 +103,7 @@ def test_late_acquire_does_not_reopen_epoch(lease, lab):
 
 
 def test_same_epoch_does_not_conflict(lease, lab):
-    """Guarded transactions of one epoch on two nodes, as fast as they go."""
+    """Guarded transactions of one epoch run on two nodes, at full speed."""
     failures = []
 
     def write(node, name):
@@ -142,8 +142,8 @@ def test_guard_refuses_unsafe_session(lease, lab):
 @pytest.mark.parametrize("snapshot", [0, 1])
 def test_nothing_commits_after_guard_error(
         lease, lab, snapshot, autocommit):
-    """An error ends only the statement. With innodb_snapshot_isolation, MariaDB 11.8's default, the living
-    epoch can meet one, too."""
+    """An error ends only the statement. With innodb_snapshot_isolation, MariaDB 11.8's default, even the
+    current epoch can get an error."""
     controller = Session(lab.nodes[0])
     assert controller(f"SET autocommit = {autocommit} "
                       f"/*M!100618 , innodb_snapshot_isolation = {snapshot} */") == ()
@@ -240,5 +240,5 @@ def test_no_stale_commit_under_load(lease, lab, how):
     present = {row[0] for row in lease.rows("app.job")}
     print(f"{how}: {len(committed)} commits, {len(stale)} stale")
     assert len(committed) > 100
-    assert {c[2] for c in committed} == present  # what was answered is there, and nothing else
+    assert {c[2] for c in committed} == present  # exactly the confirmed rows exist
     assert (len(stale) > 0) == (how == "unguarded")

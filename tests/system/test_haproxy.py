@@ -1,5 +1,5 @@
-"""The shipped HAProxy configuration in front of three user interfaces that are all up: clients reach the
-leader's only."""
+"""The shipped HAProxy configuration in front of three running user interfaces. Clients reach only the
+leader's."""
 import subprocess
 import sys
 import threading
@@ -19,7 +19,7 @@ SLACK_S = 1.0
 
 @pytest.fixture
 def client_host(lab):
-    """A host beside the cluster's."""
+    """A fourth host, outside the cluster."""
     node = Node(lab, 4)
     lab._plug(node)
     yield node
@@ -57,7 +57,8 @@ def processes():
 
 
 class Client(threading.Thread):
-    """Asks the front end all the time, and notes who answered: (sent, received, name or what went wrong)."""
+    """Sends requests to the front end all the time. Records (sent, received, the responder's name or the
+    error)."""
 
     def __init__(self, node):
         super().__init__(daemon=True)
@@ -113,15 +114,15 @@ def test_clients_reach_only_the_leader(group, client_host, processes):
              lambda: sorted(m.status().get("rank", 9) for m in group.members if m is not first) == [0, 1], 10)
     processes.start(*client_host.inside(), "haproxy", "-db", "-f", config, ready=False)
     client = Client(client_host)
-    wait_for("the way to the leader", lambda: client.last() == first.name, 10)
+    wait_for("the route to the leader", lambda: client.last() == first.name, 10)
     settled = len(client.responses)
     second = next(m for m in group.members if m is not first)
     assert first.cli("switchover", "--to", second.name, "--reason", "x").returncode == 0
-    wait_for("the way to the new leader", lambda: client.last() == second.name, 10)
+    wait_for("the route to the new leader", lambda: client.last() == second.name, 10)
     time.sleep(1)
     second.kill()
     third = group.wait_leader(20, other_than=second)
-    wait_for("the way to the last leader", lambda: client.last() == third.name, 10)
+    wait_for("a reply from the last leader", lambda: client.last() == third.name, 10)
     wait_for("its controller", lambda: len(group.observer.spans()) == 3, 5)
     responses = client.end()[settled:]
     check_responses(responses, group.observer.spans(), [first, second, third])
@@ -141,7 +142,7 @@ def check_responses(responses, spans, leaders):
         if responder not in names:
             assert any(before[4] - SLACK_S * 1e9 < sent < after[3] + (CHECK_S + SLACK_S) * 1e9
                        for before, after in zip(spans, spans[1:])), (sent, responder, spans)
-    # One after the other, and never back.
+    # The leaders answered in order, and an earlier one never returned.
     answered = [responder for _, _, responder in responses if responder in names]
     assert [responder for i, responder in enumerate(answered)
             if i == 0 or responder != answered[i - 1]] == [m.name for m in leaders]

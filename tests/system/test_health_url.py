@@ -53,7 +53,7 @@ def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
     wait_for("a bad answer", lambda: reason in first.status().get("health_url", {}).get("why", ""), 10)
     pair.wait_leader(30, other_than=first)
     wait_for("its controller", lambda: epochs(second) == [3], 10)
-    assert epochs(first) == [1, 2] and pair.leader() is second  # its second start never answered well
+    assert epochs(first) == [1, 2] and pair.leader() is second  # its second start never became healthy
     assert "event=start-timeout" in first.log_text()
     assert "healthy=no" in first.log_text() and first.status()["loop_stall_own_max_us"] < 300_000
     wait_for("the other one's good answer",

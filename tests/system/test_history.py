@@ -22,8 +22,8 @@ def history(member):
 
 
 def assert_in_order(events, *sequence):
-    """The story's (member, what, part of the reason) come in that order; other events may stand between
-    them."""
+    """The sequence's (member, what, part of the reason) occur in this order. Other events may come in
+    between."""
     rest = iter(events)
     for member, what, reason in sequence:
         for e in rest:
@@ -65,7 +65,7 @@ def test_history_is_pruned_after_history_days(group):
         return {
             what
             for what, in node.causal("SELECT what FROM galera_lease.event WHERE lease = %s", (group.lease,))}
-    wait_for("the end of what is old", lambda: "old" not in remaining(), 5)
+    wait_for("the pruning", lambda: "old" not in remaining(), 5)
     assert {"young", "old alarm", "acquired"} <= remaining()
 
 
@@ -104,7 +104,7 @@ def test_lowered_epoch_raises_lasting_alarm(three):
     assert leader.cli("step-down").returncode == 0
     second = three.wait_leader(10, other_than=leader)
     wait_for("the next controller", lambda: len(three.observer.spans()) == 2, 5)
-    wait_for("everybody to have seen epoch 2",
+    wait_for("epoch 2 on all members",
              lambda: all(m.status().get("epoch", 0) >= 2 for m in three.members), 10)
     edit(three, "epoch = 1, counter = counter - 1")
     wait_for("the controller's end", lambda: not three.observer.watched, 5)
@@ -234,7 +234,7 @@ def test_history_is_flushed_at_exit_after_outage(group):
         wait_for(
             "the stop", lambda: "event=stopped lease=%s member=%s reason=deadline" %
             (group.lease, leader.name) in leader.log_text(), 10)
-        time.sleep(1.1)  # a try since
+        time.sleep(1.1)  # at least one more try has failed
     finally:
         read_only(0)
     started = time.monotonic()

@@ -1,5 +1,4 @@
-"""Holds (R12): a longer lease instead of a pause. And names (R10): of two live sidecars with one name the
-newcomer ends."""
+"""Holds (R12), which lengthen the lease. Duplicate names (R10): the newer of two sidecars exits."""
 import contextlib
 import json
 import os
@@ -29,7 +28,7 @@ def row(group, node=None):
 @pytest.mark.full
 @expect_events(LEADS + "; L hold hold 1; L unhold hold 1")
 def test_hold_survives_cluster_outage(three):
-    """Three times the ttl without any database: the controller is not even restarted."""
+    """The database is down for more than two ttl. The controller is not even restarted."""
     leader = three.leader()
     done = leader.cli("hold", "--for", "110s", "--reason", "upgrade of the database")
     assert done.returncode == 0, done.stderr
@@ -98,8 +97,8 @@ def test_hold_resumes_after_shutdown_without_database(pair):
 
 
 def reset_host(member):
-    """As when its host loses power: all processes end at once, and what lies in memory is gone. Its state is
-    that of an earlier boot."""
+    """Simulates a power loss: all processes die at once, run_dir is lost, and the state is from an earlier
+    boot."""
     for pid in (member.process.pid, member.guardian(), member.starts()[-1][0]):
         with contextlib.suppress(ProcessLookupError):  # its supervisors or its guardian were quicker
             os.kill(pid, signal.SIGKILL)
@@ -131,7 +130,7 @@ def test_cloned_disk_does_not_release_held_lease(pair):
     try:
         copy = Sidecar(pair, next(n for n in pair.lab.nodes if n not in [m.node for m in pair.members]),
                        name=leader.name, directory="copy", cgroup="off")
-        # the lab's hosts share one kernel: the shipped one would find the original's controller
+        # The lab's hosts share one kernel, so the shipped hook would find the original's controller.
         hook = copy.dir / "hook"
         hook.write_text('#!/bin/sh\n[ "$GALERA_LEASE_HOOK" != check ] || exit 3\n')
         hook.chmod(0o755)

@@ -1,5 +1,4 @@
-"""What a sidecar answers through HTTP: to load balancers, to people, to Prometheus; and to clients that
-misbehave."""
+"""A sidecar's HTTP answers: for load balancers, operators, Prometheus, and misbehaving clients."""
 import json
 import os
 import re
@@ -35,7 +34,7 @@ def test_status_codes_match_each_role(group):
 
     def assert_codes(role, wanted):
         wait_for(role, lambda: m.role() == role, 15)
-        # Within a role that lasts a second.
+        # The role lasts only a second.
         wait_for(f"{role}: {wanted}", lambda: status_codes(m) == wanted and m.role() == role, 0.9)
     assert_codes("boot", no_leader)
     assert_codes("promoting", no_leader)
@@ -53,9 +52,9 @@ def test_status_codes_match_each_role(group):
 
 
 def test_leader_path_fails_before_demote_hook(group):
-    """Requests /leader just before each hook starts. It may answer yes only before a check hook."""
+    """Requests /leader just before each hook starts. It may answer 200 only before a check hook."""
     m = add_http_member(group, 1, http_listen=f"127.0.0.1:{HTTP_PORT}", restarts=1)
-    # the shipped one alone need not run
+    # the sidecar may skip the shipped hook, but not a wrapper
     m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")
     log = m.dir / "asked"
     m.environment = {
@@ -81,14 +80,14 @@ def test_leader_path_fails_before_demote_hook(group):
     assert m.terminate() == 0
     assert len(responses("promote")) >= 4 and set(responses("promote")) == {"promote 503"}
     assert len(responses("demote")) >= 4
-    # The first demote is that of the boot: maybe nobody listens yet.
+    # The first demote runs at boot, maybe before the port is open.
     assert responses("demote")[0] in ("demote 0", "demote 503") and set(responses("demote")[1:]) == {
         "demote 503"}, responses("demote")
     assert set(responses("fence")) == {"fence 503"}
 
 
 def test_leader_path_fails_when_loop_hangs(group):
-    """The event loop hangs, but the HTTP process runs. It uses the deadline to answer no before the guardian
+    """The event loop hangs, but the HTTP process runs. It uses the deadline to answer 503 before the guardian
     fences."""
     start_three_with_http(group)
     leader = group.leader()
@@ -101,17 +100,17 @@ def test_leader_path_fails_when_loop_hangs(group):
             last_ok = boottime_ns()
             assert last_ok - began < 2 * TTL * 1e9
         assert group.observer.watched, "the controller was stopped before /leader said no"
-        health = wait_for("the word about it", lambda: (lambda r: r if r.status == 503 else None)
+        health = wait_for("the report", lambda: (lambda r: r if r.status == 503 else None)
                           (fetch(leader, "/health")), 5)
         assert health.body == "the sidecar's loop hangs\n"
         assert fetch(leader, "/redirect").status == 503
         assert json.loads(fetch(leader, "/status").body)["answers"] is False
         wait_for("the fence", lambda: not group.observer.watched, TTL)
     (_, end), = group.observer.ends.items()
-    # Between the two is D, a quarter of the ttl.
+    # demote_budget, a quarter of the ttl, lies between the two.
     assert (end - last_ok) / 1e9 > TTL / 8
     other = group.wait_leader(15, other_than=leader)
-    wait_for("its yes", lambda: status_code(other, "/leader") == 200, 2)
+    wait_for("200 from /leader", lambda: status_code(other, "/leader") == 200, 2)
 
 
 def http_process(member):
@@ -119,10 +118,11 @@ def http_process(member):
 
 
 def test_leader_path_fails_after_thaw_past_deadline(group):
-    """Asked while everything is frozen. The HTTP process thaws first, and has only the leader's old view."""
+    """Requests arrive while everything is frozen. The HTTP process thaws first, and has only the leader's old
+    view."""
     start_three_with_http(group)
     leader = group.leader()
-    wait_for("its yes", lambda: status_code(leader, "/leader") == 200, 3)
+    wait_for("200 from /leader", lambda: status_code(leader, "/leader") == 200, 3)
     leader.signal(signal.SIGSTOP)
     freeze(http_process(leader))
     waiting = []
@@ -130,7 +130,7 @@ def test_leader_path_fails_after_thaw_past_deadline(group):
         waiting.append(connect_from(leader.node, (leader.node.address, HTTP_PORT)))
         waiting[-1].sendall(b"GET /leader HTTP/1.1\r\nHost: x\r\n\r\n")
     group.wait_leader(15, other_than=leader)
-    assert select.select(waiting, [], [], 0)[0] == []  # none was answered before, when it was true
+    assert select.select(waiting, [], [], 0)[0] == []  # none was answered while it still led
     os.kill(http_process(leader), signal.SIGCONT)
     assert {read_reply(c).status for c in waiting} == {503}
     leader.signal(signal.SIGCONT)
@@ -141,25 +141,25 @@ def test_leader_path_fails_after_thaw_past_deadline(group):
 def test_lease_survives_http_process_failure(group):
     m = add_http_member(group, 1)
     group.init().start()
-    wait_for("its yes", lambda: status_code(m, "/leader") == 200, 15)
+    wait_for("200 from /leader", lambda: status_code(m, "/leader") == 200, 15)
     first = http_process(m)
     freeze(first)
     assert m.cli("step-down").returncode == 0
     wait_for("the next start", lambda: len(m.starts()) == 2, 15)
     os.kill(first, signal.SIGKILL)
-    wait_for("a yes of the next one", lambda: status_code(m, "/leader") == 200, 10)
+    wait_for("200 from the next HTTP process", lambda: status_code(m, "/leader") == 200, 10)
     assert len(m.starts()) == 2
     m.kill()
     wait_for("no answer", lambda: status_code(m, "/leader") == 0, 1)
 
 
 def test_stalled_clients_do_not_block_others(group):
-    """500 clients that say half a request: others are answered at once, the lease and the memory do not
-    notice."""
+    """500 clients send half a request. Others are answered at once, and neither the lease nor memory use
+    suffers."""
     m = add_http_member(group, 1)
     group.init().start()
     group.wait_leader(10)
-    wait_for("its yes", lambda: status_code(m, "/leader") == 200, 3)
+    wait_for("200 from /leader", lambda: status_code(m, "/leader") == 200, 3)
 
     def rss_kb():
         return int(re.search(r"VmRSS:\s+(\d+)", open(f"/proc/{http_process(m)}/status").read()).group(1))
@@ -195,10 +195,10 @@ def test_tls_certificate_is_served_and_reloaded(group):
         "http_listen": f"{m.node.address}:{HTTP_PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
     group.init().start()
     group.wait_leader(10)
-    wait_for("its yes", lambda: fetch(m, "/leader", tls=authority.certificate).status == 200, 3)
+    wait_for("200 from /leader", lambda: fetch(m, "/leader", tls=authority.certificate).status == 200, 3)
     assert fetch(m, "/metrics", tls=authority.certificate).body.startswith("# HELP")
     with pytest.raises(OSError):
-        fetch(m, "/leader")  # in clear
+        fetch(m, "/leader")  # without TLS
     stalled = [connect_from(m.node, (m.node.address, HTTP_PORT)) for _ in range(100)]
     started = time.monotonic()
     assert fetch(m, "/leader", tls=authority.certificate).status == 200
@@ -210,7 +210,7 @@ def test_tls_certificate_is_served_and_reloaded(group):
     wait_for("the renewed one", lambda: m.log_text().count("tls=yes") == 2, 15)
     assert fetch(m, "/leader", tls=authority.certificate).status == 200
     cert.write_text("nothing\n")
-    wait_for("the word about it", lambda: "are no certificate and its key" in m.log_text(), 15)
+    wait_for("the report", lambda: "are no certificate and its key" in m.log_text(), 15)
     assert fetch(m, "/leader", tls=authority.certificate).status == 200
 
 
@@ -224,7 +224,7 @@ def test_busy_port_does_not_affect_lease(group):
     try:
         group.init().start()
         assert group.wait_leader(10) is m
-        wait_for("the word about it",
+        wait_for("the report",
                  lambda: "event=http" in m.log_text() and "Address already in use" in m.log_text(), 5)
     finally:
         blocker.kill()
@@ -242,18 +242,18 @@ def test_reports_follow_a_switchover(group):
     leader = group.leader()
     other = next(m for m in group.members if m is not leader)
     for m in group.members:
-        wait_for("the way to the leader", lambda m=m: fetch(m, "/redirect").headers["Location"] ==
+        wait_for("the route to the leader", lambda m=m: fetch(m, "/redirect").headers["Location"] ==
                  f"http://{leader.node.address}:{leader.options['controller_port']}/", 5)
     with leader.node.connect() as connection, connection.cursor() as cursor:
         cursor.execute("SELECT DISTINCT http_port FROM galera_lease.member WHERE lease = %s", (group.lease,))
         assert cursor.fetchall() == ((HTTP_PORT,),)
-    # The same as the command line's.
+    # /status has the same fields as the status verb.
     ours, theirs = json.loads(fetch(other, "/status").body), json.loads(other.cli("status", "--json").stdout)
     assert ours.keys() == theirs.keys()
     assert ours["role"] == theirs["role"] == "follower" and ours["answers"]
     wait_for("the holder", lambda: json.loads(fetch(other, "/status").body)["holder"] == leader.name, 5)
     assert 0 < json.loads(fetch(leader, "/status").body)["time_left_ms"] < TTL * 1000
-    # What Prometheus' own tool finds.
+    # Prometheus' own tool accepts the metrics.
     checked = subprocess.run(["promtool", "check", "metrics"], input=fetch(leader, "/metrics").body,
                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert checked.returncode == 0 and checked.stdout == "", checked.stdout
@@ -271,9 +271,9 @@ def test_reports_follow_a_switchover(group):
         "the endpoint", lambda: sum(v for k, v in metrics(leader).items()
                                     if k.startswith("galera_lease_endpoint_in_use")) == 1, 5)
     assert leader.cli("switchover", "--to", other.name, "--reason", "x").returncode == 0
-    wait_for("the other's yes", lambda: status_code(other, "/leader") == 200, 10)
+    wait_for("200 from the new leader", lambda: status_code(other, "/leader") == 200, 10)
     for m in group.members:
-        wait_for("the way to the new leader", lambda m=m: fetch(m, "/redirect").headers["Location"] ==
+        wait_for("the route to the new leader", lambda m=m: fetch(m, "/redirect").headers["Location"] ==
                  f"http://{other.node.address}:{other.options['controller_port']}/", 5)
     after = metrics(leader)
     assert (after["galera_lease_leader"] == 0
@@ -284,7 +284,7 @@ def test_reports_follow_a_switchover(group):
         if m is not leader:
             m.signal(signal.SIGSTOP)
     leader.options["priority"] = 0
-    wait_for("nobody", lambda: fetch(leader, "/redirect").status == 503, TTL)
+    wait_for("no leader", lambda: fetch(leader, "/redirect").status == 503, TTL)
     for m in group.members:
         m.signal(signal.SIGCONT)
 

@@ -11,9 +11,9 @@ from db_faults import DDL_COUNT, LatencyProbe
 from sidecars import BINARY, wait_for
 
 HOSTS = 10
-ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))  # of each kind
-# seconds that an ordinary INSERT may be held: a deadlock never ends, and one DDL on a busy disk can take a
-# second
+ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))  # for each initial state
+# Seconds that an ordinary INSERT may be blocked. A deadlock never ends, and one DDL on a busy disk can take a
+# second.
 BLOCKED_MAX_S = 4.0
 
 
@@ -47,7 +47,8 @@ def drop_schema(lab):
 
 
 def run_inits(hosts, lab):
-    """All at one instant: how long the slowest took, and the longest that a write was held meanwhile."""
+    """Runs init on all hosts at once. Returns the total time, and the longest time that a write was
+    blocked."""
     writers = [LatencyProbe(node) for node in lab.nodes]
     started = time.monotonic()
     inits = [start_init(member) for member in hosts]
@@ -116,7 +117,7 @@ def test_init_completes_work_of_killed_init(hosts, lab):
     drop_schema(lab)
     first = start_init(hosts[0])
     wait_for(
-        "the first has begun with what comes after the tables", lambda: lab.nodes[0].query(
+        "the first routine", lambda: lab.nodes[0].query(
             "SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = 'galera_lease'")[0][0] >
         0, 20)
     first.send_signal(signal.SIGKILL)

@@ -42,19 +42,19 @@ def test_init_leaves_foreign_account_unchanged(group, lab):
         "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n")
     done, same = init("GRANT SELECT ON app.* TO other@localhost")
     assert done.returncode == 1 and same and "account 'other'@'localhost' already exists" in done.stderr
-    # made for us, by hand: with another password
+    # now it looks like ours, but has another password
     done, same = init("REVOKE SELECT ON app.* FROM other@localhost")
     assert done.returncode == 1 and same and "does not log in with" in done.stderr
     execute(root, "ALTER USER other@localhost IDENTIFIED BY 'secret'")
     done, same = init()
     assert done.returncode == 0 and same, done.stderr
-    done, same = init("GRANT SELECT ON app.* TO other@localhost")  # ours, with something more
+    done, same = init("GRANT SELECT ON app.* TO other@localhost")  # ours, with an extra privilege
     assert done.returncode == 0 and same
     execute(root, "DROP USER other@localhost")
 
 
 def test_init_changes_password_only_on_request(group, lab):
-    """Another lease's sidecars may use the account: they would find out at their next connect."""
+    """Another lease's sidecars may use the account. Their next login would fail."""
     member, root = group.add(1), lab.nodes[0].connect()
     member.write_config()
     text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
@@ -102,7 +102,7 @@ def test_second_administrator_needs_admin_option(group, lab):
     arguments = ("init", "--socket", str(member.node.socket), "--user", "dba2", "--password-file",
                  str(group.dir / "dba"))
     done = member.cli(*arguments)
-    assert done.returncode == 0, done.stderr  # nothing is left to give
+    assert done.returncode == 0, done.stderr  # nothing is left to grant
     execute(root, "SET DEFAULT ROLE NONE FOR sidecar@'%'")
     execute(root, "REVOKE galera_lease_sidecar FROM sidecar@'%'")
     done = member.cli(*arguments)

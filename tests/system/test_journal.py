@@ -1,5 +1,4 @@
-"""Under systemd: what sidecar and guardian say goes to the journal, with its priority and the name of the
-lease."""
+"""Under systemd, sidecar and guardian log to the journal, with a priority and the name of the lease."""
 import os
 import socket
 import subprocess
@@ -8,8 +7,8 @@ from sidecars import BINARY, wait_for
 
 
 def start_with_journal(member, directory):
-    """As systemd starts it: stderr is a socket that JOURNAL_STREAM names, and the journal's own stands in
-    /run/systemd/journal; here only in a mount namespace of the sidecar's."""
+    """Starts the sidecar as systemd does: stderr is a socket that JOURNAL_STREAM names. A private mount
+    namespace has the journal's socket in /run/systemd/journal."""
     directory.mkdir()
     journal = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     journal.bind(str(directory / "socket"))
@@ -33,7 +32,7 @@ def start_with_journal(member, directory):
 
 
 def entries(journal):
-    """The entries that have come: each its fields."""
+    """The entries that have arrived, each as a dict of its fields."""
     found = []
     journal.setblocking(False)
     while True:
@@ -55,7 +54,7 @@ def test_guardian_entries_have_priority_and_lease(group, tmp_path):
     member.kill()
     wait_for("the controller's end", lambda: not group.observer.watched, 5)
     wait_for(
-        "the guardian's words", lambda: received.extend(entries(journal)) or [
+        "the guardian's entry", lambda: received.extend(entries(journal)) or [
             e for e in received if e["GALERA_LEASE_EVENT"] == "fence"], 5)
     by_event = {e["GALERA_LEASE_EVENT"]: e for e in received}
     assert by_event["acquired"]["PRIORITY"] == "6" and by_event["fence"]["PRIORITY"] == "4"

@@ -6,7 +6,7 @@ from member_http import HTTP_PORT, wait_dashboard
 from sidecars import wait_for
 
 EVENTS, REQUESTS = 100_000, 20_000
-FEW = 10_000  # rows; a look that goes through the whole history reads ten times as many
+FEW = 10_000  # rows; a scan of the whole history reads ten times as many
 
 
 def fill_history(server, lease):
@@ -27,7 +27,7 @@ def fill_history(server, lease):
 
 
 def reads(server):
-    """Rows that the server has looked at since its start."""
+    """The number of rows that the server has read since its start."""
     return sum(int(value) for _, value in server.query("SHOW GLOBAL STATUS LIKE 'Handler_read%'"))
 
 
@@ -38,7 +38,7 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     member.start()
     group.wait_leader(10)
     before = reads(server)
-    time.sleep(2)  # of some renewals, each with a look for requests
+    time.sleep(2)  # several renewals, each with a query for requests
     server.query("CALL galera_lease.prune_requests(%s, 90)", (group.lease,))
     assert reads(server) - before < FEW
     for verb, most in ("list", FEW), ("history --since 1h", FEW + 3 * REQUESTS), ("history --since 8760h",
@@ -63,7 +63,7 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
         cost[name] = reads(server) - before
     assert max(cost.values()) < EVENTS / 2, cost
 
-    # Hosts of all those years: more than a sidecar ranks.
+    # More former members than a sidecar ranks.
     server.query(
         "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
         "SELECT %s, CONCAT('gone-', seq), 'x', 1, 0, 'ended', UTC_TIMESTAMP(3) FROM seq_1_to_300",

@@ -1,4 +1,4 @@
-"""A planned stop takes the controller's own time, and the next one starts at once after it."""
+"""A planned stop waits for a slow controller. The next controller starts right afterwards."""
 import datetime
 import os
 import pty
@@ -9,11 +9,11 @@ from observer import spans, wait_watched
 from sidecars import BINARY, boottime_ns, wait_for
 
 STOP_S = 10.0  # seconds that the controller needs to end: twice its demote_budget
-POLL = 4.0  # members that wait for no release look this often
+POLL = 4.0  # the poll interval of members that expect no release
 
 
 def run_on_terminal(*command):
-    """(exit code, all that stands on the terminal in the end)"""
+    """Returns the exit code, and all output to the terminal."""
     ours, theirs = pty.openpty()
     process = subprocess.Popen(list(map(str, command)), stdin=theirs, stdout=theirs, stderr=theirs)
     os.close(theirs)
@@ -31,7 +31,7 @@ def run_on_terminal(*command):
 
 
 def last_log_time(text, event):
-    """When that event was last written down, in seconds."""
+    """When that event was last logged, in seconds."""
     return datetime.datetime.fromisoformat(re.findall(rf"ts=(\S+)Z .*event={event} ", text)[-1]).timestamp()
 
 
@@ -57,7 +57,7 @@ def test_planned_stop_waits_for_slow_controller(group):
     old, new = wait_for("the next controller", lambda: len(spans(group)) == 2 and spans(group), 10)
     assert (old[4] - started) / 1e9 >= STOP_S and old[4] < new[3]
     log = leader.log_text()
-    # hundredths where there is a free CPU
+    # a few 10 ms on an idle machine
     assert last_log_time(target.log_text(), "acquired") - last_log_time(log, "released") < POLL / 3
     stop = log[log.index("to=demoting reason=switchover"):]
     assert "killing what is left" not in stop and "event=hook-kill" not in stop, stop

@@ -1,4 +1,4 @@
-"""The death of a command's main process is seen at once, whatever it leaves. A command may daemonize."""
+"""The death of a command's main process is seen at once, even if children remain. A command may daemonize."""
 import os
 import signal
 import time
@@ -41,7 +41,7 @@ def test_death_is_seen_despite_children(group, start, number, text):
     assert killed < after[3] and before[4] - killed < 1e9  # the stop can come before the next tick
     assert "its last words" in member.log_text()
     wait_watched(group)
-    assert member.terminate() == 0  # a stop that we ask for leaves no note
+    assert member.terminate() == 0  # a requested stop is not recorded
     assert (member.run / "controller.exit").read_text() == f"1 {text}\n"
 
 

@@ -29,7 +29,7 @@ def test_controller_stops_when_schema_is_dropped(three, lab):
 
 @pytest.fixture
 def set_schema_version(lab):
-    """Sets the schema's version, on every node; it is the known one again afterwards."""
+    """Sets the schema's version on every node. Restores it afterwards."""
     def set_version(version):
         lab.nodes[0].query("UPDATE galera_lease.schema_version SET version = %s", (version,))
         for node in lab.nodes:
@@ -71,7 +71,7 @@ def test_controller_stops_on_unknown_schema_version(group, lab, set_schema_versi
     kill_sessions(lab.nodes)
     wait_stopped(group, TTL + 1)
     for m in group.members:
-        wait_for("its word about it", lambda m=m: "schema has version 99" in m.status().get("last_error", ""),
+        wait_for("its report", lambda m=m: "schema has version 99" in m.status().get("last_error", ""),
                  5)
     time.sleep(TTL)
     assert group.leader() is None and all(m.process.poll() is None for m in group.members)
@@ -135,7 +135,7 @@ def test_follower_takes_over_after_manual_edit(group, lab, what):
     for sql in statements:
         lab.nodes[0].query(sql.format(group.lease))
     wait_for(
-        "its word about it", lambda: message in "".join([
+        "its report", lambda: message in "".join([
             follower.status().get("why_not_leader", ""),
             follower.status().get("last_error", ""),
             follower.log_text()]), 10)

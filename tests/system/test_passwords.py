@@ -10,7 +10,7 @@ pytestmark = pytest.mark.deep
 
 
 class Site:
-    """One member with its own user name, which begins with only the socket."""
+    """One member with its own user name. At first its only endpoint is the socket."""
 
     def __init__(self, group):
         self.group = group
@@ -43,7 +43,7 @@ class Site:
         return self.member.cli("check", inside=True)
 
     def follow_advice(self, output):
-        """Does what a line of advice says about init."""
+        """Runs init as the output advises."""
         advice = [line for line in output.splitlines() if "do:" in line and "galera-lease init" in line]
         assert advice, output
         return self.init(*(["--change-password"] if "--change-password" in advice[0] else []))
@@ -174,7 +174,7 @@ def test_clear_text_is_sent_only_if_hashes_are_refused(site, lab, printed):
 
 
 def test_password_is_not_in_general_log(site):
-    """Not even to the log of the node that init talks to."""
+    """Not even in the log of the node that init connects to."""
     log = site.node.dir / "general.log"
     site.node.query("SET GLOBAL general_log_file = %s, GLOBAL general_log = ON", (str(log),))
     try:
@@ -188,7 +188,7 @@ def test_password_is_not_in_general_log(site):
 
 
 def test_unreadable_account_keeps_its_password(site):
-    """init cannot compare the password, and must not replace it unasked."""
+    """init cannot compare the password, and must not replace it without --change-password."""
     site.init()
     first, admin = site.password, f"{site.user}_dba"
     site.node.query(f"CREATE USER {admin}@localhost")

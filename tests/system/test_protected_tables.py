@@ -26,7 +26,7 @@ def test_stale_write_to_protected_table_is_rejected(lease, lab, protect, autocom
             "START TRANSACTION", "INSERT INTO app.job VALUES (2, 2)", "COMMIT"]))
         assert_blocked(write)
     write.join()
-    # An autocommit statement is tried again by the server, and then meets the epoch that is over.
+    # The server retries an autocommit statement, which then finds that its epoch has ended.
     assert write.result in ((DEADLOCK, NO_PARENT) if protect else ((),))
     assert lease.rows("app.job") == (((1, 1),) if protect else ((1, 1), (2, 2)))
     if protect:
@@ -41,7 +41,7 @@ def test_stale_write_to_protected_table_is_rejected(lease, lab, protect, autocom
 def test_only_leader_and_exempt_accounts_may_write(protected, lab):
     lease = protected
     assert Session(lab.nodes[0], "cmon_m2")("INSERT INTO app.job VALUES (1, 1)") == ()
-    for user in ("cmon_m1", "stranger", "root"):  # m1 has not led yet; the others are named nowhere
+    for user in ("cmon_m1", "stranger", "root"):  # m1 has not led yet; the others are not registered
         for sql in ("INSERT INTO app.job VALUES (2, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)",
                     "UPDATE app.job SET v = 2", "UPDATE IGNORE app.job SET v = 2", "DELETE FROM app.job",
                     "REPLACE INTO app.job VALUES (1, 2)",
@@ -153,7 +153,7 @@ def test_protection_is_restored_after_rename(lease, lab):
         (), SIGNAL)
     assert call("protect", "old", lease.name) == () and root("INSERT INTO app.old VALUES (1)") == SIGNAL
     assert root(triggers) == (("old", 3),)
-    # As tools for an online change do it: a new table in the place of the old one.
+    # Like a tool for online schema changes, replace the table with a new one.
     assert root("CREATE TABLE app.new LIKE app.old",
                 "RENAME TABLE app.old TO app.moved, app.new TO app.old") == ()
     assert root("INSERT INTO app.old VALUES (1)") == ()

@@ -98,7 +98,7 @@ def test_member_that_cannot_read_the_pulse_unmarks_the_row(three):
 
 
 def test_locked_out_leader_stops_pulsing(group):
-    """A stall costs the leader its lease connections. Only the probe connections are still logged in."""
+    """A stall closes the leader's lease connections. Only the probe connections are still logged in."""
     password = group.dir / "own-password"
     password.touch(0o600)
     password.write_text("secret\n")

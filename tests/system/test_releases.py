@@ -21,12 +21,12 @@ CHECK_FAILED = "error=4025"
 
 
 def hand_over_and_back(group, rounds=1):
-    """Each hands over to the other and gets it back, with a controller that runs each time."""
+    """Each member hands over to the other. A controller must run each time."""
     for _ in range(2 * rounds):
         leader = group.wait_leader(30)
         other = next(m for m in group.members if m is not leader)
         wait_for(
-            "a follower that stands back no more", lambda: other.role() == "follower" and leader.node.query(
+            "the end of the follower's back-off", lambda: other.role() == "follower" and leader.node.query(
                 "SELECT priority > 0 FROM galera_lease.member WHERE lease = %s AND name = %s",
                 (group.lease, other.name)) == ((1,),), 30)
         run_verb(other, "switchover", "--to", other.name, "--reason", "its turn")
@@ -44,7 +44,7 @@ def wait_marked(group):
 
 
 def assert_stays_unmarked(group):
-    """For longer than a leader needs for a survey and a renewal."""
+    """Checks for longer than a leader needs for a survey and a renewal."""
     end = time.monotonic() + 1.5 * TTL_S
     while time.monotonic() < end:
         assert not marked(group)
@@ -52,7 +52,7 @@ def assert_stays_unmarked(group):
 
 
 def wait_check_passes(member):
-    """Its output, once it passes. A member that has handed over stands back for a while."""
+    """Returns the output of check, once it passes. A member that has handed over backs off for a while."""
     def passed():
         done = subprocess.run([member.binary, "check", "--config", member.config], stdout=subprocess.PIPE,
                               text=True, timeout=60)

@@ -11,10 +11,10 @@ def test_reload_keeps_controller_running(three):
     leader = three.leader()
     wait_for("its ticks", lambda: three.observer.watched, 5)
     reload(leader, priority=0, restarts=3, controller_version="9.9", controller_port=4711, log_level="debug")
-    wait_for("the list to say so", lambda: "4711" in leader.cli("list", "--long").stdout, 5)
+    wait_for("the new port in the list", lambda: "4711" in leader.cli("list", "--long").stdout, 5)
     assert "9.9" in leader.cli("list", "--long").stdout
     wait_for("a line of debug", lambda: "level=debug" in leader.log_text(), 5)
-    # A mistake: nothing changes, and it leads on.
+    # After an error in the file, nothing changes and the member still leads.
     reload(leader, priority=50, check_failures=0)
     assert "check_failures: 0 is not between" in leader.status()["reload"]["mistake"]
     assert "option=priority from=0" not in leader.log_text()
@@ -26,7 +26,7 @@ def test_reload_keeps_controller_running(three):
 
 
 def test_lowered_priority_applies_to_next_election(three):
-    """And "restarts", raised while leading, counts for a controller that dies then."""
+    """A higher "restarts" also applies at once, when the running controller dies."""
     leader = three.leader()
     chosen, other = [m for m in three.members if m is not leader]
     reload(leader, restarts=1)
@@ -34,6 +34,6 @@ def test_lowered_priority_applies_to_next_election(three):
     wait_for("the controller", lambda: three.observer.watched, 5)
     os.kill(three.observer.spans()[-1][1], signal.SIGKILL)
     wait_for("its restart in place", lambda: len(three.observer.spans()) == 2, 10)
-    assert three.wait_leader(5) is leader  # the controller acts before its promote hook has ended
+    assert three.wait_leader(5) is leader  # the controller ticks before its promote hook has ended
     assert leader.cli("step-down").returncode == 0
     assert three.wait_leader(10, other_than=leader) is chosen

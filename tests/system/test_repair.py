@@ -1,4 +1,5 @@
-"""No value in the lease row locks everyone out for good: the database refuses it, or `release` repairs it."""
+"""No value in the lease row blocks all members permanently: the database refuses it, or `release` repairs
+it."""
 import subprocess
 
 import pymysql
@@ -14,7 +15,7 @@ LIMIT, UINT64_MAX, DAY = 2 ** 62 - 1, 2 ** 64 - 1, 86400000
 HELD = "state = 'held', nonce = REPEAT('x', 16), mark = NULL"
 RELEASE = "galera-lease release --i-stopped-it"
 
-# The edit, and what release says that it has repaired. Each one keeps all members from leading.
+# The edit, and the columns that release reports as repaired. Each edit keeps all members from leading.
 LOCKS_OUT = {
     "epoch": (f"{HELD}, epoch = {UINT64_MAX}", "epoch"), "epoch_of_a_free_row":
     (f"epoch = {2 ** 63 - 1}", "epoch"), "epoch_below_the_last_limit":
@@ -31,7 +32,7 @@ LOCKS_OUT = {
     (f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, nonce = 'x', state = '', holder = '.', target = ' ', "
      "ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
      "epoch, counter, state, holder, target, ttl_ms, mark"),}
-# The members get over these by themselves.
+# The members recover from these by themselves.
 HARMLESS = {
     "epoch_below_the_limit": f"epoch = {LIMIT - 1}",
     "held_without_a_nonce": "state = 'handover'",
@@ -50,7 +51,7 @@ class EditableLease:
         group.init()
 
     def edit(self, assignments):
-        """As a DBA whose session checks nothing, on a schema from before the trigger."""
+        """Edits the row like a DBA whose session checks nothing, on a schema without the trigger."""
         with self.node.connect() as connection, connection.cursor() as cursor:
             cursor.execute("SET sql_mode = '', check_constraint_checks = 0")
             cursor.execute("DROP TRIGGER IF EXISTS galera_lease.lease_refuses_damage")
@@ -150,7 +151,7 @@ def test_used_epoch_never_decreases(editable):
 
 @pytest.mark.full
 def test_counter_is_fixed_only_without_live_leader(editable):
-    """Its renewals go on, so release must not overrule it."""
+    """The leader still renews, so release must refuse."""
     editable.edit(f"counter = {LIMIT - 20}")
     first = editable.lead()
     wait_for("the limit", lambda: editable.value("counter") > LIMIT, 15)
@@ -172,7 +173,7 @@ def test_database_refuses_damaging_edits(editable):
 
 
 def test_release_fixes_damaged_epoch_table(editable):
-    """Someone has set the row back by hand. No epoch in between may pass the guard afterwards."""
+    """The row was set back by hand. No epoch in between may pass the guard afterwards."""
     editable.edit("epoch = 7")
     editable.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (editable.group.lease,))
     editable.edit(f"epoch = {UINT64_MAX}, holder = 'm1'")

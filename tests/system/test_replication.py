@@ -14,13 +14,13 @@ TTL = 6
 
 @pytest.fixture
 def restart_with(lab):
-    """Restarts the whole cluster with other options, as after a change of every my.cnf. In the end all is as
-    it was."""
+    """Restarts the whole cluster with other options, as after a change of every my.cnf. Undoes that
+    afterwards."""
     server = labmodule.Node._server
 
     def restart(options=None):
         for node in lab.nodes:
-            node.signal(signal.SIGSTOP)  # all at one instant: then they come up together
+            node.signal(signal.SIGSTOP)  # freeze all first, so that they recover together
         for node in lab.nodes:
             node.kill()
         labmodule.Node._server = lambda self, binlog=True: server(self, binlog) + (options or {}).get(
@@ -31,7 +31,7 @@ def restart_with(lab):
     yield restart
     filtered = any("-db=" in option for option in lab.nodes[0]._server())
     labmodule.Node._server = server
-    if filtered:  # the test failed on the way
+    if filtered:  # the test failed before it removed the filters
         restart()
         lab.nodes[0].query_retry("DROP DATABASE IF EXISTS galera_lease")
 
@@ -63,7 +63,7 @@ def members_match(lab):
 @pytest.mark.parametrize("engine",
                          ["MyISAM", *(pytest.param(e, marks=pytest.mark.deep) for e in ("Aria", "MEMORY"))])
 def test_no_member_leads_on_unreplicated_engine(three, lab, engine):
-    """ALTER TABLE, or a restore with another default engine, while one leads."""
+    """The engine changes while a member leads, as by ALTER TABLE or a restore with another default engine."""
     starts = start_count(three)
     lab.nodes[0].query(f"ALTER TABLE galera_lease.lease ENGINE = {engine}")
     try:
@@ -80,7 +80,7 @@ def test_no_member_leads_on_unreplicated_engine(three, lab, engine):
 @pytest.mark.deep
 @pytest.mark.full
 def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
-    """my.cnf as for an asynchronous replica, in both ways to write it."""
+    """Both kinds of filter, as in the my.cnf of an asynchronous replica."""
     for index in (1, 2, 3):
         group.add(index)
     group.init()
@@ -93,7 +93,7 @@ def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
     assert_no_leader(group, "binlog_ignore_db or binlog_do_db", "binlog_ignore_db or binlog_do_db")
     restart_with()
     group.wait_leader(4 * TTL)
-    # No node has rows of its own: the first replicated write to one would throw the others out.
+    # No node may have unreplicated rows. The first replicated write to one would evict the other nodes.
     wait_for("the same rows", lambda: members_match(lab), 5)
     assert lab.is_complete()
 
@@ -111,8 +111,8 @@ def test_lease_recovers_after_full_stop(three, lab):
 
 @pytest.fixture
 def split(three, lab):
-    """A member whose own node is bootstrapped as a new cluster, with the data it had: as after a restore, or
-    on a copied disk."""
+    """A member whose node is bootstrapped as a new cluster with its old data, as after a restore or a disk
+    copy."""
     m = next(m for m in three.members if m is not three.leader())
     m.terminate()
     m.node.stop()
@@ -122,7 +122,7 @@ def split(three, lab):
     yield m
     three.end()
     m.node.stop()
-    (m.node.dir / "data/grastate.dat").unlink()  # it joins, and takes over all data of the others
+    (m.node.dir / "data/grastate.dat").unlink()  # it joins, and copies all data from the others
     m.node.start()
     lab.wait_complete()
 

@@ -18,7 +18,7 @@ FAILED = 1
 
 
 def request_row(group, request):
-    """(standing, member, outcome, the answers in the history) as people see them."""
+    """(standing, member, outcome, number of answers in the history), from the views."""
     query = group.lab.nodes[0].causal
     (row,) = query("SELECT standing, member, outcome FROM galera_lease.requests WHERE id = %s", (request,))
     ((found,),) = query(
@@ -36,8 +36,8 @@ def claimed_request(group):
 
 @pytest.fixture
 def slow_demote(group):
-    """Its leader, m1, takes a second to stop its controller, so that a request stays claimed for as long. m2
-    asks."""
+    """The leader, m1, takes a second to stop its controller, so a request stays claimed that long. m2
+    follows."""
     leader = group.add(1)
     group.add(2)
     leader.hook["demote"] = hook_script(
@@ -120,7 +120,7 @@ def test_switchover_returns_when_next_controller_runs(slow_demote):
     listed = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND role = 'follower' AND priority > 0"
     wait_for("its heartbeat", lambda: leader.node.causal(listed, (slow_demote.lease,)), 10)
     done = leader.cli("switchover", "--to", other.name)
-    assert "to=leader" in other.log_text(), done.stderr  # already
+    assert "to=leader" in other.log_text(), done.stderr  # it leads when the verb returns
     assert done.returncode == 0, done.stderr
     stopped, leads = done.stdout.splitlines()
     assert stopped == f"{leader.name}: done: the controller is stopped and the lease is given back"
@@ -203,8 +203,8 @@ def test_hold_waits_until_promotion_ends(slow_promote):
 
 
 def test_switchover_reports_hung_successor(slow_demote):
-    """The successor's promote hook hangs. The old leader has done its part, and the operator is told what
-    blocks the start."""
+    """The successor's promote hook hangs. The old leader has released, and the verb reports what blocks the
+    start."""
     leader, other = slow_demote.members
     other.hook["promote"] = hook_script(
         other, "promote",

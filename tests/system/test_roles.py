@@ -1,4 +1,4 @@
-"""A sidecar in every role: told to end, killed, or frozen together with its guardian."""
+"""A sidecar in every role: terminated, killed, or frozen together with its guardian."""
 import os
 import re
 import signal
@@ -25,7 +25,7 @@ SLOW = {  # how to make a role last: which hook sleeps, and when
 
 @pytest.fixture
 def slow_claims(group):
-    """Every claim of the group's lease takes its time in the database."""
+    """Yields a function that delays every claim of the group's lease in the database."""
     node = group.lab.nodes[0]
     yield lambda: node.query(
         "CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease FOR EACH ROW "
@@ -37,7 +37,7 @@ def slow_claims(group):
 
 
 def enter_role(group, role, slow_claims):
-    """A first member in @role, and a second one beside it; only the first may be slow."""
+    """Brings the first member into ROLE, with a second member beside it. Only the first has slow hooks."""
     first = group.add(1, priority=200, demote_budget="2500ms")
     group.add(2)
     if role in SLOW:
@@ -135,10 +135,10 @@ def test_first_thawed_process_stops_controller(group, first):
     """No process can fence in time, which is outside the promise. But the first process that thaws stops the
     old controller. The guardian does so at once. A sidecar gives its guardian the time of a fence, then
     starts another guardian."""
-    group.sabotaged = True  # the observer is asked here
+    group.sabotaged = True  # the test checks the spans itself; an overlap is expected
     for index in (1, 2):
         member = group.add(index)
-        if first == "sidecar":  # its demote hook would race with the news that the lease is lost
+        if first == "sidecar":  # its demote hook would race with the detection of the lost lease
             member.hook["demote"] = hook_script(
                 member, "demote", "[ \"$GALERA_LEASE_REASON\" != deadline ] || exec sleep 600\n"
                 f"exec {member.hook['demote']} \"$@\"\n")
@@ -169,7 +169,7 @@ def test_first_thawed_process_stops_controller(group, first):
 
 @expect_events(UNDISTURBED)
 def test_leader_survives_short_freeze(three):
-    """Shorter than the silence that a lease survives: nothing happens."""
+    """The freeze is shorter than the silence that a lease survives, so nothing happens."""
     leader = three.leader()
     guardian = leader.guardian()
     freeze(guardian)

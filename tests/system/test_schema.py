@@ -1,4 +1,4 @@
-"""init on a schema that is there: it adds what is missing, replaces what differs, and leaves rows and leaders
+"""init on an existing schema adds what is missing, replaces what differs, and leaves rows and leaders
 alone."""
 import concurrent.futures
 import re
@@ -11,7 +11,7 @@ from db_faults import DDL_COUNT, LatencyProbe
 from sidecars import wait_for
 from sql_session import execute, login
 
-DAMAGE = {  # what happened to the schema, and how init names what it mends
+DAMAGE = {  # the damage, and how init reports its repair
     "DROP TABLE galera_lease.event": "added TABLE event",
     "ALTER TABLE galera_lease.member DROP COLUMN digest, DROP COLUMN http_port": "added COLUMN member.digest",
     "DROP INDEX request_unanswered ON galera_lease.request": "added INDEX request_unanswered",
@@ -64,7 +64,7 @@ def test_init_repairs_damaged_objects(initialized, group, lab):
 
 
 def test_leader_stays_while_routines_are_replaced(group, lab):
-    """As at an upgrade; and no other write of the cluster is held for long."""
+    """As at an upgrade. No other write of the cluster is blocked for long."""
     leader = group.add(1)
     group.init().start()
     group.wait_leader(10)
@@ -121,7 +121,7 @@ def test_init_restores_rights_on_protected_tables(initialized, group, lab):
         assert isinstance(execute(root, "INSERT INTO `it's ``app`.`a table` VALUES (2)"), int)
         assert "granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost" in init(
             initialized)
-        for node in lab.nodes:  # a new connection: rights are read when it begins
+        for node in lab.nodes:  # a new connection, because privileges are read at login
             node.query(f"INSERT INTO `it's ``app`.`a table` VALUES ({10 + node.index})")
         assert init(initialized) == []
     finally:
@@ -129,7 +129,7 @@ def test_init_restores_rights_on_protected_tables(initialized, group, lab):
 
 
 def test_init_completes_dump_without_routines(group, lab):
-    """As mariadb-dump makes it unless it is told otherwise: its restore stops at the first view that calls a
+    """By default, mariadb-dump omits routines. The restore then stops at the first view that calls a
     function."""
     member = group.add(1)
     group.init()
@@ -182,7 +182,7 @@ def test_init_changes_nothing_without_privileges(initialized, group, lab):
         "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
         "epoch BIGINT, PRIMARY KEY (lease, account))"
     )
-    done = initialized.cli(*arguments)  # what is left works as it is
+    done = initialized.cli(*arguments)  # the remaining difference does no harm
     assert (done.returncode == 0
             and "schema: left as it is: this account lacks CREATE USER, SET USER, SUPER\n"
             in done.stdout), (done.stdout + done.stderr)
@@ -202,8 +202,7 @@ BODIES = ((
 
 
 def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
-    """A half-made or older schema: the version row is written last, so without it init goes through
-    everything again."""
+    """init writes the version row last. If it is missing, init processes every object again."""
     owned = execute(held_lease.root, BODIES)
     assert len(owned) > 15 and {row[2] for row in owned} == {"galera_lease_owner@localhost"}
     execute(held_lease.root, "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 'old'")
@@ -242,7 +241,7 @@ def test_init_reaches_all_nodes_under_rsu(group, lab):
                                group.lease) == ((1,),)
 
 
-# ---- a member that is gone for good
+# ---- forget
 
 def test_forget_removes_only_dead_member(three, lab):
     """forget refuses a live member and the leader. It removes a member whose host is gone from all lists."""

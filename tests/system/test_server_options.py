@@ -1,7 +1,6 @@
-"""Servers that a DBA configured for other needs: galera-lease works there as anywhere, from the first `init`
-on, or every verb names the option.
+"""Servers with unusual options: galera-lease works there, or every verb names the option at fault.
 
-Each row is a my.cnf: a cluster of one node, with these options from its start and without our schema."""
+Each case starts a cluster of one node, with these options and without our schema."""
 import pathlib
 import subprocess
 import tempfile
@@ -46,14 +45,14 @@ SUPPORTED = {
 @pytest.mark.parametrize("name", SUPPORTED)
 @pytest.mark.full
 def test_lease_works_with_server_options(start_cluster, group, name):
-    """A lease from nothing: made, taken, looked at, held and given back."""
+    """Creates a lease on an empty server, takes it, holds it, and runs the verbs."""
     server = start_cluster(*SUPPORTED[name])
     member = add_member_on(group, server)
     run_ok(member, "init", "--socket", str(server.socket))
     run_ok(member, "init", "--socket", str(server.socket))  # again, as configuration management does
     member.start()
     group.wait_leader(10)
-    wait_for("its word in the database", lambda: member.cli("list").returncode == 0, 5)
+    wait_for("its member row", lambda: member.cli("list").returncode == 0, 5)
     run_ok(member, "hold", "--for", "10s", "--reason", "it's \\ \"quoted\"")
     run_ok(member, "unhold")
     assert "it's \\ \"quoted\"" in run_ok(member, "history")
@@ -68,7 +67,7 @@ RENEWED = (
     "renewed_at) ON galera_lease.lease"
 )
 INIT = "init"
-CAUSES = {  # what is done; what undoes it; the reason; what to do
+CAUSES = {  # the damage, its undo, the reported reason, and the advice
     "updates": ("ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1", "ALTER USER sidecar@localhost "
                                                                             "WITH MAX_UPDATES_PER_HOUR 0",
                 "has exceeded the 'max_updates_per_hour' resource", "MAX_UPDATES_PER_HOUR 0"),
@@ -104,7 +103,7 @@ def test_all_verbs_report_the_same_cause(initialized_cluster, group):
     server, member = initialized_cluster
     for name, (wrong, right, reason, action) in CAUSES.items():
         server.query(wrong)
-        if name == "updates":  # the only one is used up
+        if name == "updates":  # use up the only allowed update
             server.query("UPDATE galera_lease.member SET heartbeat = 0 WHERE lease = ''", user="sidecar",
                          password=PASSWORD)
         member.start()
@@ -151,7 +150,7 @@ def test_init_reports_refused_password(start_cluster, group):
 @pytest.mark.parametrize("option", ["--binlog-do-db=app", "--binlog-ignore-db=galera_lease"])
 @pytest.mark.full
 def test_init_refuses_binlog_filter(start_cluster, group, option):
-    """Each node would have a lock of its own, and several init would make the schema at one time."""
+    """Each node would have its own lock, so several runs of init could create the schema at once."""
     server = start_cluster(option)
     member = add_member_on(group, server)
     for _ in range(2):
@@ -225,7 +224,7 @@ def test_init_lists_missing_privileges(start_cluster, group):
 
 @pytest.mark.full
 def test_all_verbs_report_server_out_of_space(lab, group):
-    """With a binary log commits wait for room, and reads are answered."""
+    """With a binary log, commits wait for free space, while reads are answered."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix="gl-disk-"))
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=420m,mode=755", "tmpfs", str(directory)], check=True)
     server = SingleNodeCluster(lab, directory / "server")

@@ -130,7 +130,7 @@ def full(*values):
     ("ddl", "only-twice", "2s"), full("ddl", "twice", "10s"), full("ddl", "socket", "1s"),
     full("flow-control", "twice", "2s"), full("apart", "each", "2s"), full("donor", "twice", "2s")])
 def test_threads_are_bounded(group, lab, kind, shape, ttl):
-    """With monitoring, and with restarts of the sidecar."""
+    """Monitoring verbs run, and the sidecar restarts twice."""
     member = held_leader(group, endpoints_of(lab, shape), ttl)
     period_s = max(2, int(ttl[:-1]))
     stall = donors(lab.nodes[:1]) if kind == "donor" else write_stall.KINDS[kind](lab, 4 * period_s + 10)

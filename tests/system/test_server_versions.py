@@ -1,4 +1,4 @@
-"""What differs between versions of MariaDB and its connector. Each test holds on all of them."""
+"""Behaviour that depends on the version of MariaDB or its connector. Each test passes on all of them."""
 import os
 import subprocess
 

@@ -70,4 +70,4 @@ def test_run_dir_of_another_lease_is_refused(group, neighbour):
     (m.dir / "spoilt").unlink()
     wait_for("the guardian's end", lambda: not os.path.exists(f"/proc/{guardian}"), 20)
     neighbour.start()
-    wait_for("the neighbour, now that the folder is free", lambda: neighbour.role() == "leader", 20)
+    wait_for("the neighbour's start in the free run_dir", lambda: neighbour.role() == "leader", 20)

@@ -1,4 +1,4 @@
-"""Faults of sidecar, guardian and controller. The group fixture judges overlap and epochs after each."""
+"""Faults of sidecar, guardian and controller. The group fixture checks overlap and epochs."""
 import contextlib
 import os
 import pathlib
@@ -36,8 +36,8 @@ def test_simultaneous_start_elects_one_leader(group):
 
 
 def keeps_role(member, role):
-    """For a second: longer than it takes to read the lease, and to take it. Every sidecar that starts is a
-    follower for a moment."""
+    """Checks for a second, which is longer than it takes to read the lease and claim it. Every starting
+    sidecar is a follower for a moment."""
     end = time.monotonic() + 1
     while time.monotonic() < end:
         if member.role() != role:
@@ -123,11 +123,11 @@ def test_killed_guardian_is_restarted(three):
     leader = three.leader()
     old = leader.guardian()
     os.kill(old, signal.SIGKILL)
-    # Within 0.1 s, and a second for a crowded machine.
+    # Within 0.1 s, plus a second for a busy machine.
     wait_for("another guardian", lambda: [g for g in guardians(leader) if g != old], 1.1)
     time.sleep(1)
     assert three.leader() is leader
-    wait_for("its number", lambda: leader.guardian() not in (0, old), 5)
+    wait_for("its pid", lambda: leader.guardian() not in (0, old), 5)
     assert epochs(three) == [1]
 
 
@@ -160,7 +160,7 @@ def test_dead_controller_is_restarted_then_released(group):
         os.kill(spans[-1][1], signal.SIGKILL)
         killed = time.monotonic()
     group.wait_leader(10, other_than=leader)
-    assert time.monotonic() - killed < 1 + 2  # about a second; the rest is for a crowded machine
+    assert time.monotonic() - killed < 1 + 2  # about a second; the rest is for a busy machine
     wait_for("its controller", lambda: epochs(group) == [1, 2, 3, 4], 5)
 
 
@@ -173,14 +173,14 @@ def test_rogue_controller_is_stopped(three):
         follower.name, "GALERA_LEASE_STATEDIR": str(follower.state), "GALERA_LEASE_RUNDIR": str(follower.dir),
         "GALERA_LEASE_EPOCH": "0", "PATH": os.environ["PATH"], "GALERA_LEASE_PROCESS_CONF": str(rogue)}
     rogue.write_text(f'COMMAND="{TICKER} {ticks}"\n')
-    # Not in the cgroup of the controller, as from a shell: the hook's check must find it all the same.
+    # It runs outside the controller's cgroup, as from a shell. The check hook must still find it.
     environment["GALERA_LEASE_LIBEXECDIR"] = str(LIBEXEC)  # the hook is not installed
     assert os.spawnve(os.P_WAIT, follower.hook["promote"], [follower.hook["promote"]], environment) == 0
     pid = int(wait_for("its ticks", lambda: ticks.exists() and ticks.read_text(), 5).split()[1])
     wait_for("the alarm", lambda: "event=rogue" in follower.log_text(), 10)
     wait_for("its end", lambda: not is_alive(pid), 10)
     wait_for("a follower again", lambda: follower.role() == "follower", 10)
-    wait_for("the alarm that lasts", lambda: ("rogue", follower.name) in three.lab.nodes[0].causal(
+    wait_for("the stored alarm", lambda: ("rogue", follower.name) in three.lab.nodes[0].causal(
         "SELECT what, member FROM galera_lease.alarms WHERE lease = %s", (three.lease,)), 5)
     assert epochs(three) == [1]
 
@@ -274,14 +274,14 @@ def test_step_down_reports_lost_lease(group):
 
 @expect_events("* unstopped start *")
 def test_check_exit_1_does_not_confirm_stop(group):
-    """As `pidof` does. No controller is ever started; status says what is expected, and the sidecar ends when
-    told."""
+    """`pidof` exits like that. No controller starts, status explains the exit codes, and SIGTERM ends the
+    sidecar."""
     m = group.add(1)
     m.hook["check"] = hook_script(m, "check", "exit 1\n")
     group.init().start()
     wait_for("the fence", lambda: "event=unstopped" in m.log_text(), 10)
     reason = wait_for(
-        "what is expected", lambda: (lambda w: w
+        "the explanation", lambda: (lambda w: w
                                      if "exit code 1" in w else "")(m.status().get("why_not_leader", "")), 10)
     assert "3: nothing of it is left" in reason
     assert m.terminate() == 1
@@ -293,8 +293,8 @@ def test_check_exit_1_does_not_confirm_stop(group):
 
 @expect_events("* leading * *")
 def test_guardian_exits_on_sigterm_if_check_fails(group):
-    """Its sidecar was killed, and the check hook answers 1 for ever. The configuration names a better one by
-    now."""
+    """The sidecar was killed, and the guardian's check hook always exits with 1. The next sidecar has a
+    working hook."""
     m = group.add(1)
     good = m.hook["check"]
     m.hook["check"] = hook_script(m, "check", f"[ -e {m.dir}/spoilt ] && exit 1\n{good}\n")
@@ -352,7 +352,7 @@ def test_interrupted_promote_is_not_resumed(group, cgroup):
     group.init().start()
     wait_for("the second part", lambda: (m.dir / "hook").exists() and (m.dir / "hook").read_text(), 10)
     wait_for("the guardian", m.guardian, 5)
-    wait_for("what the first part has started", lambda: group.observer.watched, 5)
+    wait_for("the first script's controller", lambda: group.observer.watched, 5)
     hook, forked = (int((m.dir / name).read_text()) for name in ("hook", "forked"))
     guardian = m.guardian()
     m.signal(signal.SIGSTOP)  # it would start another one at once
@@ -362,7 +362,7 @@ def test_interrupted_promote_is_not_resumed(group, cgroup):
     assert group.observer.watched
     m.start()
     assert group.wait_leader(15) is m
-    wait_for("a whole controller", lambda: len(group.observer.spans()) == 2, 5)
+    wait_for("a fully started controller", lambda: len(group.observer.spans()) == 2, 5)
     assert not (m.run / "promoting").exists()
 
 
@@ -378,7 +378,7 @@ def test_sigterm_releases_lease(three):
     assert "kind=cgroup path=" in log or 'kind=session why="no writable cgroup v2' in log
     if "kind=cgroup path=" in log:
         directory = log.split("kind=cgroup path=")[1].split()[0]
-        wait_for("its cgroup folders to go", lambda: not os.path.exists(directory), 5)
+        wait_for("the removal of its cgroups", lambda: not os.path.exists(directory), 5)
 
 
 @expect_events(*stops("shutdown", then=""))

@@ -1,4 +1,4 @@
-"""The SQL interface as people use it: what each role may do, what the procedures say, what the views show."""
+"""The SQL interface for operators: the procedures, their errors, and the views."""
 import json
 import shlex
 
@@ -76,7 +76,7 @@ def test_switchover_to_ended_member_lists_candidates(held_lease, lab):
 ])
 def test_procedures_refuse_bad_arguments(held_lease, lab, call, message):
     connection = login(lab.nodes[0], "sql_operator")
-    for mode in ("STRICT_TRANS_TABLES", ""):  # a lax mode must not cut an argument into a good one
+    for mode in ("STRICT_TRANS_TABLES", ""):  # a lax mode must not truncate an argument to a valid one
         execute(connection, f"SET sql_mode = '{mode}'")
         text = signal_text(connection,
                            "CALL galera_lease." + call.format(lease=held_lease.lease, long="x" * 70))
@@ -120,7 +120,7 @@ def test_requests_record_caller_and_replicate(held_lease, lab):
         held_lease.root,
         "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'done: held until noon', "
         f"finished_at = UTC_TIMESTAMP(3) WHERE id = {ids['hold']}")
-    # a node applies accounts as it applies rows
+    # wait until the node has applied the accounts
     lab.nodes[1].causal("SELECT COUNT(*) FROM mysql.global_priv")
     elsewhere = login(lab.nodes[1], "sql_operator")
     (row,) = execute(elsewhere, f"CALL galera_lease.request_outcome({ids['hold']})")
@@ -217,7 +217,7 @@ def test_views_show_members_and_leader(held_lease, lab):
         f"lease = '{held_lease.lease}'") == (("unclear",),)
 
 
-DRIFT = [  # a member's files, the leader's, what is said
+DRIFT = [  # a member's files, the leader's files, and the message
     ("", "/etc/a:1", ""),
     ("/etc/a:1", "", ""),
     ("/etc/a:1", None, ""),

@@ -83,7 +83,7 @@ def test_roles_have_exactly_their_privileges(held_lease, lab):
     wrong = []
     request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
     for role in ROLES:
-        # Nodes apply accounts as they apply rows: this one is the node where they were made.
+        # The accounts were created on this node, so they exist here already.
         connection = login(lab.nodes[0], f"sql_{role}")
         for sql, allowed, errors in MATRIX:
             execute(connection, "START TRANSACTION")
@@ -100,7 +100,7 @@ def test_roles_have_exactly_their_privileges(held_lease, lab):
 
 
 def test_verbs_work_with_operator_role(held_lease):
-    """The verbs for people work with the operator's role, and the history says who asked."""
+    """The history names the operator's account."""
     member = held_lease.members[0]
     member.options["user"] = "sql_operator"
     member.write_config()

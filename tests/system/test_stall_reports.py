@@ -50,7 +50,7 @@ def view_states(member):
 
 
 def check(member):
-    """The output of check. It must not take a live member for gone."""
+    """The output of check. It must not report a live member as gone."""
     text = member.cli("check", inside=True).stdout
     assert text and "nobody leads" not in text and "forget" not in text, text
     return text

@@ -1,5 +1,4 @@
-"""A server without Galera: refused, unless the configuration says that it is the only one. And a server that
-is too old."""
+"""A server without Galera is refused, unless standalone is set. An old server causes a warning."""
 import signal
 
 import pytest
@@ -55,12 +54,12 @@ def test_member_leads_on_standalone_server(group, plain_server):
     assert member.log_text().count("event=standalone ") == 1
     assert "event=server " not in member.log_text()
     # the member row is written after the lease
-    wait_for("its word in the database", lambda: member.cli("list").returncode == 0, 5)
+    wait_for("its member row", lambda: member.cli("list").returncode == 0, 5)
     # The server dies and returns as an old version. The member leads again, with a warning.
     plain_server.stop(signal.SIGKILL)
     wait_for("the stop", lambda: member.role() not in ("leader", "promoting"), 15)
     plain_server.start("--version=10.11.8-MariaDB-0ubuntu0.24.04.1")
-    wait_for("a new reign", lambda: len(group.observer.spans()) == 2 and member.role() == "leader", 40)
+    wait_for("the next controller", lambda: len(group.observer.spans()) == 2 and member.role() == "leader", 40)
     lines = [line for line in member.log_text().splitlines() if "event=server " in line]
     assert len(lines) == 1 and 'version="10.11.8-MariaDB-0ubuntu0.24.04.1"' in lines[
         0] and "older than 10.11.11" in lines[0]

@@ -1,4 +1,4 @@
-"""stop and start, and a retired lease, with running sidecars (R16). test_stop_sql.py has the database."""
+"""stop, start and a retired lease, with running sidecars (R16). test_stop_sql.py tests the SQL alone."""
 import json
 import time
 
@@ -31,7 +31,7 @@ def wait_barred(members, reason):
 
 
 def assert_no_claims(group, seconds):
-    """Neither a claim nor a complaint about the database."""
+    """No member claims the lease, or logs a rejected write."""
     logged = [len(m.log_text()) for m in group.members]
     time.sleep(seconds)
     for member, length in zip(group.members, logged):

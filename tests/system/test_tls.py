@@ -1,5 +1,5 @@
-"""TLS to endpoints on other hosts: what is refused, with which words, and that the next endpoint serves
-meanwhile."""
+"""TLS to endpoints on other hosts: what is refused, with which message, and that the next endpoint takes
+over."""
 import re
 
 import pytest
@@ -38,7 +38,7 @@ def test_member_leads_with_valid_certificates(tls_lab, group):
         assert "event=database" not in member.log_text()
         assert member.cli("status", inside=True).returncode == 0
         wait_for("the list", lambda: "Acting as leader." in member.cli("list", inside=True).stdout, 5)
-        # The same without TLS: these servers refuse it, and the verbs say so.
+        # These servers refuse connections without TLS, and the verbs report that.
         member.options |= {"tls": False}
         member.options.pop("tls_ca")
         member.write_config()
@@ -83,7 +83,7 @@ def test_bad_tls_endpoint_is_skipped(tls_lab, group, damage, expected):
     assert in_use(member) == [f"{good.address}:3306"]
     errors = endpoint_errors(member, bad)
     assert errors and all(expected.lower() in text.lower() for _, text in errors), errors
-    # The verbs meet the same refusal, and go on the same way.
+    # The verbs get the same refusal, and also use the next endpoint.
     wait_for("the list", lambda: member.cli("list", inside=True).returncode == 0, 5)
     member.endpoints = [f"{bad.address}:3306"]
     member.options.pop("controller_endpoint")

@@ -36,7 +36,7 @@ def assert_aborted(group, leader):
 
 
 def test_failed_assertion_fences_and_dumps_trace(group):
-    """The sidecar cannot get random bytes any more; that is an assertion like any other."""
+    """getrandom() starts to fail, which triggers an assertion."""
     leader = group.add(1)
     switch = leader.dir / "no-entropy"
     leader.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libnoentropy.so"), "NOENTROPY": str(switch)}
@@ -103,7 +103,7 @@ def test_invariant_failure_can_be_replayed(group):
 
 
 def test_trace_converts_to_scenario(group):
-    """The last run, as a file that the scenario player plays to the same roles."""
+    """The scenario player goes through the same roles as the recorded run."""
     member = group.add(1)
     group.init().start()
     group.wait_leader(10)

@@ -1,4 +1,4 @@
-"""R11: a member whose controller cannot start is not elected, says why, and returns by itself."""
+"""R11: a member whose controller cannot start is not elected, reports why, and recovers by itself."""
 import subprocess
 import time
 

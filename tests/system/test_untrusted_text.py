@@ -51,7 +51,7 @@ def test_every_output_escapes_database_text(group):
     m = add_http_member(group, 1)
     m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/told\n')
     group.init().start()
-    wait_for("its yes", lambda: status_code(m, "/leader") == 200, 15)
+    wait_for("200 from /leader", lambda: status_code(m, "/leader") == 200, 15)
     m.node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at) "
                  "VALUES (%s, 'step_down', 1, %s, %s, UTC_TIMESTAMP(3))", (group.lease, HOSTILE, HOSTILE))
     wait_for("the next start", lambda: len(m.starts()) == 2, 15)

@@ -1,4 +1,4 @@
-"""Another build is installed under a sidecar that runs, as a package manager does it."""
+"""A package manager installs another build while the sidecar runs."""
 import os
 import shutil
 import signal

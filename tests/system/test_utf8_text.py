@@ -17,7 +17,7 @@ def test_utf8_reason_is_preserved(group):
     assert bytes.fromhex(leader.node.query(*stored)[0][0]).decode() == REASON
     assert REASON in leader.cli("list").stdout
     assert json.loads(leader.cli("list", "--json").stdout)["hold"]["reason"].endswith(REASON)
-    # The leader's own event tells who asked, and why.
+    # The leader's own event has the requester and the reason.
     events = wait_for(
         "the history",
         lambda: [e for e in json.loads(leader.cli("history", "--json").stdout) if REASON in e["reason"]], 10)

@@ -1,4 +1,4 @@
-"""Every verb of the table: JSON that is JSON, exit codes, and a time limit that holds, whatever the database
+"""Every verb prints valid JSON, has the right exit code, and keeps its time limit, whatever the database
 does."""
 import json
 import re
@@ -140,7 +140,7 @@ def test_every_verb_fails_quickly_without_database(group):
 @pytest.mark.deep
 @pytest.mark.full
 def test_every_verb_times_out_on_silent_database(group):
-    """A server that takes connections and answers nothing."""
+    """The server accepts connections, but never answers."""
     member = group.add(1)
     group.init()
     member.endpoints = [f"unix:{member.node.socket}"]
@@ -154,8 +154,8 @@ def test_every_verb_times_out_on_silent_database(group):
 
 
 def test_timeout_leaves_request_write_uncertain(three):
-    """The server falls silent while it waits for a lock: that is not "refused", and the request may still
-    happen."""
+    """The server freezes while it waits for a lock. The request may still be written, so it is not
+    "refused"."""
     member = next(m for m in three.members if m is not three.leader())
     with member.node.connect() as lock, lock.cursor() as cursor:
         cursor.execute("LOCK TABLES galera_lease.request WRITE")  # ends with the connection
@@ -224,7 +224,7 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
     assert client.returncode == OK and f"{leader.name}: done" in out, (out, stderr)
 
 
-# ---- release asks a node that lags
+# ---- release on a lagging node
 
 @pytest.mark.parametrize("catches_up", [True, False])
 def test_release_refuses_on_lagging_node(group, lab, catches_up):
@@ -239,7 +239,7 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
         lab.nodes[0].query(sql.replace("%", "%%"), ())
     leader.start()
     group.wait_leader(15)
-    other.node.set_provider("gcs.fc_limit=1000")  # else it would hold the leader up, too
+    other.node.set_provider("gcs.fc_limit=1000")  # otherwise flow control would also block the leader
     try:
         with applier_held(lab, 2):
             wait_for("its silence there", lambda: "Was leader" in other.cli("list", "--long").stdout, 15)
@@ -264,7 +264,7 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
     assert leader.role() == "leader" and [span[2] for span in group.observer.spans()] == [1]
 
 
-# ---- why does it not lead?
+# ---- the reason for not leading
 
 NOT_LEADER_REASONS = {
     "follower": "Another member holds the lease.",
@@ -297,12 +297,12 @@ def test_status_gives_reason_for_not_leading(group):
     booting = wait_for("its boot", lambda: asked(one, "boot"), 5)
     assert booting["why_not_leader"] == "It is making sure that its controller is stopped."
     slow.unlink()
-    wait_for("a follower or more", lambda: one.role() in ("follower", "acquiring", "promoting", "leader"), 10)
+    wait_for("the end of the boot", lambda: one.role() in ("follower", "acquiring", "promoting", "leader"), 10)
     group.wait_leader(15)
     assert asked(one, "leader")["why_not_leader"] == ""
     other = group.members[1].start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
-    wait_for("its sentence",
+    wait_for("its reason",
              lambda: asked(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"], 5)
     line = re.search(r"^not leader: +(.+)$", other.cli("status").stdout, re.M)
     assert line and line[1] == NOT_LEADER_REASONS["follower"]
@@ -311,18 +311,18 @@ def test_status_gives_reason_for_not_leading(group):
     assert wait_for("demoting", lambda: asked(one, "demoting"),
                     5)["why_not_leader"] == NOT_LEADER_REASONS["demoting"]
     slow.unlink()
-    # also where that took longer than the hook may: then the guardian stops it
+    # if the hook has exceeded its budget, the guardian stops the controller
     group.wait_leader(30, other_than=one)
     wait_for("its back-off", lambda: "backs off" in (asked(one, "follower") or {}).get("why_not_leader", "")
              or (asked(one, "follower") or {}).get("why_not_leader") == NOT_LEADER_REASONS["follower"], 10)
-    # No sidecar here: the database knows.
+    # Without a sidecar, status reads the database.
     other.signal(signal.SIGKILL)
     other.process.wait()
     code, answer, stderr, _ = call(other, "status")
     assert code == NO_LEADER and answer["source"] == "database" and "no sidecar" in stderr
 
 
-# ---- many that are gone
+# ---- many former members
 
 def test_old_member_rows_do_not_hide_live_members(group):
     """Member rows are kept. Rows of departed hosts must not hide live members from the list or from each
@@ -365,7 +365,7 @@ def test_watch_continues_after_endpoint_loss(three):
         stdin=subprocess.DEVNULL,
         stdout=out,
         stderr=subprocess.STDOUT,
-        # a run in the background ignores it
+        # a background job ignores SIGINT
         preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
 
     def blocks():
@@ -373,7 +373,7 @@ def test_watch_continues_after_endpoint_loss(three):
         return out.read().split("\n\n")
 
     try:
-        wait_for("three looks", lambda: len(blocks()) > 3, 10)
+        wait_for("three listings", lambda: len(blocks()) > 3, 10)
         follower.node.kill()
         count = len(blocks())
         wait_for("three more", lambda: len(blocks()) > count + 3, 20)

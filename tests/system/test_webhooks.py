@@ -1,5 +1,4 @@
-"""Webhooks of a real sidecar, to a real HTTP receiver: what arrives, what is tried again, and that none of it
-disturbs the lease."""
+"""Webhooks from a real sidecar to a real HTTP server: content, retries, and no effect on the lease."""
 import hashlib
 import hmac
 import json
@@ -55,7 +54,7 @@ def test_notices_arrive_signed_and_in_order(group, sinks):
                                      hook(sink.url("/ok/named"), events=("acquired", "released")))
     group.init().start()
     group.wait_leader(15)
-    wait_for("the news", lambda: any(b["role"] == "leader" for b in bodies(sink, "/ok/all")), 5)
+    wait_for("the notice", lambda: any(b["role"] == "leader" for b in bodies(sink, "/ok/all")), 5)
     first = sink.requests("/ok/all")[0]
     assert first["method"] == "POST" and first["headers"]["content-type"] == "application/json"
     for request in sink.requests("/ok/all"):
@@ -73,7 +72,7 @@ def test_notices_arrive_signed_and_in_order(group, sinks):
         "version": 1, "lease": group.lease, "member": "m1", "event": "role", "from": "promoting", "role":
         "leader", "reason": "free", "epoch": 1, "alarm": False}
     wait_for("the named one", lambda: [b["event"] for b in bodies(sink, "/ok/named")] == ["acquired"], 5)
-    # The secret may change while it runs; without a usable one nothing goes out unsigned.
+    # The secret may change while the sidecar runs. Without a usable one, nothing is sent unsigned.
     secret.write_text("another\n")
     assert m.terminate() == 0
     last = sink.requests("/ok/all")[-1]

@@ -1,9 +1,7 @@
-"""A host whose kernel watchdog really resets it: a small guest under QEMU with an emulated device.
+"""A small QEMU guest with an emulated watchdog device, which really resets it.
 
-Its system is this host's: Debian's kernel, busybox, and the programs under test with their libraries, all in
-memory. It runs in the network of a node of the lab, and reaches the database by its address. What is typed at
-its serial console runs there as root.
-"""
+It runs from memory: Debian's kernel, busybox, and the programs under test with this host's libraries. It uses
+the network of a lab node, and reaches the database by its address. Its serial console is a root shell."""
 import fcntl
 import hashlib
 import json
@@ -52,7 +50,7 @@ def fetch_kernel():
     it."""
     KERNEL.parent.mkdir(exist_ok=True)
     with open(KERNEL.with_suffix(".lock"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # two workers want it
+        fcntl.flock(lock, fcntl.LOCK_EX)  # two workers may run this at once
         if not KERNEL.exists():
             _fetch()
 
@@ -81,7 +79,8 @@ def libraries(program):
 
 
 def pack_initrd(directory):
-    """What is in @folder as the guest's root. Not compressed: the guest would need seconds to unpack it."""
+    """Packs DIRECTORY as the guest's root. It is not compressed, because the guest would need seconds to
+    unpack it."""
     names = subprocess.run(["find", ".", "-print0"], cwd=directory, check=True, capture_output=True).stdout
     return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=directory,
                           input=names, check=True, capture_output=True).stdout
@@ -110,15 +109,15 @@ class Guest:
         self.node = node
         self.root = directory / "root"
         self.process = None
-        self.console = ""  # all that it has said
-        self.events = {}  # QEMU's own: name -> when it came first, by time.monotonic()
+        self.console = ""  # all output so far
+        self.events = {}  # QEMU's events: name -> time.monotonic() of the first one
         for name in ("bin", "modules", "etc"):
             (self.root / name).mkdir(parents=True)
         self.put("/bin/busybox", "/bin/busybox")
         helpers = [LIBEXEC / f"galera-lease-{name}" for name in ("guardian", "launch", "process")]
         for program in (BINARY, *helpers, TICKER):
             self.put_program(program, f"/opt/{program.name}")
-        # hooks/process needs GNU's, and busybox's shell prefers its own
+        # hooks/process needs the GNU tools; busybox's shell prefers its own
         for program in ("/bin/sh", "/bin/grep", "/bin/sed"):
             self.put_program(program, program)
         self.put(ROOT / "hooks/process", "/opt/hooks/process")
@@ -180,7 +179,7 @@ class Guest:
         with open(out, "rb") as lines:
             for line in lines:
                 output = json.loads(line)
-                if "event" in output:  # by QEMU's own time stamp: this thread may be late
+                if "event" in output:  # use QEMU's time stamp, because this thread may be late
                     age = time.time(
                     ) - output["timestamp"]["seconds"] - output["timestamp"]["microseconds"] / 1e6
                     self.events.setdefault(output["event"], time.monotonic() - age)
@@ -190,10 +189,10 @@ class Guest:
         self.process.stdin.flush()
 
     def run(self, command, timeout=20):
-        """What it prints."""
+        """Runs a command, and returns its output."""
         number = time.monotonic_ns()
         begin, end = f"begin{number}", f"end{number}"
-        # in one line: no prompt comes between
+        # one line, so that no prompt comes in between
         self.type(f"echo begin''{number}; {command}; echo end''{number}")
         wait_for(command, lambda: end in self.console or self.process.poll() is not None, timeout)
         assert end in self.console, f"the guest has ended: {self.console[-2000:]}"

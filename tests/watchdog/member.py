@@ -1,4 +1,4 @@
-"""A sidecar in the guest, and what the tests ask about it."""
+"""A sidecar in the guest, and assertions about its watchdog."""
 import json
 import time
 
@@ -40,14 +40,14 @@ class Member:
         return self.guest.run(f"/opt/galera-lease {args} --config {self.dir}/conf; code=$?", 30)
 
     def exit_code(self):
-        """Of the last cli()."""
+        """The exit code of the last cli()."""
         return int(self.guest.run("echo $code"))
 
     def log(self):
         return self.guest.run(f"cat {self.dir}/log")
 
     def status(self):
-        """Empty until this very process has written one."""
+        """Empty until the current process has written its status."""
         text = self.guest.run(f"cat {self.dir}/run/status.json 2>/dev/null")
         output = json.loads(text[text.index("{"):text.rindex("}") + 1]) if "{" in text else {}
         return output if output.get("pid") == self.pid else {}

@@ -1,5 +1,5 @@
-"""Real drivers that do not fit. The member says so before an election, and its advice leads to a reset in
-time. Drivers that no emulator has: unit/test_watchdog.c."""
+"""Real drivers that are unsuitable. The member reports that before an election, and its advice leads to a
+timely reset. unit/test_watchdog.c covers drivers that no emulator has."""
 import re
 
 import pytest

@@ -1,6 +1,7 @@
-"""What a watchdog is for, and what must never end in a reset. Judged from outside: QEMU says when the guest
-was reset, and the database when its lease was renewed. A boot takes seconds, so a guest goes through several
-cases. Odd drivers: unit/test_watchdog.c."""
+"""When the watchdog must reset the host, and when it must not.
+
+QEMU reports the time of the reset, and the database the time of the last renewal. A boot takes seconds, so
+one guest runs several cases. unit/test_watchdog.c covers unusual drivers."""
 import time
 
 import pytest
@@ -65,7 +66,7 @@ def test_unkillable_controller_causes_reset(member, guest, group):
 
 @pytest.mark.full
 def test_device_problems_are_reported_and_freeze_resets(member, guest, group):
-    """A fault is named everywhere. With "required" the member does not lead, with "automatic" it does."""
+    """Every report names the fault. With "required" the member does not lead; with "automatic" it does."""
     other = Member(group, guest, "automatic", group.lease + ".2", 8002)
     group.add(3, name="other").options["name"] = group.lease + ".2"
     group.members[-1].write_config()
@@ -80,7 +81,7 @@ def test_device_problems_are_reported_and_freeze_resets(member, guest, group):
     other.start().wait_leader(armed=False)
     other.assert_reports("missing")
 
-    # A device comes, and the other lease gets it first.
+    # A device appears, and the other lease gets it first.
     guest.run(f"kill -STOP {member.status()['guardian_pid']}; insmod /modules/i6300esb.ko")
     other.wait_leader()
     guest.run(f"kill -CONT {member.status()['guardian_pid']}")
@@ -117,7 +118,7 @@ def test_host_resets_unless_orphan_confirms_stop(member, guest, group):
     assert device(guest) == "inactive" and guest.run("pidof ticker") == ""
     member.start().wait_leader()
 
-    # If it knows of no controller, it confirms nothing.
+    # Without a record of the controller, it confirms nothing.
     guest.type(f"{member.signal_both('KILL')}; {gone}; mkdir /only; cp {member.dir}/run/watchdog /only; "
                + orphan.replace(f"{member.dir}/run", "/only"))
     assert_reset_before_the_deadline(guest, group)
